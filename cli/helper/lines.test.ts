@@ -6,6 +6,7 @@ import { helperLines } from './lines.js';
 
 test('lists files without their content', () => {
   const reply = helperReply({
+    directories: [{ path: '/srv', mode: 0o750, owner: '', group: '' }],
     files: [
       { path: '/etc/key', content: Buffer.from('SECRET'), mode: 0o600, owner: 'root', group: '33' },
       { path: 'motd', content: Buffer.from('x'), mode: undefined, owner: '', group: '' },
@@ -27,6 +28,6 @@ test('lists files without their content', () => {
     { path: 'motd', size: 1, mode: '', owner: '', group: '' },
   ]);
   expect(helperLines(response, plainView).join('\n')).toMatch(
-    /files +\/etc\/key \(6 bytes, mode 0600, owner root, group 33\)\n +motd \(1 byte\)/,
+    /directories +\/srv \(mode 0750\)\n *files +\/etc\/key \(6 bytes, mode 0600, owner root, group 33\)\n +motd \(1 byte\)/,
   );
 });

@@ -60,15 +60,17 @@ function replyFields(reply: HelperReply): Field[] {
       Object.entries(reply.configuration).map(([name, value]) => `${printable(name)} = ${printable(value)}`),
     ],
     ['policies', describePolicies(reply)],
-    ['files', reply.files?.items.map(describeFile) ?? []],
+    ['directories', reply.directories?.items.map((each) => describeEntry(each, [])) ?? []],
+    ['files', reply.files?.items.map((each) => describeEntry(each, [count(each.size, 'byte')])) ?? []],
   ];
 }
 
-function describeFile({ path, size, mode, owner, group }: HelperFile): string {
+function describeEntry({ path, mode, owner, group }: HelperFile, size: readonly string[]): string {
   const attributes = Object.entries({ mode, owner, group })
     .filter(([, value]) => value !== '')
     .map(([name, value]) => `${name} ${value}`);
-  return printable(`${path} (${[count(size, 'byte'), ...attributes].join(', ')})`);
+  const details = [...size, ...attributes].join(', ');
+  return printable(details === '' ? path : `${path} (${details})`);
 }
 
 function describePolicies({ actionPolicies, opaPolicies }: HelperReply): string {

@@ -8,6 +8,8 @@ export interface ActivationFailure {
   readonly runId: RunId;
   /** A summary line followed by hook output. Untrusted: it may contain control characters. */
   readonly message: string;
+  /** True if the node could not restore its files or its workload. */
+  readonly rollbackFailed?: boolean | undefined;
 }
 
 export const maxActivationMessageBytes = 2_048;

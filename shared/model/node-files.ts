@@ -1,4 +1,4 @@
-// Defines the files that a helper can deliver to a node, and the rules that the provisioner and agents
+// Defines the files and directories that a helper can deliver to a node, and the rules that the provisioner and agents
 // both apply to them.
 
 import { posix } from 'node:path';
@@ -16,14 +16,18 @@ export interface NodeFile {
   readonly group: string;
 }
 
+/** A directory to create or adjust on a node. The defaults are those of a file, but a new directory gets 0755. */
+export type NodeDirectory = Omit<NodeFile, 'content'>;
+
 /** A broken rule. The description never contains file content. */
 export interface FileViolation {
-  /** `files`, or one field of one file such as `files[2].path`. */
+  /** `files` or `directories`, or one field of one entry such as `files[2].path`. */
   readonly field: string;
   readonly description: string;
 }
 
 export const defaultFileMode = 0o644;
+export const defaultDirectoryMode = 0o755;
 export const maxFiles = 1_000;
 export const maxFilesBytes = 16 * 2 ** 20;
 
@@ -36,27 +40,40 @@ const accountPattern = /^[\p{L}\p{N}_][\p{L}\p{N}_.@$\\ -]{0,63}$/u;
  *
  * @returns an empty list if the files are valid
  */
-export function checkNodeFiles(files: readonly NodeFile[]): FileViolation[] {
-  if (files.length > maxFiles) {
-    return [{ field: 'files', description: `has ${files.length} files; the limit is ${maxFiles}` }];
+export function checkNodeFiles(
+  files: readonly NodeFile[],
+  directories: readonly NodeDirectory[] = [],
+): FileViolation[] {
+  for (const [field, { length }] of Object.entries({ files, directories })) {
+    if (length > maxFiles)
+      return [{ field, description: `has ${length} ${field}; the limit is ${maxFiles}` }];
   }
   const bytes = files.reduce((sum, { content }) => sum + content.length, 0);
   if (bytes > maxFilesBytes) {
     return [{ field: 'files', description: `has ${bytes} bytes of content; the limit is 16 MiB` }];
   }
-  const violations = files.flatMap(checkFile);
+  const violations = [
+    ...files.flatMap((file, index) => checkEntry(file, 'files', index)),
+    ...directories.flatMap((directory, index) => checkEntry(directory, 'directories', index)),
+  ];
   if (violations.length > 0) return violations;
-  const conflict = findPathConflict(files.map(({ path }) => posix.normalize(path)));
+  const normalize = ({ path }: NodeDirectory) => posix.join(path, '.');
+  const conflict = findPathConflict(files.map(normalize), directories.map(normalize));
   return conflict === undefined ? [] : [{ field: 'files', description: conflict }];
 }
 
 /**
- * Finds a path that occurs twice, or that is both a file and the parent of another file.
+ * Finds a path that occurs twice, or that is both a file and a directory.
  *
- * @param paths normalised paths
+ * @param files normalised paths, as are `directories`
  * @returns a description of the first conflict, or undefined if there is none
  */
-export function findPathConflict(paths: readonly string[]): string | undefined {
+export function findPathConflict(
+  files: readonly string[],
+  directories: readonly string[] = [],
+): string | undefined {
+  const paths = [...files, ...directories];
+  const filePaths = new Set(files);
   const seen = new Set<string>();
   for (const path of paths) {
     if (seen.has(path)) return `${path} would be written twice`;
@@ -65,32 +82,36 @@ export function findPathConflict(paths: readonly string[]): string | undefined {
   for (const path of paths) {
     for (let end = path.indexOf('/', 1); end !== -1; end = path.indexOf('/', end + 1)) {
       const parent = path.slice(0, end);
-      if (seen.has(parent)) return `${parent} would be both a file and the directory of ${path}`;
+      if (filePaths.has(parent)) return `${parent} would be both a file and the directory of ${path}`;
     }
   }
   return undefined;
 }
 
-function checkFile({ path, mode, owner, group }: NodeFile, index: number): FileViolation[] {
+function checkEntry(
+  { path, mode, owner, group }: NodeDirectory,
+  list: 'files' | 'directories',
+  index: number,
+): FileViolation[] {
   const problems = {
-    path: findPathProblem(path),
+    path: findPathProblem(path, list === 'files'),
     mode: mode !== undefined && mode > 0o7777 ? 'must be between 0000 and 7777' : undefined,
     owner: findAccountProblem(owner),
     group: findAccountProblem(group),
   };
   return Object.entries(problems).flatMap(([name, description]) =>
-    description === undefined ? [] : [{ field: `files[${index}].${name}`, description }],
+    description === undefined ? [] : [{ field: `${list}[${index}].${name}`, description }],
   );
 }
 
-function findPathProblem(path: string): string | undefined {
+function findPathProblem(path: string, isFile: boolean): string | undefined {
   if (path === '') return 'is required';
   if (/\p{Cc}/u.test(path)) return 'must not contain control characters';
   if (Buffer.byteLength(path) > maxPathBytes) return `is longer than ${maxPathBytes} bytes`;
   const names = path.split('/');
   if (names.includes('..')) return `${path} must not contain ".."`;
   if (names[0] === '~') return `${path} starts with "~", which is not expanded; use an absolute path`;
-  if (names.at(-1) === '' || names.at(-1) === '.') return `${path} names a directory, not a file`;
+  if (isFile && (names.at(-1) === '' || names.at(-1) === '.')) return `${path} names a directory, not a file`;
   if (names.some((name) => Buffer.byteLength(name) > maxNameBytes)) {
     return `has a component that is longer than ${maxNameBytes} bytes`;
   }

@@ -97,3 +97,15 @@ test('files are hashed last, and an empty list leaves the digest unchanged', () 
   expect(digestOf({ files: { items } })).toBe(createHash('sha256').update(expected).digest('hex'));
   expect(digestOf({ ...request, files: { items: [] } })).toBe(digestOf(request));
 });
+
+test('directories follow the files, whose count is then hashed even if it is zero', () => {
+  const directories = { items: [{ path: '/d', mode: 0o750, owner: 'app', group: '' }] };
+  const expected = Buffer.concat([
+    ...Array.from({ length: 11 }, () => count(0)),
+    count(1),
+    ...['/d', '0750', 'app', ''].map(field),
+  ]);
+  expect(configurationDigest(ConfigureRequest.fromPartial({ directories }))).toEqual(
+    createHash('sha256').update(expected).digest(),
+  );
+});

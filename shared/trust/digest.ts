@@ -2,7 +2,7 @@
 // compare the results.
 
 import { createHash, type Hash } from 'node:crypto';
-import type { ConfigureRequest, File } from '../gen/slipway/node/v1/node.js';
+import type { ConfigureRequest, Directory, File } from '../gen/slipway/node/v1/node.js';
 
 /**
  * Returns the SHA-256 of the request, as specified on ConfigureRequest in node.proto.
@@ -21,17 +21,20 @@ export function configurationDigest(request: ConfigureRequest): Buffer {
   addBytes(hash, Buffer.from(request.serverJwt));
   addMap(hash, request.actionPolicies);
   addMap(hash, request.opaPolicies);
-  addFiles(hash, request.files?.items ?? []);
+  const files = request.files?.items ?? [];
+  const directories = request.directories?.items ?? [];
+  // Empty lists at the end add nothing, so agents that predate them compute the same digest.
+  if (files.length + directories.length > 0) addEntries(hash, files);
+  if (directories.length > 0) addEntries(hash, directories);
   return hash.digest();
 }
 
-/** An empty list adds nothing, so agents that predate files compute the same digest. */
-function addFiles(hash: Hash, files: readonly File[]): void {
-  if (files.length === 0) return;
-  hash.update(number(files.length));
-  for (const { path, content, mode, owner, group } of files) {
+function addEntries(hash: Hash, entries: readonly (File | Directory)[]): void {
+  hash.update(number(entries.length));
+  for (const entry of entries) {
+    const { path, mode, owner, group } = entry;
     addBytes(hash, Buffer.from(path));
-    addBytes(hash, content);
+    if ('content' in entry) addBytes(hash, entry.content);
     addBytes(hash, Buffer.from(mode === undefined ? '' : mode.toString(8).padStart(4, '0')));
     addBytes(hash, Buffer.from(owner));
     addBytes(hash, Buffer.from(group));

@@ -226,6 +226,7 @@ const emptyConfiguration = {
   actionPolicies: new Map(),
   opaPolicies: new Map(),
   files: [],
+  directories: [],
 };
 
 describe('a reply from a node', () => {

@@ -17,6 +17,7 @@ export function agentConfiguration(changes: Partial<Configuration> = {}): Config
     actionPolicies: new Map(),
     opaPolicies: new Map(),
     files: [],
+    directories: [],
     ...changes,
   };
 }

@@ -1,6 +1,6 @@
 // Builds and formats the result of `slipway agent status`.
 
-import type { NodeState } from '../../../shared/agent/state/node-state.js';
+import type { ActivationFailure, NodeState } from '../../../shared/agent/state/node-state.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { productVersion } from '../../../shared/telemetry/version.js';
 
@@ -36,7 +36,7 @@ export interface AgentStatus {
   readonly runId: string | undefined;
   readonly configurationDigest: string | undefined;
   readonly files: readonly string[];
-  readonly activationFailure: { readonly runId: string; readonly message: string } | undefined;
+  readonly activationFailure: ActivationFailure | undefined;
   readonly listen?: string;
   readonly streamOpen?: boolean | undefined;
   readonly lastReport?: LastReport | undefined;

@@ -76,10 +76,31 @@ describe('a rollback', wait, () => {
   ])('restores files, modes and directories if %s', async (_name, hooks, message) => {
     const harness = new LinuxAgentHarness();
     const { before, next } = await configured(harness);
-    harness.hooks = hooks;
+    harness.hooks = { ...hooks, rollback: 'true' };
     expect(await harness.provision(next)).toBe(false);
     expect(harness.snapshot()).toEqual(before);
     expect(await harness.failure()).toMatch(message);
+    expect(await harness.rollbackFailed()).toBe(false);
+  });
+
+  test.each([
+    [
+      'rollback',
+      { rollback: 'yes down | head -n 999; exit 4' },
+      /^rollback failed: hooks.rollback exited with code 4\n/,
+    ],
+    ['activate, run in its place,', {}, /^rollback failed: hooks.activate exited with code 3\n/],
+  ])('is reported as failed, with both causes, if %s fails', async (_name, hooks, summary) => {
+    const harness = new LinuxAgentHarness();
+    const { next } = await configured(harness);
+    harness.hooks = { activate: 'yes | head -n 999; echo cause; exit 3', ...hooks };
+    await harness.provision(next);
+    await harness.boot();
+    const failure = (await harness.failure()) ?? '';
+    expect(failure).toMatch(summary);
+    expect(failure).toMatch(/\nbefore that: hooks.activate exited with code 3\n.*cause$/s);
+    expect(Buffer.byteLength(failure)).toBeLessThanOrEqual(2_048);
+    expect(await harness.rollbackFailed()).toBe(true);
   });
 
   test.runIf(mayMount)('works if the target and the state are on different file systems', async () => {

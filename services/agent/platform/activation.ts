@@ -1,7 +1,7 @@
 // Activates a committed configuration: installs its files, runs the hooks, and rolls back if either fails.
 // The journal records each step, so the next start continues wherever a crash or a reboot interrupted it.
 
-import { existsSync, renameSync, rmSync } from 'node:fs';
+import { rmSync } from 'node:fs';
 import { stagingDirectory } from '../../../shared/agent/state/layout.js';
 import {
   type CommittedConfiguration,
@@ -16,16 +16,22 @@ import type { Logger } from '../../../shared/telemetry/logger.js';
 import { clip } from '../../../shared/text.js';
 import {
   backupDirectory,
+  discardDisplaced,
   installFiles,
+  keepNeededBackups,
   planTransaction,
   prepareFiles,
   restoreFiles,
+  type WarnAbout,
 } from './file-transaction.js';
 import { lastBytes } from './hook-output.js';
 import type { HookResult, Hooks } from './hooks.js';
 import { type Journal, readJournal, type Transaction, writeJournal } from './journal.js';
+import { readMachineId } from './machine-id.js';
+import { lstatIfExists } from './paths.js';
 import { killGroup } from './process-group.js';
 import { ProgressFile, recordProgress } from './progress-file.js';
+import { Targets } from './targets.js';
 import { type Directories, WritePolicy } from './write-policy.js';
 
 export interface ActivationOptions {
@@ -118,12 +124,16 @@ export class Activation {
   /** @returns a description of the failure, or undefined if the files are in place */
   #install(configuration: CommittedConfiguration): string | undefined {
     try {
-      const { created, transaction: resumed } = this.#journal;
       const policy = new WritePolicy(this.#options.directories);
+      const targets = new Targets(policy, this.#journal, configuration.directories ?? []);
       this.#progress.begin();
-      let transaction = resumed ?? this.#save(planTransaction(configuration, created, policy));
+      let transaction = this.#journal.transaction ?? this.#save(planTransaction(configuration, targets));
       if (transaction.phase === 'PREPARING') {
-        prepareFiles(transaction, configuration, this.#stateDir);
+        prepareFiles(transaction, configuration, {
+          stateDir: this.#stateDir,
+          targets,
+          warnAbout: this.#warnAbout,
+        });
         transaction = this.#save({ ...transaction, phase: 'INSTALLING' });
       }
       installFiles(transaction);
@@ -181,12 +191,26 @@ export class Activation {
     signal.throwIfAborted();
   }
 
-  #commit({ changes }: Transaction): void {
+  readonly #warnAbout: WarnAbout = (path) => (problem) =>
+    this.#options.log.warn(
+      { event: 'file_metadata_lost', path, why: problem },
+      'a file could not keep all its permissions and attributes',
+    );
+
+  #commit(transaction: Transaction): void {
+    const { changes, directories } = transaction;
+    discardDisplaced(transaction, this.#journal);
     const before = new Set(this.#journal.created);
     const created = changes
       .filter(({ path, action }) => action === 'CREATE' || (action === 'REPLACE' && before.has(path)))
       .map(({ path }) => path);
-    this.#journal = { created, has_activated: true };
+    const ownDirectories = new Set([...(this.#journal.created_directories ?? []), ...directories]);
+    this.#journal = {
+      created,
+      created_directories: [...ownDirectories].filter((path) => lstatIfExists(path)?.isDirectory()),
+      machine_id: readMachineId(),
+      has_activated: true,
+    };
     this.#save(undefined);
   }
 
@@ -197,22 +221,23 @@ export class Activation {
       phase,
       failure = 'activation failed, and the cause could not be recorded',
     } = transaction;
-    const problems = restoreFiles(transaction, this.#stateDir);
+    const unrestored = restoreFiles(transaction, this.#stateDir, this.#warnAbout);
+    const problems = unrestored.map(({ description }) => description);
     const { configuration } = this.#store.state;
     if (configuration?.runId === runId && configuration.status === 'COMMITTED') {
       // On a full disk, this frees the space that recording the failure needs.
       rmSync(stagingDirectory(this.#stateDir, configuration.staging), { recursive: true, force: true });
       const note =
         problems.length === 0 ? '' : `rollback incomplete: ${clip(problems.join('; '), maxSummaryBytes)}\n`;
-      await this.#recordFailure(configuration, note + failure);
+      await this.#recordFailure(configuration, note + failure, problems.length > 0);
     }
     this.#save(undefined);
-    const backups = backupDirectory(this.#stateDir);
-    if (problems.length > 0 && existsSync(backups)) {
-      renameSync(backups, `${backups}-${runId}`);
+    // A backup can be a hard link to the restored file, so the hook must not find it still there.
+    const backups = keepNeededBackups(this.#stateDir, runId, unrestored);
+    if (problems.length > 0) {
       const paths = transaction.changes.map(({ path }) => path);
       log.error(
-        { event: 'restore_failed', run_id: runId, problems, backups: `${backups}-${runId}`, paths },
+        { event: 'restore_failed', run_id: runId, problems, backups, paths },
         'some files could not be restored',
       );
     }
@@ -222,24 +247,36 @@ export class Activation {
 
   /** Runs hooks.rollback. Without one, a configuration that worked before is activated again. */
   async #restoreWorkload(runId: string): Promise<void> {
-    const { hooks, signal, log } = this.#options;
+    const { hooks, signal, clock, log } = this.#options;
     const hook = hooks.has('rollback') || !this.#journal.has_activated ? 'rollback' : 'activate';
     const result = await hooks.run(hook, { SLIPWAY_RUN_ID: runId }, signal);
-    if (result.failure !== undefined)
-      log.error(
-        { event: 'rollback_hook_failed', run_id: runId },
-        `after the rollback, ${describeFailure(hook, result)}`,
-      );
+    if (result.failure === undefined) return;
+    await sleep(clock, rebootSignalWaitMs, signal);
+    await this.#waitIfShuttingDown();
+    const failure = describeFailure(hook, result);
+    log.error({ event: 'rollback_hook_failed', run_id: runId }, `after the rollback, ${failure}`);
+    await this.#store.save((state) => {
+      const recorded = state.activationFailure;
+      if (recorded?.runId !== runId) return state;
+      const message = [`rollback failed: ${failure}`, `before that: ${recorded.message}`]
+        .map(halve)
+        .join('\n');
+      return { ...state, activationFailure: { ...recorded, message, rollbackFailed: true } };
+    });
   }
 
-  async #recordFailure({ runId }: CommittedConfiguration, failure: string): Promise<void> {
+  async #recordFailure(
+    { runId }: CommittedConfiguration,
+    failure: string,
+    isIncomplete = false,
+  ): Promise<void> {
     const { clock, log } = this.#options;
     const message = clip(failure, maxMessageBytes);
     await this.#store.save(
       (state): NodeState => ({
         ...withStage(state, runId, 'FAILED', clock.now()),
         configuration: undefined,
-        activationFailure: { runId, message },
+        activationFailure: { runId, message, ...(isIncomplete && { rollbackFailed: true }) },
       }),
     );
     log.error(
@@ -254,6 +291,14 @@ export class Activation {
     this.#journal = journal;
     return transaction;
   }
+}
+
+/** Shortens a failure to half of a message, keeping its first line and the end of the output. */
+function halve(failure: string): string {
+  const [firstLine = '', ...output] = failure.split('\n');
+  const summary = clip(firstLine, maxSummaryBytes);
+  const room = maxMessageBytes / 2 - Buffer.byteLength(summary) - 2;
+  return `${summary}\n${lastBytes(output.join('\n'), room)}`.trim();
 }
 
 function describeFailure(hook: string, { failure, output }: HookResult, activateOutput = ''): string {

@@ -1,26 +1,28 @@
 // Turns a configuration into the list of files to install, and refuses it if installing would fail.
 
-import { lstatSync, type Stats, statfsSync, statSync } from 'node:fs';
+import { statfsSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
-import type { FilePlanRequest } from '../../../shared/agent/core/platform.js';
+import type { FilePlan, FilePlanRequest } from '../../../shared/agent/core/platform.js';
 import { RefusedError, type Violation } from '../../../shared/agent/core/refusal.js';
-import type { FileContent } from '../../../shared/agent/state/files.js';
+import type { DirectoryPlan, FileContent } from '../../../shared/agent/state/files.js';
 import { csrFile, csrKeyFile, seedFile } from '../../../shared/agent/state/layout.js';
 import { messageOf } from '../../../shared/errors.js';
-import { defaultFileMode, findPathConflict, type NodeFile } from '../../../shared/model/node-files.js';
+import { findPathConflict, type NodeDirectory } from '../../../shared/model/node-files.js';
 import { Accounts } from './accounts.js';
-import { findDirectoryProblem, nearestExisting } from './paths.js';
+import { readJournal } from './journal.js';
+import { nearestExisting } from './paths.js';
+import { Targets } from './targets.js';
 import { type Directories, WritePolicy } from './write-policy.js';
 
 /** More violations would only lengthen the error message. */
 const maxViolations = 10;
 
 /**
- * Returns the files with absolute paths that contain no symbolic links, and with numeric owners.
+ * Returns the files and directories with absolute paths that contain no symbolic links, and with numeric owners.
  *
  * @throws RefusedError if a path, an owner or a group is not acceptable; an ENOSPC error if a disk is too full
  */
-export async function planFiles(request: FilePlanRequest, directories: Directories): Promise<FileContent[]> {
+export async function planFiles(request: FilePlanRequest, directories: Directories): Promise<FilePlan> {
   const policy = new WritePolicy(directories);
   const accounts = new Accounts();
   const absolute = (path: string) => resolve(directories.config_dir, path);
@@ -34,27 +36,56 @@ export async function planFiles(request: FilePlanRequest, directories: Directori
     }
   };
 
+  const locate = async (field: string, { path, mode, owner, group }: NodeDirectory) => {
+    const target = await attempt(`${field}.path`, () => policy.resolve(absolute(path)));
+    const uid = await attempt(`${field}.owner`, () => resolveAccount(accounts, 'user', owner));
+    const gid = await attempt(`${field}.group`, () => resolveAccount(accounts, 'group', group));
+    return target === undefined ? undefined : { path: target, mode, uid, gid };
+  };
+
+  const declared = new Map<string, DirectoryPlan>();
+  for (const [index, directory] of request.helperDirectories.entries()) {
+    const field = `directories[${index}]`;
+    const plan = await locate(field, directory);
+    if (plan !== undefined) declared.set(field, plan);
+    if (!isRoot() && ((directory.mode ?? 0o700) & 0o700) !== 0o700) {
+      const description = 'the agent does not run as root, so the mode must give the owner full access';
+      violations.push({ field: `${field}.mode`, description });
+    }
+  }
+  const planned = [...declared.values()];
+  const targets = new Targets(policy, readJournal(directories.state_dir), planned);
+  for (const [field, plan] of declared)
+    await attempt(`${field}.path`, () => targets.check(plan, 'directory'));
+
   const files: FileContent[] = [];
+  const add = (file: FileContent) => {
+    targets.check(file, 'file');
+    files.push(file);
+  };
   if ((await attempt('ssl_dir', () => policy.resolve(absolute(request.sslFolder)))) !== undefined) {
     for (const file of await standardFiles(request)) {
-      const target = await attempt('config_dir', () => checkTarget(policy.resolve(absolute(file.path))));
-      if (target !== undefined) files.push({ ...file, path: target.path });
+      await attempt('config_dir', () =>
+        add({ ...file, path: policy.resolve(absolute(file.path)), uid: process.geteuid?.() }),
+      );
     }
   }
   for (const [index, file] of request.helperFiles.entries()) {
-    const field = `files[${index}]`;
-    const target = await attempt(`${field}.path`, () => checkTarget(policy.resolve(absolute(file.path))));
-    const uid = await attempt(`${field}.owner`, () => resolveAccount(accounts, 'user', file.owner));
-    const gid = await attempt(`${field}.group`, () => resolveAccount(accounts, 'group', file.group));
-    if (target !== undefined) files.push(withDefaults(file, target, uid, gid));
+    const plan = await locate(`files[${index}]`, file);
+    if (plan !== undefined)
+      await attempt(`files[${index}].path`, () => add({ ...plan, content: file.content }));
   }
-  const conflict = findPathConflict(files.map(({ path }) => path));
+  if (violations.length === 0) await attempt('files', () => targets.obsoleteFiles(files));
+  const conflict = findPathConflict(
+    files.map(({ path }) => path),
+    planned.map(({ path }) => path),
+  );
   if (conflict !== undefined) violations.push({ field: 'files', description: conflict });
   if (violations.length > 0) {
     throw new RefusedError({ reason: 'ARGUMENT_INVALID', violations: violations.slice(0, maxViolations) });
   }
   checkFreeSpace(files, directories.state_dir);
-  return files;
+  return { files, directories: planned };
 }
 
 /** Returns the node's own keys, then the settings, credentials and policies, in Choria Server's layout. */
@@ -75,19 +106,6 @@ async function standardFiles({ standardFiles: files, readOwnKeys }: FilePlanRequ
   ];
 }
 
-interface Target {
-  readonly path: string;
-  readonly existing: Stats | undefined;
-}
-
-function checkTarget(path: string): Target {
-  const existing = lstatSync(path, { throwIfNoEntry: false });
-  if (existing?.isFile() === false) throw new Error(`${path} exists and is not a regular file`);
-  const problem = findDirectoryProblem(dirname(path));
-  if (problem !== undefined) throw new Error(problem);
-  return { path, existing };
-}
-
 function isRoot(): boolean {
   return process.geteuid?.() === 0;
 }
@@ -104,18 +122,6 @@ async function resolveAccount(
   throw new Error(
     `the agent does not run as root, so it cannot give a file to ${kind} ${JSON.stringify(account)}`,
   );
-}
-
-/** Defaults the mode and owner to those of the existing file, except for setuid, setgid and sticky bits. */
-function withDefaults(file: NodeFile, { path, existing }: Target, uid?: number, gid?: number): FileContent {
-  const previousOwner = isRoot() ? existing : undefined;
-  return {
-    path,
-    content: file.content,
-    mode: file.mode ?? (existing === undefined ? defaultFileMode : existing.mode & 0o777),
-    uid: uid ?? previousOwner?.uid,
-    gid: gid ?? previousOwner?.gid,
-  };
 }
 
 /** Each file needs room twice: staged in the state directory, and at its target beside the old version. */

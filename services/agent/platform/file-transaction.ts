@@ -4,79 +4,146 @@
 // handled between two steps and not within one.
 
 import { createHash } from 'node:crypto';
-import { existsSync, lstatSync, mkdirSync, readFileSync, renameSync, rmdirSync, rmSync } from 'node:fs';
+import {
+  existsSync,
+  lstatSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmdirSync,
+  rmSync,
+  unlinkSync,
+} from 'node:fs';
 import { dirname, join } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
 import { stagedPath, stateDirectory } from '../../../shared/agent/state/layout.js';
-import type { CommittedConfiguration } from '../../../shared/agent/state/node-state.js';
+import type { CommittedConfiguration, ManifestFile } from '../../../shared/agent/state/node-state.js';
 import { errorCode, messageOf } from '../../../shared/errors.js';
-import { defaultFileMode } from '../../../shared/model/node-files.js';
-import type { Transaction } from './journal.js';
-import { missingDirectories } from './paths.js';
-import { createFile, duplicateFile, setDirectoryMode, syncDirectory, withPinnedParent } from './safe-fs.js';
-import type { WritePolicy } from './write-policy.js';
+import { defaultDirectoryMode, defaultFileMode } from '../../../shared/model/node-files.js';
+import type { Journal, Transaction } from './journal.js';
+import { withoutGroupAccess } from './metadata.js';
+import { isWithin, lstatIfExists, missingDirectories } from './paths.js';
+import {
+  createFile,
+  createSuccessor,
+  duplicateFile,
+  setDirectoryAttributes,
+  syncDirectory,
+  type Warn,
+  withPinnedParent,
+  withRegularFile,
+} from './safe-fs.js';
+import type { Targets } from './targets.js';
 
-const directoryMode = 0o755;
+/** Returns the function that receives the reasons why a file lost some of its metadata. */
+export type WarnAbout = (path: string) => Warn;
 
 /**
  * Lists the changes that install a configuration. Changes nothing.
  *
- * @param created the files that earlier configurations created; those that this one lacks are removed
  * @throws Error if a target may no longer be written
  */
 export function planTransaction(
-  { runId, files }: CommittedConfiguration,
-  created: readonly string[],
-  policy: WritePolicy,
+  { runId, files, directories = [] }: CommittedConfiguration,
+  targets: Targets,
 ): Transaction {
-  const statOf = (path: string) => lstatSync(path, { throwIfNoEntry: false });
-  const paths = new Set(files.map(({ path }) => path));
-  const writes = [...paths].map((path) => {
-    if (policy.resolve(path) !== path || statOf(path)?.isFile() === false) {
-      throw new Error(`${path} is no longer a regular file`);
-    }
-    return { path, action: statOf(path) === undefined ? 'CREATE' : 'REPLACE' } as const;
-  });
-  const removals = created
-    .filter((path) => !paths.has(path) && policy.allows(path) && statOf(path)?.isFile())
+  for (const { path } of [...files, ...directories]) {
+    if (targets.policy.resolve(path) !== path) throw new Error(`${path} now leads through a symbolic link`);
+  }
+  const obstacles = [
+    ...files.map((file) => targets.check(file, 'file')),
+    ...directories.map((directory) => targets.check(directory, 'directory')),
+  ];
+  const displaced = [...new Set(obstacles)].filter((path) => path !== undefined);
+  const writes = files.map(
+    ({ path }) => ({ path, action: lstatIfExists(path)?.isFile() ? 'REPLACE' : 'CREATE' }) as const,
+  );
+  const removals = targets
+    .obsoleteFiles(files)
+    .filter((path) => !displaced.some((obstacle) => isWithin(path, obstacle)))
     .map((path) => ({ path, action: 'REMOVE' }) as const);
+  const needed = [...files.map(({ path }) => dirname(path)), ...directories.map(({ path }) => path)];
+  const replacingFiles = displaced.filter((path) => lstatSync(path).isFile());
   return {
     run_id: runId,
     phase: 'PREPARING',
     changes: [...writes, ...removals],
-    directories: [...new Set(writes.flatMap(({ path }) => missingDirectories(dirname(path))))],
+    directories: [...new Set([...replacingFiles, ...needed.flatMap(missingDirectories)])],
+    adjusted: directories.flatMap(({ path }) => {
+      const stats = lstatIfExists(path);
+      return stats?.isDirectory()
+        ? [{ path, mode: stats.mode & 0o7777, uid: stats.uid, gid: stats.gid }]
+        : [];
+    }),
+    displaced,
   };
 }
 
-/** Backs up the old files and writes each new one beside its target. This is the step that needs disk space. */
+/**
+ * Sets up the directories, backs up the old files and writes each new one beside its target. This is the step that
+ * needs disk space.
+ */
 export function prepareFiles(
   transaction: Transaction,
   configuration: CommittedConfiguration,
-  stateDir: string,
+  { stateDir, targets, warnAbout }: { stateDir: string; targets: Targets; warnAbout: WarnAbout },
 ): void {
-  for (const directory of transaction.directories) {
-    withPinnedParent(directory, (pinned) => {
-      mkdirSync(pinned, { recursive: true, mode: directoryMode });
-      setDirectoryMode(pinned, directoryMode);
-    });
-  }
+  prepareDirectories(transaction, configuration, targets);
   mkdirSync(backupDirectory(stateDir), { recursive: true, mode: 0o700 });
   for (const [index, { path, action }] of transaction.changes.entries()) {
     if (action !== 'CREATE')
-      withPinnedParent(path, (pinned) => duplicateFile(pinned, backupPath(stateDir, index)));
+      withPinnedParent(path, (pinned) => duplicateFile(pinned, backupPath(stateDir, index), warnAbout(path)));
   }
   syncDirectory(backupDirectory(stateDir));
   syncDirectory(stateDirectory(stateDir));
-  for (const [index, { path, sha256, mode = defaultFileMode, uid, gid }] of configuration.files.entries()) {
+  for (const [index, file] of configuration.files.entries()) {
     const content = readFileSync(stagedPath(stateDir, configuration.staging, index));
-    if (createHash('sha256').update(content).digest('hex') !== sha256) {
-      throw new Error(`the staged copy of ${path} is damaged`);
+    if (createHash('sha256').update(content).digest('hex') !== file.sha256) {
+      throw new Error(`the staged copy of ${file.path} is damaged`);
     }
-    withPinnedParent(temporaryPath(path, index), (temporary) => {
-      rmSync(temporary, { force: true });
-      createFile(temporary, content, { mode, uid, gid });
-    });
+    prepareFile(file, index, content, targets, warnAbout(file.path));
   }
   syncParents(transaction);
+}
+
+function prepareDirectories(
+  transaction: Transaction,
+  { directories: declared = [] }: CommittedConfiguration,
+  targets: Targets,
+): void {
+  for (const [index, path] of transaction.displaced.entries()) {
+    withPinnedParent(path, (pinned) => {
+      const aside = asidePath(pinned, transaction, index);
+      if (!existsSync(aside)) renameSync(pinned, aside);
+    });
+  }
+  for (const path of transaction.directories) {
+    const attributes = declared.find((each) => each.path === path);
+    withPinnedParent(path, (pinned) => {
+      mkdirSync(pinned, { recursive: true, mode: 0o700 });
+      // Another user may have created it first.
+      targets.assertTrustedDirectory(path, attributes?.uid);
+      // By default, a setgid bit that was inherited from the parent is kept.
+      const mode = attributes?.mode ?? defaultDirectoryMode | (lstatSync(pinned).mode & 0o2000);
+      setDirectoryAttributes(pinned, { ...attributes, mode });
+    });
+  }
+  for (const each of declared) withPinnedParent(each.path, (pinned) => setDirectoryAttributes(pinned, each));
+}
+
+function prepareFile(file: ManifestFile, index: number, content: Buffer, targets: Targets, warn: Warn): void {
+  withPinnedParent(file.path, (target) => {
+    const temporary = temporaryPath(target, index);
+    const create = (mode: number) => createFile(temporary, content, { ...file, mode: file.mode ?? mode });
+    rmSync(temporary, { force: true });
+    if (!existsSync(target)) return create(defaultFileMode);
+    withRegularFile(target, (original, stats) => {
+      if (!targets.isPlanted(file, stats)) return createSuccessor(temporary, content, file, original, warn);
+      warn(`it belonged to user ${stats.uid} in a shared directory; set its owner in the helper's reply`);
+      create(withoutGroupAccess(defaultFileMode & stats.mode));
+    });
+  });
 }
 
 /** Renames the prepared files over their targets and removes the obsolete ones. */
@@ -92,47 +159,114 @@ export function installFiles(transaction: Transaction): void {
   syncParents(transaction);
 }
 
+/** Deletes the files and directories that the transaction displaced. Anything that Slipway did not create stays. */
+export function discardDisplaced(
+  transaction: Transaction,
+  { created, created_directories = [] }: Journal,
+): void {
+  for (const [index, root] of transaction.displaced.entries()) {
+    const own = [...created, ...created_directories].filter((path) => isWithin(path, root));
+    // The reverse order puts each entry before its directory.
+    for (const path of own.sort().reverse()) {
+      try {
+        withPinnedParent(asidePath(root, transaction, index) + path.slice(root.length), (pinned) =>
+          lstatSync(pinned).isDirectory() ? rmdirSync(pinned) : unlinkSync(pinned),
+        );
+      } catch {
+        // It is already gone, or it holds something else by now.
+      }
+    }
+  }
+}
+
+/** A path that a rollback could not restore. */
+export interface RestoreProblem {
+  readonly description: string;
+  /** The backup that holds the previous version, if there is one. */
+  readonly backup?: string | undefined;
+}
+
 /**
- * Restores the files as they were before the transaction. A file that cannot be restored does not stop the
- * others, because the node must still return to provisioning mode.
- *
- * @returns a description of each file that could not be restored
+ * Restores the files and directories as they were before the transaction. A path that cannot be restored does not
+ * stop the others, because the node must still return to provisioning mode.
  */
-export function restoreFiles(transaction: Transaction, stateDir: string): string[] {
-  const problems: string[] = [];
-  const attempt = (path: string, action: (pinned: string) => void, ignored: readonly string[]) => {
+export function restoreFiles(
+  transaction: Transaction,
+  stateDir: string,
+  warnAbout: WarnAbout,
+): RestoreProblem[] {
+  const problems: RestoreProblem[] = [];
+  const attempt = (
+    path: string,
+    action: (pinned: string) => void,
+    ignored: readonly string[],
+    backup?: string,
+  ) => {
     try {
       withPinnedParent(path, action);
     } catch (error) {
-      if (!ignored.includes(errorCode(error) ?? '')) problems.push(`${path}: ${messageOf(error)}`);
+      if (!ignored.includes(errorCode(error) ?? ''))
+        problems.push({ description: `${path}: ${messageOf(error)}`, backup });
     }
   };
-  const remove = (pinned: string) => rmSync(pinned, { force: true });
+  const absent = ['ENOENT', 'ENOTDIR'];
+  const remove = (pinned: string) => lstatSync(pinned).isDirectory() || unlinkSync(pinned);
   const changes = [...transaction.changes.entries()];
   const targetsChanged = transaction.phase !== 'PREPARING';
 
   // Removals come first, because they free the space that restoring may need.
   for (const [index, { path, action }] of changes) {
-    attempt(temporaryPath(path, index), remove, ['ENOENT']);
-    if (targetsChanged && action === 'CREATE') attempt(path, remove, ['ENOENT']);
+    attempt(temporaryPath(path, index), remove, absent);
+    if (targetsChanged && action === 'CREATE') attempt(path, remove, absent);
   }
   for (const [index, { path, action }] of changes) {
     if (!targetsChanged || action === 'CREATE') continue;
+    const backup = backupPath(stateDir, index);
     attempt(
       path,
-      (target) => restoreFile(backupPath(stateDir, index), target, temporaryPath(target, index)),
+      (target) => restoreFile(backup, target, temporaryPath(target, index), warnAbout(path)),
       [],
+      backup,
     );
   }
   // A directory that a hook has put other files into stays.
   for (const directory of transaction.directories.toReversed())
-    attempt(directory, rmdirSync, ['ENOENT', 'ENOTEMPTY']);
+    attempt(directory, rmdirSync, [...absent, 'ENOTEMPTY']);
+  for (const [index, path] of transaction.displaced.entries())
+    attempt(path, (pinned) => renameSync(asidePath(pinned, transaction, index), pinned), ['ENOENT']);
+  for (const previous of transaction.adjusted)
+    attempt(previous.path, (pinned) => setDirectoryAttributes(pinned, previous), []);
   try {
     syncParents(transaction);
   } catch (error) {
-    problems.push(messageOf(error));
+    problems.push({ description: messageOf(error) });
   }
   return problems;
+}
+
+/**
+ * Ends a rollback: moves the backups of the files that were not restored to a directory of their own, and deletes
+ * the others.
+ *
+ * @returns that directory, or undefined if no backup is needed
+ */
+export function keepNeededBackups(
+  stateDir: string,
+  runId: string,
+  problems: readonly RestoreProblem[],
+): string | undefined {
+  const directory = backupDirectory(stateDir);
+  const needed = problems.flatMap(({ backup }) =>
+    backup !== undefined && existsSync(backup) ? [backup] : [],
+  );
+  if (needed.length === 0) {
+    rmSync(directory, { recursive: true, force: true });
+    return undefined;
+  }
+  for (const name of readdirSync(directory))
+    if (!needed.includes(join(directory, name))) rmSync(join(directory, name));
+  renameSync(directory, `${directory}-${runId}`);
+  return `${directory}-${runId}`;
 }
 
 /** Returns the directory with the previous versions of the files. It is only needed during a transaction. */
@@ -140,28 +274,42 @@ export function backupDirectory(stateDir: string): string {
   return join(stateDirectory(stateDir), 'backup');
 }
 
-function restoreFile(backup: string, target: string, temporary: string): void {
+function restoreFile(backup: string, target: string, temporary: string, warn: Warn): void {
   try {
-    duplicateFile(backup, temporary);
+    duplicateFile(backup, temporary, warn);
     renameSync(temporary, target);
+  } catch (error) {
+    // A file that cannot be replaced now may have resisted the installation too.
+    if (!isSameFile(backup, target)) throw error;
   } finally {
     // rename leaves both names if they are links to the same file.
     rmSync(temporary, { force: true });
   }
 }
 
+function isSameFile(first: string, second: string): boolean {
+  const read = (path: string) =>
+    withRegularFile(path, (descriptor, { mode, uid, gid }) => [mode, uid, gid, readFileSync(descriptor)]);
+  return lstatIfExists(second)?.isFile() === true && isDeepStrictEqual(read(first), read(second));
+}
+
+/** The run ID keeps other users from creating the name in advance. */
+function asidePath(path: string, { run_id: runId }: Transaction, index: number): string {
+  return join(dirname(path), `.slipway-${runId}-${index}.old`);
+}
+
 function backupPath(stateDir: string, index: number): string {
   return join(backupDirectory(stateDir), String(index));
 }
 
-/** The file is created in the target's directory so that it gets that directory's SELinux label and ACLs. */
+/** The file is created in the target's directory so that a new file gets that directory's SELinux label and ACLs. */
 function temporaryPath(target: string, index: number): string {
   return join(dirname(target), `.slipway-${index}.tmp`);
 }
 
-function syncParents({ changes, directories }: Transaction): void {
+function syncParents({ changes, directories, adjusted }: Transaction): void {
   const parents = new Set([...changes.map(({ path }) => path), ...directories].map((path) => dirname(path)));
-  for (const parent of parents) {
-    if (lstatSync(parent, { throwIfNoEntry: false })?.isDirectory()) syncDirectory(parent);
+  for (const parent of [...parents, ...directories, ...adjusted.map(({ path }) => path)]) {
+    if (lstatIfExists(parent)?.isDirectory()) syncDirectory(parent);
   }
 }

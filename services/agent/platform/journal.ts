@@ -1,7 +1,7 @@
 // Reads and writes the activation journal, from which an interrupted activation or rollback is resumed.
 
 import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { z } from 'zod';
 import { errorCode, messageOf } from '../../../shared/errors.js';
 import { StartError } from '../../../shared/process/start-error.js';
@@ -10,7 +10,7 @@ import { replaceFile } from './safe-fs.js';
 const transactionSchema = z.object({
   run_id: z.string(),
   /**
-   * PREPARING: backups and temporary files are being written, and no target has changed.
+   * PREPARING: backups and temporary files are being written, directories are being set up, and no file has been replaced.
    * INSTALLING: the temporary files are being renamed over their targets.
    * ACTIVATED: the files are in place and hooks.activate may have been started.
    */
@@ -21,12 +21,20 @@ const transactionSchema = z.object({
   changes: z.array(z.object({ path: z.string(), action: z.enum(['CREATE', 'REPLACE', 'REMOVE']) })),
   /** The directories that the transaction creates, parents first. */
   directories: z.array(z.string()),
+  /** The existing directories that the configuration declares, with their previous attributes. */
+  adjusted: z.array(z.object({ path: z.string(), mode: z.int(), uid: z.int(), gid: z.int() })).default([]),
+  /** Slipway's own files that become directories, and the reverse. They are renamed until the transaction ends. */
+  displaced: z.array(z.string()).default([]),
 });
 
 const journalSchema = z.object({
   format: z.literal(1),
   /** Installed files that did not exist before Slipway wrote them. Only these are ever removed. */
   created: z.array(z.string()),
+  /** Directories that Slipway created. One is removed only if a file takes its place. */
+  created_directories: z.array(z.string()).optional(),
+  /** The machine ID at the last successful activation. A different one reveals a cloned disk. */
+  machine_id: z.string().optional(),
   /** True once an activation has succeeded on this machine. */
   has_activated: z.boolean().default(false),
   transaction: transactionSchema.optional(),
@@ -43,13 +51,20 @@ function journalPath(stateDir: string): string {
 export function readJournal(stateDir: string): Journal {
   const path = journalPath(stateDir);
   try {
-    return journalSchema.parse(JSON.parse(readFileSync(path, 'utf8')));
+    const journal = journalSchema.parse(JSON.parse(readFileSync(path, 'utf8')));
+    // Older versions did not record directories, so those that hold Slipway's files count as its own.
+    return { created_directories: [...new Set(journal.created.flatMap(ancestors))], ...journal };
   } catch (cause) {
     if (errorCode(cause) === 'ENOENT') return { created: [], has_activated: false };
     const reason = cause instanceof z.ZodError ? z.prettifyError(cause) : messageOf(cause);
     const advice = 'restore it, or delete it to keep the installed files as they are';
     throw new StartError(`${path} is damaged or from a newer version; ${advice}: ${reason}`, { cause });
   }
+}
+
+function ancestors(path: string): string[] {
+  const parent = dirname(path);
+  return parent === dirname(parent) ? [] : [parent, ...ancestors(parent)];
 }
 
 /** Replaces the journal atomically and durably. */

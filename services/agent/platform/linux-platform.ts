@@ -4,9 +4,8 @@ import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import type { Facts } from '../../../shared/agent/core/inventory.js';
-import type { FilePlanRequest, Platform, SslFolder } from '../../../shared/agent/core/platform.js';
+import type { FilePlan, FilePlanRequest, Platform, SslFolder } from '../../../shared/agent/core/platform.js';
 import { UpgradeError } from '../../../shared/agent/core/refusal.js';
-import type { FileContent } from '../../../shared/agent/state/files.js';
 import { csrFile, csrKeyFile, seedFile, sslFolder } from '../../../shared/agent/state/layout.js';
 import { initialState, withdrawConfiguration } from '../../../shared/agent/state/node-state.js';
 import type { NodeStore } from '../../../shared/agent/state/node-store.js';
@@ -17,6 +16,7 @@ import { productVersion } from '../../../shared/telemetry/version.js';
 import { Activation } from './activation.js';
 import { type FactsSettings, readFactsJson } from './facts.js';
 import { planFiles } from './file-plan.js';
+import { hookEnvironment } from './hook-environment.js';
 import { Hooks, type HooksOptions } from './hooks.js';
 import { findReasonToReprovision, isClockSet } from './self-check.js';
 import type { Directories } from './write-policy.js';
@@ -50,7 +50,7 @@ export class LinuxPlatform implements Platform {
       commands: config.hooks,
       timeoutMs: config.hooks.timeout,
       logDirectory: config.state_dir,
-      env: { ...env, SLIPWAY_IDENTITY: identity, SLIPWAY_CONFIG_DIR: config.config_dir },
+      env: { ...hookEnvironment(env), SLIPWAY_IDENTITY: identity, SLIPWAY_CONFIG_DIR: config.config_dir },
       clock,
       log,
     });
@@ -90,7 +90,7 @@ export class LinuxPlatform implements Platform {
     return { ok: true, folder: folder === join(this.configDirectory, sslFolder) ? sslFolder : folder };
   }
 
-  planFiles(request: FilePlanRequest): Promise<FileContent[]> {
+  planFiles(request: FilePlanRequest): Promise<FilePlan> {
     return planFiles(request, this.#options.config);
   }
 

@@ -16,7 +16,7 @@ const maxLinks = 40;
 /**
  * Resolves the symbolic links in an absolute path. Components that do not exist are kept as they are.
  *
- * @throws Error if the path leads through a regular file, a dangling link, a link loop, or a link that belongs to
+ * @throws Error if the path leads through a dangling link, a link loop, or a link that belongs to
  *   neither root nor the agent's user. Another user could redirect a write with such a link.
  */
 export function canonicalPath(path: string): string {
@@ -43,18 +43,19 @@ export function canonicalPath(path: string): string {
   return resolveIn('/', path);
 }
 
-function lstatIfExists(path: string): Stats | undefined {
+/** Returns undefined if the path does not exist, which includes a path below a regular file. */
+export function lstatIfExists(path: string): Stats | undefined {
   try {
     return lstatSync(path);
   } catch (error) {
-    if (errorCode(error) === 'ENOENT') return undefined;
-    throw errorCode(error) === 'ENOTDIR' ? new Error(`${dirname(path)} is not a directory`) : error;
+    if (errorCode(error) === 'ENOENT' || errorCode(error) === 'ENOTDIR') return undefined;
+    throw error;
   }
 }
 
 /** Returns the directories on the way to `directory`, including itself, that do not exist. Parents come first. */
 export function missingDirectories(directory: string): string[] {
-  if (lstatSync(directory, { throwIfNoEntry: false }) !== undefined) return [];
+  if (lstatIfExists(directory) !== undefined) return [];
   return [...missingDirectories(dirname(directory)), directory];
 }
 

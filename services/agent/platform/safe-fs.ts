@@ -15,16 +15,22 @@ import {
   readlinkSync,
   renameSync,
   rmSync,
+  type Stats,
   writeFileSync,
 } from 'node:fs';
 import { basename, dirname } from 'node:path';
 import { errorCode, messageOf } from '../../../shared/errors.js';
+import { copyMetadata, withoutGroupAccess } from './metadata.js';
 
 export interface Attributes {
-  readonly mode: number;
+  readonly mode?: number | undefined;
   readonly uid?: number | undefined;
   readonly gid?: number | undefined;
 }
+
+export type Warn = (problem: string) => void;
+
+const createFlags = constants.O_WRONLY | constants.O_CREAT | constants.O_EXCL;
 
 /**
  * Opens the parent directory of `path` and calls `action` with an equivalent path that goes through the open
@@ -48,22 +54,81 @@ export function withPinnedParent<T>(path: string, action: (pinned: string) => T)
   });
 }
 
-/** Creates a file that must not exist yet, and syncs its content. It is private until it has its owner. */
+/**
+ * Creates a file that must not exist yet, and syncs its content. It is private until it has its owner.
+ *
+ * @param finish sets the permissions; by default it applies the mode
+ */
 export function createFile(
   path: string,
   content: string | Buffer,
-  attributes: Attributes,
-  modified?: Date,
+  { mode = 0o600, uid, gid }: Attributes,
+  finish = (descriptor: number): void => fchmodSync(descriptor, mode),
 ): void {
-  const { mode, uid, gid } = attributes;
-  withOpenFile(path, constants.O_WRONLY | constants.O_CREAT | constants.O_EXCL, (descriptor) => {
+  withOpenFile(path, createFlags, (descriptor) => {
     writeFileSync(descriptor, content);
     // chown clears the setuid and setgid bits, so it comes before chmod.
     if (uid !== undefined || gid !== undefined) fchownSync(descriptor, uid ?? -1, gid ?? -1);
-    fchmodSync(descriptor, mode);
-    if (modified !== undefined) futimesSync(descriptor, modified, modified);
+    finish(descriptor);
     fsyncSync(descriptor);
   });
+}
+
+/**
+ * Creates the file that will replace the open file `original`. It gets the original's ACL, extended attributes and
+ * label, and the original's mode, owner and group unless `wanted` sets them. It never gets the original's setuid,
+ * setgid and sticky bits or capabilities.
+ */
+export function createSuccessor(
+  path: string,
+  content: Buffer,
+  wanted: Attributes,
+  original: number,
+  warn: Warn,
+): void {
+  const stats = fstatSync(original);
+  const kept = assignableOwner(stats);
+  const owner = { uid: wanted.uid ?? kept.uid, gid: wanted.gid ?? kept.gid };
+  const inherited = stats.mode & 0o777;
+  const mode = wanted.mode ?? (owner.gid === undefined ? withoutGroupAccess(inherited) : inherited);
+  if (owner.gid === undefined) warn(`the agent's user is not in group ${stats.gid}`);
+  const copy = (from: number, to: number) => {
+    const { hasSameAcl, problem } = copyMetadata(from, to);
+    if (problem !== undefined) warn(problem);
+    // chown clears the capabilities, even if it changes nothing.
+    fchownSync(to, -1, -1);
+    fchmodSync(to, hasSameAcl ? mode : (wanted.mode ?? withoutGroupAccess(mode)));
+    futimesSync(to, new Date(), new Date());
+  };
+  if (mode === (stats.mode & 0o7777)) {
+    createFile(path, content, owner, (descriptor) => copy(original, descriptor));
+    return;
+  }
+  // The new content must not have the old mode even briefly, so the mode is changed on an empty template.
+  withOpenFile(path, createFlags, (template) => {
+    rmSync(path);
+    copy(original, template);
+    createFile(path, content, owner, (descriptor) => copy(template, descriptor));
+  });
+}
+
+/** Returns the file's owner and group, each only if this process may give a file to it. */
+function assignableOwner({ uid, gid }: Stats): Attributes {
+  if (process.geteuid?.() === 0) return { uid, gid };
+  return process.getgroups?.().includes(gid) ? { gid } : {};
+}
+
+/** Opens a file for reading without following a symbolic link. @throws Error if it is not a regular file */
+export function withRegularFile<T>(path: string, action: (descriptor: number, stats: Stats) => T): T {
+  return withOpenFile(
+    path,
+    constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK,
+    (descriptor) => {
+      const stats = fstatSync(descriptor);
+      if (!stats.isFile()) throw new Error(`${path} is not a regular file`);
+      return action(descriptor, stats);
+    },
+  );
 }
 
 /** Replaces a private file of the agent atomically and durably. */
@@ -76,29 +141,38 @@ export function replaceFile(path: string, content: string): void {
 
 /**
  * Makes `copy` a duplicate of the regular file `original`. A hard link is preferred, because it needs no space
- * and keeps ACLs and extended attributes.
+ * and keeps all metadata.
  */
-export function duplicateFile(original: string, copy: string): void {
+export function duplicateFile(original: string, copy: string, warn: Warn): void {
   rmSync(copy, { force: true });
   try {
     linkSync(original, copy);
   } catch {
-    withOpenFile(original, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK, (descriptor) => {
-      const stats = fstatSync(descriptor);
-      if (!stats.isFile()) throw new Error(`${original} is not a regular file`);
-      const owner = process.geteuid?.() === 0 ? { uid: stats.uid, gid: stats.gid } : {};
-      createFile(copy, readFileSync(descriptor), { mode: stats.mode & 0o7777, ...owner }, stats.mtime);
+    withRegularFile(original, (source, stats) => {
+      const owner = assignableOwner(stats);
+      createFile(copy, readFileSync(source), owner, (descriptor) => {
+        const { hasSameAcl, problem } = copyMetadata(source, descriptor);
+        if (problem !== undefined) warn(problem);
+        if (hasSameAcl && owner.gid !== undefined) {
+          fchmodSync(descriptor, stats.mode & 0o7777);
+        } else {
+          fchmodSync(descriptor, withoutGroupAccess(stats.mode & 0o7777));
+          futimesSync(descriptor, stats.atime, stats.mtime);
+        }
+      });
     });
   }
 }
 
-/** Sets the mode of a directory, without following a symbolic link in its place. */
-export function setDirectoryMode(path: string, mode: number): void {
-  const flags = constants.O_RDONLY | constants.O_DIRECTORY | constants.O_NOFOLLOW;
-  // A setgid bit that was inherited from the parent is kept.
-  withOpenFile(path, flags, (descriptor) =>
-    fchmodSync(descriptor, mode | (fstatSync(descriptor).mode & 0o2000)),
-  );
+/** Sets the given attributes of a directory if they differ, without following a symbolic link in its place. */
+export function setDirectoryAttributes(path: string, { mode, uid, gid }: Attributes): void {
+  withOpenFile(path, constants.O_RDONLY | constants.O_DIRECTORY | constants.O_NOFOLLOW, (descriptor) => {
+    const stats = fstatSync(descriptor);
+    if ((uid ?? stats.uid) !== stats.uid || (gid ?? stats.gid) !== stats.gid) {
+      fchownSync(descriptor, uid ?? -1, gid ?? -1);
+    }
+    if (mode !== undefined && mode !== (stats.mode & 0o7777)) fchmodSync(descriptor, mode);
+  });
 }
 
 /** Makes the names in a directory durable. */

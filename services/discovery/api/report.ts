@@ -120,6 +120,7 @@ const activationFailureSchema = z.object({
   message: z.string().refine((message) => Buffer.byteLength(message) <= maxActivationMessageBytes, {
     error: `expected at most ${maxActivationMessageBytes} bytes`,
   }),
+  rollbackFailed: z.boolean().optional(),
 });
 
 const reportSchema = z.object({

@@ -2,9 +2,9 @@
 
 import { join, posix } from 'node:path';
 import type { Facts } from '../../../shared/agent/core/inventory.js';
-import type { FilePlanRequest, Platform, SslFolder } from '../../../shared/agent/core/platform.js';
+import type { FilePlan, FilePlanRequest, Platform, SslFolder } from '../../../shared/agent/core/platform.js';
 import type { Release } from '../../../shared/agent/core/release.js';
-import type { FileContent, Files } from '../../../shared/agent/state/files.js';
+import type { Files } from '../../../shared/agent/state/files.js';
 import { settingsFile } from '../../../shared/agent/state/layout.js';
 import type { NodeStore } from '../../../shared/agent/state/node-store.js';
 import { enablesProvisioning, parseSettings } from '../../../shared/agent/state/settings.js';
@@ -59,9 +59,9 @@ export class MockPlatform implements Platform {
     return findSslFolder(sslDir, this.#options.directory);
   }
 
-  /** Ignores owners and special mode bits: a mock node must not affect the machine that runs it. */
-  async planFiles({ standardFiles, helperFiles }: FilePlanRequest): Promise<FileContent[]> {
-    return [
+  /** Ignores owners, special mode bits and the modes of directories: a mock node must not affect the machine that runs it. */
+  async planFiles({ standardFiles, helperFiles, helperDirectories }: FilePlanRequest): Promise<FilePlan> {
+    const files = [
       ...standardFiles,
       ...helperFiles.map(({ path, content, mode = defaultFileMode }) => ({
         path: posix.join(helperFilesFolder, path),
@@ -69,6 +69,11 @@ export class MockPlatform implements Platform {
         mode: (mode & 0o777) | 0o400,
       })),
     ];
+    const directories = helperDirectories.map(({ path, mode }) => ({
+      path: posix.join(helperFilesFolder, path, '.'),
+      mode,
+    }));
+    return { files, directories };
   }
 
   async activate(store: NodeStore, provisioningByDefault: boolean): Promise<boolean> {

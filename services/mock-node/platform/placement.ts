@@ -29,7 +29,7 @@ export class Placement {
   /**
    * Moves a committed configuration's files into place. After a crash, the next start repeats this safely.
    */
-  async install({ staging, files }: CommittedConfiguration): Promise<void> {
+  async install({ staging, files, directories = [] }: CommittedConfiguration): Promise<void> {
     // A file that is no longer staged was already moved by an interrupted start.
     const staged = new Set(await this.#files.list(stagingDirectory(this.#directory, staging)));
     // A new file may take the name of an old folder. Clear the old files unless a new one has been moved in.
@@ -48,6 +48,7 @@ export class Placement {
       }
       await this.#files.rename(stagedPath(this.#directory, staging, index), to);
     }
+    for (const { path } of directories) await this.#files.makeDirectory(join(this.#directory, path));
     for (const folder of folders) await this.#files.sync(folder);
   }
 
@@ -63,8 +64,8 @@ export class Placement {
     configuration: CommittedConfiguration | undefined,
     present: readonly string[],
   ): Promise<void> {
-    const { status, files = [], replaces = [] } = configuration ?? {};
-    const kept = status === 'WITHDRAWN' ? [] : files.map(({ path }) => path);
+    const { status, files = [], directories = [], replaces = [] } = configuration ?? {};
+    const kept = status === 'WITHDRAWN' ? [] : [...files, ...directories].map(({ path }) => path);
     if (!(status === 'COMMITTED' && containsKey(files)) && (await this.#hasCsr(present))) {
       kept.push(csrKeyFile, csrFile);
     }

@@ -7,7 +7,7 @@ import type {
   HelperReply as WireReply,
 } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { toDuration } from '../../../shared/grpc/time.js';
-import type { NodeFile } from '../../../shared/model/node-files.js';
+import type { NodeDirectory, NodeFile } from '../../../shared/model/node-files.js';
 import type { HelperReply } from '../model/helper.js';
 import type { DryRun } from '../operator/dry-run/dry-run.js';
 
@@ -33,7 +33,7 @@ export function toTestHelperResponse(run: DryRun): TestHelperResponse {
 }
 
 function toReply(reply: HelperReply): WireReply {
-  const { retryAfterMs, files } = reply;
+  const { retryAfterMs, files, directories } = reply;
   return {
     defer: reply.defer,
     shutdown: reply.shutdown,
@@ -48,9 +48,10 @@ function toReply(reply: HelperReply): WireReply {
     sslDir: reply.ssldir,
     retryAfter: retryAfterMs === undefined ? undefined : toDuration(retryAfterMs),
     ...(files.length > 0 && { files: { items: files.map(toHelperFile) } }),
+    ...(directories.length > 0 && { directories: { items: directories.map(toHelperFile) } }),
   };
 }
 
-function toHelperFile({ path, content, mode, owner, group }: NodeFile): HelperFile {
-  return { path, size: content.length, mode: mode?.toString(8).padStart(4, '0') ?? '', owner, group };
+function toHelperFile({ path, content, mode, owner, group }: NodeDirectory & Partial<NodeFile>): HelperFile {
+  return { path, size: content?.length ?? 0, mode: mode?.toString(8).padStart(4, '0') ?? '', owner, group };
 }

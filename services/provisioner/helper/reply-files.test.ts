@@ -62,3 +62,15 @@ test.each([
 test.each([[[file]], ['text'], [{ a: 1 }]])('ignores %j if features.files is off', (files) => {
   expect(parseReply(JSON.stringify({ files }))).toMatchObject({ files: [], filesIgnored: true });
 });
+
+test('reads directories with the rules for files, but without content', () => {
+  const read = (...directories: object[]) =>
+    parseReply(JSON.stringify({ directories }), { filesEnabled: true }).directories;
+  expect(read({ path: '/srv/', mode: '2750', owner: 33 })).toEqual([
+    { path: '/srv/', mode: 0o2750, owner: '33', group: '' },
+  ]);
+  expect(() => read({ path: '/srv', content: '' })).toThrow('directories[0].content: unknown key');
+  expect(() => read({ path: '/srv', mode: 750 })).toThrow('directories[0].mode');
+  expect(() => read({ path: '/srv' }, { path: '/srv/' })).toThrow('/srv would be written twice');
+  expect(() => read(...Array(1_001).fill({ path: '/srv' }))).toThrow('the limit is 1000');
+});

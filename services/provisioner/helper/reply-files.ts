@@ -1,48 +1,70 @@
-// Parses and validates the `files` list of a helper's reply. Error messages never contain file content.
+// Parses and validates the `files` and `directories` lists of a helper's reply. Error messages never contain file content.
 
 import { suggestion } from '../../../shared/config/nearest.js';
-import { checkNodeFiles, type NodeFile } from '../../../shared/model/node-files.js';
+import { checkNodeFiles, type NodeDirectory, type NodeFile } from '../../../shared/model/node-files.js';
 import { type Field, FieldError, fixedKeys, mismatch, stringField } from './fields.js';
 
+const directoryKeys = ['path', 'mode', 'owner', 'group'];
 const fileKeys = ['path', 'content', 'encoding', 'mode', 'owner', 'group'];
 
 /** 2³² − 1 is reserved: chown(2) takes it as "do not change". */
 const maxAccountId = 2 ** 32 - 2;
 
 /**
- * Returns the files in the helper's order, or an empty list if the field is absent.
+ * Returns the files and directories in the helper's order. An absent key gives an empty list.
  *
+ * @param reply the fields of the reply
  * @throws FieldError for the first invalid field
  */
-export function readFiles(field: Field | undefined): NodeFile[] {
-  if (field === undefined) return [];
-  if (field.value.type !== 'array') throw mismatch(field, 'an array of objects');
-  const files = field.value.items.map((value, index) => readFile({ path: `files[${index}]`, value }));
-  const [violation] = checkNodeFiles(files);
+export function readFiles(reply: ReadonlyMap<string, Field>): {
+  files: NodeFile[];
+  directories: NodeDirectory[];
+} {
+  const entries = (key: string): Field[] => {
+    const field = reply.get(key);
+    if (field === undefined) return [];
+    if (field.value.type !== 'array') throw mismatch(field, 'an array of objects');
+    return field.value.items.map((value, index) => ({ path: `${key}[${index}]`, value }));
+  };
+  const files = entries('files').map(readFile);
+  const directories = entries('directories').map((entry) =>
+    readAttributes(entry, fieldsOf(entry, directoryKeys, 'an object with path')),
+  );
+  const [violation] = checkNodeFiles(files, directories);
   if (violation !== undefined) throw new FieldError(`${violation.field}: ${violation.description}`);
-  return files;
+  return { files, directories };
 }
 
 function readFile(entry: Field): NodeFile {
-  if (entry.value.type !== 'object') throw mismatch(entry, 'an object with path and content');
+  const fields = fieldsOf(entry, fileKeys, 'an object with path and content');
+  const attributes = readAttributes(entry, fields);
+  const decode = readEncoding(fields.get('encoding')) === 'base64' ? decodeBase64 : encodeText;
+  return { ...attributes, content: decode(required(entry, fields, 'content'), `${entry.path}.content`) };
+}
+
+function fieldsOf(entry: Field, keys: readonly string[], expected: string): Map<string, Field> {
+  if (entry.value.type !== 'object') throw mismatch(entry, expected);
   const fields = fixedKeys(entry.path, entry.value.members);
   // Ignoring a misspelled "mode" would install a secret as world-readable.
   for (const [key, { path }] of fields) {
-    if (fileKeys.includes(key)) continue;
-    const hint = suggestion(key, fileKeys) || `; expected one of ${fileKeys.join(', ')}`;
+    if (keys.includes(key)) continue;
+    const hint = suggestion(key, keys) || `; expected one of ${keys.join(', ')}`;
     throw new FieldError(`${path}: unknown key${hint}`);
   }
-  const required = (key: string): string => {
-    const value = stringField(fields.get(key));
-    if (value === undefined) throw new FieldError(`${entry.path}.${key}: is required`);
-    return value;
-  };
-  const path = required('path');
+  return fields;
+}
+
+function required(entry: Field, fields: ReadonlyMap<string, Field>, key: string): string {
+  const value = stringField(fields.get(key));
+  if (value === undefined) throw new FieldError(`${entry.path}.${key}: is required`);
+  return value;
+}
+
+function readAttributes(entry: Field, fields: ReadonlyMap<string, Field>): NodeDirectory {
+  const path = required(entry, fields, 'path');
   if (hasReplacedCharacter(path)) throw new FieldError(`${entry.path}.path: ${invalidText}`);
-  const decode = readEncoding(fields.get('encoding')) === 'base64' ? decodeBase64 : encodeText;
   return {
     path,
-    content: decode(required('content'), `${entry.path}.content`),
     mode: readMode(fields.get('mode')),
     owner: readAccount(fields.get('owner')),
     group: readAccount(fields.get('group')),

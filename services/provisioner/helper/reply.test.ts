@@ -17,6 +17,7 @@ const emptyReply: HelperReply = {
   actionPolicies: new Map(),
   opaPolicies: new Map(),
   files: [],
+  directories: [],
   retryAfterMs: undefined,
 };
 
@@ -56,6 +57,7 @@ test('every key is read', () => {
     actionPolicies: new Map([['a.policy', 'x']]),
     opaPolicies: new Map([['b.rego', 'y']]),
     files: [],
+    directories: [],
     retryAfterMs: 90_000,
     serverClaims: {
       ou: 'acme',

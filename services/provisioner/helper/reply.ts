@@ -31,7 +31,7 @@ export class WrongNodeError extends FieldError {
 export interface ReplyOptions {
   /** The identity that was sent to a persistent helper. If set, a reply for another node is rejected. */
   readonly expectedIdentity?: Identity | undefined;
-  /** The value of features.files. Default false, which ignores a `files` key of any shape. */
+  /** The value of features.files. Default false, which ignores `files` and `directories` of any shape. */
   readonly filesEnabled?: boolean | undefined;
 }
 
@@ -79,8 +79,8 @@ function readReply(fields: ReadonlyMap<string, Field>, filesEnabled: boolean): H
     configuration: stringMapField(fields.get('configuration')),
     actionPolicies: stringMapField(fields.get('action_policies')),
     opaPolicies: stringMapField(fields.get('opa_policies')),
-    files: filesEnabled ? readFiles(fields.get('files')) : [],
-    ...(!filesEnabled && fields.has('files') && { filesIgnored: true }),
+    ...(filesEnabled ? readFiles(fields) : { files: [], directories: [] }),
+    ...(!filesEnabled && (fields.has('files') || fields.has('directories')) && { filesIgnored: true }),
     retryAfterMs: readRetryAfter(fields.get('retry_after')),
     ...(serverClaims && { serverClaims }),
   };

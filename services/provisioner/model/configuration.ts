@@ -1,6 +1,6 @@
 // Defines the configuration that the Configure call sends to a node.
 
-import type { NodeFile } from '../../../shared/model/node-files.js';
+import type { NodeDirectory, NodeFile } from '../../../shared/model/node-files.js';
 
 /** Everything that a node needs to leave provisioning mode. Absent strings are empty. */
 export interface Configuration {
@@ -19,4 +19,5 @@ export interface Configuration {
   readonly actionPolicies: ReadonlyMap<string, string>;
   readonly opaPolicies: ReadonlyMap<string, string>;
   readonly files: readonly NodeFile[];
+  readonly directories: readonly NodeDirectory[];
 }

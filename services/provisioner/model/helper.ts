@@ -1,7 +1,7 @@
 // Defines the helper's input, reply and interface.
 
 import type { Identity } from '../../../shared/model/identity.js';
-import type { NodeFile } from '../../../shared/model/node-files.js';
+import type { NodeDirectory, NodeFile } from '../../../shared/model/node-files.js';
 import type { Secret } from '../../../shared/trust/secret.js';
 import type { Inventory } from './inventory.js';
 import type { NodeCsr, NodeKey } from './node-agent.js';
@@ -24,6 +24,8 @@ export interface HelperInput {
     | undefined;
   /** Whether the node announces Features.files. Kept for dry runs; the helper does not receive it. */
   readonly nodeSupportsFiles?: boolean;
+  /** The same for Features.directories. */
+  readonly nodeSupportsDirectories?: boolean | undefined;
 }
 
 /** The helper's validated reply. Absent strings and maps are empty. */
@@ -42,7 +44,9 @@ export interface HelperReply {
   readonly opaPolicies: ReadonlyMap<string, string>;
   /** Always empty if features.files is off. */
   readonly files: readonly NodeFile[];
-  /** Set if the reply has a `files` key although features.files is off. */
+  /** Always empty if features.files is off. */
+  readonly directories: readonly NodeDirectory[];
+  /** Set if the reply has `files` or `directories` although features.files is off. */
   readonly filesIgnored?: true;
   /** At most 24 h; undefined if the helper did not set it. */
   readonly retryAfterMs: number | undefined;

@@ -12,6 +12,7 @@ export interface NodeFeatures {
   readonly pki: boolean;
   readonly upgrades: boolean;
   readonly files: boolean;
+  readonly directories?: boolean | undefined;
 }
 
 /** The result of Identify, which requires no proof. */

@@ -207,6 +207,7 @@ it('a policy named __proto__ is sent like any other', () => {
     actionPolicies: new Map([['__proto__', 'x']]),
     opaPolicies: new Map(),
     files: [],
+    directories: [],
   });
   expect(Object.entries(request.actionPolicies)).toEqual([['__proto__', 'x']]);
 });

@@ -57,7 +57,7 @@ export function toNodeDescription(reply: IdentifyResponse): NodeDescription {
   const version = checkVersion(reply.version);
   const { challenge, provisioning } = reply;
   const { jwt = false, ed25519 = false, pki = false, upgrades = false, files = false } = reply.features ?? {};
-  const features = { jwt, ed25519, pki, upgrades, files };
+  const features = { jwt, ed25519, pki, upgrades, files, directories: reply.features?.directories };
   return { identity, bootId, challenge, provisioning, version, features };
 }
 
@@ -153,6 +153,7 @@ export function toConfigureRequest(configuration: Configuration): ConfigureReque
     actionPolicies: Object.fromEntries(configuration.actionPolicies),
     opaPolicies: Object.fromEntries(configuration.opaPolicies),
     ...(configuration.files.length > 0 && { files: { items: [...configuration.files] } }),
+    ...(configuration.directories.length > 0 && { directories: { items: [...configuration.directories] } }),
   };
 }
 

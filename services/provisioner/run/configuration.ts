@@ -51,6 +51,7 @@ export function configurationFrom(input: ConfigurationInput): Configuration {
     actionPolicies: reply.actionPolicies,
     opaPolicies: reply.opaPolicies,
     files: reply.files,
+    directories: reply.directories,
   };
 }
 

@@ -7,6 +7,7 @@ import { TrustError } from '../../../shared/trust/trust-error.js';
 import type { CertificateGuard } from '../enrolment/certificate-guard.js';
 import { type ExpiryRule, serverClaimsOf } from '../enrolment/server-claims.js';
 import type { HelperReply } from '../model/helper.js';
+import type { NodeFeatures } from '../model/node-agent.js';
 import { maxConsecutiveUpgrades } from '../model/node-past.js';
 import type { Outcome } from '../model/outcome.js';
 import { isSameRelease, maxVersionLength } from '../model/release-version.js';
@@ -37,6 +38,8 @@ export interface DecisionContext extends CredentialsContext, UpgradeContext {
   readonly upgradesOptional: boolean;
   /** Whether the node announces Features.files. Assumed if unknown. */
   readonly nodeSupportsFiles?: boolean | undefined;
+  /** The same for Features.directories. */
+  readonly nodeSupportsDirectories?: boolean | undefined;
   readonly certificateGuard?: CertificateGuard | undefined;
 }
 
@@ -103,7 +106,8 @@ export function decide(reply: HelperReply, context: DecisionContext): Decision {
   const upgrade = context.features.upgrades ? decideUpgrade(reply.upgrade, context) : none;
   if (upgrade.kind === 'UPGRADE') return { ...upgrade, credentials };
   if (upgrade.kind === 'UPGRADE_FAILED' && !context.upgradesOptional) return upgrade;
-  const refusal = configurationRefusal(reply, context.nodeSupportsFiles ?? true, context.certificateGuard);
+  const { nodeSupportsFiles: files = true, nodeSupportsDirectories: directories = true } = context;
+  const refusal = configurationRefusal(reply, { files, directories }, context.certificateGuard);
   if (refusal !== undefined) return refusal;
   return {
     kind: 'CONFIGURE',
@@ -127,15 +131,15 @@ export function deferralOf(reply: HelperReply): Deferral | undefined {
 /** Returns the reason why the reply cannot be sent to the node, or undefined if it can. */
 export function configurationRefusal(
   reply: HelperReply,
-  nodeSupportsFiles: boolean,
+  supported: Pick<NodeFeatures, 'files' | 'directories'>,
   certificateGuard: CertificateGuard | undefined,
 ): ConfigurationRefusal | undefined {
   const { configuration, files } = reply;
   const denied = certificateGuard?.(reply);
   if (denied !== undefined) return { kind: 'FAILED', reason: 'CERTIFICATE_DENIED', message: denied };
-  if (files.length > 0 && !nodeSupportsFiles) {
-    const message =
-      "the helper returned files, but the node's agent does not support files; upgrade the agent, or return no files for this node";
+  const missing = (['files', 'directories'] as const).find((key) => reply[key].length > 0 && !supported[key]);
+  if (missing !== undefined) {
+    const message = `the helper returned ${missing}, but the node's agent does not support ${missing}; upgrade the agent, or return no ${missing} for this node`;
     return { kind: 'FAILED', reason: 'FEATURE_MISSING', message };
   }
   if (configuration.size > 0 || files.length > 0) return undefined;

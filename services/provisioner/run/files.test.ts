@@ -22,6 +22,17 @@ it('fails with FEATURE_MISSING before Configure if the node does not support fil
   expect(harness.helper.inputs).toMatchObject([{ nodeSupportsFiles: false }]);
 });
 
+it.each([
+  [true, { kind: 'PROVISIONED' }, 1],
+  [undefined, { reason: 'FEATURE_MISSING', message: expect.stringContaining('directories') }, 0],
+])('sends directories only to a node that announces them (%s)', async (announced, outcome, calls) => {
+  const harness = new RunHarness();
+  harness.node.features = { ...harness.node.features, files: true, directories: announced };
+  harness.helper.replies({ files, directories: [{ path: '/srv', mode: 0o750, owner: 'app', group: '' }] });
+  expect((await harness.run()).outcome).toMatchObject(outcome);
+  expect(harness.node.count('configure')).toBe(calls);
+});
+
 it('leaves the files field unset if the reply has no files', async () => {
   const harness = new RunHarness();
   expect((await harness.run()).outcome.kind).toBe('PROVISIONED');

@@ -62,7 +62,12 @@ describe('a successful run', () => {
     });
     await harness.run();
     expect(harness.helper.inputs).toEqual([
-      { identity: harness.node.identity, inventory: harness.node.inventory, nodeSupportsFiles: false },
+      {
+        identity: harness.node.identity,
+        inventory: harness.node.inventory,
+        nodeSupportsFiles: false,
+        nodeSupportsDirectories: false,
+      },
     ]);
     expect(harness.node.committed).toEqual([
       {
@@ -77,6 +82,7 @@ describe('a successful run', () => {
         actionPolicies: new Map([['puppet.policy', 'p']]),
         opaPolicies: new Map([['x.rego', 'r']]),
         files: [],
+        directories: [],
       },
     ]);
   });

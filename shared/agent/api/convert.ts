@@ -30,6 +30,7 @@ export function toConfiguration(request: ConfigureRequest): Configuration {
     actionPolicies: new Map(Object.entries(request.actionPolicies)),
     opaPolicies: new Map(Object.entries(request.opaPolicies)),
     files: (request.files?.items ?? []).map((file) => ({ ...file, mode: file.mode })),
+    directories: (request.directories?.items ?? []).map((each) => ({ ...each, mode: each.mode })),
   };
 }
 
@@ -51,6 +52,7 @@ export function fromAgentInfo(info: AgentInfo): IdentifyResponse {
       pki: true,
       upgrades: info.upgradable,
       files: true,
+      directories: true,
     },
   };
 }

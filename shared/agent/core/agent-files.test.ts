@@ -59,6 +59,20 @@ test('a later configuration can turn a file into a folder', async () => {
   expect(await installed(harness, 'a/b')).toBe('nested');
 });
 
+test('declared directories are created, and kept across boots', async () => {
+  const harness = new AgentHarness();
+  const agent = await harness.boot();
+  const directories = [{ path: '/var/empty/', mode: 0o700, owner: 'app', group: '' }];
+  await agent.configure(
+    harness.callOf(harness.newRun()),
+    agentConfiguration({ files: [file('/a')], directories }),
+  );
+  await agent.stop();
+  await (await harness.boot()).stop();
+  await harness.boot();
+  expect(await harness.files.list(`${harness.directory}/helper-files/var`)).toEqual(['empty']);
+});
+
 test('an invalid file is refused and nothing is committed', async () => {
   const harness = new AgentHarness();
   const agent = await harness.boot();

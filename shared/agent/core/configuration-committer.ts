@@ -63,16 +63,22 @@ export class ConfigurationCommitter {
       await mutations.save((state) => adoptConfiguration(state, runId, clock.now()), guard);
       return;
     }
-    const files = await platform.planFiles({
+    const { files, directories } = await platform.planFiles({
       sslFolder: validated.sslFolder,
       standardFiles: filesOf(configuration, validated),
       helperFiles: configuration.files,
+      helperDirectories: configuration.directories,
       readOwnKeys: () => store.readOwnKeys(),
     });
     const hasHelperFiles = configuration.files.length > 0;
     const enables = enablesProvisioning(validated.settings, { provisioningByDefault, hasHelperFiles });
     const commit = (state: NodeState, staged: Staged) => {
-      const next = { digest, ...staged, enablesProvisioning: enables || undefined };
+      const next = {
+        digest,
+        ...staged,
+        ...(directories.length > 0 && { directories }),
+        enablesProvisioning: enables || undefined,
+      };
       return admission.siteLock.applyTo(commitConfiguration(state, runId, next, clock.now()));
     };
     await store.saveWithFiles(files, commit, guard);

@@ -1,6 +1,6 @@
 // The domain type of a Configure request, and its conversion to files.
 
-import type { NodeFile } from '../../model/node-files.js';
+import type { NodeDirectory, NodeFile } from '../../model/node-files.js';
 import type { FileContent } from '../state/files.js';
 import { caName, certificateName, privateKeyName, serverTokenFile, settingsFile } from '../state/layout.js';
 import { formatSettings, type Settings } from '../state/settings.js';
@@ -24,6 +24,8 @@ export interface Configuration {
   readonly opaPolicies: ReadonlyMap<string, string>;
   /** The `files` of the helper's reply. */
   readonly files: readonly NodeFile[];
+  /** The `directories` of the helper's reply. */
+  readonly directories: readonly NodeDirectory[];
 }
 
 /** The values that validation derives from a configuration. */

@@ -1,8 +1,8 @@
 // Defines what the agent core needs from the machine it runs on: facts, file placement, activation and
 // upgrades. The real agent and the mock node each implement it.
 
-import type { NodeFile } from '../../model/node-files.js';
-import type { FileContent } from '../state/files.js';
+import type { NodeDirectory, NodeFile } from '../../model/node-files.js';
+import type { DirectoryPlan, FileContent } from '../state/files.js';
 import type { NodeStore, OwnKeys } from '../state/node-store.js';
 import type { Facts } from './inventory.js';
 import type { Release } from './release.js';
@@ -23,7 +23,7 @@ export interface Platform {
    *
    * @throws RefusedError if a file cannot be installed on this machine
    */
-  planFiles(request: FilePlanRequest): Promise<FileContent[]>;
+  planFiles(request: FilePlanRequest): Promise<FilePlan>;
 
   /**
    * Runs at the start of each boot, before the agent serves calls. Installs the configuration that is
@@ -51,6 +51,11 @@ export type SslFolder =
     }
   | { readonly ok: false; readonly problem: string };
 
+export interface FilePlan {
+  readonly files: readonly FileContent[];
+  readonly directories: readonly DirectoryPlan[];
+}
+
 export interface FilePlanRequest {
   /** The result of {@link Platform.resolveSslDir}. */
   readonly sslFolder: string;
@@ -58,6 +63,8 @@ export interface FilePlanRequest {
   readonly standardFiles: readonly FileContent[];
   /** The `files` of the helper's reply. */
   readonly helperFiles: readonly NodeFile[];
+  /** The `directories` of the helper's reply. */
+  readonly helperDirectories: readonly NodeDirectory[];
   /** Reads the keys that the node generated for this configuration. */
   readonly readOwnKeys: () => Promise<OwnKeys>;
 }

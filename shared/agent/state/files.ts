@@ -9,11 +9,14 @@ export interface FileContent {
   /** Absolute, or relative to the node's directory. */
   readonly path: string;
   readonly content: string | Buffer;
-  readonly mode: number;
-  /** Undefined leaves the owner or the group to the operating system. */
+  /** An undefined mode, owner or group is decided at installation, from the existing file if there is one. */
+  readonly mode: number | undefined;
   readonly uid?: number | undefined;
   readonly gid?: number | undefined;
 }
+
+/** A directory that a configuration declares. */
+export type DirectoryPlan = Omit<FileContent, 'content'>;
 
 export interface Files {
   /** Returns the content, or undefined if the file does not exist. */

@@ -11,7 +11,7 @@ export async function writeKeys(
   keys: readonly FileContent[],
 ): Promise<void> {
   const folders = new Set([directory]);
-  for (const { path, content, mode } of keys) {
+  for (const { path, content, mode = 0o600 } of keys) {
     const target = join(directory, path);
     if (!folders.has(dirname(target))) await files.makeDirectory(dirname(target));
     folders.add(dirname(target));

@@ -39,6 +39,13 @@ const lockHolder = z.object({
   last_call_at: z.number(),
 });
 
+const entry = z.object({
+  path: z.string(),
+  mode: mode.optional(),
+  uid: z.int().optional(),
+  gid: z.int().optional(),
+});
+
 const schema = z.object({
   format: z.literal(1),
   identity,
@@ -49,15 +56,8 @@ const schema = z.object({
       run_id: runId,
       status: z.enum(['COMMITTED', 'INSTALLED', 'WITHDRAWN']),
       staging: z.string(),
-      files: z.array(
-        z.object({
-          path: z.string(),
-          sha256: digest,
-          mode: mode.optional(),
-          uid: z.int().optional(),
-          gid: z.int().optional(),
-        }),
-      ),
+      files: z.array(entry.extend({ sha256: digest })),
+      directories: z.array(entry).optional(),
       replaces: z.array(z.string()).default([]),
       enables_provisioning: z.literal(true).optional(),
     })
@@ -67,7 +67,9 @@ const schema = z.object({
   upgraded: z.boolean().default(false),
   hold: lockHolder.optional(),
   former_holds: z.array(lockHolder).default([]),
-  activation_failure: z.object({ run_id: runId, message: z.string() }).optional(),
+  activation_failure: z
+    .object({ run_id: runId, message: z.string(), rollback_failed: z.boolean().optional() })
+    .optional(),
   runs: z.array(
     z.object({
       run_id: runId,
@@ -99,6 +101,7 @@ export function encodeManifest(state: NodeState): string {
       status: configuration.status,
       staging: configuration.staging,
       files: configuration.files.map((file) => ({ ...file, mode: formatMode(file.mode) })),
+      directories: configuration.directories?.map((each) => ({ ...each, mode: formatMode(each.mode) })),
       replaces: [...configuration.replaces],
       enables_provisioning: configuration.enablesProvisioning,
     },
@@ -106,7 +109,11 @@ export function encodeManifest(state: NodeState): string {
     upgraded: state.upgraded,
     hold: state.lockHolder && encodeLockHolder(state.lockHolder),
     former_holds: state.formerLockHolders.map(encodeLockHolder),
-    activation_failure: failure && { run_id: failure.runId, message: failure.message },
+    activation_failure: failure && {
+      run_id: failure.runId,
+      message: failure.message,
+      rollback_failed: failure.rollbackFailed,
+    },
     runs: state.runs.map((run) => ({
       run_id: run.runId,
       stage: run.stage,
@@ -131,6 +138,7 @@ export function decodeManifest(text: string): NodeState {
       status: configuration.status,
       staging: configuration.staging,
       files: configuration.files.map((file) => ({ ...file, mode: file.mode })),
+      directories: configuration.directories?.map((each) => ({ ...each, mode: each.mode })),
       replaces: configuration.replaces,
       enablesProvisioning: configuration.enables_provisioning,
     },
@@ -138,7 +146,11 @@ export function decodeManifest(text: string): NodeState {
     upgraded: manifest.upgraded,
     lockHolder: manifest.hold && decodeLockHolder(manifest.hold),
     formerLockHolders: manifest.former_holds.map(decodeLockHolder),
-    activationFailure: failure && { runId: failure.run_id, message: failure.message },
+    activationFailure: failure && {
+      runId: failure.run_id,
+      message: failure.message,
+      rollbackFailed: failure.rollback_failed,
+    },
     runs: runs.map((run) => ({
       runId: run.run_id,
       stage: run.stage,

@@ -2,6 +2,7 @@
 // whole, so every transition is atomic.
 
 import type { Identity, RunId } from '../../model/identity.js';
+import type { DirectoryPlan } from './files.js';
 
 /** The stage that a run has reached on the node. A run without a record is at stage NONE. */
 export type RecordedStage =
@@ -37,9 +38,8 @@ export interface ManifestFile {
   readonly path: string;
   /** Hex SHA-256 of the content. */
   readonly sha256: string;
-  /** Permission bits. Undefined if an older version wrote the manifest. */
+  /** Permission bits. An undefined mode, owner or group is decided at installation. */
   readonly mode: number | undefined;
-  /** Undefined leaves the owner or the group to the operating system. */
   readonly uid?: number | undefined;
   readonly gid?: number | undefined;
 }
@@ -57,6 +57,8 @@ export interface CommittedConfiguration {
   /** The name of the staging folder. Empty once the configuration is installed or withdrawn. */
   readonly staging: string;
   readonly files: readonly ManifestFile[];
+  /** Undefined if the configuration declares none. */
+  readonly directories?: readonly DirectoryPlan[] | undefined;
   /** The paths of earlier configurations, which may remain on disk until the next start. */
   readonly replaces: readonly string[];
   /** Set if the settings would keep the node in provisioning mode. */
@@ -68,6 +70,8 @@ export interface ActivationFailure {
   readonly runId: RunId;
   /** One line that describes the failure, followed by the end of the hook's output. */
   readonly message: string;
+  /** True if a file could not be restored, or the hook that restores the workload failed. */
+  readonly rollbackFailed?: boolean | undefined;
 }
 
 export interface NodeState {
@@ -129,7 +133,10 @@ export function isAlreadyCommitted(state: NodeState, digest: string): boolean {
 export function commitConfiguration(
   state: NodeState,
   runId: RunId,
-  staged: Pick<CommittedConfiguration, 'digest' | 'staging' | 'files' | 'enablesProvisioning'>,
+  staged: Pick<
+    CommittedConfiguration,
+    'digest' | 'staging' | 'files' | 'directories' | 'enablesProvisioning'
+  >,
   now: number,
 ): NodeState {
   return withRun(

@@ -210,7 +210,7 @@ export class NodeStore {
       // Each write ends in an fsync. One at a time, 1,000 of them could outlast the deadline of Configure.
       const writers = new Semaphore(concurrentWrites);
       const results = await Promise.allSettled(
-        contents.map(({ content, mode }, index) => {
+        contents.map(({ content, mode = 0o600 }, index) => {
           const path = stagedPath(this.#directory, staging, index);
           // The agent must be able to read a staged file. Setuid and setgid bits are dropped, so that no user
           // can run the file with the agent's privileges.

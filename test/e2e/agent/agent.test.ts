@@ -1,4 +1,4 @@
-import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { release } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
@@ -19,13 +19,17 @@ test('a site from slipway init confirms this machine, which can then be reset an
   expect(readFileSync(join(site.directory, 'node/hello.txt'), 'utf8')).toContain(status.identity);
   expect(readdirSync(site.root)).toEqual(['site']);
 
-  site.reply({ files: [{ path: 'second', content: 'AP8=', encoding: 'base64' }] });
+  site.reply({
+    files: [{ path: 'second', content: 'AP8=', encoding: 'base64' }],
+    directories: [{ path: '.', mode: '0750' }],
+  });
   expect((await site.local('reset')).code).toBe(0);
   await site.confirmed(2);
   const { inventory } = JSON.parse(readFileSync(join(site.root, 'input.json'), 'utf8'));
   expect(JSON.parse(inventory).facts.kernel.release).toBe(release());
   expect(readdirSync(join(site.directory, 'node')).sort()).toEqual(['second', 'server.jwt', 'server.seed']);
   expect(readFileSync(join(site.directory, 'node/second'))).toEqual(Buffer.of(0, 255));
+  expect(statSync(join(site.directory, 'node')).mode & 0o777).toBe(0o750);
 
   expect((await site.operator('reprovision', status.identity)).code).toBe(0);
   await site.confirmed(3);

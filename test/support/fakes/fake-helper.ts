@@ -44,6 +44,7 @@ export function helperReply(reply: Partial<HelperReply> = {}): HelperReply {
     actionPolicies: new Map(),
     opaPolicies: new Map(),
     files: [],
+    directories: [],
     retryAfterMs: undefined,
     ...reply,
   };

@@ -146,6 +146,10 @@ export class LinuxAgentHarness {
     return (await readState(this.stateDir))?.activationFailure?.message;
   }
 
+  async rollbackFailed(): Promise<boolean> {
+    return (await readState(this.stateDir))?.activationFailure?.rollbackFailed === true;
+  }
+
   async #end(): Promise<void> {
     if (this.#boot !== undefined) await endBoot(this.#boot, 0);
     this.#boot = undefined;

@@ -78,10 +78,11 @@ interface ResolvedInput {
   readonly inputJson: string;
   /** Known only if the input comes from a host's last run. */
   readonly nodeSupportsFiles?: boolean | undefined;
+  readonly nodeSupportsDirectories?: boolean | undefined;
 }
 
 async function dryRunOn(
-  { inputJson, nodeSupportsFiles }: ResolvedInput,
+  { inputJson, ...supported }: ResolvedInput,
   options: DryRunOptions,
   signal: AbortSignal,
 ): Promise<DryRun> {
@@ -115,7 +116,7 @@ async function dryRunOn(
     refusedParts = [],
   } = predictOutcome(reply, {
     ...contextOf(options, node),
-    nodeSupportsFiles,
+    ...supported,
     provisioningByDefault: node.provisioningByDefault || (!options.features.jwt && hasRefusedRestart),
     hasCsr: options.features.pki,
     csrPublicKey: node.csrPublicKey,
@@ -136,7 +137,12 @@ async function dryRunOn(
 
 function inputOf(inputs: DryRunOptions['inputs'], identity: Identity): ResolvedInput {
   const last = inputs.of(identity);
-  if (last !== undefined) return { inputJson: encodeInput(last), nodeSupportsFiles: last.nodeSupportsFiles };
+  if (last !== undefined)
+    return {
+      inputJson: encodeInput(last),
+      nodeSupportsFiles: last.nodeSupportsFiles,
+      nodeSupportsDirectories: last.nodeSupportsDirectories,
+    };
   const message = `no recent helper input is cached for ${identity}; pass one with slipway helper test --input FILE`;
   throw new ControlError('NOT_NOW', 'NOTHING_FETCHED', message);
 }

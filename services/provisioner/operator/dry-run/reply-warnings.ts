@@ -23,6 +23,7 @@ const replyKeys = [
   'action_policies',
   'opa_policies',
   'files',
+  'directories',
   'server_claims',
   'retry_after',
 ];

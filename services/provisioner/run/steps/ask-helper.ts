@@ -54,6 +54,7 @@ function inputOf({ task, node, csr, key, inventory, token }: RunContext): Helper
     claimsJson: token?.claims.forHelperJson,
     previous: task.previous,
     nodeSupportsFiles: required(node, 'the node').features.files,
+    nodeSupportsDirectories: node?.features.directories === true,
   };
 }
 

@@ -14,7 +14,7 @@ export async function configure(run: RunContext, maxAttempts: number): Promise<S
   const reply = required(run.reply, "the helper's reply");
   const refusal = configurationRefusal(
     reply,
-    required(run.node, 'the node').features.files,
+    required(run.node, 'the node').features,
     run.enrolment.certificateGuard,
   );
   if (refusal !== undefined) return failStep(run, 'CONFIGURE', refusal, 0);

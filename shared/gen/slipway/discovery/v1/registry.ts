@@ -155,6 +155,8 @@ export interface ActivationFailure {
    * It may contain line breaks and control characters.
    */
   message: string;
+  /** True if the node could not restore its previous files or restart its workload, which may be down. */
+  rollbackFailed?: boolean | undefined;
 }
 
 function createBaseReportRequest(): ReportRequest {
@@ -617,7 +619,7 @@ export const NodeReport_LabelsEntry: MessageFns<NodeReport_LabelsEntry> = {
 };
 
 function createBaseActivationFailure(): ActivationFailure {
-  return { runId: "", message: "" };
+  return { runId: "", message: "", rollbackFailed: undefined };
 }
 
 export const ActivationFailure: MessageFns<ActivationFailure> = {
@@ -627,6 +629,9 @@ export const ActivationFailure: MessageFns<ActivationFailure> = {
     }
     if (message.message !== "") {
       writer.uint32(18).string(message.message);
+    }
+    if (message.rollbackFailed !== undefined) {
+      writer.uint32(24).bool(message.rollbackFailed);
     }
     return writer;
   },
@@ -660,6 +665,14 @@ export const ActivationFailure: MessageFns<ActivationFailure> = {
             message.message = reader.string();
             continue;
           }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.rollbackFailed = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -679,6 +692,7 @@ export const ActivationFailure: MessageFns<ActivationFailure> = {
     const message = createBaseActivationFailure();
     message.runId = object.runId ?? "";
     message.message = object.message ?? "";
+    message.rollbackFailed = object.rollbackFailed ?? undefined;
     return message;
   },
 };

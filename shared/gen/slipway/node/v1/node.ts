@@ -143,7 +143,11 @@ export interface Features {
   /** True if the agent implements UpdateRelease. */
   upgrades: boolean;
   /** True if the agent installs ConfigureRequest.files. The provisioner sends no files otherwise. */
-  files?: boolean | undefined;
+  files?:
+    | boolean
+    | undefined;
+  /** True if the agent applies ConfigureRequest.directories. The provisioner sends none otherwise. */
+  directories?: boolean | undefined;
 }
 
 /** The request for GetJwt. */
@@ -256,6 +260,9 @@ export interface UpdateReleaseResponse {
  * `files` is hashed only if it has at least one item: the item count, then the path, content, mode, owner
  * and group of each item in order, each like a string. The mode is hashed as four octal digits ("0644"), or
  * as an empty string if it is unset.
+ *
+ * If `directories` has at least one item, `files` is hashed even if it is empty, and `directories` follows in
+ * the same form, without content.
  */
 export interface ConfigureRequest {
   /**
@@ -285,7 +292,11 @@ export interface ConfigureRequest {
   /** Open Policy Agent policies by file name. Each name ends in ".rego". */
   opaPolicies: { [key: string]: string };
   /** Other files to install in the same commit. Sent only to agents that announce Features.files. */
-  files?: FileList | undefined;
+  files?:
+    | FileList
+    | undefined;
+  /** Directories to set up in the same commit. Sent only to agents that announce Features.directories. */
+  directories?: DirectoryList | undefined;
 }
 
 export interface ConfigureRequest_ActionPoliciesEntry {
@@ -296,6 +307,29 @@ export interface ConfigureRequest_ActionPoliciesEntry {
 export interface ConfigureRequest_OpaPoliciesEntry {
   key: string;
   value: string;
+}
+
+/** The directories of a configuration: at most 1,000. */
+export interface DirectoryList {
+  /** The directories, in the order in which the helper listed them. */
+  items: Directory[];
+}
+
+/** A directory to create on the node, or whose owner and mode to set. Its content is not changed. */
+export interface Directory {
+  /** Absolute, or relative to the agent's configuration directory. It must not contain "..". */
+  path: string;
+  /** Permission bits, 0 to 07777. If unset, an existing directory keeps its mode and a new one gets 0755. */
+  mode?:
+    | number
+    | undefined;
+  /**
+   * User name or decimal user ID. If empty, an existing directory keeps its owner and a new one belongs to
+   * the agent's user.
+   */
+  owner: string;
+  /** Group name or decimal group ID, with the same default as the owner. */
+  group: string;
 }
 
 /** The files of a configuration: at most 1,000, with at most 16 MiB of content in total. */
@@ -553,7 +587,7 @@ export const IdentifyResponse: MessageFns<IdentifyResponse> = {
 };
 
 function createBaseFeatures(): Features {
-  return { jwt: false, ed25519: false, pki: false, upgrades: false, files: undefined };
+  return { jwt: false, ed25519: false, pki: false, upgrades: false, files: undefined, directories: undefined };
 }
 
 export const Features: MessageFns<Features> = {
@@ -572,6 +606,9 @@ export const Features: MessageFns<Features> = {
     }
     if (message.files !== undefined) {
       writer.uint32(40).bool(message.files);
+    }
+    if (message.directories !== undefined) {
+      writer.uint32(48).bool(message.directories);
     }
     return writer;
   },
@@ -629,6 +666,14 @@ export const Features: MessageFns<Features> = {
             message.files = reader.bool();
             continue;
           }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.directories = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -651,6 +696,7 @@ export const Features: MessageFns<Features> = {
     message.pki = object.pki ?? false;
     message.upgrades = object.upgrades ?? false;
     message.files = object.files ?? undefined;
+    message.directories = object.directories ?? undefined;
     return message;
   },
 };
@@ -1432,6 +1478,7 @@ function createBaseConfigureRequest(): ConfigureRequest {
     actionPolicies: {},
     opaPolicies: {},
     files: undefined,
+    directories: undefined,
   };
 }
 
@@ -1469,6 +1516,9 @@ export const ConfigureRequest: MessageFns<ConfigureRequest> = {
     });
     if (message.files !== undefined) {
       FileList.encode(message.files, writer.uint32(90).fork()).join();
+    }
+    if (message.directories !== undefined) {
+      DirectoryList.encode(message.directories, writer.uint32(98).fork()).join();
     }
     return writer;
   },
@@ -1580,6 +1630,14 @@ export const ConfigureRequest: MessageFns<ConfigureRequest> = {
             message.files = FileList.decode(reader, reader.uint32());
             continue;
           }
+          case 12: {
+            if (tag !== 98) {
+              break;
+            }
+
+            message.directories = DirectoryList.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1625,6 +1683,9 @@ export const ConfigureRequest: MessageFns<ConfigureRequest> = {
     );
     message.files = (object.files !== undefined && object.files !== null)
       ? FileList.fromPartial(object.files)
+      : undefined;
+    message.directories = (object.directories !== undefined && object.directories !== null)
+      ? DirectoryList.fromPartial(object.directories)
       : undefined;
     return message;
   },
@@ -1760,6 +1821,152 @@ export const ConfigureRequest_OpaPoliciesEntry: MessageFns<ConfigureRequest_OpaP
     const message = createBaseConfigureRequest_OpaPoliciesEntry();
     message.key = object.key ?? "";
     message.value = object.value ?? "";
+    return message;
+  },
+};
+
+function createBaseDirectoryList(): DirectoryList {
+  return { items: [] };
+}
+
+export const DirectoryList: MessageFns<DirectoryList> = {
+  encode(message: DirectoryList, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.items) {
+      Directory.encode(v!, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): DirectoryList {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseDirectoryList();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.items.push(Directory.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<DirectoryList>): DirectoryList {
+    return DirectoryList.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<DirectoryList>): DirectoryList {
+    const message = createBaseDirectoryList();
+    message.items = object.items?.map((e) => Directory.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseDirectory(): Directory {
+  return { path: "", mode: undefined, owner: "", group: "" };
+}
+
+export const Directory: MessageFns<Directory> = {
+  encode(message: Directory, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.path !== "") {
+      writer.uint32(10).string(message.path);
+    }
+    if (message.mode !== undefined) {
+      writer.uint32(16).uint32(message.mode);
+    }
+    if (message.owner !== "") {
+      writer.uint32(26).string(message.owner);
+    }
+    if (message.group !== "") {
+      writer.uint32(34).string(message.group);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Directory {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseDirectory();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.path = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.mode = reader.uint32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.owner = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.group = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<Directory>): Directory {
+    return Directory.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<Directory>): Directory {
+    const message = createBaseDirectory();
+    message.path = object.path ?? "";
+    message.mode = object.mode ?? undefined;
+    message.owner = object.owner ?? "";
+    message.group = object.group ?? "";
     return message;
   },
 };

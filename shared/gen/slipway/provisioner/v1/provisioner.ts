@@ -713,7 +713,11 @@ export interface HelperReply {
     | Duration
     | undefined;
   /** The files that the node would receive. Not set if there are none. */
-  files?: HelperFileList | undefined;
+  files?:
+    | HelperFileList
+    | undefined;
+  /** The directories that the node would set up, each with the size 0. Not set if there are none. */
+  directories?: HelperFileList | undefined;
 }
 
 export interface HelperReply_ConfigurationEntry {
@@ -4269,6 +4273,7 @@ function createBaseHelperReply(): HelperReply {
     sslDir: "",
     retryAfter: undefined,
     files: undefined,
+    directories: undefined,
   };
 }
 
@@ -4312,6 +4317,9 @@ export const HelperReply: MessageFns<HelperReply> = {
     }
     if (message.files !== undefined) {
       HelperFileList.encode(message.files, writer.uint32(106).fork()).join();
+    }
+    if (message.directories !== undefined) {
+      HelperFileList.encode(message.directories, writer.uint32(114).fork()).join();
     }
     return writer;
   },
@@ -4442,6 +4450,14 @@ export const HelperReply: MessageFns<HelperReply> = {
             message.files = HelperFileList.decode(reader, reader.uint32());
             continue;
           }
+          case 14: {
+            if (tag !== 114) {
+              break;
+            }
+
+            message.directories = HelperFileList.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -4499,6 +4515,9 @@ export const HelperReply: MessageFns<HelperReply> = {
       : undefined;
     message.files = (object.files !== undefined && object.files !== null)
       ? HelperFileList.fromPartial(object.files)
+      : undefined;
+    message.directories = (object.directories !== undefined && object.directories !== null)
+      ? HelperFileList.fromPartial(object.directories)
       : undefined;
     return message;
   },

@@ -692,7 +692,11 @@ export interface HelperReply {
     | Duration
     | undefined;
   /** The files that the node would receive. Not set if there are none. */
-  files?: HelperFileList | undefined;
+  files?:
+    | HelperFileList
+    | undefined;
+  /** The directories that the node would set up, each with the size 0. Not set if there are none. */
+  directories?: HelperFileList | undefined;
 }
 
 export interface HelperReply_ConfigurationEntry {

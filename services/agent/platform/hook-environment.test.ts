@@ -1,0 +1,17 @@
+import { userInfo } from 'node:os';
+import { expect, test } from 'vitest';
+import { hookEnvironment } from './hook-environment.js';
+
+test("adds the user's home and name, and keeps values that are set", () => {
+  const { homedir, username } = userInfo();
+  expect(hookEnvironment({})).toMatchObject({ HOME: homedir, USER: username, LOGNAME: username });
+  expect(hookEnvironment({ HOME: '/srv', USER: 'app' })).toMatchObject({ HOME: '/srv', USER: 'app' });
+});
+
+test('removes the SLIPWAY_ variables that can hold a secret', () => {
+  const secrets = { SLIPWAY_PROXY: 'secret', SLIPWAY_HOOKS_UPGRADE: 'secret', SLIPWAY_TOKEN: 'secret' };
+  const others = { SLIPWAY_CONFIG: '/etc/a.yaml', SLIPWAY_STATE_DIR: '/state', LANG: 'C' };
+  const env = hookEnvironment({ ...secrets, ...others });
+  expect(env).toMatchObject(others);
+  expect(Object.values(env)).not.toContain('secret');
+});

@@ -1,0 +1,121 @@
+// Checks whether a file or directory can be installed at a path, given what is on the disk now.
+
+import { closeSync, constants, lstatSync, openSync, readdirSync, readFileSync, type Stats } from 'node:fs';
+import { dirname, join } from 'node:path';
+import type { DirectoryPlan } from '../../../shared/agent/state/files.js';
+import { errorCode } from '../../../shared/errors.js';
+import type { Journal } from './journal.js';
+import { findDirectoryProblem, lstatIfExists, nearestExisting } from './paths.js';
+import type { WritePolicy } from './write-policy.js';
+
+/** A path without symbolic links, and the owner that the configuration names for it. */
+type Target = Pick<DirectoryPlan, 'path' | 'uid'>;
+
+/** Reads the mounts when it is constructed, so an instance should serve one operation. */
+export class Targets {
+  readonly policy: WritePolicy;
+  readonly #createdFiles: ReadonlySet<string>;
+  readonly #createdDirectories: ReadonlySet<string>;
+  readonly #declared: readonly Target[];
+  readonly #mountPoints = readMountPoints();
+
+  /** @param declared the directories of the configuration */
+  constructor(policy: WritePolicy, journal: Journal, declared: readonly Target[]) {
+    this.policy = policy;
+    this.#createdFiles = new Set(journal.created);
+    this.#createdDirectories = new Set(journal.created_directories);
+    this.#declared = declared;
+  }
+
+  /**
+   * @returns the file or directory from an earlier configuration that has to make way, if there is one
+   * @throws Error if the target cannot be installed, with a message that explains why
+   */
+  check({ path, uid }: Target, kind: 'file' | 'directory'): string | undefined {
+    const existing = nearestExisting(path);
+    const needsFile = kind === 'file' && existing === path;
+    const fits = needsFile ? lstatSync(existing).isFile() : lstatSync(existing).isDirectory();
+    if (!fits && !this.#isOwn(existing)) {
+      const wanted = needsFile ? 'a regular file' : 'a directory';
+      throw new Error(`${existing} exists and is not ${wanted}; Slipway removes only what it created`);
+    }
+    if (fits && needsFile) this.#assertRemovable(existing);
+    const directory = fits && !needsFile ? existing : dirname(existing);
+    const problem = findDirectoryProblem(directory);
+    if (problem !== undefined) throw new Error(problem);
+    this.assertTrustedDirectory(directory, uid);
+    return fits ? undefined : existing;
+  }
+
+  /**
+   * Returns the files that earlier configurations created and that are not among `kept`.
+   *
+   * @throws Error if one of them cannot be removed
+   */
+  obsoleteFiles(kept: readonly Target[]): string[] {
+    const paths = new Set(kept.map(({ path }) => path));
+    const obsolete = [...this.#createdFiles].filter(
+      (path) => !paths.has(path) && this.policy.allows(path) && lstatIfExists(path)?.isFile(),
+    );
+    for (const path of obsolete) this.#assertRemovable(path);
+    return obsolete;
+  }
+
+  /** Returns true if the owner of `path` may have created it in a shared directory to receive what is delivered. */
+  isPlanted({ path, uid }: Target, stats: Stats): boolean {
+    const parent = lstatSync(dirname(path));
+    // Above the allowed directories, a group with write access is the administrator's choice, as for /var/log.
+    const isShared =
+      (parent.mode & 0o002) !== 0 || ((parent.mode & 0o020) !== 0 && this.policy.allows(dirname(path)));
+    return isShared && ![0, process.geteuid?.(), parent.uid, uid].includes(stats.uid);
+  }
+
+  /**
+   * The owner of a directory can read new files in it through a default ACL, and can replace them.
+   *
+   * @throws Error if the directory or one of its ancestors is planted
+   */
+  assertTrustedDirectory(directory: string, uid: number | undefined): void {
+    for (let path = directory; path !== '/'; path = dirname(path)) {
+      const stats = lstatSync(path);
+      if (!this.isPlanted({ path, uid }, stats)) continue;
+      if (this.#declared.some((each) => each.path === path && each.uid === stats.uid)) continue;
+      throw new Error(
+        `${path} belongs to user ${stats.uid} and is in a directory that other users can write to; remove it, or list it in directories with that owner`,
+      );
+    }
+  }
+
+  #isOwn(path: string): boolean {
+    const stats = lstatSync(path);
+    const isOwn = stats.isDirectory()
+      ? this.#createdDirectories.has(path) && readdirSync(path).every((name) => this.#isOwn(join(path, name)))
+      : stats.isFile() && this.#createdFiles.has(path);
+    if (isOwn) this.#assertRemovable(path);
+    return isOwn && this.policy.allows(dirname(path));
+  }
+
+  #assertRemovable(path: string): void {
+    if (this.#mountPoints.has(path)) {
+      throw new Error(
+        `${path} is a mount point, so it cannot be replaced or removed; mount its directory instead`,
+      );
+    }
+    try {
+      // Linux's access mode 3 checks for write permission, but programs that watch the file see no write.
+      closeSync(openSync(path, 3 | constants.O_NOFOLLOW | constants.O_NONBLOCK));
+    } catch (error) {
+      if (errorCode(error) !== 'EPERM') return;
+      throw new Error(
+        `${path} is immutable or append-only, so it cannot be replaced or removed; see chattr(1)`,
+      );
+    }
+  }
+}
+
+function readMountPoints(): Set<string> {
+  const decode = (field: string) =>
+    field.replaceAll(/\\([0-7]{3})/g, (_, octal) => String.fromCharCode(Number.parseInt(octal, 8)));
+  const lines = readFileSync('/proc/self/mountinfo', 'utf8').split('\n');
+  return new Set(lines.map((line) => decode(line.split(' ')[4] ?? '')));
+}
