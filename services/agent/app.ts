@@ -11,6 +11,7 @@ import type { App } from '../../shared/process/run-process.js';
 import type { Logger } from '../../shared/telemetry/logger.js';
 import { productVersion } from '../../shared/telemetry/version.js';
 import { type ListenerOptions, startListener } from './api/listener.js';
+import { waitForMachine } from './boot-waits.js';
 import { checkFiles, readSavedState } from './check.js';
 import { type AgentConfig, defaultListen } from './config.js';
 import { ControlSocket } from './control/socket.js';
@@ -43,6 +44,7 @@ export async function createApp(
   log: Logger,
   dependencies: AgentDependencies,
 ): Promise<App> {
+  await waitForMachine(config, { clock: dependencies.clock ?? systemClock, log });
   const credentials = await checkFiles(config, (warning) => log.warn({ event: 'config_warning' }, warning));
   const control = await ControlSocket.lock(config.state_dir);
   try {

@@ -43,8 +43,13 @@ export async function readSavedState(
 ): Promise<Identity> {
   const previous = await readState(config.state_dir);
   // A damaged journal must stop the start with a clear error, instead of failing every boot.
-  readJournal(config.state_dir);
-  return config.identity ?? defaultIdentity(await readMachineNames(), previous?.identity, warn);
+  const { machine_id: machineId } = readJournal(config.state_dir);
+  if (config.identity !== undefined) return config.identity;
+  const names = await readMachineNames();
+  // Older versions did not record the machine ID.
+  const wasConfiguredHere =
+    machineId === undefined ? previous?.configuration !== undefined : machineId === names.machineId;
+  return defaultIdentity(names, previous && { identity: previous.identity, wasConfiguredHere }, warn);
 }
 
 /**

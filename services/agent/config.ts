@@ -115,6 +115,8 @@ export const agentSchema = z
         timeout: duration({ min: '100ms', max: '1d' }).prefault('90s'),
       })
       .prefault({}),
+    /** How long the start waits for cloud-init to finish. 0s turns the wait off. */
+    cloud_init_timeout: duration({ min: '0s', max: '1d' }).prefault('15m'),
     /** Exit with code 75 after an upgrade, so that the service manager starts the new program. */
     exit_after_upgrade: flag().default(false),
     ...logFields(),
@@ -136,5 +138,28 @@ export type AgentConfig = DeepReadonly<z.output<typeof agentSchema>>;
 
 /** @throws ConfigError with every problem */
 export function loadAgentConfig(source: ConfigSource): Loaded<AgentConfig> {
-  return loadConfig({ schema: agentSchema, service: 'agent', source });
+  return loadConfig({ schema: agentSchema, service: 'agent', source, warn: hookWarnings });
+}
+
+function hookWarnings({ hooks }: AgentConfig): string[] {
+  return Object.entries(hooks)
+    .filter(([, command]) => typeof command === 'string' && ignoresFailures(command))
+    .map(
+      ([name]) =>
+        `hooks.${name} has several lines, and only a failure of the last one counts; start it with "set -e", or join the commands with &&`,
+    );
+}
+
+/** Matches a line that continues on the next one, opens a block, or handles its own failure. */
+const guardedLine = /(?:\\|&&|\||[{(]|\b(?:then|else|do))$|\|\||^(?:set|export|exit)\b|^\w+=[^\s`(]*$/;
+
+function ignoresFailures(command: string): boolean {
+  if (/(?:^|;)\s*set\s[^\n;#]*(?:(?<=\s)-[a-z]*e|-o\s+errexit)/m.test(command)) return false;
+  const lines = command
+    .split('\n')
+    .map((line) => line.trim())
+    .filter((line) => line !== '' && !line.startsWith('#'));
+  // The words that close a block are not commands.
+  const last = lines.findLastIndex((line) => !/^(?:fi|done|esac|[})])$/.test(line));
+  return lines.slice(0, last).some((line) => !guardedLine.test(line));
 }

@@ -5,10 +5,18 @@ import { defaultIdentity } from './identity.js';
 
 const machineId = '0123456789abcdef0123456789abcdef';
 
-function choose(hostname: string, fqdn?: string, previous?: string, id = machineId) {
+function choose(
+  hostname: string,
+  fqdn?: string,
+  previous?: string,
+  id = machineId,
+  wasConfiguredHere = true,
+) {
   const warnings: string[] = [];
-  const identity = defaultIdentity({ hostname, fqdn, machineId: id }, previous as Identity, (line) =>
-    warnings.push(line),
+  const identity = defaultIdentity(
+    { hostname, fqdn, machineId: id },
+    previous === undefined ? undefined : { identity: previous as Identity, wasConfiguredHere },
+    (line) => warnings.push(line),
   );
   return { identity, warnings };
 }
@@ -41,6 +49,22 @@ test('an outage of DNS does not rename the node, but a new name does', () => {
   expect(choose('web1', 'web1.example.net', 'web1').identity).toBe('web1');
   expect(choose('web2', 'web2.example.net', 'web1.example.net').identity).toBe('web2.example.net');
   expect(choose('web1', 'web1.site-b.net', 'web1.site-a.net').identity).toBe('web1.site-b.net');
+});
+
+test.each([
+  ['localhost', 'localhost', 'web1'],
+  ['(none)', undefined, 'web1.example.net'],
+  ['WEB1.example.net', undefined, 'web1'],
+  ['web1', 'web1.localdomain', 'web1.example.net'],
+  ['web1.local', undefined, 'web1.example.net'],
+])('the host name %s with the FQDN %s keeps the identity %s', (hostname, fqdn, previous) => {
+  expect(choose(hostname, fqdn, previous).identity).toBe(previous);
+});
+
+test('a clone without a host name does not take the identity of its original', () => {
+  const derived = choose('localhost').identity;
+  expect(choose('localhost', undefined, 'web1', machineId, false).identity).toBe(derived);
+  expect(choose('localhost', undefined, 'node-0123456789abcdef').identity).toBe(derived);
 });
 
 test('a machine without a name or an ID needs the identity setting', () => {

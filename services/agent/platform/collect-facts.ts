@@ -1,17 +1,21 @@
 // A program that prints the facts of this machine, one JSON object per line. The agent kills it after a
 // timeout and keeps the lines printed so far, so the facts that cannot block come first.
 
-import { execFileSync } from 'node:child_process';
+import { execFile, execFileSync } from 'node:child_process';
 import { writeSync } from 'node:fs';
 import * as os from 'node:os';
 import { ignoreReloadSignals } from '../../../shared/process/early-signals.js';
 import { readMachineId } from './machine-id.js';
+import { readInterfaces } from './network-facts.js';
+import { readOsRelease } from './os-release.js';
 
 ignoreReloadSignals(process);
 
 /** Firmware and systeminformation use these values for "unknown". */
 const placeholders =
   /^(?:|-|unknown|computer|docker container|not specified|default string|to be filled by o\.e\.m\.|00:00:00:00:00:00)$/i;
+
+const lookupTimeoutMs = 3_000;
 
 async function print(read: () => object | Promise<object>): Promise<void> {
   try {
@@ -32,12 +36,17 @@ await print(() => ({
   memory: { total_bytes: os.totalmem() },
 }));
 
-const { default: system } = await import('systeminformation');
+await print(() => ({ os: readOsRelease() }));
 
-await print(async () => {
-  const { distro, release, codename, fqdn } = await system.osInfo();
-  return { fqdn, os: { name: distro, release, codename } };
+// A silent name server delays this lookup, so the other facts do not wait for it.
+execFile('hostname', ['-f'], { timeout: lookupTimeoutMs }, (error, stdout) => {
+  // A signal means that the timeout ended the lookup.
+  if (!error?.signal) void print(() => ({ fqdn: error === null ? stdout.trim() : os.hostname() }));
 });
+
+await print(() => ({ network: { interfaces: readInterfaces() } }));
+
+const { default: system } = await import('systeminformation');
 
 await print(async () => {
   const { manufacturer, model, serial, uuid, virtual, virtualHost } = await system.system();
@@ -46,20 +55,6 @@ await print(async () => {
     virtualization: { virtual, type: virtualHost?.toLowerCase() },
   };
 });
-
-await print(async () => ({
-  network: {
-    interfaces: [await system.networkInterfaces()].flat().map((each) => ({
-      name: each.iface,
-      mac: each.mac,
-      ipv4: each.ip4,
-      ipv6: each.ip6,
-      state: each.operstate,
-      mtu: each.mtu,
-      default: each.default,
-    })),
-  },
-}));
 
 await print(async () => ({
   disks: (await system.blockDevices())

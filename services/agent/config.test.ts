@@ -1,0 +1,24 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { temporaryDirectory } from '../../test/support/temporary-directory.js';
+import { loadAgentConfig } from './config.js';
+
+test.each([
+  ['nginx -t\nsystemctl restart nginx\n', true],
+  ['set -u\nnginx -t\nreload', true],
+  ['# set -e\nnginx -t\nreload', true],
+  ['if true; then\n  nginx -t\n  reload\nfi', true],
+  ['# Reload.\n\nreload\n', false],
+  ['set -eu\nnginx -t\nreload', false],
+  ['set -o errexit\nnginx -t\nreload', false],
+  ['nginx -t &&\n  systemctl \\\n  restart nginx', false],
+  ['nginx -t || exit 1\nreload', false],
+  ['if true; then\n  reload\nfi', false],
+])('the hook %j draws a warning about ignored failures: %s', (activate, warns) => {
+  const file = join(temporaryDirectory(), 'agent.yaml');
+  writeFileSync(file, JSON.stringify({ discovery: 'site:7410', hooks: { activate } }));
+  expect(loadAgentConfig({ file, env: {} }).warnings).toEqual(
+    warns ? [expect.stringMatching(/^hooks.activate .*set -e/)] : [],
+  );
+});
