@@ -148,6 +148,22 @@ describe('a rollback', wait, () => {
     expect(trace(harness)).toEqual(['old']);
   });
 
+  test.each([
+    ['true', false],
+    ['false', true],
+  ])('whose hook is interrupted is judged by a check of %s', async (check, hasFailed) => {
+    const harness = new LinuxAgentHarness();
+    const { next } = await configured(harness);
+    harness.hooks = { activate: 'false', rollback: 'echo rollback >> "$ROOT/trace"; sleep 2' };
+    const provisioning = harness.provision(next);
+    await expect.poll(() => existsSync(join(harness.root, 'trace')), { interval: 5, ...wait }).toBe(true);
+    harness.stopping.abort(new Error('stopping'));
+    await expect(provisioning).rejects.toThrow('stopping');
+    harness.hooks = { ...harness.hooks, check, timeout: 1_000 };
+    await harness.boot();
+    expect([await harness.rollbackFailed(), trace(harness)]).toEqual([hasFailed, ['rollback']]);
+  });
+
   test('activates the restored files again if there is no rollback hook and they worked before', async () => {
     const harness = new LinuxAgentHarness();
     harness.hooks = { activate: 'cat "$APP/a" >> "$ROOT/trace"; grep -q good "$APP/a"' };

@@ -82,7 +82,9 @@ export class Activation {
    */
   async run(): Promise<void> {
     const { configuration } = this.#store.state;
-    const { transaction } = this.#journal;
+    const { transaction, restoring } = this.#journal;
+    if (restoring !== undefined)
+      await this.#finishRestoring(restoring, await this.#checkRestoredWorkload(restoring));
     if (transaction !== undefined) {
       const status = configuration?.runId === transaction.run_id ? configuration.status : undefined;
       if (status === 'INSTALLED') this.#commit(transaction);
@@ -231,6 +233,7 @@ export class Activation {
         problems.length === 0 ? '' : `rollback incomplete: ${clip(problems.join('; '), maxSummaryBytes)}\n`;
       await this.#recordFailure(configuration, note + failure, problems.length > 0);
     }
+    if (phase === 'ACTIVATED') this.#journal = { ...this.#journal, restoring: runId };
     this.#save(undefined);
     // A backup can be a hard link to the restored file, so the hook must not find it still there.
     const backups = keepNeededBackups(this.#stateDir, runId, unrestored);
@@ -241,20 +244,44 @@ export class Activation {
         'some files could not be restored',
       );
     }
-    // The journal is already cleared, so the hook runs at most once, even if it reboots the machine.
-    if (phase === 'ACTIVATED') await this.#restoreWorkload(runId);
+    // The transaction is already cleared, so the hook runs at most once, even if it reboots the machine.
+    if (phase === 'ACTIVATED') await this.#finishRestoring(runId, await this.#restoreWorkload(runId));
   }
 
-  /** Runs hooks.rollback. Without one, a configuration that worked before is activated again. */
-  async #restoreWorkload(runId: string): Promise<void> {
-    const { hooks, signal, clock, log } = this.#options;
+  /**
+   * Runs hooks.rollback. Without one, a configuration that worked before is activated again.
+   *
+   * @returns a description of the failure, or undefined
+   */
+  async #restoreWorkload(runId: string): Promise<string | undefined> {
+    const { hooks, signal, clock } = this.#options;
     const hook = hooks.has('rollback') || !this.#journal.has_activated ? 'rollback' : 'activate';
     const result = await hooks.run(hook, { SLIPWAY_RUN_ID: runId }, signal);
-    if (result.failure === undefined) return;
+    if (result.failure === undefined) return undefined;
     await sleep(clock, rebootSignalWaitMs, signal);
     await this.#waitIfShuttingDown();
-    const failure = describeFailure(hook, result);
-    log.error({ event: 'rollback_hook_failed', run_id: runId }, `after the rollback, ${failure}`);
+    return describeFailure(hook, result);
+  }
+
+  /** The result of an interrupted rollback hook is unknown, so hooks.check decides, if it has passed before. */
+  async #checkRestoredWorkload(runId: string): Promise<string | undefined> {
+    const { hooks, signal } = this.#options;
+    if (!this.#journal.has_activated) return undefined;
+    const result = await hooks.check({ SLIPWAY_RUN_ID: runId }, signal);
+    return result.failure && describeFailure('check', result);
+  }
+
+  async #finishRestoring(runId: string, failure: string | undefined): Promise<void> {
+    if (failure !== undefined) await this.#recordRollbackFailure(runId, failure);
+    this.#journal = { ...this.#journal, restoring: undefined };
+    this.#save(undefined);
+  }
+
+  async #recordRollbackFailure(runId: string, failure: string): Promise<void> {
+    this.#options.log.error(
+      { event: 'rollback_hook_failed', run_id: runId },
+      `after the rollback, ${failure}`,
+    );
     await this.#store.save((state) => {
       const recorded = state.activationFailure;
       if (recorded?.runId !== runId) return state;

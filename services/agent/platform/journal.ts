@@ -37,6 +37,8 @@ const journalSchema = z.object({
   machine_id: z.string().optional(),
   /** True once an activation has succeeded on this machine. */
   has_activated: z.boolean().default(false),
+  /** The run whose rollback hook is due or running. */
+  restoring: z.string().optional(),
   transaction: transactionSchema.optional(),
 });
 
