@@ -14,7 +14,10 @@ const maxKillPoints = 60;
  */
 async function killAt(site: Site, point: number, activate: string): Promise<string | undefined> {
   const directory = site.newDirectory(`${point}/node`);
-  for (const name of ['a', 'b']) writeFileSync(join(directory, name), 'old');
+  for (const name of ['a', 'b', 'sub']) writeFileSync(join(directory, name), 'old');
+  // An earlier configuration created the file sub, which now becomes a directory.
+  const journal = JSON.stringify({ format: 1, created: [join(directory, 'sub')] });
+  writeFileSync(join(site.newDirectory(`${point}/state`), 'activation.json'), journal);
   const old = snapshot(directory);
   const settings = {
     SLIPWAY_IDENTITY: `n${point}`,
