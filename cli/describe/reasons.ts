@@ -44,6 +44,7 @@ export const reasonMeanings: Readonly<Record<FailureReason | UpgradeFailureReaso
 const recordMeanings: Readonly<Record<RecordReason, string>> = {
   CONFIRMATION_MISSED: 'the node did not confirm its configuration in time',
   ACTIVATION_FAILED: 'the node could not activate its configuration and rolled it back',
+  ROLLBACK_FAILED: 'activation failed and so did the rollback, so the workload may be down',
   NODE_GONE: 'the node stopped reporting before it was provisioned',
 };
 

@@ -11,6 +11,7 @@ import {
   type StepFailed,
 } from '../../shared/gen/slipway/provisioner/v1/events.js';
 import { HostState, Step } from '../../shared/gen/slipway/provisioner/v1/host.js';
+import { activationReason } from '../../shared/model/activation-failure.js';
 import { printable } from '../../shared/telemetry/printable.js';
 import { outcomeName } from '../describe/outcomes.js';
 import { stateName } from '../describe/states.js';
@@ -62,7 +63,8 @@ export function describeEvent({ details }: Event, view: View): string {
       const { message, failuresInARow, nextAttemptAt } = details.value;
       const streak = failuresInARow > 1 ? `, ${count(failuresInARow, 'failure')} in a row` : '';
       const next = nextAttemptAt === undefined ? '' : `; next attempt at ${formatClock(nextAttemptAt, view)}`;
-      return `rolled back${streak}${colon(message)}${next}`;
+      const result = activationReason(message) === 'ROLLBACK_FAILED' ? 'ROLLBACK_FAILED' : 'rolled back';
+      return `${result}${streak}${colon(message)}${next}`;
     }
     case 'provisionLoop': {
       const { times, within, until } = details.value;

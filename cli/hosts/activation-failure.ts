@@ -1,6 +1,7 @@
 // Finds and formats the activation failure that `slipway why` and `slipway host` show.
 
 import { Confirmation, type Run } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
+import { activationReason } from '../../shared/model/activation-failure.js';
 import { printableLines } from '../text/multiline.js';
 import { formatTime } from '../text/time.js';
 import type { View } from '../text/view.js';
@@ -10,6 +11,13 @@ export interface ActivationFailureText {
   readonly summary: string;
   /** Every line of the node's message, escaped for terminals. Any of them may be the one with the error. */
   readonly output: readonly string[];
+}
+
+/** Continues a sentence that ends in a failed activation. */
+export function describeRollback({ activationMessage }: Run): string {
+  return activationReason(activationMessage) === 'ROLLBACK_FAILED'
+    ? 'and the rollback failed too (ROLLBACK_FAILED)'
+    : 'and was rolled back';
 }
 
 /**
@@ -29,7 +37,7 @@ export function describeActivationFailure(
   const subject = run === runs[0] ? 'Activation' : 'Activation of an earlier run';
   const when = run.confirmationAt === undefined ? '' : ` ${formatTime(run.confirmationAt, view)}`;
   return {
-    summary: `${subject} failed and was rolled back${when}`,
+    summary: `${subject} failed ${describeRollback(run)}${when}`,
     output: printableLines(run.activationMessage ?? ''),
   };
 }

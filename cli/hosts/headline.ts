@@ -15,6 +15,7 @@ import { nodeStateName, shortMessage } from '../fleet/lines.js';
 import { enumName } from '../text/enum-name.js';
 import { formatClock, formatDistance, formatSpan } from '../text/time.js';
 import type { View } from '../text/view.js';
+import { describeRollback } from './activation-failure.js';
 
 /** Returns whether the host is queued or running. The headline then describes that state instead of the last run. */
 export function isActive({ state }: Host): boolean {
@@ -83,7 +84,7 @@ function describeActivity({ state, stateSince, step, queuePlace }: Host, view: V
 
 function describeLastRun(host: Host, run: Run, view: View): string {
   if (run.confirmation === Confirmation.ACTIVATION_FAILED) {
-    return `failed to activate its configuration and was rolled back${atTime(run.confirmationAt, view)}`;
+    return `failed to activate its configuration ${describeRollback(run)}${atTime(run.confirmationAt, view)}`;
   }
   const when = atTime(endOf(run), view);
   // A node can confirm a run that failed or was interrupted after Configure.

@@ -14,6 +14,7 @@ import { colourise } from '../text/style.js';
 import { formatClock, formatTime, formatWireDuration } from '../text/time.js';
 import type { View } from '../text/view.js';
 import { indented } from '../text/wrap.js';
+import { describeRollback } from './activation-failure.js';
 
 const maxRuns = 5;
 
@@ -135,7 +136,7 @@ export function describeConfirmation(run: Run, view: View): string {
     case Confirmation.MISSED:
       return `confirmation timed out${when}`;
     case Confirmation.ACTIVATION_FAILED:
-      return `activation failed and was rolled back${when}`;
+      return `activation failed ${describeRollback(run)}${when}`;
     case Confirmation.PENDING: {
       const lostReply = unsettled ? 'the reply to Restart was lost; ' : '';
       const deadline = confirmationAt === undefined ? '' : ` until ${formatClock(confirmationAt, view)}`;

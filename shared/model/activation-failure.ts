@@ -13,3 +13,18 @@ export interface ActivationFailure {
 }
 
 export const maxActivationMessageBytes = 2_048;
+
+/**
+ * Starts the message of a failure whose rollback failed too. The message carries this fact because every version of
+ * discovery, the event log and the node records preserves it.
+ */
+export const rollbackFailedPrefix = 'rollback failed: ';
+
+/** Starts the message instead if only restoring the files failed. */
+export const rollbackIncompletePrefix = 'rollback incomplete: ';
+
+/** Returns the reason for a failure's message. After ROLLBACK_FAILED, the node's workload may be down. */
+export function activationReason(message = ''): 'ACTIVATION_FAILED' | 'ROLLBACK_FAILED' {
+  const hasFailed = message.startsWith(rollbackFailedPrefix) || message.startsWith(rollbackIncompletePrefix);
+  return hasFailed ? 'ROLLBACK_FAILED' : 'ACTIVATION_FAILED';
+}

@@ -3,6 +3,7 @@
 import { expect, it } from 'vitest';
 import { NodeEventType } from '../../shared/gen/slipway/discovery/v1/discovery.js';
 import { eventMessage, synced, wireNode } from '../support/fakes/fake-discovery.js';
+import { slipway } from '../support/fakes/fake-terminal.js';
 import { contractClient } from './provisioner-client.js';
 import {
   metric,
@@ -26,10 +27,10 @@ async function setUp() {
   discovery.send(sighting(nodes, node));
   await logged('run_finished');
   /** Reboots the node and returns the STARTUP event that reports the rollback of its last run. */
-  const rollBack = () => {
+  const rollBack = (changes = {}) => {
     node.bootNumber += 1;
     const { identity, bootId, runId } = node;
-    const activationFailure = { runId, message };
+    const activationFailure = { runId, message, ...changes };
     return eventMessage({
       type: NodeEventType.STARTUP,
       node: wireNode({ identity, bootId, address: nodes.addressOf(node), activationFailure }),
@@ -50,6 +51,7 @@ it('shows the failure, retries on request and resets the count after a confirmat
     message,
   });
   expect(await metric(app, 'activation_failures_total')).toBe(1);
+  expect(await metric(app, 'rollback_failures_total')).toBe(0);
   const host = {
     state: 'HOST_STATE_BACKING_OFF',
     failures_in_a_row: 1,
@@ -72,6 +74,25 @@ it('shows the failure, retries on request and resets the count after a confirmat
     host: { failures_in_a_row: 0 },
     runs: [{ confirmation: 'CONFIRMATION_CONFIRMED' }, rolledBack],
   });
+});
+
+it.each([
+  ['the flag', { rollbackFailed: true }],
+  ['only the message, as older agents do', { message: `rollback incomplete: /etc/a\n${message}` }],
+])('gives a failed rollback its own reason if the node sets %s', async (_name, changes) => {
+  const { discovery, app, logged, rollBack } = await setUp();
+  discovery.send(rollBack(changes));
+  await logged('activation_failed');
+  expect(await metric(app, 'rollback_failures_total')).toBe(1);
+  const run = async (...argv: string[]) =>
+    (await slipway([...argv, '--insecure', '--provisioner', app.addresses.api ?? ''])).out;
+  await expect
+    .poll(() => run('fleet', '--reason', 'ROLLBACK_FAILED', '--json'), { timeout: 20_000 })
+    .toContain('n1.example.net');
+  expect(await run('why', 'n1.example.net')).toMatch(
+    /ROLLBACK_FAILED.*unknown\s+directive.*may\s+be\s+down/s,
+  );
+  expect(await run('events', '--earliest', '--type', 'activation-failed')).toContain('ROLLBACK_FAILED');
 });
 
 it('learns of a failure from the snapshot after a restart, and does not emit it again after another', async () => {

@@ -12,6 +12,7 @@ import type { NodeStore } from '../../../shared/agent/state/node-store.js';
 import { completeStart } from '../../../shared/agent/state/start.js';
 import { type Clock, sleep } from '../../../shared/async/clock.js';
 import { messageOf } from '../../../shared/errors.js';
+import { rollbackFailedPrefix, rollbackIncompletePrefix } from '../../../shared/model/activation-failure.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
 import { clip } from '../../../shared/text.js';
 import {
@@ -230,7 +231,9 @@ export class Activation {
       // On a full disk, this frees the space that recording the failure needs.
       rmSync(stagingDirectory(this.#stateDir, configuration.staging), { recursive: true, force: true });
       const note =
-        problems.length === 0 ? '' : `rollback incomplete: ${clip(problems.join('; '), maxSummaryBytes)}\n`;
+        problems.length === 0
+          ? ''
+          : `${rollbackIncompletePrefix}${clip(problems.join('; '), maxSummaryBytes)}\n`;
       await this.#recordFailure(configuration, note + failure, problems.length > 0);
     }
     if (phase === 'ACTIVATED') this.#journal = { ...this.#journal, restoring: runId };
@@ -285,7 +288,7 @@ export class Activation {
     await this.#store.save((state) => {
       const recorded = state.activationFailure;
       if (recorded?.runId !== runId) return state;
-      const message = [`rollback failed: ${failure}`, `before that: ${recorded.message}`]
+      const message = [rollbackFailedPrefix + failure, `before that: ${recorded.message}`]
         .map(halve)
         .join('\n');
       return { ...state, activationFailure: { ...recorded, message, rollbackFailed: true } };

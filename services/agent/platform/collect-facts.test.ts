@@ -7,7 +7,7 @@ import { temporaryDirectory } from '../../../test/support/temporary-directory.js
 import { readOsRelease } from './os-release.js';
 
 const collector = [process.execPath, ...nodeArgsFor(import.meta.url, './collect-facts')];
-const hasNamespaces = spawnSync('unshare', ['-mn', 'ip', 'link', 'add', 'eno1', 'type', 'veth']).status === 0;
+const hasNamespaces = spawnSync('sh', ['-c', 'unshare -mn ip link add eno1 type veth']).status === 0;
 
 /** Runs the collector with one program replaced by a script, and returns the lines that it prints. */
 function collect(program: string, script: string, prefix: readonly string[] = []) {

@@ -44,6 +44,10 @@ const recordAdvice: ReadonlyMap<string, string> = new Map<RecordReason, string>(
     'ACTIVATION_FAILED',
     "Fix the helper's reply or the node's hooks, then run slipway provision to retry at once",
   ],
+  [
+    'ROLLBACK_FAILED',
+    "Check the node's workload now, because it may be down. Then fix the cause and run slipway provision",
+  ],
   ['NODE_GONE', 'Check that the node is running and that its agent can reach discovery'],
 ]);
 

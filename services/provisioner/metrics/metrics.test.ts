@@ -58,6 +58,7 @@ describe("the provisioner's metrics", () => {
       'confirmed_total',
       'confirmations_missed_total',
       'activation_failures_total',
+      'rollback_failures_total',
       'discovery_connected',
       'events_subscribers',
       'events_log_sequence',

@@ -1,5 +1,6 @@
 // Defines the provisioner's Prometheus metrics.
 
+import { activationReason } from '../../../shared/model/activation-failure.js';
 import type { Metrics } from '../../../shared/telemetry/metrics.js';
 import { hostStates } from '../fleet/admission.js';
 import type { FleetStatus } from '../fleet/fleet.js';
@@ -97,6 +98,10 @@ export function createMeters(metrics: Metrics): Meters {
     name: 'activation_failures_total',
     help: 'Runs whose configuration the node could not activate, and rolled back.',
   });
+  const rollbackFailures = metrics.counter({
+    name: 'rollback_failures_total',
+    help: 'Activation failures after which the node could not restore its files or its workload.',
+  });
 
   return {
     sighted: (type) => sightings.inc({ type }),
@@ -125,6 +130,7 @@ export function createMeters(metrics: Metrics): Meters {
           return;
         case 'ACTIVATION_FAILED':
           activationFailures.inc();
+          if (activationReason(event.message) === 'ROLLBACK_FAILED') rollbackFailures.inc();
           return;
         default:
       }

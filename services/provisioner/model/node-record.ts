@@ -19,7 +19,7 @@ export const nodeStates = [
 export type NodeState = (typeof nodeStates)[number];
 
 /** Failure reasons that records have in addition to those of runs. */
-export type RecordReason = 'CONFIRMATION_MISSED' | 'ACTIVATION_FAILED' | 'NODE_GONE';
+export type RecordReason = 'CONFIRMATION_MISSED' | 'ACTIVATION_FAILED' | 'ROLLBACK_FAILED' | 'NODE_GONE';
 
 /** A run as a record keeps it. The properties from `outcome` to `configurationDigest` are set when it ends. */
 export interface RecordedRun {

@@ -1,6 +1,7 @@
 // Computes a node's record from its previous record and a provisioning event. All functions are pure. Applying a
 // record's latest events again gives the same record, which makes replay safe.
 
+import { activationReason } from '../../../shared/model/activation-failure.js';
 import type { Identity, RunId } from '../../../shared/model/identity.js';
 import type { EventOf, ProvisioningEvent } from '../model/event.js';
 import {
@@ -267,7 +268,8 @@ function released(record: NodeRecord, { cause }: EventOf<'HOST_RELEASED'>, at: n
   // The backoff after an activation failure outlasts a release, unless an operator ends it.
   const hasLeft =
     cause === 'GONE' || cause === 'CONFIGURED' || cause === 'NOT_SIGHTED' || cause === 'QUEUE_FULL';
-  const endsBackoff = cause === 'OPERATOR' || (hasLeft && record.reason !== 'ACTIVATION_FAILED');
+  const endsBackoff =
+    cause === 'OPERATOR' || (hasLeft && !['ACTIVATION_FAILED', 'ROLLBACK_FAILED'].includes(record.reason));
   const change = { released: { cause, at }, nextRetryAt: endsBackoff ? undefined : record.nextRetryAt };
   if (record.state !== 'WAITING') return change;
   const state = idleState(record);
@@ -449,7 +451,7 @@ function rolledBack(record: NodeRecord, event: EventOf<'ACTIVATION_FAILED'>, at:
   if (backoffMs === undefined) return change;
   return {
     ...change,
-    ...failed('ACTIVATION_FAILED', storableText(event.message, maxMessageLength)),
+    ...failed(activationReason(event.message), storableText(event.message, maxMessageLength)),
     expectConfigured: false,
     nextRetryAt: at + Math.floor(backoffMs),
     released: undefined,

@@ -5,7 +5,11 @@ import {
   type NodeEvent as WireEvent,
   NodeSource as WireSource,
 } from '../../../shared/gen/slipway/discovery/v1/discovery.js';
-import { maxActivationMessageBytes } from '../../../shared/model/activation-failure.js';
+import {
+  activationReason,
+  maxActivationMessageBytes,
+  rollbackFailedPrefix,
+} from '../../../shared/model/activation-failure.js';
 import { parseBootId, parseIdentity, parseRunId } from '../../../shared/model/identity.js';
 import { callHomePort } from '../../../shared/model/route.js';
 import { parseHostPort, parseIp } from '../../../shared/net/addresses.js';
@@ -59,7 +63,9 @@ function activationFailureOf({ node }: WireEvent): Pick<Sighting, 'activationFai
   const failure = node?.activationFailure;
   const runId = failure && parseRunId(failure.runId);
   if (failure === undefined || runId === undefined) return {};
-  return { activationFailure: { runId, message: clip(failure.message, maxActivationMessageBytes) } };
+  const needsPrefix = failure.rollbackFailed && activationReason(failure.message) !== 'ROLLBACK_FAILED';
+  const message = needsPrefix ? rollbackFailedPrefix + failure.message : failure.message;
+  return { activationFailure: { runId, message: clip(message, maxActivationMessageBytes) } };
 }
 
 function toNode({ node, epoch }: WireEvent, discovery: string, discoveryAddress?: string): SightedNode {

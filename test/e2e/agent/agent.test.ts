@@ -54,11 +54,13 @@ test('a failed activation is rolled back and explained, and a fixed helper gets 
     ...named,
     SLIPWAY_ALLOWED_PATHS: app,
     SLIPWAY_HOOKS_ACTIVATE: `grep -q good '${app}/app.conf' || { printf 'syntax \\033[31merror'; exit 1; }`,
+    SLIPWAY_HOOKS_ROLLBACK: 'echo still-down; false',
   });
   await site.provisioner.logged(/activation failed/i);
   expect(snapshot(app)).toEqual(before);
   const why = (await site.operator('why', 'n1')).stdout;
   expect(why).toMatch(/syntax .*31merror/);
+  expect(why).toMatch(/ROLLBACK_FAILED.*still-down/s);
   expect(why + (await site.local('status')).stdout).not.toContain('\u001b');
 
   site.reply({ files: [{ path: join(app, 'app.conf'), content: 'good' }] });

@@ -1,5 +1,6 @@
 // Describes the outcome of a host's last run, with advice for the operator.
 
+import { activationReason } from '../../../../shared/model/activation-failure.js';
 import { staleAfterIntervals } from '../../fleet/staleness.js';
 import type { RecordedRun } from '../../model/node-record.js';
 import type { OutcomeKind } from '../../model/outcome.js';
@@ -12,7 +13,9 @@ export interface RunDescription {
 
 /** The summary is empty if there is no run or it has not ended. */
 export function describeLastRun(run: RecordedRun | undefined): RunDescription {
-  if (run?.confirmation === 'ACTIVATION_FAILED') return activationFailed;
+  if (run?.confirmation === 'ACTIVATION_FAILED') {
+    return activationReason(run.activationMessage) === 'ROLLBACK_FAILED' ? rollbackFailed : activationFailed;
+  }
   if (run?.outcome !== undefined) return byOutcome[run.outcome](run);
   return run?.confirmation === 'CONFIRMED' ? confirmed : { summary: '' };
 }
@@ -22,6 +25,12 @@ const confirmed: RunDescription = { summary: 'The last run was confirmed' };
 const activationFailed: RunDescription = {
   summary: 'The node rolled back its last configuration because activation failed',
   advice: "Fix the helper's reply or the node's hooks, then run slipway provision to retry at once",
+};
+
+const rollbackFailed: RunDescription = {
+  summary: 'The node could neither activate its last configuration nor roll it back',
+  advice:
+    "Check the node's workload now, because it may be down. Then fix the cause and run slipway provision",
 };
 
 const byOutcome: Readonly<Record<OutcomeKind, (run: RecordedRun) => RunDescription>> = {

@@ -95,7 +95,7 @@ export interface NodeRecord {
   lastOutcome: Outcome;
   /**
    * Why the last attempt failed, or empty if it did not. It stays set while the node is retried. The value is
-   * a failure reason from host.proto, CONFIRMATION_MISSED, ACTIVATION_FAILED or NODE_GONE.
+   * a failure reason from host.proto, CONFIRMATION_MISSED, ACTIVATION_FAILED, ROLLBACK_FAILED or NODE_GONE.
    */
   reason: string;
   /**
