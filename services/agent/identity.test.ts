@@ -53,6 +53,7 @@ test('an outage of DNS does not rename the node, but a new name does', () => {
 
 test.each([
   ['localhost', 'localhost', 'web1'],
+  ['localhost', 'image.example.net', 'web1'],
   ['(none)', undefined, 'web1.example.net'],
   ['WEB1.example.net', undefined, 'web1'],
   ['web1', 'web1.localdomain', 'web1.example.net'],

@@ -59,7 +59,7 @@ export function defaultIdentity(
     (host === previous.identity || isSameHost(name, previous.identity) || losesDomain)
   )
     return previous.identity;
-  if (name !== undefined) return name;
+  if (name !== undefined && (host !== undefined || !previous?.wasConfiguredHere)) return name;
 
   const problem = `the host name ${JSON.stringify(names.hostname)} cannot identify this machine`;
   // machine-id(5) asks applications to expose a keyed hash of the ID and not the ID itself.
