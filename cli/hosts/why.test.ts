@@ -376,7 +376,11 @@ describe('a node whose state changed after its last run', () => {
     ({ host: { identity: 'n1', state }, record: { stateSince: fromNoon(-60), ...record }, runs }) as Given;
 
   test.each([
-    ['has been shut down since 11:59:00: an operator shut the node down (eve\\u{1b}).', shutDown, [confirmed]],
+    [
+      'has been shut down since 11:59:00: an operator shut the node down (eve\\u{1b}).',
+      shutDown,
+      [confirmed],
+    ],
     ['has been waiting since 11:59:00.', { state: NodeState.WAITING }, [confirmed]],
     ['has been confirmed since 11:59:00.', { state: NodeState.CONFIRMED }, [deferred]],
     ['has been confirmed since 11:59:00.', { state: NodeState.CONFIRMED }, []],

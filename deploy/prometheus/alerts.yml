@@ -191,6 +191,16 @@ groups:
             discovery. Otherwise check its console.
           manual: docs/guides/troubleshoot.md#a-node-is-stuck
 
+      - alert: SlipwayRollbackFails
+        expr: increase(slipway_provisioner_rollback_failures_total[30m]) > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: "Nodes of site {{ $labels.site }} could not roll back, so their workload may be down"
+          description: >-
+            "slipway fleet --reason ROLLBACK_FAILED" lists the nodes, and "slipway why ID" shows both failures.
+          manual: docs/guides/troubleshoot.md#activation-fails
+
       - alert: SlipwayActivationFails
         expr: increase(slipway_provisioner_activation_failures_total[30m]) > 0
         labels:

@@ -93,6 +93,7 @@ it.each([
     /ROLLBACK_FAILED.*unknown\s+directive.*may\s+be\s+down/s,
   );
   expect(await run('events', '--earliest', '--type', 'activation-failed')).toContain('ROLLBACK_FAILED');
+  expect(await run('events', '--earliest', '--json')).toMatch(/"reason": ?"ROLLBACK_FAILED"/);
 });
 
 it('learns of a failure from the snapshot after a restart, and does not emit it again after another', async () => {

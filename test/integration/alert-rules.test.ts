@@ -41,6 +41,7 @@ const healthy: Readonly<Record<string, Values>> = {
   [provisionerSeries('helper_errors_total', 'reason="HELPER_EXIT"')]: '0x300',
   [provisionerSeries('confirmations_missed_total')]: '0x300',
   [provisionerSeries('activation_failures_total')]: '0x300',
+  [provisionerSeries('rollback_failures_total')]: '0x300',
   [provisionerSeries('events_lost_total')]: '0x300',
   [provisionerSeries('webhook_delivering', 'webhook="cmdb"')]: '1x300',
   [provisionerSeries('webhook_lag_seconds', 'webhook="cmdb"')]: '2x300',
@@ -198,6 +199,11 @@ const cases: readonly Case[] = [
     title: 'a node rolled back its configuration',
     overrides: { [provisionerSeries('activation_failures_total')]: '0x280 1x20' },
     fires: ['ActivationFails'],
+  },
+  {
+    title: 'a node could not roll back',
+    overrides: { [provisionerSeries('rollback_failures_total')]: '0x280 1x20' },
+    fires: ['RollbackFails'],
   },
   {
     title: 'the helper fails once a minute',

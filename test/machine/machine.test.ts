@@ -129,6 +129,42 @@ test('the upgrade hook installs a newer .deb, and systemd then starts the new ag
   expect(await site.run(fetchSite)).toBe('third');
 });
 
+test('the agent waits for cloud-init, whose user data can install and start it', async () => {
+  // The unit has the ordering of the real one.
+  await node.writeFile(
+    '/etc/systemd/system/cloud-final.service',
+    `[Unit]
+After=multi-user.target
+[Service]
+Type=oneshot
+ExecStart=sh -ec 'dpkg --install /packages/slipway-agent_${nextVersion}_*.deb; systemctl restart slipway-agent'
+ExecStart=sh -c 'touch /run/started; until [ -e /run/finish ]; do sleep 0.1; done'
+`,
+  );
+  await node.run('systemctl daemon-reload; systemctl start --no-block cloud-final');
+  await node.waitFor(`[ -e /run/started ] &&
+    journalctl _PID="$(systemctl show --value --property MainPID slipway-agent)" | grep -q 'for cloud-init'`);
+  expect(JSON.parse(await node.run('slipway agent status --json')).running).toBe(false);
+  await node.run('touch /run/finish');
+  await node.waitFor(`slipway agent status | grep -q 'Agent: *running'`);
+});
+
+test('a unit that the network waits for can install the package', async () => {
+  await node.writeFile(
+    '/etc/systemd/system/early.service',
+    `[Unit]
+Before=network-online.target
+[Service]
+Type=oneshot
+RemainAfterExit=yes
+ExecStart=sh -c 'dpkg --install /packages/slipway-agent_${nextVersion}_*.deb'
+`,
+  );
+  await node.run('systemctl daemon-reload; systemctl stop slipway-agent network-online.target');
+  await node.run('timeout 100 systemctl start early');
+  await node.waitFor('systemctl is-active slipway-agent');
+});
+
 test('systemd does not restart the agent after a Shutdown call', async () => {
   await setPlan({ location: '', shutdown: true });
   await operator(`reprovision ${identity}`);

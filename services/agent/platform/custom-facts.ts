@@ -3,6 +3,7 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { LineCounter, parseDocument } from 'yaml';
+import { whitespaceProblems } from '../../../shared/config/whitespace.js';
 import { messageOf } from '../../../shared/errors.js';
 import { readTextFile } from '../../../shared/files/text-file.js';
 
@@ -65,10 +66,11 @@ export function parseFacts(text: string): FactMap {
   const source = text.trimStart().startsWith('{') ? text.replaceAll(/^[ \t]+/gm, ' ') : text;
   const document = parseDocument(source, options);
   const [error] = document.errors;
-  if (error !== undefined)
-    throw new Error(`line ${lineCounter.linePos(error.pos[0]).line}: ${error.message}`);
+  const invalid = (why: string) =>
+    new Error([why, ...whitespaceProblems(source).map(({ message }) => message)].join('; '));
+  if (error !== undefined) throw invalid(`line ${lineCounter.linePos(error.pos[0]).line}: ${error.message}`);
   const facts: unknown = document.toJS({ mapAsMap: true }) ?? new Map();
-  if (!(facts instanceof Map)) throw new Error('expected a map of facts at the top level');
+  if (!(facts instanceof Map)) throw invalid('expected a map of facts at the top level');
   return facts;
 }
 

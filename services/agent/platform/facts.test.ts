@@ -75,6 +75,11 @@ describe('facts_dir', () => {
     expect(customFacts(directoryWith({ 'a.json': content })).json).toBe('{"role":"caf\u00e9","n":[1]}');
   });
 
+  test('names a no-break space as the cause', () => {
+    const { warnings } = customFacts(directoryWith({ 'a.yaml': 'role:\u00a0web\n' }));
+    expect(warnings).toEqual([expect.stringContaining('line 1, column 6: a non-breaking')]);
+  });
+
   test('skips each unusable file with a warning that names it', () => {
     const directory = directoryWith({
       'big.json': `{"a":"${'x'.repeat(2 ** 20)}"}`,

@@ -11,6 +11,7 @@ import {
 } from '../../../shared/gen/slipway/provisioner/v1/events.js';
 import { HostState, Outcome, Step } from '../../../shared/gen/slipway/provisioner/v1/host.js';
 import { toDuration, toTimestamp } from '../../../shared/grpc/time.js';
+import { activationReason } from '../../../shared/model/activation-failure.js';
 import type { EncodeEvent } from '../events/log/event-log.js';
 import type { ProvisioningEvent } from '../model/event.js';
 
@@ -96,7 +97,12 @@ function detailsOf(event: ProvisioningEvent, at: number): Details {
       const nextAttemptAt = backoffMs === undefined ? undefined : toTimestamp(at + backoffMs);
       return {
         $case: 'activationFailed',
-        value: { message: truncate(message), failuresInARow, nextAttemptAt },
+        value: {
+          message: truncate(message),
+          failuresInARow,
+          nextAttemptAt,
+          reason: activationReason(message),
+        },
       };
     }
     case 'PROVISION_LOOP': {

@@ -42,8 +42,7 @@ function fromRefusal(refusal: Refusal): RpcError {
     case 'PROOF_INVALID':
       return new RpcError(
         status.UNAUTHENTICATED,
-        'the proof does not match: it was computed with a different provisioning secret, or for a different ' +
-          'connection',
+        'the proof does not match: it was computed with a different provisioning secret, or for another node or boot',
         { reason },
       );
     case 'NOT_PROVISIONING':

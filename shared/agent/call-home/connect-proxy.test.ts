@@ -1,6 +1,10 @@
-import { expect, test } from 'vitest';
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import { type AddressInfo, connect } from 'node:net';
+import { expect, onTestFinished, test } from 'vitest';
+import { systemClock } from '../../async/clock.js';
 import { AddressError } from '../../net/addresses.js';
-import { parseProxyUrl } from './connect-proxy.js';
+import { connectThrough, parseProxyUrl } from './connect-proxy.js';
 
 test.for([
   ['http://proxy.example.net:3128', 'proxy.example.net:3128', undefined],
@@ -24,4 +28,21 @@ test.for([
 ])('rejects a URL without repeating it (%#)', (url) => {
   expect(() => parseProxyUrl(url)).toThrow(AddressError);
   expect(() => parseProxyUrl(url)).not.toThrow(/hunter2/);
+});
+
+test.for([
+  ['', '407 No', 'requires authentication'],
+  ['edge:wrong@', '401 No\r\nWWW-Authenticate: Basic realm="x"', 'check the user and password'],
+  ['edge:right@', '407 No\r\nProxy-Authenticate: NTLM', 'does not offer Basic'],
+] as const)('names the cause if the proxy refuses the user %j', async ([user, reply, cause]) => {
+  const server = createServer().on('connect', (_, client) => {
+    client.on('error', () => {}).end(`HTTP/1.1 ${reply}\r\n\r\n`);
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => void server.close());
+  const { port } = server.address() as AddressInfo;
+  const proxy = parseProxyUrl(`http://${user}127.0.0.1:${port}`);
+  await expect(connectThrough(connect(port, '127.0.0.1'), proxy, 'd:7410', systemClock)).rejects.toThrow(
+    cause,
+  );
 });

@@ -1,6 +1,6 @@
 // Parses the URL of an HTTP proxy, and asks the proxy for a tunnel with CONNECT (RFC 9110, section 9.3.6).
 
-import { request } from 'node:http';
+import { type IncomingHttpHeaders, request } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Clock } from '../../async/clock.js';
 import { AddressError, parseHostPort } from '../../net/addresses.js';
@@ -66,9 +66,9 @@ export function connectThrough(
     };
     const timer = clock.setTimer(timeoutMs, () => fail(`no answer within ${timeoutMs / 1000} s`));
     connect.on('error', (error) => fail(error.message));
-    connect.once('connect', ({ statusCode = 0 }) => {
+    connect.once('connect', ({ statusCode = 0, headers }) => {
       if (statusCode < 200 || statusCode > 299)
-        return fail(`HTTP status ${statusCode}${hints[statusCode] ?? ''}`);
+        return fail(`HTTP status ${statusCode}${hintFor(statusCode, proxy, headers)}`);
       timer.cancel();
       resolve();
     });
@@ -76,7 +76,14 @@ export function connectThrough(
   });
 }
 
-const hints: Readonly<Record<number, string>> = {
-  403: '; allow CONNECT to this port in the proxy',
-  407: '; check the user and password in the proxy setting',
-};
+function hintFor(status: number, { credentials }: HttpProxy, headers: IncomingHttpHeaders): string {
+  if (status === 403) return '; allow CONNECT to this port in the proxy';
+  // Some proxies answer 401 instead of 407.
+  if (status !== 401 && status !== 407) return '';
+  const challenge = headers['proxy-authenticate'] ?? headers['www-authenticate'];
+  if (challenge !== undefined && !/\bbasic\b/i.test(challenge))
+    return '; the proxy does not offer Basic authentication, the only kind that the agent supports';
+  return credentials === undefined
+    ? '; the proxy requires authentication: set proxy to http://USER:PASSWORD@HOST:PORT'
+    : '; check the user and password in the proxy setting, which the proxy rejected';
+}

@@ -650,7 +650,14 @@ export interface ActivationFailed {
   /** Consecutive activation failures of the node, including this one. */
   failuresInARow: number;
   /** The end of the node's backoff. Not set if a newer run has already been started or requested. */
-  nextAttemptAt: Date | undefined;
+  nextAttemptAt:
+    | Date
+    | undefined;
+  /**
+   * ROLLBACK_FAILED if the node could not restore its files or its workload, which may be down. Otherwise
+   * ACTIVATION_FAILED. Not set in events from older versions.
+   */
+  reason?: string | undefined;
 }
 
 /** A provisioned node repeatedly returns in provisioning mode. The host backs off as it does after failures. */
@@ -3137,7 +3144,7 @@ export const ConfirmationMissed: MessageFns<ConfirmationMissed> = {
 };
 
 function createBaseActivationFailed(): ActivationFailed {
-  return { message: "", failuresInARow: 0, nextAttemptAt: undefined };
+  return { message: "", failuresInARow: 0, nextAttemptAt: undefined, reason: undefined };
 }
 
 export const ActivationFailed: MessageFns<ActivationFailed> = {
@@ -3150,6 +3157,9 @@ export const ActivationFailed: MessageFns<ActivationFailed> = {
     }
     if (message.nextAttemptAt !== undefined) {
       Timestamp.encode(toTimestamp(message.nextAttemptAt), writer.uint32(26).fork()).join();
+    }
+    if (message.reason !== undefined) {
+      writer.uint32(34).string(message.reason);
     }
     return writer;
   },
@@ -3191,6 +3201,14 @@ export const ActivationFailed: MessageFns<ActivationFailed> = {
             message.nextAttemptAt = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
             continue;
           }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.reason = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3211,6 +3229,7 @@ export const ActivationFailed: MessageFns<ActivationFailed> = {
     message.message = object.message ?? "";
     message.failuresInARow = object.failuresInARow ?? 0;
     message.nextAttemptAt = object.nextAttemptAt ?? undefined;
+    message.reason = object.reason ?? undefined;
     return message;
   },
 };

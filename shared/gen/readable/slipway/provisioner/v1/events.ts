@@ -644,7 +644,14 @@ export interface ActivationFailed {
   /** Consecutive activation failures of the node, including this one. */
   failuresInARow: number;
   /** The end of the node's backoff. Not set if a newer run has already been started or requested. */
-  nextAttemptAt?: Date | undefined;
+  nextAttemptAt?:
+    | Date
+    | undefined;
+  /**
+   * ROLLBACK_FAILED if the node could not restore its files or its workload, which may be down. Otherwise
+   * ACTIVATION_FAILED. Not set in events from older versions.
+   */
+  reason?: string | undefined;
 }
 
 /** A provisioned node repeatedly returns in provisioning mode. The host backs off as it does after failures. */
