@@ -1,8 +1,8 @@
 // Sample node records.
 
 import type { NodeRecord } from '../../services/provisioner/model/node-record.js';
-import { newRecord } from '../../services/provisioner/records/apply-event.js';
 import type { RecordedEventSource } from '../../services/provisioner/records/node-records.js';
+import { newRecord } from '../../services/provisioner/records/record-change.js';
 import { identity } from './node-events.js';
 
 /** An empty event log. */

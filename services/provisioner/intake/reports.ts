@@ -15,7 +15,8 @@ import {
   type RecordedRun,
   type RecordOf,
 } from '../model/node-record.js';
-import { configuredElsewhere, isOpenToReport } from '../records/apply-event.js';
+import { isOpenToReport } from '../records/apply-run-event.js';
+import { configuredElsewhere } from '../records/record-change.js';
 import type { Confirmations } from '../run/confirmations.js';
 
 export interface ReportsOptions {

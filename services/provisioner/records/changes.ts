@@ -3,7 +3,7 @@
 
 import type { NodeGoneEvent, ProvisionedEvent, SightedNode } from '../model/node-event.js';
 import type { NodeRecord } from '../model/node-record.js';
-import { type Change, configuredElsewhere, gone, idleState, withChange } from './apply-event.js';
+import { type Change, configuredElsewhere, gone, idleState, withChange } from './record-change.js';
 import { storableText } from './storable-text.js';
 
 /** Discovery enforces the same limits. They are applied again because it is a separate service. */

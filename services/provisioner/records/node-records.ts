@@ -2,6 +2,7 @@
 // store in batches. Changes that a crash loses are recovered by replaying the event log.
 
 import { type Clock, type Timer, waitAtMost } from '../../../shared/async/clock.js';
+import { messageOf } from '../../../shared/errors.js';
 import type { Identity, RunId } from '../../../shared/model/identity.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
 import type { EventSink, ProvisioningEvent } from '../model/event.js';
@@ -9,9 +10,10 @@ import type { NodeFilter, NodeRecord, RecordedRun, RecordOf } from '../model/nod
 import { partitionCount, partitionOf } from '../model/partition.js';
 import { StoreError } from '../store/log-store.js';
 import type { LoadedRecords, LogPosition, NodeRecordStore, RecordCount } from '../store/node-record-store.js';
-import { applyEvent, type Change, isRecorded, newRecord, withChange } from './apply-event.js';
+import { applyEvent, isRecorded } from './apply-event.js';
 import { takenOver } from './changes.js';
 import type { HistoryEvent } from './history.js';
+import { type Change, newRecord, withChange } from './record-change.js';
 
 /** The committed events that records are built from. */
 export interface RecordedEventSource {
@@ -255,7 +257,7 @@ export class NodeRecords implements EventSink {
   #failed(error: unknown): void {
     if (!this.#isFailing) {
       this.#options.log.error(
-        { event: 'node_records_write_failed', why: error instanceof Error ? error.message : String(error) },
+        { event: 'node_records_write_failed', why: messageOf(error) },
         'cannot write node records; provisioning continues and the write is retried',
       );
     }
