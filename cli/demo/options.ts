@@ -1,6 +1,7 @@
 // Parses the demo's command line.
 
 import { parseArgs } from 'node:util';
+import { messageOf } from '../../shared/errors.js';
 import { parsePort } from '../ui/port.js';
 
 export interface DemoOptions {
@@ -89,6 +90,6 @@ function read(args: readonly string[]) {
       },
     }).values;
   } catch (error) {
-    throw new UsageError(error instanceof Error ? error.message : String(error));
+    throw new UsageError(messageOf(error));
   }
 }

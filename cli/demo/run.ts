@@ -3,6 +3,7 @@
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { messageOf } from '../../shared/errors.js';
 import type { Stack } from '../launch/stack.js';
 import { followDemo, prepareDemo } from './demo.js';
 import { type DemoOptions, parseDemoOptions, UsageError, usage } from './options.js';
@@ -36,7 +37,7 @@ export async function runDemo(args: readonly string[]): Promise<0 | 1 | 2> {
       if (options.keep && !stop.aborted) await keepRunning(stack, stop);
     }
   } catch (error) {
-    if (!stop.aborted) process.stderr.write(`${error instanceof Error ? error.message : String(error)}\n`);
+    if (!stop.aborted) process.stderr.write(`${messageOf(error)}\n`);
   } finally {
     await stack.endAll();
   }

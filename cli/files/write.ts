@@ -5,6 +5,7 @@ import { randomUUID } from 'node:crypto';
 import { constants, type Stats, statSync } from 'node:fs';
 import { type FileHandle, lstat, open, readlink, realpath, rename, rm, stat } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
+import { messageOf } from '../../shared/errors.js';
 import { CommandError, UsageError } from '../command-error.js';
 
 export interface NewFile {
@@ -34,7 +35,7 @@ export async function writeAtomically(file: NewFile, force: boolean): Promise<vo
     if (error instanceof CommandError) throw error;
     // The empty placeholder would block the next attempt and could be mistaken for a key.
     if (claimed) await rm(file.path, { force: true });
-    throw new CommandError(`cannot write ${file.path}: ${error instanceof Error ? error.message : error}`, {
+    throw new CommandError(`cannot write ${file.path}: ${messageOf(error)}`, {
       cause: error,
     });
   }

@@ -3,6 +3,7 @@
 import { createPublicKey, type KeyObject, randomBytes } from 'node:crypto';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { DurationError, durationMs } from '../../shared/config/durations.js';
+import { messageOf } from '../../shared/errors.js';
 import { namePatternProblem } from '../../shared/model/name-pattern.js';
 import { formatUnixTime } from '../../shared/trust/claims.js';
 import { mintProvisioningToken } from '../../shared/trust/mint-provisioning-token.js';
@@ -180,9 +181,7 @@ async function readSigningKey(path: string, terminal: Terminal): Promise<Signing
   try {
     return parseSigningKey(text);
   } catch (error) {
-    throw new UsageError(
-      `${path} is not a valid signing key: ${error instanceof Error ? error.message : error}`,
-    );
+    throw new UsageError(`${path} is not a valid signing key: ${messageOf(error)}`);
   }
 }
 

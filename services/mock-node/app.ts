@@ -2,6 +2,7 @@
 
 import { type Clock, systemClock } from '../../shared/async/clock.js';
 import { type Random, systemRandom } from '../../shared/async/random.js';
+import { messageOf } from '../../shared/errors.js';
 import type { App } from '../../shared/process/run-process.js';
 import { ShutdownPhases } from '../../shared/process/shutdown.js';
 import { StartError } from '../../shared/process/start-error.js';
@@ -226,10 +227,6 @@ async function openRoot(directory: string | undefined): Promise<StateRoot> {
   } catch (cause) {
     throw new StartError(`--dir ${directory ?? ''} cannot be used: ${messageOf(cause)}`, { cause });
   }
-}
-
-function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }
 
 const noNodes = { STOPPED: 0, DOWN: 0, PROVISIONING: 0, CONFIGURED: 0, STOPPING: 0 } as const;

@@ -5,6 +5,7 @@ import { findVersionProblem } from '../../shared/agent/core/release.js';
 import { durationMs, monthWarning } from '../../shared/config/durations.js';
 import { misplacedContent } from '../../shared/config/misplaced.js';
 import { suggestion } from '../../shared/config/nearest.js';
+import { messageOf } from '../../shared/errors.js';
 import { expandHome } from '../../shared/files/home.js';
 import { type Identity, parseIdentity } from '../../shared/model/identity.js';
 import { formatHostPort, parseHostPort } from '../../shared/net/addresses.js';
@@ -91,7 +92,7 @@ export function parseFlags(args: readonly string[], hostName: string): MockNodeC
     try {
       return parse();
     } catch (error) {
-      refuse(flag, error instanceof Error ? error.message : String(error));
+      refuse(flag, messageOf(error));
       return fallback;
     }
   };

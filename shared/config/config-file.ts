@@ -3,6 +3,7 @@
 import { dirname, resolve } from 'node:path';
 import { type Document, isNode, LineCounter, parseDocument, visit, type YAMLError } from 'yaml';
 import { ConfigError, type Problem } from '../config-error.js';
+import { messageOf } from '../errors.js';
 import { maxFileBytes, readTextFile, TextFileError } from '../files/text-file.js';
 import { describeKind } from './describe.js';
 import { isMap } from './freeze.js';
@@ -100,7 +101,7 @@ function readSettings(
   try {
     settings = document.toJS() ?? {};
   } catch (error) {
-    const message = error instanceof Error ? error.message : String(error);
+    const message = messageOf(error);
     throw new ConfigError(absolute, [{ path: '', message }], { cause: error });
   }
   if (isMap(settings)) return settings;
@@ -161,7 +162,7 @@ function describeReadError(error: unknown): string {
   if (hasCode(error, 'ENOENT')) return 'the configuration file does not exist';
   if (hasCode(error, 'EACCES')) return 'the configuration file is not readable by this user';
   if (hasCode(error, 'EISDIR')) return 'this is a directory, not a configuration file';
-  return `the configuration file cannot be read: ${error instanceof Error ? error.message : String(error)}`;
+  return `the configuration file cannot be read: ${messageOf(error)}`;
 }
 
 function hasCode(error: unknown, code: string): boolean {

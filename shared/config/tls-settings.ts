@@ -1,6 +1,7 @@
 // Defines the schema for a service's `tls` settings.
 
 import { z } from 'zod';
+import { messageOf } from '../errors.js';
 import { areValidGroups, groupNames } from '../tls/groups.js';
 import { checkRolePattern, defaultRolePatterns, type Role } from '../tls/roles.js';
 import { enumOf, listOf, path, text } from './fields.js';
@@ -42,7 +43,7 @@ export function rolePatterns(role: Role) {
     try {
       checkRolePattern(value);
     } catch (error) {
-      const message = error instanceof Error ? error.message : String(error);
+      const message = messageOf(error);
       context.addIssue({ code: 'custom', message });
     }
   });

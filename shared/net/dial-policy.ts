@@ -2,6 +2,7 @@
 // direct Slipway at any reachable service (SSRF).
 
 import type ipaddr from 'ipaddr.js';
+import { messageOf } from '../errors.js';
 import { AddressError, formatHostPort, type HostPort, parseHostPort, parseIp } from './addresses.js';
 
 /** A range of IP addresses. */
@@ -118,6 +119,6 @@ async function resolveName(host: string, lookup: Lookup): Promise<readonly strin
   try {
     return await lookup(host);
   } catch (error) {
-    return `${host} does not resolve: ${error instanceof Error ? error.message : String(error)}`;
+    return `${host} does not resolve: ${messageOf(error)}`;
   }
 }

@@ -1,6 +1,7 @@
 // Parses a service's command line: --config, --version and --help.
 
 import { parseArgs } from 'node:util';
+import { messageOf } from '../errors.js';
 import { productVersion } from '../telemetry/version.js';
 
 /** The action that a command line requests. */
@@ -25,7 +26,7 @@ export function parseCommand(service: string, args: readonly string[]): Command 
     if (values.config === '') return { kind: 'invalid', text: '--config needs the path of a file' };
     return { kind: 'run', config: values.config };
   } catch (error) {
-    return { kind: 'invalid', text: error instanceof Error ? error.message : String(error) };
+    return { kind: 'invalid', text: messageOf(error) };
   }
 }
 

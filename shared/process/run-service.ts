@@ -4,6 +4,7 @@
 import type { ConfigSource, Loaded } from '../config/load.js';
 import { withVariableOrigins } from '../config/origin.js';
 import { ConfigError } from '../config-error.js';
+import { messageOf } from '../errors.js';
 import { createLogger, type Logger, type LoggerOptions, type ProcessLogger } from '../telemetry/logger.js';
 import { productVersion } from '../telemetry/version.js';
 import { useGroups } from '../tls/groups.js';
@@ -80,7 +81,7 @@ function loggerOrExit(options: LoggerOptions, process: NodeJS.Process): ProcessL
   try {
     return createLogger(options);
   } catch (error) {
-    const why = error instanceof Error ? error.message : String(error);
+    const why = messageOf(error);
     process.stderr.write(`${options.service}: logfile: cannot be opened: ${why}\n`);
     process.exit(2);
   }

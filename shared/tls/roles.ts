@@ -1,6 +1,7 @@
 // Maps a certificate's subject alternative names (SANs) to roles.
 
 import { RE2JS } from 're2js';
+import { messageOf } from '../errors.js';
 
 /**
  * A viewer can watch and list. An operator can also use control commands. A provisioner can watch nodes and
@@ -38,7 +39,7 @@ export function compileRoles(patterns: RolePatterns): RolesOf {
       try {
         return { role, matches: compilePattern(pattern) };
       } catch (error) {
-        throw new Error(`the role ${role}: ${error instanceof Error ? error.message : String(error)}`);
+        throw new Error(`the role ${role}: ${messageOf(error)}`);
       }
     }),
   );
@@ -59,7 +60,7 @@ function compilePattern(pattern: string): (name: AlternativeName) => boolean {
     // DNS names are case-insensitive.
     compiled = RE2JS.compile(text, patternKind === 'DNS' ? RE2JS.CASE_INSENSITIVE : 0);
   } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error);
+    const reason = messageOf(error);
     throw new Error(`the pattern "${pattern}" is not a valid RE2 regular expression: ${reason}`);
   }
   return ({ kind, value }) => kind === patternKind && compiled.matches(value);

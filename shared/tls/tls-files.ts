@@ -2,6 +2,7 @@
 
 import type { Clock, Timer } from '../async/clock.js';
 import { ConfigError, type Problem } from '../config-error.js';
+import { messageOf } from '../errors.js';
 import { maxFileBytes, readTextFileAsync } from '../files/text-file.js';
 import { warnIfWorldReadable } from '../files/world-readable.js';
 import type { Logger } from '../telemetry/logger.js';
@@ -200,9 +201,7 @@ async function readTexts(paths: TlsPaths): Promise<TlsTexts> {
     try {
       return { path, text: await readTextFileAsync(path, maxFileBytes.tls) };
     } catch (error) {
-      problems.push(
-        problemOf(setting, path, `cannot be read: ${error instanceof Error ? error.message : error}`),
-      );
+      problems.push(problemOf(setting, path, `cannot be read: ${messageOf(error)}`));
       return { path, text: '' };
     }
   };
@@ -212,7 +211,7 @@ async function readTexts(paths: TlsPaths): Promise<TlsTexts> {
 }
 
 function formatOneLine(error: unknown): string {
-  if (!(error instanceof ConfigError)) return error instanceof Error ? error.message : String(error);
+  if (!(error instanceof ConfigError)) return messageOf(error);
   return error.problems.map(({ path, message }) => `${path}: ${message}`).join('; ');
 }
 

@@ -5,6 +5,7 @@ import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { createSecureContext } from 'node:tls';
 import type { Problem } from '../config-error.js';
 import { ConfigError } from '../config-error.js';
+import { messageOf } from '../errors.js';
 import {
   buildCertificatePath,
   containsAuthority,
@@ -73,7 +74,7 @@ export function checkTlsTexts(texts: TlsTexts, now: number, usages: readonly Usa
 }
 
 export function problemOf(setting: keyof TlsTexts, path: string, error: unknown): Problem {
-  const reason = error instanceof Error ? error.message : String(error);
+  const reason = messageOf(error);
   return { path: `tls.${setting}`, message: `${path}: ${reason}` };
 }
 

@@ -1,6 +1,7 @@
 // Provides the configured token verification key, and reloads it when its file changes.
 
 import type { Clock } from '../async/clock.js';
+import { messageOf } from '../errors.js';
 import { fileVersion } from '../files/file-version.js';
 import { maxFileBytes, readTextFileAsync } from '../files/text-file.js';
 import { TrustError } from './trust-error.js';
@@ -121,5 +122,5 @@ function faultOf(error: unknown): TrustError['fault'] {
 }
 
 function describe(source: string, error: unknown): string {
-  return `${source} is not a usable verification key: ${error instanceof Error ? error.message : String(error)}`;
+  return `${source} is not a usable verification key: ${messageOf(error)}`;
 }

@@ -4,7 +4,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { status } from '@grpc/grpc-js';
 import { expect, test } from 'vitest';
-import { readNodeState } from '../../services/mock-node/state/read-node-state.js';
+import { readNodeState } from '../support/node-state/read-node-state.js';
 import {
   configureRequest,
   digestOf,

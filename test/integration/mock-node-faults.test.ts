@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { Metadata, status } from '@grpc/grpc-js';
 import { describe, expect, test, vi } from 'vitest';
 import { parseFaults } from '../../services/mock-node/faults/parse.js';
-import { type NodeOnDisk, readNodeState } from '../../services/mock-node/state/read-node-state.js';
+import { type NodeOnDisk, readNodeState } from '../support/node-state/read-node-state.js';
 import {
   configureRequest,
   digestOf,

@@ -8,11 +8,11 @@ import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
 import { status } from '@grpc/grpc-js';
 import { beforeAll, describe, expect, test } from 'vitest';
-import { readNodeState } from '../../services/mock-node/state/read-node-state.js';
 import { type Logger, loggerTo, silentLogger } from '../../shared/telemetry/logger.js';
 import { encryptKey, newX25519Pair, sharedSecret } from '../../shared/trust/key-transfer.js';
 import { Secret } from '../../shared/trust/secret.js';
 import { createServerTokenIssuer } from '../../shared/trust/server-token.js';
+import { readNodeState } from '../support/node-state/read-node-state.js';
 import { SiteKeys } from '../support/site-keys.js';
 import {
   configureRequest,

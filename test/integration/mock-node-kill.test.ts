@@ -5,8 +5,8 @@ import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
-import { readNodeState } from '../../services/mock-node/state/read-node-state.js';
 import { loopbackHost } from '../../services/mock-node/swarm/names.js';
+import { readNodeState } from '../support/node-state/read-node-state.js';
 import { configureRequest, NodeClient, newRun, pollOptions, temporaryFolder } from './mock-node-support.js';
 
 const main = join(import.meta.dirname, '../../services/mock-node/main.ts');

@@ -1,6 +1,7 @@
 // Probes static targets with limited concurrency, to find nodes whose agents cannot report.
 
 import type { Semaphore } from '../../../shared/async/semaphore.js';
+import { messageOf } from '../../../shared/errors.js';
 import type { Cidr, Lookup } from '../../../shared/net/dial-policy.js';
 import { resolveDialable } from '../../../shared/net/dial-policy.js';
 import { defaultComponent } from '../model/node.js';
@@ -40,7 +41,7 @@ export class TargetProbes {
     limiter
       .use(() => this.#probe(target))
       .catch((error: unknown) => {
-        if (!signal.aborted) failed(target, error instanceof Error ? error.message : String(error));
+        if (!signal.aborted) failed(target, messageOf(error));
       })
       .finally(() => this.#pending.delete(target));
   }

@@ -1,5 +1,6 @@
 // Reads the provisioning token from --jwt-file, and reloads it for each boot.
 
+import { messageOf } from '../../../shared/errors.js';
 import { maxFileBytes, readTextFile } from '../../../shared/files/text-file.js';
 import { StartError } from '../../../shared/process/start-error.js';
 import { readProvisioningToken } from '../../../shared/trust/provisioning-token.js';
@@ -145,8 +146,4 @@ function parse(path: string, text: string) {
         'provisioning',
     );
   }
-}
-
-function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }

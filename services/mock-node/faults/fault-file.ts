@@ -1,6 +1,7 @@
 // Loads --fault-file and polls it for changes.
 
 import type { Clock, Timer } from '../../../shared/async/clock.js';
+import { messageOf } from '../../../shared/errors.js';
 import { StartError } from '../../../shared/process/start-error.js';
 import type { Fault } from './fault.js';
 import { readFaultText } from './fault-text.js';
@@ -98,7 +99,7 @@ export class FaultFile {
     try {
       return { text: await this.#read(this.#options.path), problem: '' };
     } catch (error) {
-      return { text: undefined, problem: error instanceof Error ? error.message : String(error) };
+      return { text: undefined, problem: messageOf(error) };
     }
   }
 }

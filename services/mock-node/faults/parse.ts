@@ -4,6 +4,7 @@
 import { status } from '@grpc/grpc-js';
 import { durationMs, formatDuration } from '../../../shared/config/durations.js';
 import { suggestion } from '../../../shared/config/nearest.js';
+import { messageOf } from '../../../shared/errors.js';
 import { type Effect, effectKinds, type Fault, onlyFor, rpcWords } from './fault.js';
 
 /** An item is not a valid fault. The message quotes it, describes the expected form and may suggest a fix. */
@@ -122,7 +123,7 @@ function readDelay(text: string, refuse: (what: string) => never): number {
   try {
     return durationMs(text);
   } catch (error) {
-    return refuse(`delay: ${error instanceof Error ? error.message : String(error)}`);
+    return refuse(`delay: ${messageOf(error)}`);
   }
 }
 

@@ -2,7 +2,7 @@ import { beforeEach, describe, expect, test } from 'vitest';
 import { newRunId } from '../../../shared/model/identity.js';
 import { settle } from '../../../test/support/fakes/fake-clock.js';
 import { agentOf, NodeHarness } from '../../../test/support/harnesses/node-harness.js';
-import { readNodeState } from '../state/read-node-state.js';
+import { readNodeState } from '../../../test/support/node-state/read-node-state.js';
 import type { Node } from './node.js';
 
 let harness: NodeHarness;

@@ -2,6 +2,7 @@
 
 import { status } from '@grpc/grpc-js';
 import { z } from 'zod';
+import { messageOf } from '../../../shared/errors.js';
 import {
   type GetFleetTotalsRequest,
   type GetFleetTotalsResponse,
@@ -94,7 +95,7 @@ export async function getFleetTotals(
 }
 
 function throwUnavailable(cause: unknown): never {
-  const why = cause instanceof Error ? cause.message : String(cause);
+  const why = messageOf(cause);
   throw new RpcError(status.UNAVAILABLE, `cannot read the node records: ${why}`, {
     reason: 'STORE_UNAVAILABLE',
     cause,

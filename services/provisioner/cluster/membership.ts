@@ -2,6 +2,7 @@
 
 import { randomBytes } from 'node:crypto';
 import { type Clock, sleep } from '../../../shared/async/clock.js';
+import { messageOf } from '../../../shared/errors.js';
 import { StartError } from '../../../shared/process/start-error.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
 import { productVersion } from '../../../shared/telemetry/version.js';
@@ -284,8 +285,4 @@ export class Membership implements Ownership {
 
 function nameTaken({ name, address }: Member): string {
   return `cluster.name "${name}" is in use by a running provisioner at ${address}`;
-}
-
-function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }

@@ -2,6 +2,7 @@
 // without a restart.
 
 import type { Clock, Timer } from '../../../shared/async/clock.js';
+import { messageOf } from '../../../shared/errors.js';
 import { fileVersion } from '../../../shared/files/file-version.js';
 import { maxFileBytes, readTextFileAsync } from '../../../shared/files/text-file.js';
 import { warnIfWorldReadable } from '../../../shared/files/world-readable.js';
@@ -215,6 +216,6 @@ async function readText(path: string): Promise<string | { readonly why: string }
   try {
     return await readTextFileAsync(path, maxFileBytes.credential);
   } catch (error) {
-    return { why: `cannot be read: ${error instanceof Error ? error.message : String(error)}` };
+    return { why: `cannot be read: ${messageOf(error)}` };
   }
 }

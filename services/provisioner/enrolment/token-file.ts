@@ -1,6 +1,7 @@
 // Reads the provisioning secrets from `token_file` and polls it, so that they can be rotated without a restart.
 
 import type { Clock, Timer } from '../../../shared/async/clock.js';
+import { messageOf } from '../../../shared/errors.js';
 import { maxFileBytes, readTextFile, readTextFileAsync } from '../../../shared/files/text-file.js';
 import { warnIfWorldReadable } from '../../../shared/files/world-readable.js';
 import { Secret } from '../../../shared/trust/secret.js';
@@ -125,6 +126,6 @@ function isSame(left: readonly Secret[], right: readonly Secret[]): boolean {
 
 function toTokenFileError(path: string, error: unknown): TokenFileError {
   if (error instanceof TokenFileError) return error;
-  const why = error instanceof Error ? error.message : String(error);
+  const why = messageOf(error);
   return new TokenFileError(`${path} cannot be read: ${why}`, { cause: error });
 }

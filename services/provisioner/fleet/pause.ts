@@ -1,6 +1,7 @@
 // The operator's pause, persisted so that it survives a restart. In a cluster, it follows the shared store.
 
 import type { Clock, Timer } from '../../../shared/async/clock.js';
+import { messageOf } from '../../../shared/errors.js';
 import type { EventSink } from '../model/event.js';
 import type { PauseRecord, PauseStore } from '../store/pause-store.js';
 
@@ -134,7 +135,7 @@ export class OperatorPause {
       return this.#record === undefined ? store.clear() : store.save(this.#record);
     });
     return write.catch((error: unknown) => {
-      const why = error instanceof Error ? error.message : String(error);
+      const why = messageOf(error);
       throw new PauseNotKeptError(
         `the change took effect but could not be saved, so a restart will undo it: ${why}`,
         {

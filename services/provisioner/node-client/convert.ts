@@ -1,5 +1,6 @@
 // Converts node requests and replies between wire and domain types. Validates the format of every reply.
 
+import { messageOf } from '../../../shared/errors.js';
 import {
   type ConfigureRequest,
   type ConfigureResponse,
@@ -225,7 +226,7 @@ function checkJson(text: string, field: string): unknown {
   try {
     return JSON.parse(text);
   } catch (error) {
-    const why = error instanceof Error ? error.message : String(error);
+    const why = messageOf(error);
     throw new ReplyError(`${field} is not valid JSON: ${why.slice(0, 200)}`);
   }
 }

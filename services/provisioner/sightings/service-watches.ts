@@ -1,6 +1,7 @@
 // Keeps one watch for each address that the name of a discovery service resolves to, and follows DNS changes.
 
 import { sleep } from '../../../shared/async/clock.js';
+import { messageOf } from '../../../shared/errors.js';
 import { formatHostPort, parseHostPort, parseIp } from '../../../shared/net/addresses.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
 import { Watch, type WatchOptions, type WatchStatus } from './watch.js';
@@ -78,9 +79,7 @@ export class ServiceWatches {
   async #follow(lookup: () => Promise<readonly string[]>, port: number): Promise<void> {
     const { signal } = this.#stop;
     while (!signal.aborted) {
-      const answer = await lookup().catch((error: unknown) =>
-        error instanceof Error ? error.message : String(error),
-      );
+      const answer = await lookup().catch((error: unknown) => messageOf(error));
       if (signal.aborted) return;
       const ips = typeof answer === 'string' ? [] : answer.flatMap((ip) => parseIp(ip)?.toString() ?? []);
       if (ips.length > 0) this.#update(new Set(ips.map((ip) => formatHostPort(ip, port))));

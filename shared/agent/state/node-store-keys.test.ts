@@ -1,18 +1,14 @@
 import fc from 'fast-check';
 import { beforeAll, describe, expect, test } from 'vitest';
-import type { FileContent } from '../../../shared/agent/state/files.js';
-import {
-  commitConfiguration,
-  withdrawConfiguration,
-  withStage,
-} from '../../../shared/agent/state/node-state.js';
-import { Semaphore } from '../../../shared/async/semaphore.js';
-import { newRunId, parseIdentity } from '../../../shared/model/identity.js';
-import { ed25519KeyFromSeed, rawPublicKey } from '../../../shared/trust/raw-keys.js';
 import { makeCertificate, type TestCertificate } from '../../../test/support/certificates.js';
 import { CrashingFiles, PowerLossError } from '../../../test/support/fakes/crashing-files.js';
 import { MockNodeStore } from '../../../test/support/fakes/mock-node-store.js';
-import { readNodeState } from './read-node-state.js';
+import { readNodeState } from '../../../test/support/node-state/read-node-state.js';
+import { Semaphore } from '../../async/semaphore.js';
+import { newRunId, parseIdentity } from '../../model/identity.js';
+import { ed25519KeyFromSeed, rawPublicKey } from '../../trust/raw-keys.js';
+import type { FileContent } from './files.js';
+import { commitConfiguration, withdrawConfiguration, withStage } from './node-state.js';
 
 const identity = parseIdentity('node-1.example.net') ?? expect.fail();
 const directory = '/nodes/node-1.example.net';

@@ -1,6 +1,11 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import type { FileContent } from '../../../shared/agent/state/files.js';
+import { CrashingFiles, PowerLossError } from '../../../test/support/fakes/crashing-files.js';
+import { MockNodeStore } from '../../../test/support/fakes/mock-node-store.js';
+import { readNodeState } from '../../../test/support/node-state/read-node-state.js';
+import { Semaphore } from '../../async/semaphore.js';
+import { newRunId, parseIdentity, type RunId } from '../../model/identity.js';
+import type { FileContent } from './files.js';
 import {
   adoptConfiguration,
   commitConfiguration,
@@ -8,12 +13,7 @@ import {
   isAlreadyCommitted,
   withdrawConfiguration,
   withStage,
-} from '../../../shared/agent/state/node-state.js';
-import { Semaphore } from '../../../shared/async/semaphore.js';
-import { newRunId, parseIdentity, type RunId } from '../../../shared/model/identity.js';
-import { CrashingFiles, PowerLossError } from '../../../test/support/fakes/crashing-files.js';
-import { MockNodeStore } from '../../../test/support/fakes/mock-node-store.js';
-import { readNodeState } from './read-node-state.js';
+} from './node-state.js';
 
 const identity = parseIdentity('node-1.example.net') ?? fail();
 const directory = '/nodes/node-1.example.net';

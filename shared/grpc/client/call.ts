@@ -4,6 +4,7 @@ import { type CallOptions, type ClientUnaryCall, Metadata, type ServiceError, st
 import { type BackoffOptions, backoffMs } from '../../async/backoff.js';
 import { type Clock, sleep } from '../../async/clock.js';
 import type { Random } from '../../async/random.js';
+import { messageOf } from '../../errors.js';
 import { fromServiceError, RpcError } from '../errors.js';
 
 /** A bound method of a generated client, such as `client.identify.bind(client)`. */
@@ -70,7 +71,7 @@ function withoutStacks<T>(start: () => T): T {
 
 /** grpc-js throws synchronously for a closed client or invalid arguments. Nothing was sent in either case. */
 function notStarted(error: unknown): RpcError {
-  const message = error instanceof Error ? error.message : String(error);
+  const message = messageOf(error);
   return new RpcError(status.CANCELLED, `the call was not started: ${message}`, {
     neverConnected: true,
     cause: error,

@@ -1,10 +1,10 @@
 // Collects the result of each node in a scenario, and cross-checks the logs, disks and metrics.
 
 import { until } from '../../../cli/launch/until.js';
-import type { NodeOnDisk } from '../../../services/mock-node/state/read-node-state.js';
 import { credentialsOf } from '../../support/e2e/credentials-on-disk.js';
 import { mixedStamps } from '../../support/e2e/nodes-on-disk.js';
 import { processesWith } from '../../support/e2e/processes.js';
+import type { NodeOnDisk } from '../../support/node-state/read-node-state.js';
 import type { Cell, FaultStep } from '../table.js';
 import type { NodeHistory } from './node-history.js';
 import { newRelease, type Scenario, timeoutMs } from './scenario.js';

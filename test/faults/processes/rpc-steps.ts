@@ -1,6 +1,6 @@
 // Injects faults into the steps that call the node. A disruption is applied while those calls are blocked.
 
-import type { NodeOnDisk } from '../../../services/mock-node/state/read-node-state.js';
+import type { NodeOnDisk } from '../../support/node-state/read-node-state.js';
 import type { FaultStep } from '../table.js';
 import { disrupt } from './disruptions.js';
 import type { Gate } from './gate.js';

@@ -2,7 +2,6 @@
 
 import { randomBytes, randomUUID } from 'node:crypto';
 import { MockPlatform } from '../../../services/mock-node/platform/mock-platform.js';
-import { type NodeOnDisk, readNodeState } from '../../../services/mock-node/state/read-node-state.js';
 import { Node, type Phase } from '../../../services/mock-node/swarm/node.js';
 import type { Agent } from '../../../shared/agent/core/agent.js';
 import type { Report } from '../../../shared/agent/reports/report.js';
@@ -14,6 +13,7 @@ import { loggerTo } from '../../../shared/telemetry/logger.js';
 import type { Secret } from '../../../shared/trust/secret.js';
 import { CrashingFiles } from '../../support/fakes/crashing-files.js';
 import type { FakeClock } from '../../support/fakes/fake-clock.js';
+import { type NodeOnDisk, readNodeState } from '../../support/node-state/read-node-state.js';
 import { newCertificate, newCsr } from './boot-keys.js';
 import { withPowerLossCallback } from './power-loss.js';
 import { ProcessInstance } from './process-instance.js';

@@ -4,12 +4,12 @@ import { expect, test } from 'vitest';
 import { freePorts } from '../../../cli/launch/ports.js';
 import type { Stack } from '../../../cli/launch/stack.js';
 import { until } from '../../../cli/launch/until.js';
-import { type NodeOnDisk, readNodeState } from '../../../services/mock-node/state/read-node-state.js';
 import { type LogLine, linesOf, untilLine } from '../../support/e2e/json-log.js';
 import { launchNode } from '../../support/e2e/lone-node.js';
 import { NodeFiles } from '../../support/e2e/node-files.js';
 import { prepareStack, testHelper } from '../../support/e2e/workspace.js';
 import type { FaultProxy } from '../../support/fault-proxy.js';
+import { type NodeOnDisk, readNodeState } from '../../support/node-state/read-node-state.js';
 import { startProxy } from './proxy.js';
 
 const identity = 'far.example.net';

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { type PersonaName, personaOf } from '../../../services/mock-node/personas/persona.js';
-import type { NodeOnDisk } from '../../../services/mock-node/state/read-node-state.js';
 import { newRunId, type RunId } from '../../../shared/model/identity.js';
+import type { NodeOnDisk } from '../../support/node-state/read-node-state.js';
 import { pairsOf } from './clones.js';
 import { pendingExpectations, violationsOf } from './expectations.js';
 import { type FinishedRun, History, startOf } from './history.js';

@@ -5,8 +5,8 @@ import type { Stack } from '../../../cli/launch/stack.js';
 import { personasOf } from '../../../services/mock-node/personas/assignment.js';
 import type { Persona } from '../../../services/mock-node/personas/persona.js';
 import { parseWeights } from '../../../services/mock-node/personas/weights.js';
-import { type NodeOnDisk, readNodeState } from '../../../services/mock-node/state/read-node-state.js';
 import { loopbackHost } from '../../../services/mock-node/swarm/names.js';
+import { type NodeOnDisk, readNodeState } from '../../support/node-state/read-node-state.js';
 
 export const weights = 'healthy=70,slow=10,dead=8,flapping=5,looping=3,cloned=2,lying=2';
 

@@ -2,7 +2,6 @@
 
 import { randomBytes } from 'node:crypto';
 import { MockPlatform } from '../../../services/mock-node/platform/mock-platform.js';
-import { type NodeOnDisk, readNodeState } from '../../../services/mock-node/state/read-node-state.js';
 import { Agent } from '../../../shared/agent/core/agent.js';
 import type { AgentOptions } from '../../../shared/agent/core/agent-options.js';
 import type { Call, PendingStop } from '../../../shared/agent/core/call.js';
@@ -23,6 +22,7 @@ import { Secret } from '../../../shared/trust/secret.js';
 import { agentConfiguration } from '../agent-configurations.js';
 import { CrashingFiles } from '../fakes/crashing-files.js';
 import { FakeClock } from '../fakes/fake-clock.js';
+import { type NodeOnDisk, readNodeState } from '../node-state/read-node-state.js';
 
 export interface Run {
   readonly runId: RunId;

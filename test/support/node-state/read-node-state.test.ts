@@ -3,9 +3,9 @@ import { commitConfiguration } from '../../../shared/agent/state/node-state.js';
 import { Semaphore } from '../../../shared/async/semaphore.js';
 import { newRunId, parseIdentity } from '../../../shared/model/identity.js';
 import { ed25519KeyFromSeed, rawPublicKey } from '../../../shared/trust/raw-keys.js';
-import { makeCertificate, type TestCertificate } from '../../../test/support/certificates.js';
-import { CrashingFiles } from '../../../test/support/fakes/crashing-files.js';
-import { MockNodeStore } from '../../../test/support/fakes/mock-node-store.js';
+import { makeCertificate, type TestCertificate } from '../certificates.js';
+import { CrashingFiles } from '../fakes/crashing-files.js';
+import { MockNodeStore } from '../fakes/mock-node-store.js';
 import { readNodeState } from './read-node-state.js';
 
 const identity = parseIdentity('node-1.example.net') ?? expect.fail();

@@ -3,6 +3,7 @@
 
 import { createHash } from 'node:crypto';
 import { basename, join } from 'node:path';
+import { isHelperFile } from '../../../services/mock-node/platform/helper-files.js';
 import { diskFiles, type Files } from '../../../shared/agent/state/files.js';
 import {
   certificateName,
@@ -17,7 +18,6 @@ import {
 import { decodeManifest } from '../../../shared/agent/state/manifest.js';
 import type { CommittedConfiguration, RunRecord } from '../../../shared/agent/state/node-state.js';
 import { parseSettings, type Settings } from '../../../shared/agent/state/settings.js';
-import { isHelperFile } from '../platform/helper-files.js';
 import { findKeyMismatches, findWrongKeyModes, modeProblem, type ReadFile } from './key-problems.js';
 
 export interface NodeOnDisk {

@@ -3,6 +3,7 @@
 
 import { randomUUID } from 'node:crypto';
 import type { Clock, Timer } from '../../../../shared/async/clock.js';
+import { messageOf } from '../../../../shared/errors.js';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
 import type { ProvisioningEvent } from '../../model/event.js';
 import type { LogEvent, LogItem, ReadRange } from '../../model/log-reader.js';
@@ -265,7 +266,7 @@ export class EventLog implements EventStore {
 
   #failed(error: unknown): void {
     const now = this.#now;
-    const why = error instanceof Error ? error.message : String(error);
+    const why = messageOf(error);
     if (this.#error !== why) {
       this.#options.log.error(
         { event: 'event_log_write_failed', why },

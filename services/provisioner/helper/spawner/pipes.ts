@@ -4,6 +4,7 @@
 import { spawn } from 'node:child_process';
 import { closeSync, constants, openSync, readlinkSync, writeSync } from 'node:fs';
 import { Socket } from 'node:net';
+import { messageOf } from '../../../../shared/errors.js';
 
 const { O_RDONLY, O_WRONLY, O_NONBLOCK } = constants;
 /** References a file without opening it. Linux only; Node has no constant for it. */
@@ -93,8 +94,7 @@ export class PipePool {
       this.#failures = 0;
     } catch (error) {
       this.#failures += 1;
-      if (this.#failures === maxFailures)
-        this.#onUnavailable(error instanceof Error ? error.message : String(error));
+      if (this.#failures === maxFailures) this.#onUnavailable(messageOf(error));
     }
   }
 }

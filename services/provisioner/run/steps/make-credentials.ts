@@ -1,6 +1,7 @@
 // CREDENTIALS step: signs the server token and encrypts the helper's key, once per pass so that Configure
 // retries are identical. If signing is unavailable, the run waits instead of failing the node.
 
+import { messageOf } from '../../../../shared/errors.js';
 import { encryptKey, newX25519Pair, sharedSecret } from '../../../../shared/trust/key-transfer.js';
 import type { Secret } from '../../../../shared/trust/secret.js';
 import type { ServerTokenIssuer } from '../../../../shared/trust/server-token.js';
@@ -36,7 +37,7 @@ export async function makeCredentials(run: RunContext): Promise<StepResult> {
     try {
       serverJwt = await required(issuer, 'the token signer').mint(decided.server.claims, now);
     } catch (error) {
-      return fail('SIGNING_FAILED', error instanceof Error ? error.message : String(error));
+      return fail('SIGNING_FAILED', messageOf(error));
     }
   }
   run.credentials = { serverJwt, tokenExpiresAt: decided.server?.claims.expiresAt, key: decided.key };

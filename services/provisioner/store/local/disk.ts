@@ -2,6 +2,7 @@
 
 import { appendFile, mkdir, open, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
+import { messageOf } from '../../../../shared/errors.js';
 import { errnoOf } from './errno.js';
 
 const probeFileName = 'trial';
@@ -74,7 +75,7 @@ export function describeWriteError(folder: string, error: unknown): string {
     case 'fails':
       return `the disk of ${folder} reports an I/O error`;
     case undefined:
-      return `${folder} cannot be written: ${error instanceof Error ? error.message : String(error)}`;
+      return `${folder} cannot be written: ${messageOf(error)}`;
   }
 }
 

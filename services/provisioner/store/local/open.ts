@@ -6,6 +6,7 @@ import { existsSync } from 'node:fs';
 import { rename } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Clock } from '../../../../shared/async/clock.js';
+import { messageOf } from '../../../../shared/errors.js';
 import { StartError } from '../../../../shared/process/start-error.js';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
 import type { LogStore } from '../log-store.js';
@@ -165,8 +166,4 @@ async function quarantine(folder: string, { clock }: OpenOptions, cause: unknown
     throw new StartError(`${why}; renaming it also failed: ${messageOf(error)}`, { cause: error });
   }
   return aside;
-}
-
-function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }

@@ -3,6 +3,7 @@
 
 import { readFile, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { messageOf } from '../../../../shared/errors.js';
 import { StartError } from '../../../../shared/process/start-error.js';
 import type { PauseRecord, PauseStore } from '../pause-store.js';
 import { replaceFile, syncFolder } from './replace-file.js';
@@ -27,7 +28,7 @@ export class PauseFile implements PauseStore {
       text = await readFile(this.#path, 'utf8');
     } catch (error) {
       if (isMissing(error)) return undefined;
-      const why = error instanceof Error ? error.message : String(error);
+      const why = messageOf(error);
       throw new StartError(`cannot read the pause file ${this.#path}: ${why}; fix or remove it`, {
         cause: error,
       });

@@ -7,6 +7,7 @@ import { type ChannelCredentials, type ChannelOptions, status } from '@grpc/grpc
 import type { Transport } from '@grpc/grpc-js/build/src/transport.js';
 import { systemClock } from '../../../async/clock.js';
 import { peerClock } from '../../../async/responsive-clock.js';
+import { messageOf } from '../../../errors.js';
 import { RpcError } from '../../errors.js';
 import type { CallUnaryOptions } from '../call.js';
 import { describeCallFailure, timeoutMessage } from '../describe-failure.js';
@@ -101,7 +102,7 @@ export class DirectConnection {
 }
 
 function notSent(cause: unknown): RpcError {
-  const message = cause instanceof Error ? cause.message : String(cause);
+  const message = messageOf(cause);
   // Keeps the reason for which a tunnel was refused.
   const reason = cause instanceof Error && cause.cause instanceof RpcError ? cause.cause.reason : '';
   return new RpcError(status.UNAVAILABLE, message, { neverConnected: true, reason, cause });

@@ -3,6 +3,7 @@
 import type { Socket } from 'node:net';
 import type { ChannelCredentials, ChannelOptions } from '@grpc/grpc-js';
 import { Http2SubchannelConnector, type Transport } from '@grpc/grpc-js/build/src/transport.js';
+import { messageOf } from '../../../errors.js';
 import { type HostPort, parseHostPort } from '../../../net/addresses.js';
 
 /** Replaces the TCP connection with another byte stream. The signal is aborted when the transport is closed. */
@@ -85,7 +86,7 @@ export class Transports {
     } catch (cause) {
       this.#current = undefined;
       // grpc-js sometimes rejects with a string.
-      this.#failure = cause instanceof Error ? cause.message : String(cause);
+      this.#failure = messageOf(cause);
       throw new Error(this.#failure, { cause });
     }
   }

@@ -1,6 +1,7 @@
 // Entry point of the child process that inspect.ts starts: `main FOLDER SITE`. Checks a whole event log and prints
 // the result to stdout as JSON, or the error to stderr.
 
+import { messageOf } from '../../../../../shared/errors.js';
 import { ignoreReloadSignals } from '../../../../../shared/process/early-signals.js';
 import { errnoOf } from '../../../store/local/errno.js';
 import { readFailedExitCode } from '../../../store/local/inspection/result.js';
@@ -13,6 +14,6 @@ const [folder = '', site = ''] = process.argv.slice(2);
 try {
   process.stdout.write(JSON.stringify(await checkLog(folder, site)));
 } catch (error) {
-  process.stderr.write(error instanceof Error ? error.message : String(error));
+  process.stderr.write(messageOf(error));
   process.exitCode = errnoOf(error) === undefined ? readFailedExitCode : 1;
 }

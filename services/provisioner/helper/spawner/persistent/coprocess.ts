@@ -14,8 +14,7 @@ import {
   type Setup,
 } from '../protocol.js';
 import { Tail } from '../tail.js';
-import { Answer } from './answer.js';
-import { flushIo } from './flush-io.js';
+import { Answer } from './line.js';
 
 /** How long the pipes may stay open after the process exits, or the process may run after a pipe closes. */
 const closeTimeoutMs = 500;
@@ -257,4 +256,14 @@ function endOf(cause: Cause, answered: number): ProgramEnd {
     case 'KILLED':
       return { kind: cause.kind };
   }
+}
+
+/**
+ * Resolves after output and exits that were pending at the time of the call have been handled. The event loop polls for
+ * I/O once between the two immediates.
+ */
+export function flushIo(): Promise<void> {
+  return new Promise((resolve) => {
+    setImmediate(() => setImmediate(resolve));
+  });
 }

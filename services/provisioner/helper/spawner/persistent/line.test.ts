@@ -1,6 +1,6 @@
 import fc from 'fast-check';
-import { expect, test } from 'vitest';
-import { asLine } from './line.js';
+import { describe, expect, test } from 'vitest';
+import { Answer, asLine } from './line.js';
 
 /** Every character that a line reader might treat as a line ending. */
 const anyLineBreak = /[\n\v\f\r\x85\u2028\u2029]/;
@@ -24,4 +24,49 @@ test('numbers and the order of keys are kept', () => {
   expect(asLine('{"b": 12345678901234567890,\n "a": 1.0}\n')).toBe(
     '{"b": 12345678901234567890,  "a": 1.0}\n',
   );
+});
+
+/** Pushes a text in chunks and returns the answer and the extracted line. */
+function feed(text: string, cuts: readonly number[] = [], limit = 100) {
+  const answer = new Answer(limit);
+  let rest = Buffer.from(text);
+  let line = '';
+  for (const cut of [...cuts, rest.length]) {
+    line += answer.push(rest.subarray(0, cut)).toString();
+    rest = rest.subarray(cut);
+  }
+  return { answer, line };
+}
+
+describe('an answer', () => {
+  test('ends at the first newline for any chunking', () => {
+    fc.assert(
+      fc.property(
+        fc.stringMatching(/^[a-z]{0,9}$/),
+        fc.constantFrom('', ' ', '\n', '\r\n \t', 'x', '\n{}', ' \n x'),
+        fc.array(fc.integer({ min: 0, max: 4 })),
+        (text, excess, cuts) => {
+          const { answer, line } = feed(`${text}\n${excess}`, cuts);
+          expect(line).toBe(text);
+          expect(answer.isComplete).toBe(true);
+          expect(answer.isAlone).toBe(excess === '');
+          expect(answer.isAmbiguous).toBe(excess.trim() !== '');
+        },
+      ),
+    );
+  });
+
+  test('begins with its first byte, even if that is the newline', () => {
+    expect(feed('').answer.hasBegun).toBe(false);
+    expect(feed(' ').answer.hasBegun).toBe(true);
+    expect(feed('\n').answer).toMatchObject({ hasBegun: true, isComplete: true });
+    expect(feed('{}').answer.isComplete).toBe(false);
+  });
+
+  test('is too large if the line exceeds the limit, excluding bytes after the newline', () => {
+    expect(feed('1234\n', [], 4).answer.isTooLarge).toBe(false);
+    expect(feed('1234\n5', [], 4).answer.isTooLarge).toBe(false);
+    expect(feed('12345\n', [3], 4).answer.isTooLarge).toBe(true);
+    expect(feed('12345', [3], 4).answer.isTooLarge).toBe(true);
+  });
 });

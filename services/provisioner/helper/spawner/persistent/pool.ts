@@ -6,8 +6,7 @@ import { launch } from '../launch.js';
 import type { PipePool } from '../pipes.js';
 import type { Setup } from '../protocol.js';
 import type { ProcessGroupListener, Program, ProgramEvents, ProgramSource } from '../source.js';
-import { Coprocess } from './coprocess.js';
-import { flushIo } from './flush-io.js';
+import { Coprocess, flushIo } from './coprocess.js';
 import { type CoprocessProvider, PersistentRequest } from './request.js';
 
 /**

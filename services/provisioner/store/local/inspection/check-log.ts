@@ -1,6 +1,7 @@
 // Verifies an event log by reading all of it. A damaged page can crash the process, so the provisioner runs this in a
 // child process through inspect.ts.
 
+import { messageOf } from '../../../../../shared/errors.js';
 import { LmdbFile } from '../lmdb-file.js';
 import { LmdbStore } from '../lmdb-store.js';
 import { ForeignLogError, isDamage, validateOrigin } from '../origin.js';
@@ -20,6 +21,6 @@ export async function checkLog(folder: string, site: string): Promise<Inspection
   } catch (error) {
     if (error instanceof ForeignLogError) return { kind: 'FOREIGN', why: error.message };
     if (!isDamage(error)) throw error;
-    return { kind: 'UNUSABLE', why: error instanceof Error ? error.message : String(error) };
+    return { kind: 'UNUSABLE', why: messageOf(error) };
   }
 }
