@@ -5,6 +5,7 @@ import { once } from 'node:events';
 import { chmodSync, chownSync, existsSync, mkdirSync, statSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
+import { setTimeout } from 'node:timers/promises';
 import { afterEach, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { DatabaseUnavailableError } from '../../services/provisioner/store/database-health.js';
 import { Database } from '../../services/provisioner/store/postgres/database.js';
@@ -71,6 +72,14 @@ it('applies the timeouts and options in the URL', async () => {
   const names = ['statement_timeout', 'lock_timeout', 'idle_in_transaction_session_timeout', 'work_mem'];
   const rows = await database.query('select current_setting(unnest($1::text[])) as value', [names]);
   expect(rows.map(({ value }) => value)).toEqual(['7s', '6s', '30s', '5MB']);
+});
+
+it("reuses a connection, even if the server's idle_session_timeout is shorter than the wait", async () => {
+  const database = await pool(`${url}?options=-c%20idle_session_timeout%3D20`);
+  const backend = () => database.query('select pg_backend_pid()');
+  const first = await backend();
+  await setTimeout(100);
+  expect(await backend()).toEqual(first);
 });
 
 it('skips a silent server, and does not try it first again', async () => {

@@ -145,10 +145,12 @@ export class Connection extends EventEmitter {
       parameters.idle_in_transaction_session_timeout ?? limit,
       parameters.lock_timeout,
     ];
+    // The pool closes idle connections. A role's shorter limit would make a slow member reconnect all the time.
     const { rows } = await client.query<{ standby: boolean; read_only: boolean }>(
       `select pg_is_in_recovery() as standby, current_setting('transaction_read_only')::boolean as read_only,
               set_config('statement_timeout', $1, false), set_config('idle_in_transaction_session_timeout', $2, false),
-              set_config('lock_timeout', coalesce($3, current_setting('lock_timeout')), false)`,
+              set_config('lock_timeout', coalesce($3, current_setting('lock_timeout')), false),
+              set_config('idle_session_timeout', '0', false)`,
       timeouts.map((ms) => ms && Number.parseInt(ms, 10)),
     );
     const refuse = (why: string) => Object.assign(new Error(why), { code: readOnlyCode });
