@@ -3,13 +3,16 @@
 import type { Logger } from '../../../shared/telemetry/logger.js';
 import type { EventSink, ProvisioningEvent } from '../model/event.js';
 
-type EventType = ProvisioningEvent['type'];
+type LoggedEvent = Exclude<ProvisioningEvent, { type: 'OPERATOR_COMMAND' | 'WEBHOOK_SKIPPED' }>;
+type EventType = LoggedEvent['type'];
 
 /** Returns a sink that logs each event whose level is enabled. */
 export function logLines(log: Logger): EventSink {
   const nameOf = logNames();
   return {
     publish: (event) => {
+      // The code that carries out an operator's command logs it.
+      if (event.type === 'OPERATOR_COMMAND' || event.type === 'WEBHOOK_SKIPPED') return;
       const level = levels[event.type];
       if (log.isLevelEnabled(level)) log[level](fieldsOf(event, nameOf), messageOf(event));
     },
@@ -30,16 +33,13 @@ const levels: Readonly<Record<EventType, 'debug' | 'info' | 'warn' | 'error'>> =
   ACTIVATION_FAILED: 'warn',
   PROVISION_LOOP: 'warn',
   NODE_CONFLICT: 'warn',
-  // The RPC handlers and the webhook log these at a higher level.
-  OPERATOR_COMMAND: 'debug',
-  WEBHOOK_SKIPPED: 'debug',
   PAUSED: 'info',
   RESUMED: 'info',
   BREAKER_OPENED: 'error',
   BREAKER_CLOSED: 'info',
 };
 
-function messageOf(event: ProvisioningEvent): string {
+function messageOf(event: LoggedEvent): string {
   switch (event.type) {
     case 'HOST_QUEUED':
       return 'host queued';
@@ -67,10 +67,6 @@ function messageOf(event: ProvisioningEvent): string {
       return 'node keeps coming back unprovisioned';
     case 'NODE_CONFLICT':
       return 'two machines speak in the name of one node';
-    case 'OPERATOR_COMMAND':
-      return 'operator command';
-    case 'WEBHOOK_SKIPPED':
-      return 'webhook event skipped by an operator';
     case 'PAUSED':
       return 'paused by an operator';
     case 'RESUMED':
