@@ -100,14 +100,21 @@ test('confirms every node once, and a roaming subscriber receives exactly the st
   const confirmed = ofType(EventType.NODE_CONFIRMED).map(({ identity, runId }) => `${identity} ${runId}`);
   expect(confirmed.sort()).toEqual([...states].map(([identity, { runId }]) => `${identity} ${runId}`).sort());
   expect(ofType(EventType.CONFIRMATION_MISSED)).toEqual([]);
-  expect(stored.map(({ sequence }) => Number(sequence))).toEqual(stored.map((_, index) => index + 1));
+  // The kill, the freeze and the cut each leave a gap. Outages of the database and restarts leave none.
+  const gaps = await site.sql<{ sequence: string }>(
+    "select * from $schema.events where type = 'GAP' order by 1",
+  );
+  expect(gaps).toHaveLength(3);
+  const numbers = [...stored, ...gaps].map(({ sequence }) => Number(sequence)).sort((x, y) => x - y);
+  expect(numbers).toEqual(numbers.map((_, index) => index + 1));
 
   await until(() => subscriber.events.length >= stored.length, {
     what: 'the subscriber catches up',
     timeoutMs,
   });
   expect(subscriber.events.slice(0, stored.length)).toEqual(stored);
-  expect([subscriber.gaps, subscriber.logIds.size, subscriber.sources.size]).toEqual([[], 1, 3]);
+  expect(subscriber.gaps.map(({ first }) => String(first))).toEqual(gaps.map(({ sequence }) => sequence));
+  expect([subscriber.logIds.size, subscriber.sources.size]).toEqual([1, 3]);
 
   const recordStates = () => site.sql<{ state: string }>('select distinct state from $schema.node_records');
   await expect.poll(recordStates).toEqual([{ state: 'CONFIRMED' }]);
@@ -130,7 +137,7 @@ async function confirmedNodes(site: ClusterSite): Promise<number> {
 
 async function storedEvents(site: ClusterSite): Promise<Event[]> {
   const rows = await site.sql<{ sequence: string; body: Buffer }>(
-    'select sequence, body from $schema.events order by sequence',
+    "select sequence, body from $schema.events where type <> 'GAP' order by sequence",
   );
   return rows.map(({ sequence, body }) => ({ ...Event.decode(body), sequence: BigInt(sequence) }));
 }

@@ -46,7 +46,7 @@ test('an unreliable receiver gets exactly the log while the delivering member is
       await owner.start();
       continue;
     }
-    const events = await expectWholeLog(receiver, at(other));
+    const events = await expectWholeLog(receiver, at(other), kill);
     expect(events).toBeGreaterThan(nodes * 6);
     process.stdout.write(`${events} events in ${receiver.requests.length} requests\n`);
   }

@@ -7,6 +7,7 @@ import type { ProvisionerConfig } from '../config.js';
 import { EventLog } from '../events/log/event-log.js';
 import type { EventStore } from '../events/log/event-store.js';
 import { SharedEventLog } from '../events/log/shared-event-log.js';
+import { SilentMemberGaps } from '../events/log/shared-gaps.js';
 import type { MemberConfig } from '../settings/cluster.js';
 import type { DatabaseHealth } from '../store/database-health.js';
 import { HighWaterMarkWriter, readHighWaterMark } from '../store/local/high-water-mark.js';
@@ -80,7 +81,10 @@ async function openShared(config: StoreConfig, member: MemberConfig, context: St
   const { clock, log, instance } = context;
   const seen = await readHighWaterMark(dataDir);
   const postgres = await openPostgres({ ...member, site, instance, log, seen });
-  const ownership = await PostgresOwnershipStore.open(postgres.database, member.leaseMs);
+  const gaps = new SilentMemberGaps(postgres.log, clock, log);
+  const ownership = await PostgresOwnershipStore.open(postgres.database, member.leaseMs, (silent) =>
+    gaps.record(silent),
+  );
   if (postgres.log.head.last === 0 && hasEmbeddedLog(dataDir)) {
     log.warn(
       { event: 'event_log_not_imported', data_dir: dataDir },

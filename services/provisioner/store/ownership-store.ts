@@ -1,6 +1,6 @@
 // Defines the storage interface for cluster members and their partition leases.
 
-import type { ClusterView, MemberInfo, MemberState } from '../model/member.js';
+import type { ClusterView, Member, MemberInfo, MemberState } from '../model/member.js';
 
 /** How long a DOWN member stays in the list. */
 export const downRetentionMs = 3_600_000;
@@ -20,6 +20,9 @@ export interface Heartbeat {
   /** Partitions to give up. */
   readonly release: readonly number[];
 }
+
+/** A process whose lease expired before it had left, as of its last heartbeat. */
+export type SilentMember = Pick<Member, 'name' | 'instance' | 'sequence'>;
 
 export interface OwnershipStore {
   /** False if no other process can use this store. A lease then never has to expire. */

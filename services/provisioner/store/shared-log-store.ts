@@ -35,8 +35,9 @@ export interface SharedLogStore {
    * NODE_CONFIRMED event is omitted if the log already has one for its run.
    *
    * @param batch a number that is greater for each new batch
+   * @param writer the UUID whose batches `batch` numbers; default: one that only this process uses
    */
-  append(batch: number, records: readonly UnnumberedRecord[]): Promise<void>;
+  append(batch: number, records: readonly UnnumberedRecord[], writer?: string): Promise<void>;
   /** Returns the retained records that end after `after`, in order. */
   read(after: number, max: number): Promise<StoredRecord[]>;
   /** Returns a node's retained events and all gaps. */

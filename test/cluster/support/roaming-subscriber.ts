@@ -52,7 +52,10 @@ export class RoamingSubscriber {
   }
 
   #receive({ message }: WatchEventsResponse, source: string): void {
-    if (message?.$case === 'gap') this.gaps.push(message.value);
+    if (message?.$case === 'gap') {
+      this.gaps.push(message.value);
+      this.#position = { logId: message.value.logId, sequence: message.value.last };
+    }
     if (message?.$case !== 'events') return;
     const { logId, events } = message.value;
     this.events.push(...events);

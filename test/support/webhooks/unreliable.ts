@@ -47,14 +47,28 @@ export function makeUnreliable(receiver: Receiver, share: number, seed: number):
  * Waits until the receiver has exactly the log's events in order, as `slipway events --json` prints them.
  *
  * @param env connects the CLI to a provisioner
- * @returns the number of events
+ * @param gapCount the number of gaps that the log must have
+ * @returns the number of events and gaps
  */
-export async function expectWholeLog(receiver: Receiver, env: Record<string, string>): Promise<number> {
+export async function expectWholeLog(
+  receiver: Receiver,
+  env: Record<string, string>,
+  gapCount = 0,
+): Promise<number> {
   const readLog = async () => {
     const { out } = await slipway(['events', '--earliest', '--json', '--timeout', '1m'], { env });
-    const { logId, events, gaps } = JSON.parse(out) as { logId: string; events: object[]; gaps: object[] };
-    expect(gaps).toEqual([]);
-    return events.map((event) => ({ logId, ...event }));
+    const { logId, events, gaps } = JSON.parse(out) as {
+      logId: string;
+      events: { sequence: string }[];
+      gaps: { first: string }[];
+    };
+    expect(gaps).toHaveLength(gapCount);
+    return [
+      ...events.map((event) => ({ at: Number(event.sequence), data: { logId, ...event } })),
+      ...gaps.map((gap) => ({ at: Number(gap.first), data: { gap } })),
+    ]
+      .sort((a, b) => a.at - b.at)
+      .map(({ data }) => data);
   };
   let logged: object[] = [];
   const missing = async () => {

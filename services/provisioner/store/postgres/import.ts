@@ -61,6 +61,8 @@ async function lockEmpty(transaction: Queryable, address: string): Promise<void>
     throw new StartError(`the cluster has running members: ${found.live}; stop them first`);
   // Members that were killed may still hold partitions, which would exclude their records from the import.
   await transaction.query(`delete from ${schema}.partitions`);
+  // They would also cause a gap in the imported log.
+  await transaction.query(`delete from ${schema}.members`);
 }
 
 async function copyLog(transaction: Queryable, log: ImportSource['log']): Promise<number> {

@@ -58,9 +58,13 @@ export class PostgresLogStore implements SharedLogStore {
     await this.#run(this.#options.writer, `select * from ${this.#schema}.current_head($1, $2, $3)`, []);
   }
 
-  async append(batch: number, records: readonly UnnumberedRecord[]): Promise<void> {
+  async append(
+    batch: number,
+    records: readonly UnnumberedRecord[],
+    writer: string = this.#writerId,
+  ): Promise<void> {
     const text = `select * from ${this.#schema}.append_events($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13)`;
-    await this.#run(this.#options.writer, text, [this.#writerId, batch, ...toColumns(records)]);
+    await this.#run(this.#options.writer, text, [writer, batch, ...toColumns(records)]);
   }
 
   read(after: number, max: number): Promise<StoredRecord[]> {

@@ -39,7 +39,10 @@ export const GapReason = {
   UNSPECIFIED: 0,
   /** RETENTION - The retention limits (age or count) removed the events before the subscriber read them. */
   RETENTION: 1,
-  /** WRITE_FAILED - The provisioner could not write the events, for example because the disk was full. */
+  /**
+   * WRITE_FAILED - The provisioner could not write the events, for example because the disk was full. A cluster member that
+   * goes silent causes a gap of one sequence number, which stands for any number of events, or for none.
+   */
   WRITE_FAILED: 2,
   /** LOG_REPLACED - The subscriber's position belongs to a log that no longer exists. */
   LOG_REPLACED: 3,
