@@ -119,7 +119,8 @@ it('sends LOG_REPLACED after a restore, to open watches and to a subscriber whos
   await expect.poll(() => open.received).toHaveLength(4);
   const old = logIdOf(open.received[0]);
 
-  await postgres().restore(name, dump, ['--clean', '--if-exists', '--single-transaction']);
+  await postgres().sql(name, 'alter schema slipway_lab rename to slipway_replaced');
+  await postgres().restore(name, dump, ['--single-transaction']);
   await pauseAndResume(b, 2);
   await expect.poll(() => open.received).toHaveLength(11);
   const replaced = [`LOG_REPLACED ${old}:5`, ...numbered(logIdOf(open.received.at(-1)), 6)];
@@ -127,6 +128,27 @@ it('sends LOG_REPLACED after a restore, to open watches and to a subscriber whos
   const returning = follow([a], { logId: old, sequence: 4n });
   await expect.poll(() => returning.received).toEqual(replaced);
   for (const { app } of [a, b]) await expect.poll(() => isServing(app)).toBe(true);
+});
+
+it('keeps a pause that a restore removes, and logs it once in the new log', async () => {
+  const { name, url } = await postgres().createDatabase();
+  const [a, b] = [await startMember(url, 'a'), await startMember(url, 'b')];
+  const dump = await postgres().dump(name);
+  await a.run('pause', 'the helper is wrong');
+  const pause = () => postgres().sql(name, 'select * from slipway_lab.pause');
+  const types = async () =>
+    (await postgres().sql(name, 'select type from slipway_lab.events')).map(({ type }) => type);
+  const before = await pause();
+  await expect.poll(types).toEqual(['PAUSED']);
+  await expect.poll(() => metric(b.app, 'paused')).toBe(1);
+
+  await postgres().sql(name, 'alter schema slipway_lab rename to slipway_replaced');
+  await postgres().restore(name, dump, ['--single-transaction']);
+  await expect.poll(pause).toEqual(before);
+  expect([await metric(a.app, 'paused'), await metric(b.app, 'paused')]).toEqual([1, 1]);
+  await expect.poll(async () => (await b.run('resume')).code).toBe(0);
+  await expect.poll(() => metric(a.app, 'paused')).toBe(0);
+  await expect.poll(types).toEqual(['PAUSED', 'RESUMED']);
 });
 
 it('resumes with a new log ID after the database is dropped, recreated and restored', async () => {

@@ -244,6 +244,28 @@ describe('the log ID', () => {
   });
 });
 
+describe('a pause that a standby missed', () => {
+  it('is stored again by a member that restarts after the failover, unless it has been ended since', async () => {
+    const { name, url } = await postgres().createDatabase();
+    const [dataDir, lateDir] = [temporaryDirectory(), temporaryDirectory()];
+    const [first, late] = [await open(url, { dataDir }), await open(url, { dataDir: lateDir })];
+    await using standby = await postgres().createStandby();
+    await standby.sql('postgres', `alter system set primary_conninfo = ''`);
+    await standby.stop();
+    const record = { since: Date.now(), by: 'operator', message: 'the helper is wrong' };
+    await first.pause.save(record);
+    await late.pause.load();
+    await Promise.all([first.close(), late.close()]);
+    await standby.start();
+    await standby.sql('postgres', 'select pg_promote()');
+
+    const restarted = await open(standby.url(name), { dataDir });
+    expect(await restarted.pause.load()).toEqual(record);
+    await restarted.pause.clear();
+    expect(await (await open(standby.url(name), { dataDir: lateDir })).pause.load()).toBeUndefined();
+  });
+});
+
 /** Copies the server's files, and returns a function that puts the copy back. */
 async function snapshot(server: PostgresServer): Promise<() => Promise<void>> {
   const [data, copy] = [`${server.folder}/data`, `${server.folder}/copy`];

@@ -14,6 +14,7 @@ import { HighWaterMarkWriter, readHighWaterMark } from '../store/local/high-wate
 import { hasEmbeddedLog, openStore } from '../store/local/open.js';
 import { LocalOwnershipStore } from '../store/local/ownership.js';
 import { PauseFile } from '../store/local/pause-file.js';
+import { PauseMemo } from '../store/local/pause-memo.js';
 import { openRecordJournal } from '../store/local/record-journal.js';
 import { WebhookFile } from '../store/local/webhook-file.js';
 import type { NodeRecordStore } from '../store/node-record-store.js';
@@ -21,6 +22,7 @@ import type { OwnershipStore } from '../store/ownership-store.js';
 import type { PauseStore } from '../store/pause-store.js';
 import { openPostgres } from '../store/postgres/open.js';
 import { PostgresOwnershipStore } from '../store/postgres/ownership.js';
+import { PauseGuard } from '../store/postgres/pause-guard.js';
 import { PostgresWebhookStore } from '../store/postgres/postgres-webhooks.js';
 import type { WebhookStore } from '../store/webhook-store.js';
 
@@ -93,9 +95,21 @@ async function openShared(config: StoreConfig, member: MemberConfig, context: St
   }
   const events = new SharedEventLog({ store: postgres.log, ...eventLogOptions(config, context) });
   const highWaterMark = new HighWaterMarkWriter(dataDir, events, clock);
+  const pause = new PauseGuard({
+    store: postgres.pause,
+    eventLog: postgres.log,
+    memo: await PauseMemo.open(dataDir, site),
+    reinstated: ({ by, message }) => {
+      events.publish({ type: 'PAUSED', by, message });
+      log.warn(
+        { event: 'pause_reinstated', by },
+        'the database lost the pause in a failover or restore, so it was stored again; "slipway resume" ends it',
+      );
+    },
+  });
   return {
     events,
-    pause: postgres.pause,
+    pause,
     records: postgres.records,
     ownership,
     webhooks: new PostgresWebhookStore(postgres.database),

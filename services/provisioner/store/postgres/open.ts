@@ -2,7 +2,6 @@
 
 import type { Secret } from '../../../../shared/trust/secret.js';
 import type { NodeRecordStore } from '../node-record-store.js';
-import type { PauseStore } from '../pause-store.js';
 import type { SharedLogStore } from '../shared-log-store.js';
 import { type Database, DatabaseError } from './database.js';
 import { openDatabase, toStartError } from './open-database.js';
@@ -23,7 +22,7 @@ export interface PostgresOptions extends VerifyOptions {
 export interface PostgresStores {
   readonly database: Database;
   readonly log: SharedLogStore;
-  readonly pause: PauseStore;
+  readonly pause: PostgresPauseStore;
   readonly records: NodeRecordStore;
   close(): Promise<void>;
 }

@@ -3,6 +3,12 @@
 import type { PauseRecord, PauseStore } from '../pause-store.js';
 import type { Database, Queryable } from './database.js';
 
+/** An always true condition that makes its statement's commit survive a crash of the server. */
+const durably = `(current_setting('synchronous_commit') <> 'off' or set_config('synchronous_commit', 'on', true) = 'on')`;
+
+/** The row of `log_writers` whose `batch` is the start time of the last pause that was ended. It never expires. */
+const lastEnded = `'00000000-0000-0000-0000-000000000000'`;
+
 export class PostgresPauseStore implements PauseStore {
   readonly pollMs = 250;
   readonly #database: Database;
@@ -22,15 +28,33 @@ export class PostgresPauseStore implements PauseStore {
     return savePause(this.#database, record);
   }
 
+  /** Stores a pause again, unless there is one or this database has seen its end. Returns true if it was stored. */
+  async reinstate({ since, by, message }: PauseRecord): Promise<boolean> {
+    const { schema } = this.#database;
+    // Naming the key makes this fail while a restore has yet to create it.
+    const rows = await this.#database.query(
+      `insert into ${schema}.pause (since, paused_by, message) select $1, $2, $3
+       where ${durably} and not exists (select from ${schema}.log_writers where id = ${lastEnded} and batch >= $1::float8)
+       on conflict (singleton) do nothing returning since`,
+      [since, Buffer.from(by), Buffer.from(message)],
+    );
+    return rows.length > 0;
+  }
+
   async clear(): Promise<void> {
-    await this.#database.query(`delete from ${this.#database.schema}.pause`);
+    const { schema } = this.#database;
+    await this.#database.query(
+      `with ended as (delete from ${schema}.pause where ${durably} returning since)
+       insert into ${schema}.log_writers select ${lastEnded}, ceil(since), 'infinity' from ended
+       on conflict (id) do update set batch = excluded.batch`,
+    );
   }
 }
 
 /** Stores the texts as bytes, because they may contain NUL. */
 export async function savePause(database: Queryable, { since, by, message }: PauseRecord): Promise<void> {
   await database.query(
-    `insert into ${database.schema}.pause (since, paused_by, message) values ($1, $2, $3)
+    `insert into ${database.schema}.pause (since, paused_by, message) select $1, $2, $3 where ${durably}
      on conflict (singleton) do update set since = $1, paused_by = $2, message = $3`,
     [since, Buffer.from(by), Buffer.from(message)],
   );
