@@ -10,7 +10,6 @@ const usableFraction = 2 / 3;
 
 export class Lease {
   readonly #clock: Clock;
-  readonly #usableMs: number;
   readonly #changed: (isValid: boolean) => void;
   #until = Number.NEGATIVE_INFINITY;
   #wallUntil = Number.NEGATIVE_INFINITY;
@@ -18,9 +17,8 @@ export class Lease {
   #timer: Timer | undefined;
 
   /** @param changed called when the lease lapses or becomes valid; {@link isValid} may be false earlier */
-  constructor(clock: Clock, leaseMs: number, changed: (isValid: boolean) => void) {
+  constructor(clock: Clock, changed: (isValid: boolean) => void) {
     this.#clock = clock;
-    this.#usableMs = leaseMs * usableFraction;
     this.#changed = changed;
   }
 
@@ -30,9 +28,15 @@ export class Lease {
   }
 
   /** Call it before sending a heartbeat. Returns the function to call if the store renews the lease. */
-  beginRenewal(): () => void {
-    const until = this.#clock.monotonic() + this.#usableMs;
-    const wallUntil = this.#clock.now() + this.#usableMs;
+  beginRenewal(leaseMs: number): () => void {
+    const until = this.#clock.monotonic() + leaseMs * usableFraction;
+    const wallUntil = this.#clock.now() + leaseMs * usableFraction;
+    // The store may apply a shorter lease even if its reply is lost.
+    if (until < this.#until) {
+      this.#until = until;
+      this.#wallUntil = Math.min(wallUntil, this.#wallUntil);
+      this.#report();
+    }
     return () => {
       this.#report();
       this.#until = until;

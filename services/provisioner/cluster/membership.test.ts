@@ -8,6 +8,7 @@ import { type Link, leaseMs, MembershipHarness } from '../../../test/support/har
 import { allPartitions } from '../model/partition.js';
 import { LocalOwnershipStore } from '../store/local/ownership.js';
 import { soleWork } from './fleet-work.js';
+import { leaseWindowMs } from './lease-length.js';
 import { Membership, type MemberWork, standbyAfterMs } from './membership.js';
 import { shareOf } from './placement.js';
 
@@ -59,6 +60,40 @@ describe('a member', () => {
     links.a.lose = undefined;
     await clock.advance(500);
     expect([working(a), restores]).toEqual([share('a', 'a', 'b'), before]);
+  });
+
+  it.each([1_200, 4_000])('stops losing its lease if every heartbeat takes %i ms', async (delayMs) => {
+    const { clock, links, a, b } = await pair();
+    links.a.delayMs = links.b.delayMs = delayMs;
+    await clock.advance(40_000);
+    const { lapses } = a;
+    await clock.advance(5 * leaseWindowMs);
+    expect([a.lapses, working(a), working(b)]).toEqual([lapses, share('a', 'a', 'b'), share('b', 'a', 'b')]);
+    links.a.delayMs = 0;
+    await clock.advance(4 * leaseWindowMs);
+    expect([a.lapses, a.leaseMs]).toEqual([lapses, leaseMs]);
+  });
+
+  it('keeps the length of its lease after a single outage', async () => {
+    const { clock, links, a } = await pair();
+    links.a.lose = 'REQUEST';
+    await clock.advance(30_000);
+    links.a.lose = undefined;
+    await clock.advance(leaseMs);
+    expect([a.hasLease, a.leaseMs]).toEqual([true, leaseMs]);
+  });
+
+  it('relies only on the shorter lease once it has asked for it', async () => {
+    const { clock, links, a } = await pair();
+    links.a.delayMs = 1_200;
+    await clock.advance(10_000);
+    links.a.delayMs = 0;
+    const long = a.leaseMs;
+    for (let passed = 0; a.leaseMs === long && passed < 2 * leaseWindowMs; passed += 100)
+      await clock.advance(100);
+    links.a.lose = 'REPLY';
+    await clock.advance(leaseMs / 6 + (a.leaseMs * 2) / 3);
+    expect([a.leaseMs, a.hasLease]).toEqual([Math.round(long / 2), false]);
   });
 
   it('has no lease after its machine was suspended', async () => {

@@ -10,6 +10,7 @@ import type { ClusterView, Member, MemberInfo, Ownership } from '../model/member
 import { allPartitions, partitionOf } from '../model/partition.js';
 import type { Heartbeat, OwnershipStore } from '../store/ownership-store.js';
 import { Lease } from './lease.js';
+import { LeaseLength } from './lease-length.js';
 import { type PartitionHandler, Partitions } from './partitions.js';
 import { candidatesOf, shareOf } from './placement.js';
 
@@ -38,6 +39,7 @@ export class Membership implements Ownership {
   readonly #options: MembershipOptions;
   readonly #leaseMs: number;
   readonly #lease: Lease;
+  readonly #leaseLength: LeaseLength;
   readonly #listeners = new Set<() => void>();
   #self: MemberInfo;
   #joined: { readonly work: MemberWork; readonly partitions: Partitions } | undefined;
@@ -58,7 +60,8 @@ export class Membership implements Ownership {
     const { store, name, instance, leaseMs, clock } = options;
     this.#options = options;
     this.#leaseMs = store.isShared ? leaseMs : Number.POSITIVE_INFINITY;
-    this.#lease = new Lease(clock, this.#leaseMs, (isValid) => this.#leaseChanged(isValid));
+    this.#lease = new Lease(clock, (isValid) => this.#leaseChanged(isValid));
+    this.#leaseLength = new LeaseLength(clock, this.#leaseMs);
     const peerToken = randomBytes(32).toString('hex');
     this.#self = { name, instance, address: '', version: productVersion(), peerToken };
   }
@@ -68,8 +71,9 @@ export class Membership implements Ownership {
     return this.#options.store.isShared;
   }
 
+  /** The current length of the lease, which exceeds the configured one while heartbeats are slow. */
   get leaseMs(): number {
-    return this.#leaseMs;
+    return this.#leaseLength.ms;
   }
 
   get self(): MemberInfo {
@@ -206,7 +210,8 @@ export class Membership implements Ownership {
   }
 
   async #beat(work: MemberWork, partitions: Partitions): Promise<void> {
-    const renew = this.#lease.beginRenewal();
+    const sentAt = this.#options.clock.monotonic();
+    const renew = this.#lease.beginRenewal(this.leaseMs);
     const claim = partitions.toClaim(this.#wanted());
     let view: ClusterView;
     try {
@@ -216,6 +221,7 @@ export class Membership implements Ownership {
       return;
     }
     if (this.#isClosed) return;
+    if (this.#leaseLength.renewed(sentAt)) this.#logLeaseLength();
     this.#setView(view);
     const rival = this.#rivalIn(view);
     this.#error = rival === undefined ? '' : nameTaken(rival);
@@ -236,7 +242,7 @@ export class Membership implements Ownership {
     release: readonly number[],
   ): Promise<ClusterView> {
     this.#sequence += 1;
-    const beat = { member: this.#self, sequence: this.#sequence, leaseMs: this.#leaseMs };
+    const beat = { member: this.#self, sequence: this.#sequence, leaseMs: this.leaseMs };
     return this.#options.store.heartbeat({ ...beat, state, claim, release });
   }
 
@@ -276,6 +282,14 @@ export class Membership implements Ownership {
     }
     this.#joined?.work.leaseChanged(isValid);
     this.#notify();
+  }
+
+  #logLeaseLength(): void {
+    const { log } = this.#options;
+    const fields = { event: 'lease_resized', lease_ms: this.leaseMs };
+    if (this.leaseMs === this.#leaseMs) log.info(fields, 'the lease has its configured length again');
+    else
+      log.warn(fields, 'the lease is longer than cluster.lease, because this member or the database is slow');
   }
 
   #notify(): void {

@@ -15,6 +15,9 @@ interface StoredView {
   readonly owners: readonly (readonly [name: string, partitions: readonly number[]])[];
 }
 
+/** A slow heartbeat must be able to succeed, so that its member can lengthen the lease. */
+const minTimeoutMs = 5_000;
+
 /** Receives, after each heartbeat, the members that are down and the processes whose rows the heartbeat removed. */
 type SilenceListener = (members: readonly SilentMember[]) => void;
 
@@ -34,7 +37,7 @@ export class PostgresOwnershipStore implements OwnershipStore {
     leaseMs: number,
     onSilent: SilenceListener = () => {},
   ): Promise<PostgresOwnershipStore> {
-    const timeoutMs = Math.round(leaseMs * interruptionFraction);
+    const timeoutMs = Math.max(Math.round(leaseMs * interruptionFraction), minTimeoutMs);
     return new PostgresOwnershipStore(await database.separatePool({ connections: 1, timeoutMs }), onSilent);
   }
 
