@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
-import { ClusterStatus, MemberState } from '../../shared/gen/slipway/provisioner/v1/cluster.js';
+import { ClusterStatus, Member, MemberState } from '../../shared/gen/slipway/provisioner/v1/cluster.js';
 import { plainView } from '../../test/support/views.js';
 import { plainText } from '../text/style.js';
 import type { View } from '../text/view.js';
-import { clusterLines, memberTable } from './lines.js';
+import { clusterLines, memberTable, problemOf } from './lines.js';
 
 const view: View = plainView;
 const status = { ready: true, queued: 12, busyWorkers: 3, workers: 64, runsPerSecond: 1.25 };
@@ -35,4 +35,14 @@ it('lists the members with their share, then their problems', () => {
 it('marks the answering member in the status, and adds nothing without a cluster', () => {
   expect(clusterLines(cluster).map(plainText)[0]).toBe('a (this one): 128 partitions (50%)');
   expect(clusterLines(undefined)).toEqual([]);
+});
+
+it("lists all of a member's problems", () => {
+  const member = Member.create({
+    status: { ...status, breakerOpen: true },
+    differingSettings: ['helper', 'token'],
+  });
+  expect(problemOf(member)).toBe(
+    "its helper is failing; its settings differ from the answering member's: helper, token",
+  );
 });

@@ -80,11 +80,17 @@ function share({ partitions }: Member, cluster: ClusterStatus): string {
 }
 
 /** Returns undefined if the member is healthy. */
-export function problemOf({ state, status, error }: Member): string | undefined {
+export function problemOf({ state, status, error, differingSettings }: Member): string | undefined {
   if (state === MemberState.DOWN) return 'down';
   if (error !== '') return `left out of the totals: ${printable(error)}`;
-  if (status?.ready === false) return `not ready: ${printable(status.notReadyBecause)}`;
-  return status?.breakerOpen ? 'its helper is failing' : undefined;
+  const problems = [
+    ...(status?.ready === false ? [`not ready: ${status.notReadyBecause}`] : []),
+    ...(status?.breakerOpen ? ['its helper is failing'] : []),
+    ...(differingSettings.length > 0
+      ? [`its settings differ from the answering member's: ${differingSettings.join(', ')}`]
+      : []),
+  ];
+  return problems.length === 0 ? undefined : printable(problems.join('; '));
 }
 
 /** Returns one line if any partition has no owner. */

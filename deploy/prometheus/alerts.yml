@@ -81,6 +81,17 @@ groups:
             reach PostgreSQL.
           manual: docs/guides/run-a-cluster.md#failures
 
+      - alert: SlipwayMemberSettingsDiffer
+        expr: max by (site) (slipway_provisioner_cluster_members_differing) > 0
+        for: 30m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The provisioners in site {{ $labels.site }} have different settings"
+          description: >-
+            A node's result depends on which member owns it. "slipway cluster" names the members and the settings.
+          manual: docs/guides/run-a-cluster.md#set-it-up
+
       - alert: SlipwayLeaseLapses
         expr: increase(slipway_provisioner_cluster_lease_lapses_total[15m]) >= 3
         labels:

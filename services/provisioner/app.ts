@@ -63,7 +63,7 @@ export async function createApp(
     site: config.site,
     events: eventLog,
     store: stores.webhooks,
-    membership,
+    membership: cluster.webhooks,
     metrics,
     clock,
     random,

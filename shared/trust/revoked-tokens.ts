@@ -124,6 +124,10 @@ export class RevokedTokens {
     return isRevoked(this.#entries, token);
   }
 
+  get entries(): RevocationList {
+    return this.#entries;
+  }
+
   /** Why the file cannot be applied in full. Undefined if it is valid. */
   get problem(): string | undefined {
     return this.#problem;

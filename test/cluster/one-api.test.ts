@@ -100,6 +100,12 @@ test('one member answers for both, and forwards calls with the name of their cal
   await expect(forward('operator', token)).rejects.toMatchObject({ reason: 'ROLE_MISSING' });
   await expect(forward('provisioner', '')).rejects.toMatchObject({ reason: 'WRONG_MEMBER' });
 
+  const peer = clientAs('provisioner', PeerServiceClient, site.stack, b);
+  onTestFinished(() => peer.close());
+  await expect(
+    callUnary(peer.getSettings.bind(peer), { peerToken: '' }, { timeoutMs }),
+  ).rejects.toMatchObject({ reason: 'WRONG_MEMBER' });
+
   await call(client.releaseHost, { identity });
   const released = await untilLine(b.logFile, ({ event }) => event === 'release_requested');
   expect(released).toMatchObject({ identity, by: (await totals()).caller?.name });

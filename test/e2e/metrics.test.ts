@@ -49,6 +49,7 @@ const expectedMetrics = {
     slipway_provisioner_database_unavailable: 'gauge',
     slipway_provisioner_database_outages_total: 'counter',
     'slipway_provisioner_cluster_members{state}': 'gauge',
+    slipway_provisioner_cluster_members_differing: 'gauge',
     slipway_provisioner_cluster_partitions_owned: 'gauge',
     slipway_provisioner_cluster_partitions_unowned: 'gauge',
     slipway_provisioner_cluster_lease_valid: 'gauge',

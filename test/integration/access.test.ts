@@ -75,6 +75,7 @@ const table: Readonly<Record<string, Requirement>> = {
   [`${fleet}/RestartNode`]: operators,
   [`${fleet}/ShutdownNode`]: operators,
   [`${peers}/Forward`]: ['provisioner'],
+  [`${peers}/GetSettings`]: ['provisioner'],
   [`${provisioner}/GetStatus`]: readers,
   [`${provisioner}/ListHosts`]: readers,
   [`${provisioner}/GetHost`]: readers,

@@ -27,6 +27,7 @@ const healthy: Readonly<Record<string, Values>> = {
   [provisionerSeries('cluster_lease_valid')]: '1x300',
   [provisionerSeries('cluster_lease_lapses_total')]: '0x300',
   [provisionerSeries('cluster_members', 'state="DOWN"')]: '0x300',
+  [provisionerSeries('cluster_members_differing')]: '0x290 1x10',
   [provisionerSeries('cluster_forwarded_total', 'result="UNREACHABLE"')]: '0x300',
   [provisionerSeries('hosts', 'state="BACKING_OFF"')]: '0x300',
   [provisionerSeries('oldest_queued_seconds')]: '20x300',
@@ -117,6 +118,11 @@ const cases: readonly Case[] = [
     title: 'a member is down and another has taken over',
     overrides: { [provisionerSeries('cluster_members', 'state="DOWN"')]: '0x290 1x10' },
     fires: ['MemberDown'],
+  },
+  {
+    title: "the members' settings differ for longer than a rolling restart",
+    overrides: { [provisionerSeries('cluster_members_differing')]: '0x260 1x40' },
+    fires: ['MemberSettingsDiffer'],
   },
   {
     title: 'the lease lapses every minute',

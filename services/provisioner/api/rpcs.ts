@@ -108,6 +108,7 @@ export const rpcs: ReadonlyMap<string, Rpc> = new Map([
   ...declare(PeerServiceService, {
     // The member that forwards a call has applied that RPC's own limits.
     forward: { access: ['provisioner'], limits: { maxCalls: 1024, maxRequestBytes: 128 << 10 }, route: any },
+    getSettings: { access: ['provisioner'], route: any },
   }),
 ]);
 

@@ -3,6 +3,7 @@
 import type { Metrics } from '../../../shared/telemetry/metrics.js';
 import { partitionCount } from '../model/partition.js';
 import type { Membership } from './membership.js';
+import type { PeerSettings } from './peer-settings.js';
 
 const states = ['ACTIVE', 'STANDBY', 'LEAVING', 'DOWN'] as const;
 
@@ -12,6 +13,7 @@ export type ForwardResult = 'ANSWERED' | 'UNREACHABLE';
 export function registerClusterMetrics(
   metrics: Metrics,
   membership: Membership,
+  settings: Pick<PeerSettings, 'differences'>,
 ): (result: ForwardResult) => void {
   metrics.gauge({
     name: 'cluster_members',
@@ -21,6 +23,11 @@ export function registerClusterMetrics(
       const { members } = membership.view;
       for (const state of states) set({ state }, members.filter((member) => member.state === state).length);
     },
+  });
+  metrics.gauge({
+    name: 'cluster_members_differing',
+    help: "Other members whose shared settings differ from this member's.",
+    read: () => membership.view.members.filter((member) => settings.differences(member).length > 0).length,
   });
   metrics.gauge({
     name: 'cluster_partitions_owned',

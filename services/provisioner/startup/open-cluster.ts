@@ -13,9 +13,12 @@ import { peerService } from '../api/cluster/peer-service.js';
 import { Peers } from '../api/cluster/peers.js';
 import { Membership, type MemberWork } from '../cluster/membership.js';
 import { registerClusterMetrics } from '../cluster/metrics.js';
+import { PeerSettings } from '../cluster/peer-settings.js';
+import { WebhookOwners } from '../cluster/webhook-owners.js';
 import type { ProvisionerConfig } from '../config.js';
 import type { OperatorPause } from '../fleet/pause.js';
 import type { OwnershipStore } from '../store/ownership-store.js';
+import { digestSettings } from './shared-settings.js';
 import type { Trust } from './trust.js';
 
 export interface ClusterContext {
@@ -29,6 +32,7 @@ export interface ClusterContext {
 
 export interface OpenCluster {
   readonly membership: Membership;
+  readonly webhooks: WebhookOwners;
   /** Returns the services to serve, so that they answer for the whole cluster. */
   serve(services: readonly ServedService[], pause: OperatorPause): ServedService[];
   /**
@@ -43,23 +47,38 @@ export function openCluster(config: ProvisionerConfig, context: ClusterContext):
   const { trust, metrics, clock, log } = context;
   const name = config.member?.name ?? hostname();
   const membership = new Membership({ ...context, name, leaseMs: config.cluster.lease });
-  const peers = new Peers({
+  const digest = (peerToken: string) => digestSettings(config, trust, peerToken);
+  const peerSettings = new PeerSettings({
+    membership,
+    digest,
+    fetch: (member) => peers.settingsOf(member),
+    clock,
+    log,
+  });
+  const peers: Peers = new Peers({
     membership,
     credentials: trust.tls
       ? serviceCredentials(trust.tls.files, 'provisioner', clock)
       : insecureNodeCredentials(clock),
-    observe: registerClusterMetrics(metrics, membership),
+    observe: registerClusterMetrics(metrics, membership, peerSettings),
   });
+  const webhooks = new WebhookOwners(
+    membership,
+    peerSettings,
+    config.webhooks.map((webhook) => webhook.name),
+  );
+  const cluster = { membership, webhooks, peers, peerSettings, digestSettings: digest, clock };
   return {
     membership,
+    webhooks,
     serve: (services, pause) =>
       membership.isShared
-        ? clusterApi(services, { membership, peers, clock }, pause, log)
-        : [...services, peerService(new Map(), membership, log)],
+        ? clusterApi(services, cluster, pause, log)
+        : [...services, peerService(new Map(), cluster, log)],
     join: (bound, work) => membership.join(config.member?.advertise ?? reachableAddress(bound), work),
     close: async () => {
-      peers.close();
       await membership.close();
+      peers.close();
     },
   };
 }

@@ -6,10 +6,11 @@ import { warnIfWorldReadable } from '../../../shared/files/world-readable.js';
 import { loadTls, type Tls } from '../../../shared/grpc/server/load-tls.js';
 import { parseHostPort } from '../../../shared/net/addresses.js';
 import { type Logger, silentLogger } from '../../../shared/telemetry/logger.js';
-import { RevokedTokens } from '../../../shared/trust/revoked-tokens.js';
+import { type RevocationList, RevokedTokens } from '../../../shared/trust/revoked-tokens.js';
 import type { Secret } from '../../../shared/trust/secret.js';
 import { TokenVerifier } from '../../../shared/trust/token-verifier.js';
 import { TrustError } from '../../../shared/trust/trust-error.js';
+import type { VerificationKey } from '../../../shared/trust/verification-key.js';
 import { VerificationKeySource } from '../../../shared/trust/verification-key-source.js';
 import type { ProvisionerConfig } from '../config.js';
 import { createCertificateGuard } from '../enrolment/certificate-guard.js';
@@ -26,6 +27,9 @@ export interface Trust {
   readonly tls: Tls | undefined;
   /** Returns the current provisioning secrets, newest first. */
   readonly tokens: () => readonly Secret[];
+  /** Returns undefined if nodes need no provisioning token. */
+  readonly verificationKey: () => Promise<VerificationKey | undefined>;
+  readonly revoked: () => RevocationList;
   readonly enrolment: Enrolment;
   /** The files for signing server tokens; undefined if features.ed25519 is off. */
   readonly signing: SigningFiles | undefined;
@@ -55,9 +59,9 @@ export async function openTrust(config: ProvisionerConfig, options: TrustOptions
   if (urlFile !== undefined) await warnIfWorldReadable('cluster.url_file', urlFile, options.log);
   const problems: Problem[] = [];
   const revoked = await collectProblems(problems, RevokedTokens.open(config.revoked_tokens, options));
-  const [tls, tokens, signing] = await Promise.all([
+  const [tls, key, signing] = await Promise.all([
     collectProblems(problems, loadTls(config.tls, { service: 'provisioner', ...options })),
-    collectProblems(problems, openTokens(config, revoked, options)),
+    collectProblems(problems, openVerificationKey(config, options)),
     collectProblems(problems, openSigning(config, options)),
     collectProblems(problems, checkSecretFiles(config.webhooks, options.log)),
   ]);
@@ -67,10 +71,13 @@ export async function openTrust(config: ProvisionerConfig, options: TrustOptions
     throw new ConfigError(source, problems);
   }
   signing?.watch();
+  const tokens = key && new TokenVerifier(() => key.current(), tokenCacheSize, revoked);
   const tokenFile = file === undefined ? undefined : new TokenFile(file, config.tokens, options);
   return {
     tls,
     tokens: () => tokenFile?.current ?? config.tokens,
+    verificationKey: async () => key?.current(),
+    revoked: () => revoked?.entries ?? new Set(),
     enrolment: {
       ...(tokens && { tokens }),
       ...(signing && { signing }),
@@ -113,11 +120,10 @@ async function collectProblems<T>(problems: Problem[], opening: Promise<T>): Pro
 /** A fleet has few distinct tokens, so verification results are cached until the key changes. */
 const tokenCacheSize = 1_000;
 
-async function openTokens(
+async function openVerificationKey(
   { features, jwt_verify_cert: setting, jwt_signing_key: signingKey }: ProvisionerConfig,
-  revoked: RevokedTokens | undefined,
   { clock, log }: TrustOptions,
-): Promise<TokenVerifier | undefined> {
+): Promise<VerificationKeySource | undefined> {
   if (!features.jwt || setting === undefined) return undefined;
   try {
     const warn = (message: string) =>
@@ -127,8 +133,7 @@ async function openTokens(
         throw new Error('it is the same as jwt_signing_key, which is a private key');
       }
     };
-    const key = await VerificationKeySource.open(setting, { clock, warn, checkChange });
-    return new TokenVerifier(() => key.current(), tokenCacheSize, revoked);
+    return await VerificationKeySource.open(setting, { clock, warn, checkChange });
   } catch (error) {
     if (!(error instanceof TrustError)) throw error;
     const problem = { path: 'jwt_verify_cert', message: error.message };

@@ -73,6 +73,8 @@ export class SimulatedProvisioner {
     const trust: Trust = {
       tls: undefined,
       tokens: () => config.tokens,
+      verificationKey: async () => undefined,
+      revoked: () => new Set(),
       enrolment: {
         tokens: { verify: (token, now) => proc.during(() => work.track(verifier.verify(token, now))) },
         denyList: parseDenyList(defaultDenyPatterns),

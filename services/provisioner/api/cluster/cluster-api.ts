@@ -36,7 +36,7 @@ export function clusterApi(
     }
     return { ...service, implementation };
   });
-  return [...routed, peerService(methods, cluster.membership, log)];
+  return [...routed, peerService(methods, cluster, log)];
 }
 
 function routingHandler(

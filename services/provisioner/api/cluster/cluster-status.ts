@@ -38,6 +38,7 @@ export async function getClusterStatus(call: RoutedCall<GetStatusResponse>): Pro
     lastHeartbeatAt: toTimestamp(member.lastHeartbeatAt),
     status: status && toMemberStatus(status),
     error,
+    differingSettings: [...call.cluster.peerSettings.differences(member)],
   }));
   const others = answers.flatMap(({ status }) => (status === undefined || status === own ? [] : [status]));
   return {

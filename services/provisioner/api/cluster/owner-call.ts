@@ -2,13 +2,12 @@
 
 import { status } from '@grpc/grpc-js';
 import { RpcError } from '../../../../shared/grpc/errors.js';
-import type { Membership } from '../../cluster/membership.js';
 import { partitionOf } from '../../model/partition.js';
 import { webhookNamePattern } from '../../model/webhook.js';
 import { identityArgument } from '../arguments.js';
 import type { Route } from '../rpcs.js';
 import { PeerError } from './peers.js';
-import type { RoutedCall } from './routed-call.js';
+import type { Cluster, RoutedCall } from './routed-call.js';
 
 type OwnerRoute = Extract<Route<unknown>, { to: 'OWNER' }>;
 
@@ -21,11 +20,12 @@ export function keyOf(route: OwnerRoute, request: unknown): string | undefined {
 
 /** Reads need no lease, so that operators can inspect hosts during a database outage. */
 export function isExecutableHere(
-  membership: Membership,
+  { membership, webhooks }: Cluster,
   route: OwnerRoute,
   key: string | undefined,
 ): boolean {
   if (key === undefined) return true;
+  if (route.about === 'webhook') return route.changes ? webhooks.owns(key) : webhooks.isAssigned(key);
   return route.changes ? membership.owns(key) : membership.isAssigned(partitionOf(key));
 }
 
@@ -35,7 +35,7 @@ export function isExecutableHere(
  * @throws RpcError from the handler; UNAVAILABLE with the reason NO_OWNER or OWNER_LOST
  */
 export async function callOwner(call: RoutedCall, route: OwnerRoute): Promise<unknown> {
-  const { membership } = call;
+  const { membership, cluster } = call;
   const key = keyOf(route, call.request);
   const labelled = (response: unknown, owner: string) => route.label?.(response, owner) ?? response;
   const subject = `${route.about ?? 'host'} ${key}`;
@@ -43,8 +43,8 @@ export async function callOwner(call: RoutedCall, route: OwnerRoute): Promise<un
   let cause: string;
   do {
     if (key === undefined) return call.here();
-    if (isExecutableHere(membership, route, key)) return labelled(await call.here(), membership.self.name);
-    const owner = membership.ownerOf(key);
+    if (isExecutableHere(cluster, route, key)) return labelled(await call.here(), membership.self.name);
+    const owner = (route.about === 'webhook' ? cluster.webhooks : membership).ownerOf(key);
     if (owner === undefined || owner.instance === membership.self.instance) {
       cause = membership.suspendedReason ?? 'its partition is moving to another member';
       continue;

@@ -5,6 +5,7 @@ import { status } from '@grpc/grpc-js';
 import {
   type ForwardRequest,
   ForwardResponse,
+  type GetSettingsRequest,
   type PeerServiceServer,
   PeerServiceService,
 } from '../../../../shared/gen/slipway/provisioner/v1/cluster.js';
@@ -16,33 +17,37 @@ import { encodeDetails } from '../../../../shared/grpc/status-details.js';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
 import { printable } from '../../../../shared/telemetry/printable.js';
 import { clip } from '../../../../shared/text.js';
-import type { Membership } from '../../cluster/membership.js';
 import { invalid } from '../arguments.js';
 import { served } from '../rpcs.js';
 import { callLocally, type LocalMethod } from './local-method.js';
 import { isExecutableHere, keyOf } from './owner-call.js';
+import type { Cluster } from './routed-call.js';
 
 const maxCallerBytes = 1024;
 
 /** @param methods by path */
 export function peerService(
   methods: ReadonlyMap<string, LocalMethod>,
-  membership: Membership,
+  cluster: Cluster,
   log: Logger,
 ): ServedService {
-  const execute = async ({ peerToken, caller, path, request: bytes }: ForwardRequest, call: ServedCall) => {
+  const { membership } = cluster;
+  const checkToken = (peerToken: string) => {
     const { self } = membership;
     // The role alone is not enough: it is also given to other sites' provisioners, and is not checked without TLS.
     if (!timingSafeEqual(digest(peerToken), digest(self.peerToken))) {
       const message = `the call is not for this process of ${self.name}; check each member's cluster.advertise`;
       throw new RpcError(status.UNAVAILABLE, message, { reason: 'WRONG_MEMBER' });
     }
+  };
+  const execute = async ({ peerToken, caller, path, request: bytes }: ForwardRequest, call: ServedCall) => {
+    checkToken(peerToken);
     const method = methods.get(path);
     if (method === undefined)
       throw invalid([{ field: 'path', description: 'is not an RPC that is forwarded' }]);
     const request = decode(method, bytes);
     const { route } = method;
-    if (route.to === 'OWNER' && !isExecutableHere(membership, route, keyOf(route, request))) {
+    if (route.to === 'OWNER' && !isExecutableHere(cluster, route, keyOf(route, request))) {
       const message = membership.suspendedReason ?? "it does not own the host's partition yet";
       throw new RpcError(status.UNAVAILABLE, message, { reason: 'NOT_OWNER' });
     }
@@ -59,6 +64,10 @@ export function peerService(
   const implementation: PeerServiceServer = {
     forward: (call, callback) =>
       unary(log, (request: ForwardRequest) => execute(request, call))(call, callback),
+    getSettings: unary(log, async ({ peerToken }: GetSettingsRequest) => {
+      checkToken(peerToken);
+      return { digests: await cluster.digestSettings(peerToken) };
+    }),
   };
   return served(PeerServiceService, implementation);
 }

@@ -12,6 +12,7 @@ import { RpcError } from '../../../../shared/grpc/errors.js';
 import { decodeDetails } from '../../../../shared/grpc/status-details.js';
 import type { Membership } from '../../cluster/membership.js';
 import type { ForwardResult } from '../../cluster/metrics.js';
+import type { SettingDigests } from '../../cluster/peer-settings.js';
 import type { Member } from '../../model/member.js';
 
 /** A member did not execute a call, or its response was lost. */
@@ -42,6 +43,8 @@ export interface PeersOptions {
 
 /** The largest response is TestHelper's. */
 const channelOptions = { ...serviceChannelOptions, 'grpc.max_receive_message_length': 41 << 20 };
+
+const settingsTimeoutMs = 10_000;
 
 export class Peers {
   readonly #options: PeersOptions;
@@ -87,6 +90,14 @@ export class Peers {
     const { response, code, message, details } = result;
     if (code !== status.OK) throw new RpcError(code, message, decodeDetails(Buffer.from(details)));
     return Buffer.from(response);
+  }
+
+  /** @throws RpcError */
+  async settingsOf(member: Member): Promise<SettingDigests> {
+    const { client } = this.#peerOf(member);
+    const request = { peerToken: member.peerToken };
+    return (await callUnary(client.getSettings.bind(client), request, { timeoutMs: settingsTimeoutMs }))
+      .digests;
   }
 
   close(): void {

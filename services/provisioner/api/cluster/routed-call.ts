@@ -4,6 +4,8 @@ import type { ServerUnaryCall } from '@grpc/grpc-js';
 import { type Clock, sleep } from '../../../../shared/async/clock.js';
 import type { CallContext } from '../../../../shared/grpc/server/handler.js';
 import type { Membership } from '../../cluster/membership.js';
+import type { PeerSettings, SettingDigests } from '../../cluster/peer-settings.js';
+import type { WebhookOwners } from '../../cluster/webhook-owners.js';
 import type { Member } from '../../model/member.js';
 import { callerOf } from '../control-status.js';
 import { callLocally, type LocalMethod } from './local-method.js';
@@ -11,7 +13,10 @@ import type { Peers } from './peers.js';
 
 export interface Cluster {
   readonly membership: Membership;
+  readonly webhooks: WebhookOwners;
   readonly peers: Pick<Peers, 'call'>;
+  readonly peerSettings: Pick<PeerSettings, 'differences'>;
+  readonly digestSettings: (peerToken: string) => Promise<SettingDigests>;
   readonly clock: Clock;
 }
 
@@ -22,7 +27,7 @@ const defaultTimeoutMs = 600_000;
 
 export class RoutedCall<Response = unknown> {
   readonly membership: Membership;
-  readonly #cluster: Cluster;
+  readonly cluster: Cluster;
   readonly #method: LocalMethod;
   readonly #call: ServerUnaryCall<unknown, unknown>;
   readonly #context: CallContext;
@@ -36,7 +41,7 @@ export class RoutedCall<Response = unknown> {
     context: CallContext,
   ) {
     this.membership = cluster.membership;
-    this.#cluster = cluster;
+    this.cluster = cluster;
     this.#method = method;
     this.#call = call;
     this.#context = context;
@@ -62,7 +67,7 @@ export class RoutedCall<Response = unknown> {
   /** @throws RpcError from the member's handler; PeerError */
   async at(member: Member, timeoutMs = this.leftMs): Promise<Response> {
     const { path, requestSerialize, responseDeserialize } = this.#method.definition;
-    const response = await this.#cluster.peers.call(member, {
+    const response = await this.cluster.peers.call(member, {
       path,
       request: requestSerialize(this.request),
       caller: callerOf(this.#context),
@@ -74,7 +79,7 @@ export class RoutedCall<Response = unknown> {
 
   /** Waits before another attempt. Returns false if there is no time for one. */
   async mayRetry(): Promise<boolean> {
-    const { clock } = this.#cluster;
+    const { clock } = this.cluster;
     if (clock.monotonic() + retryMs > this.#retryUntil) return false;
     await sleep(clock, retryMs, this.#context.signal);
     return true;

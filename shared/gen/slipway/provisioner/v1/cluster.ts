@@ -49,6 +49,26 @@ export namespace MemberState {
   export type UNRECOGNIZED = typeof MemberState.UNRECOGNIZED;
 }
 
+/** The request for GetSettings. */
+export interface GetSettingsRequest {
+  /** The receiving member's token, which other members read from the database. */
+  peerToken: string;
+}
+
+/** The response to GetSettings. */
+export interface GetSettingsResponse {
+  /**
+   * An HMAC of each setting's value under the peer token, by the setting's name. Each webhook is a setting named
+   * "webhooks.NAME".
+   */
+  digests: { [key: string]: string };
+}
+
+export interface GetSettingsResponse_DigestsEntry {
+  key: string;
+  value: string;
+}
+
 /** The request for Forward. */
 export interface ForwardRequest {
   /** The receiving member's token, which other members read from the database. */
@@ -111,6 +131,11 @@ export interface Member {
     | undefined;
   /** The human-readable reason why it did not answer. If it is set, the cluster's totals omit this member. */
   error: string;
+  /**
+   * The names of its settings that differ from the answering member's, as of up to 10 s ago. Empty if they could
+   * not be compared.
+   */
+  differingSettings: string[];
 }
 
 /** One member's part of the cluster's status. */
@@ -134,6 +159,194 @@ export interface MemberStatus {
   /** True if its helper's circuit breaker is open. */
   breakerOpen: boolean;
 }
+
+function createBaseGetSettingsRequest(): GetSettingsRequest {
+  return { peerToken: "" };
+}
+
+export const GetSettingsRequest: MessageFns<GetSettingsRequest> = {
+  encode(message: GetSettingsRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.peerToken !== "") {
+      writer.uint32(10).string(message.peerToken);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): GetSettingsRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseGetSettingsRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.peerToken = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<GetSettingsRequest>): GetSettingsRequest {
+    return GetSettingsRequest.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<GetSettingsRequest>): GetSettingsRequest {
+    const message = createBaseGetSettingsRequest();
+    message.peerToken = object.peerToken ?? "";
+    return message;
+  },
+};
+
+function createBaseGetSettingsResponse(): GetSettingsResponse {
+  return { digests: {} };
+}
+
+export const GetSettingsResponse: MessageFns<GetSettingsResponse> = {
+  encode(message: GetSettingsResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    globalThis.Object.entries(message.digests).forEach(([key, value]: [string, string]) => {
+      GetSettingsResponse_DigestsEntry.encode({ key: key as any, value }, writer.uint32(10).fork()).join();
+    });
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): GetSettingsResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseGetSettingsResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            const entry1 = GetSettingsResponse_DigestsEntry.decode(reader, reader.uint32());
+            if (entry1.value !== undefined) {
+              message.digests[entry1.key] = entry1.value;
+            }
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<GetSettingsResponse>): GetSettingsResponse {
+    return GetSettingsResponse.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<GetSettingsResponse>): GetSettingsResponse {
+    const message = createBaseGetSettingsResponse();
+    message.digests = (globalThis.Object.entries(object.digests ?? {}) as [string, string][]).reduce(
+      (acc: { [key: string]: string }, [key, value]: [string, string]) => {
+        if (value !== undefined) {
+          acc[key] = globalThis.String(value);
+        }
+        return acc;
+      },
+      {},
+    );
+    return message;
+  },
+};
+
+function createBaseGetSettingsResponse_DigestsEntry(): GetSettingsResponse_DigestsEntry {
+  return { key: "", value: "" };
+}
+
+export const GetSettingsResponse_DigestsEntry: MessageFns<GetSettingsResponse_DigestsEntry> = {
+  encode(message: GetSettingsResponse_DigestsEntry, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.key !== "") {
+      writer.uint32(10).string(message.key);
+    }
+    if (message.value !== "") {
+      writer.uint32(18).string(message.value);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): GetSettingsResponse_DigestsEntry {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseGetSettingsResponse_DigestsEntry();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.key = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.value = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<GetSettingsResponse_DigestsEntry>): GetSettingsResponse_DigestsEntry {
+    return GetSettingsResponse_DigestsEntry.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<GetSettingsResponse_DigestsEntry>): GetSettingsResponse_DigestsEntry {
+    const message = createBaseGetSettingsResponse_DigestsEntry();
+    message.key = object.key ?? "";
+    message.value = object.value ?? "";
+    return message;
+  },
+};
 
 function createBaseForwardRequest(): ForwardRequest {
   return { peerToken: "", caller: "", path: "", request: Buffer.alloc(0) };
@@ -431,6 +644,7 @@ function createBaseMember(): Member {
     lastHeartbeatAt: undefined,
     status: undefined,
     error: "",
+    differingSettings: [],
   };
 }
 
@@ -462,6 +676,9 @@ export const Member: MessageFns<Member> = {
     }
     if (message.error !== "") {
       writer.uint32(74).string(message.error);
+    }
+    for (const v of message.differingSettings) {
+      writer.uint32(82).string(v!);
     }
     return writer;
   },
@@ -551,6 +768,14 @@ export const Member: MessageFns<Member> = {
             message.error = reader.string();
             continue;
           }
+          case 10: {
+            if (tag !== 82) {
+              break;
+            }
+
+            message.differingSettings.push(reader.string());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -579,6 +804,7 @@ export const Member: MessageFns<Member> = {
       ? MemberStatus.fromPartial(object.status)
       : undefined;
     message.error = object.error ?? "";
+    message.differingSettings = object.differingSettings?.map((e) => e) || [];
     return message;
   },
 };
@@ -750,6 +976,21 @@ export const PeerServiceService = {
     responseSerialize: (value: ForwardResponse): Buffer => Buffer.from(ForwardResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ForwardResponse => ForwardResponse.decode(value),
   },
+  /**
+   * Returns digests of the settings that must be the same on every member. Requires the provisioner role and the
+   * peer token.
+   *
+   * Fails with UNAVAILABLE and the reason WRONG_MEMBER if the token is not this process's.
+   */
+  getSettings: {
+    path: "/slipway.provisioner.v1.PeerService/GetSettings" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: GetSettingsRequest): Buffer => Buffer.from(GetSettingsRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): GetSettingsRequest => GetSettingsRequest.decode(value),
+    responseSerialize: (value: GetSettingsResponse): Buffer => Buffer.from(GetSettingsResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): GetSettingsResponse => GetSettingsResponse.decode(value),
+  },
 } as const;
 
 export interface PeerServiceServer extends UntypedServiceImplementation {
@@ -761,6 +1002,13 @@ export interface PeerServiceServer extends UntypedServiceImplementation {
    * WRONG_MEMBER if the token is not this process's. The call then had no effect.
    */
   forward: handleUnaryCall<ForwardRequest, ForwardResponse>;
+  /**
+   * Returns digests of the settings that must be the same on every member. Requires the provisioner role and the
+   * peer token.
+   *
+   * Fails with UNAVAILABLE and the reason WRONG_MEMBER if the token is not this process's.
+   */
+  getSettings: handleUnaryCall<GetSettingsRequest, GetSettingsResponse>;
 }
 
 export interface PeerServiceClient extends Client {
@@ -785,6 +1033,27 @@ export interface PeerServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ForwardResponse) => void,
+  ): ClientUnaryCall;
+  /**
+   * Returns digests of the settings that must be the same on every member. Requires the provisioner role and the
+   * peer token.
+   *
+   * Fails with UNAVAILABLE and the reason WRONG_MEMBER if the token is not this process's.
+   */
+  getSettings(
+    request: GetSettingsRequest,
+    callback: (error: ServiceError | null, response: GetSettingsResponse) => void,
+  ): ClientUnaryCall;
+  getSettings(
+    request: GetSettingsRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: GetSettingsResponse) => void,
+  ): ClientUnaryCall;
+  getSettings(
+    request: GetSettingsRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: GetSettingsResponse) => void,
   ): ClientUnaryCall;
 }
 

@@ -69,6 +69,11 @@ export interface Member {
     | undefined;
   /** The human-readable reason why it did not answer. If it is set, the cluster's totals omit this member. */
   error: string;
+  /**
+   * The names of its settings that differ from the answering member's, as of up to 10 s ago. Empty if they could
+   * not be compared.
+   */
+  differingSettings: string[];
 }
 
 /** One member's part of the cluster's status. */

@@ -1,0 +1,98 @@
+// Compares the other members' settings with this member's, and logs the differences.
+
+import type { Clock } from '../../../shared/async/clock.js';
+import type { Logger } from '../../../shared/telemetry/logger.js';
+import type { Member } from '../model/member.js';
+import type { Membership } from './membership.js';
+
+/** A digest of each setting's value, by the setting's name. */
+export type SettingDigests = Readonly<Record<string, string>>;
+
+/** Each webhook is a setting of its own, named with this prefix. */
+export const webhookPrefix = 'webhooks.';
+
+export interface PeerSettingsOptions {
+  readonly membership: Pick<Membership, 'view' | 'self' | 'onChange'>;
+  /** Returns this member's digests under a member's peer token. */
+  readonly digest: (peerToken: string) => Promise<SettingDigests>;
+  /** Returns another member's digests under its own peer token. */
+  readonly fetch: (member: Member) => Promise<SettingDigests>;
+  readonly clock: Clock;
+  readonly log: Logger;
+}
+
+interface Peer {
+  /** Monotonic milliseconds. */
+  dueAt: number;
+  digests?: SettingDigests;
+  differences: readonly string[];
+}
+
+/** Secrets and keys are reloaded, so a comparison does not last. */
+const refreshMs = 10_000;
+const retryMs = 2_000;
+
+export class PeerSettings {
+  readonly #options: PeerSettingsOptions;
+  /** By instance ID. */
+  readonly #peers = new Map<string, Peer>();
+
+  constructor(options: PeerSettingsOptions) {
+    this.#options = options;
+    options.membership.onChange(() => this.#update());
+  }
+
+  /** Returns the names of the member's settings that are known to differ. */
+  differences({ instance }: Member): readonly string[] {
+    return this.#peers.get(instance)?.differences ?? [];
+  }
+
+  /** Returns undefined if the member has never answered. A release without GetSettings never does. */
+  hasWebhook({ instance }: Member, name: string): boolean | undefined {
+    const digests = this.#peers.get(instance)?.digests;
+    return digests && webhookPrefix + name in digests;
+  }
+
+  #update(): void {
+    const { membership, clock } = this.#options;
+    const { view, self } = membership;
+    const live = view.members.filter(({ state, instance }) => state !== 'DOWN' && instance !== self.instance);
+    for (const known of this.#peers.keys()) {
+      if (!live.some(({ instance }) => instance === known)) this.#peers.delete(known);
+    }
+    for (const member of live) {
+      const peer = this.#peers.get(member.instance) ?? { dueAt: Number.NEGATIVE_INFINITY, differences: [] };
+      this.#peers.set(member.instance, peer);
+      if (clock.monotonic() >= peer.dueAt) void this.#compare(member, peer);
+    }
+  }
+
+  async #compare(member: Member, peer: Peer): Promise<void> {
+    const { digest, fetch, clock, log } = this.#options;
+    const before = peer.differences.join(', ');
+    peer.dueAt = Number.POSITIVE_INFINITY;
+    try {
+      peer.digests = await fetch(member);
+      peer.differences = differingSettings(await digest(member.peerToken), peer.digests);
+    } catch {
+      // GetStatus reports a member that cannot be reached.
+      peer.dueAt = clock.monotonic() + retryMs;
+      return;
+    }
+    peer.dueAt = clock.monotonic() + refreshMs;
+    const names = peer.differences.join(', ');
+    if (names === before || names === '') return;
+    log.warn(
+      { event: 'member_settings_differ', member: member.name, settings: peer.differences },
+      `the settings of member ${member.name} differ from this member's: ${names}; give all members the same values`,
+    );
+  }
+}
+
+/** Returns the names of the settings that differ. A setting that only one release knows is not compared. */
+function differingSettings(ours: SettingDigests, theirs: SettingDigests): string[] {
+  const isCompared = (name: string) => name.startsWith(webhookPrefix) || (name in ours && name in theirs);
+  return Object.keys({ ...ours, ...theirs })
+    .filter((name) => isCompared(name) && ours[name] !== theirs[name])
+    .sort();
+}

@@ -1,0 +1,81 @@
+// Lists the settings that must be the same on every member, because they affect nodes or shared data.
+
+import { createHash, createHmac } from 'node:crypto';
+import type { RevocationList } from '../../../shared/trust/revoked-tokens.js';
+import { type SettingDigests, webhookPrefix } from '../cluster/peer-settings.js';
+import type { ProvisionerConfig } from '../config.js';
+import { readKeys } from '../webhooks/signing.js';
+import type { Trust } from './trust.js';
+
+/** Capacities, timeouts and paths are left out, because they may depend on the machine. */
+const plainSettings = [
+  'helper',
+  'interval',
+  'hold',
+  'backoff_max',
+  'confirm_timeout',
+  'restart_splay',
+  'max_inventory',
+  'server_jwt_validity',
+  'upgrades_repository',
+  'upgrades_optional',
+] as const;
+const unorderedSettings = [
+  'discovery',
+  'lifecycle_component',
+  'node_networks',
+  'cert_deny_list',
+  'cert_allowed_names',
+] as const;
+
+/**
+ * Returns the digests of the current values, including the content of files that are reloaded.
+ *
+ * @param key a secret, so that a digest cannot be used to guess its value
+ */
+export async function digestSettings(
+  config: ProvisionerConfig,
+  trust: Pick<Trust, 'tokens' | 'verificationKey' | 'revoked'>,
+  key: string,
+): Promise<SettingDigests> {
+  const webhooks = config.webhooks.map(async ({ name, url, types, outcomes, secret_file: file }) => {
+    const keys = (await readKeys(file).catch(() => [])).map((each) => each.toString('hex'));
+    return [
+      webhookPrefix + name,
+      [url.reveal(), types.toSorted(), outcomes.toSorted(), keys.sort()],
+    ] as const;
+  });
+  const values: (readonly [string, unknown])[] = [
+    ...plainSettings.map((name) => [name, config[name]] as const),
+    ...unorderedSettings.map((name) => [name, config[name]?.toSorted()] as const),
+    ...(['features', 'events', 'records'] as const).flatMap((group) =>
+      Object.entries(config[group]).map(([name, value]) => [`${group}.${name}`, value] as const),
+    ),
+    ['cluster.synchronous_failover', config.cluster.synchronous_failover],
+    [
+      'token',
+      trust
+        .tokens()
+        .map((token) => token.reveal())
+        .sort(),
+    ],
+    ['jwt_verify_cert', (await trust.verificationKey())?.key.export({ type: 'spki', format: 'pem' })],
+    ['revoked_tokens', digestList(trust.revoked())],
+    ...(await Promise.all(webhooks)),
+  ];
+  const digest = (entry: unknown) => createHmac('sha256', key).update(JSON.stringify(entry)).digest('base64');
+  return Object.fromEntries(values.map((entry) => [entry[0], digest(entry)]));
+}
+
+/** A list can have 100,000 entries, and rarely changes. */
+const listDigests = new WeakMap<RevocationList, string>();
+
+function digestList(list: RevocationList): string {
+  const digest =
+    listDigests.get(list) ??
+    createHash('sha256')
+      .update([...list].sort().join())
+      .digest('base64');
+  listDigests.set(list, digest);
+  return digest;
+}
