@@ -15,6 +15,7 @@ import type { Readiness } from '../../shared/telemetry/monitor.js';
 import { productVersion } from '../../shared/telemetry/version.js';
 import { IdleStreams } from './call-home/idle-streams.js';
 import { Tunnels } from './call-home/tunnels.js';
+import { Fitness } from './cluster/fitness.js';
 import { FleetWork, soleWork } from './cluster/fleet-work.js';
 import type { Membership, MemberWork } from './cluster/membership.js';
 import type { ProvisionerConfig } from './config.js';
@@ -509,12 +510,14 @@ function createStatus(
 function createWork(
   base: Base,
   { sightings }: Network,
-  { confirmations }: Runs,
+  { confirmations, breaker }: Runs,
   parts: Pick<Provisioner, 'pause' | 'restore'> & { readonly fleet: Fleet; readonly intake: Intake },
 ): FleetWork | undefined {
   const { membership, records, recordedEvents, staleness, onReadinessChange, clock } = base;
   const { fleet, intake, pause, restore } = parts;
   if (membership === undefined) return undefined;
+  const { tls, signing } = base.trust;
+  const fitness = new Fitness({ sightings, breaker, certificate: tls?.files, signer: signing, clock });
   return new FleetWork({
     membership,
     fleet,
@@ -526,7 +529,7 @@ function createWork(
       flush: () => recordedEvents.committed().then(() => records.flush()),
       forget: (partitions) => records.forget(partitions),
     },
-    canWork: () => sightings.connected > 0,
+    canWork: () => fitness.canWork(),
     refreshPause: () => pause.refresh(),
     onLeaseChange: onReadinessChange,
     clock,

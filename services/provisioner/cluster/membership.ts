@@ -25,14 +25,14 @@ export interface MembershipOptions {
 }
 
 export interface MemberWork extends PartitionHandler {
-  /** Returns false if this member cannot see nodes, so that other members should take its partitions. */
+  /** Returns false if this member cannot provision nodes, so that other members should take its partitions. */
   canWork(): boolean;
   leaseChanged(isValid: boolean): void;
 }
 
 const heartbeatsPerLease = 6;
 
-/** A member keeps its partitions for this long without discovery, so that a restart of discovery moves none. */
+/** A member keeps its partitions for this long while it cannot work, so that a restart of discovery moves none. */
 export const standbyAfterMs = 15_000;
 
 export class Membership implements Ownership {
@@ -48,6 +48,7 @@ export class Membership implements Ownership {
   #share = { candidates: '', wanted: new Set<number>() };
   #sequence = 0;
   #lastWorkedAt = Number.NEGATIVE_INFINITY;
+  #isActive = false;
   #error = '';
   #lapses = 0;
   #isLeaving = false;
@@ -250,7 +251,15 @@ export class Membership implements Ownership {
     if (this.#isLeaving) return 'LEAVING';
     const now = this.#options.clock.monotonic();
     if (work.canWork()) this.#lastWorkedAt = now;
-    return now - this.#lastWorkedAt < standbyAfterMs ? 'ACTIVE' : 'STANDBY';
+    const isActive = now - this.#lastWorkedAt < standbyAfterMs;
+    if (this.#isActive && !isActive) {
+      this.#options.log.warn(
+        { event: 'member_standby' },
+        'this member cannot provision nodes, and leaves its partitions to any member that can; check its helper, credentials and discovery',
+      );
+    }
+    this.#isActive = isActive;
+    return isActive ? 'ACTIVE' : 'STANDBY';
   }
 
   #wanted(): ReadonlySet<number> {

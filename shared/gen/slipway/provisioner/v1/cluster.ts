@@ -29,7 +29,10 @@ export const MemberState = {
   UNSPECIFIED: 0,
   /** ACTIVE - The member takes its share of the partitions. */
   ACTIVE: 1,
-  /** STANDBY - The member watches no discovery service, so it takes partitions only if no member is active. */
+  /**
+   * STANDBY - The member watches no discovery service, or its helper or credentials are unusable. It takes partitions only if
+   * no member is active.
+   */
   STANDBY: 2,
   /** LEAVING - The member is shutting down and handing over its partitions. */
   LEAVING: 3,

@@ -11,7 +11,10 @@ export const MemberState = {
   UNSPECIFIED: "UNSPECIFIED",
   /** ACTIVE - The member takes its share of the partitions. */
   ACTIVE: "ACTIVE",
-  /** STANDBY - The member watches no discovery service, so it takes partitions only if no member is active. */
+  /**
+   * STANDBY - The member watches no discovery service, or its helper or credentials are unusable. It takes partitions only if
+   * no member is active.
+   */
   STANDBY: "STANDBY",
   /** LEAVING - The member is shutting down and handing over its partitions. */
   LEAVING: "LEAVING",
