@@ -120,7 +120,7 @@ export async function createApp(
     if (!membership.isShared) await provisioner.restore(allPartitions);
     await webhooks.register();
     // Restore the pause before the API can change it.
-    await provisioner.pause.restore();
+    await waitForDatabase(() => provisioner.pause.restore(), config, context);
     server = await startServer({
       listen: config.listen,
       services: cluster.serve(
@@ -157,7 +157,13 @@ export async function createApp(
         log,
       });
     }
-    await cluster.join(server.address, provisioner.work);
+    const { address } = server;
+    // The monitor port is already being served.
+    await waitForDatabase(
+      () => cluster.join(address, provisioner.work),
+      { ...config, monitor_port: 0 },
+      context,
+    );
     provisioner.start();
   } catch (error) {
     await stop();
