@@ -22,3 +22,15 @@ test.each([
     warns ? [expect.stringMatching(/^hooks.activate .*set -e/)] : [],
   );
 });
+
+test.each([
+  [{}, {}, true],
+  [{}, { NO_PROXY: 'site' }, false],
+  [{ call_home: true, proxy: 'http://proxy:3128' }, {}, false],
+])('with the settings %j and the variables %j, HTTPS_PROXY draws a warning: %s', (settings, env, warns) => {
+  const file = join(temporaryDirectory(), 'agent.yaml');
+  writeFileSync(file, JSON.stringify({ discovery: 'site:7410', ...settings }));
+  expect(loadAgentConfig({ file, env: { HTTPS_PROXY: 'http://proxy:3128', ...env } }).warnings).toEqual(
+    warns ? [expect.stringMatching(/^HTTPS_PROXY is ignored/)] : [],
+  );
+});

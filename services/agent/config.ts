@@ -20,6 +20,7 @@ import { rule } from '../../shared/config/rule.js';
 import { rolePatterns } from '../../shared/config/tls-settings.js';
 import { parseIdentity } from '../../shared/model/identity.js';
 import { AddressError } from '../../shared/net/addresses.js';
+import { proxyVariableFor } from '../../shared/net/proxy-variables.js';
 import { defaultPorts } from '../../shared/net/typed-address.js';
 import { isWithin } from './platform/paths.js';
 
@@ -138,7 +139,16 @@ export type AgentConfig = DeepReadonly<z.output<typeof agentSchema>>;
 
 /** @throws ConfigError with every problem */
 export function loadAgentConfig(source: ConfigSource): Loaded<AgentConfig> {
-  return loadConfig({ schema: agentSchema, service: 'agent', source, warn: hookWarnings });
+  const warn = (config: AgentConfig) => [...hookWarnings(config), ...proxyWarnings(config, source.env)];
+  return loadConfig({ schema: agentSchema, service: 'agent', source, warn });
+}
+
+function proxyWarnings({ discovery, proxy }: AgentConfig, env: NodeJS.ProcessEnv): string[] {
+  if (proxy !== undefined) return [];
+  const urls = discovery.map((address) => `https://${address}`).filter((url) => URL.canParse(url));
+  const [name] = urls.flatMap((url) => proxyVariableFor(new URL(url), env) ?? []);
+  if (name === undefined) return [];
+  return [`${name} is ignored; set proxy and call_home to use a proxy, or list discovery's host in NO_PROXY`];
 }
 
 function hookWarnings({ hooks }: AgentConfig): string[] {

@@ -58,7 +58,7 @@ export class Intake {
       );
   }
 
-  /** Stores what provisioning events lack: the node's certificate, version and labels, and nodes without a host. */
+  /** Stores the data that provisioning events lack: the node's certificate, version and labels, and nodes without a host. */
   #record(event: HostEvent): void {
     const { fleet, records } = this.#options;
     const { identity } = event.node;

@@ -1,4 +1,4 @@
-// Passes what the discovery watches report to the metrics, the staleness policy, the log and the intake.
+// Passes the discovery watches' messages to the metrics, the staleness policy, the log and the intake.
 
 import type { Clock } from '../../../shared/async/clock.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';

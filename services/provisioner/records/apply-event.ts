@@ -62,7 +62,7 @@ function createsRecord(event: RecordedEvent): boolean {
   return event.type !== 'HOST_RELEASED' && event.type !== 'NODE_CONFLICT';
 }
 
-/** Returns true if the event queues a confirmed node that nobody asked to return to provisioning mode. */
+/** Returns true if the event queues a confirmed node whose return to provisioning mode was not requested. */
 export function isUnexpectedReturn(record: NodeRecord, event: EventOf<'HOST_QUEUED'>, at: number): boolean {
   return isReturn(record, event, at) && record.returnRequested !== true && event.cause !== 'OPERATOR';
 }
