@@ -17,15 +17,20 @@ export interface Obstacle {
 
 /** Returns undefined if runs can start. */
 export function obstacleOf(status: GetStatusResponse): Obstacle | undefined {
-  const { pause, breaker, ready, notReadyBecause } = status;
+  const { pause, breaker, ready, notReadyBecause, credentials, cluster } = status;
+  // A member that has handed over its partitions delays no run.
+  const owners = cluster?.members.filter(({ partitions }) => partitions > 0);
   if (pause?.paused) return { message: 'the provisioner is paused; run slipway resume', isBrief: false };
-  if (breaker?.open) {
+  if (breaker?.open && (owners?.some((member) => member.status?.breakerOpen) ?? true)) {
     return {
       message: `the helper fails for every node (${breaker.reason}); see slipway status`,
       isBrief: false,
     };
   }
-  return ready ? undefined : { message: `the provisioner is not ready: ${notReadyBecause}`, isBrief: true };
+  if (!ready) return { message: `the provisioner is not ready: ${notReadyBecause}`, isBrief: true };
+  const unusable = credentials.find(({ usable }) => !usable);
+  if (unusable === undefined || owners?.every(({ name }) => name !== cluster?.answeredBy)) return undefined;
+  return { message: `${unusable.name} is unusable: ${unusable.message}`, isBrief: true };
 }
 
 /** Returns a warning for a request that has succeeded but needs a run. A failed status call gives none. */
