@@ -173,10 +173,18 @@ describe('with a certificate for localhost from a private CA', () => {
     ['localhost', 'sslrootcert=OTHER', { PGSSLMODE: 'disable' }, untrusted],
     ['localhost', '', { PGSSLMODE: 'verify-full', PGSSLROOTCERT: 'CA' }, /^TLS$/],
     ['localhost', '', { PGSSLMODE: 'verify-full', PGSSLROOTCERT: 'OTHER' }, untrusted],
-    ['localhost', 'sslrootcert=CA', { PGSSLCERT: '/no/cert.pem' }, /^TLS$/],
   ])('at %s, ?%s with %j gives %s', async (host, query, env, result) => {
     for (const [name, value] of Object.entries<string>(env)) vi.stubEnv(name, files(value));
     expect(await connect(`${url.replace('127.0.0.1', host)}?${files(query)}`)).toMatch(result);
+  });
+
+  it('warns once if it connects without the files that the variables name', async () => {
+    const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+    onTestFinished(() => warn.mockRestore());
+    vi.stubEnv('PGSSLCERT', '/no/cert.pem');
+    const target = `${url.replace('127.0.0.1', 'localhost')}?${files('sslrootcert=CA')}`;
+    expect([await connect(target), await connect(target)]).toEqual(['TLS', 'TLS']);
+    expect(warn.mock.calls).toEqual([[expect.stringMatching(/are ignored: .*\/no\/cert\.pem/)]]);
   });
 
   it('trusts ~/.postgresql/root.crt', async () => {

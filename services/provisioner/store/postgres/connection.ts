@@ -25,6 +25,17 @@ type Failure = NodeJS.ErrnoException;
 /** The SQLSTATE of a write to a read-only server. */
 const readOnlyCode = '25006';
 
+let hasWarned = false;
+
+/** The warning is logged as `process_warning`. */
+function warnAboutIgnoredFiles({ message }: Failure): void {
+  if (hasWarned) return;
+  hasWarned = true;
+  process.emitWarning(
+    `the TLS files from PGSSL variables or ~/.postgresql do not work for the database, and are ignored: ${message}; to require them, name them in the URL`,
+  );
+}
+
 /** Implements the part of the driver's client that its pool uses, because that client can try only one server. */
 export class Connection extends EventEmitter {
   /** The pool keeps a released client only if this is true. */
@@ -94,6 +105,7 @@ export class Connection extends EventEmitter {
         client.on('error', () => {});
         await client.connect();
         await this.#prepare(client, parameters);
+        if (client.ssl && failures[0] !== undefined) warnAboutIgnoredFiles(failures[0]);
         return client;
       } catch (error) {
         destroy();
@@ -150,7 +162,8 @@ export class Connection extends EventEmitter {
       `select pg_is_in_recovery() as standby, current_setting('transaction_read_only')::boolean as read_only,
               set_config('statement_timeout', $1, false), set_config('idle_in_transaction_session_timeout', $2, false),
               set_config('lock_timeout', coalesce($3, current_setting('lock_timeout')), false),
-              set_config('idle_session_timeout', '0', false)`,
+              case when current_setting('idle_session_timeout', true) <> '0'
+                then set_config('idle_session_timeout', '0', false) end`,
       timeouts.map((ms) => ms && Number.parseInt(ms, 10)),
     );
     const refuse = (why: string) => Object.assign(new Error(why), { code: readOnlyCode });
