@@ -73,6 +73,13 @@ test.each([
   expect(readdirSync(directory)).toEqual(['key.pem']);
 });
 
+test.runIf(isRoot)('a key that all users could read stays readable by its own group', async () => {
+  const { path, renew } = existingKey(0o644);
+  chownSync(path, 0, 12346);
+  await renew();
+  expect(statSync(path)).toMatchObject({ mode: 0o100640, gid: 12346 });
+});
+
 test.skipIf(!isRoot || spawnSync('setfacl', ['--version']).error).each(['with', 'without'])(
   'a replaced file keeps its owner, group and ACL, %s GNU cp (needs root and setfacl)',
   async (cp) => {

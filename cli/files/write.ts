@@ -1,11 +1,11 @@
 // Writes files atomically and guards against overwriting them by accident.
 
-import { spawnSync } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { constants, type Stats, statSync } from 'node:fs';
 import { type FileHandle, lstat, open, readlink, realpath, rename, rm, stat } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
-import { messageOf } from '../../shared/errors.js';
+import { errorCode, messageOf } from '../../shared/errors.js';
+import { copyMetadata } from '../../shared/files/metadata.js';
 import { CommandError, UsageError } from '../command-error.js';
 
 export interface NewFile {
@@ -65,14 +65,14 @@ async function replace(file: NewFile, old: Stats | undefined): Promise<void> {
   const mode = modeOf(file, old);
   const handle = await open(temporary, 'wx', 0o600);
   try {
-    const isCopy = old !== undefined && old.nlink === 1 && (await copyMetadata(file.path, old, handle));
+    const isCopy = old !== undefined && old.nlink === 1 && (await makeAlike(file.path, old, handle));
     if (isCopy || old === undefined) await handle.chmod(mode);
     // This also shows that there is room for the content before an existing file is changed.
     await handle.writeFile(file.text);
     await handle.sync();
     if (old !== undefined && !isCopy) return await overwrite(file, old, mode);
     await rename(temporary, file.path).catch((error: unknown) => {
-      if (old === undefined || codeOf(error) !== 'EBUSY') throw error;
+      if (old === undefined || errorCode(error) !== 'EBUSY') throw error;
       return overwrite(file, old, mode);
     });
   } finally {
@@ -84,19 +84,23 @@ async function replace(file: NewFile, old: Stats | undefined): Promise<void> {
 
 function modeOf({ isPrivate, isProgram }: NewFile, old: Stats | undefined): number {
   const kept = old === undefined ? 0o644 : old.mode & 0o7777;
-  if (isPrivate && (kept & 0o007) !== 0) return 0o600;
+  // A group that is not the default one was chosen for the file, and a service may depend on it.
+  if (isPrivate && (kept & 0o007) !== 0)
+    return old === undefined || old.gid === process.getegid?.() ? 0o600 : kept & ~0o007;
   return isProgram && (kept & 0o111) === 0 ? kept | ((kept & 0o444) >> 2) : kept;
 }
 
-/** Node.js cannot read ACLs or extended attributes, so this needs GNU cp. Returns false if the copy is incomplete. */
-async function copyMetadata(path: string, old: Stats, to: FileHandle): Promise<boolean> {
+/** Gives `to` the owner and the other metadata of the file at `path`. Returns false if anything is missing. */
+async function makeAlike(path: string, old: Stats, to: FileHandle): Promise<boolean> {
+  try {
+    await to.chown(old.uid, old.gid);
+  } catch {
+    return false;
+  }
   const from = await open(path, constants.O_RDONLY | constants.O_NOFOLLOW);
-  const { status } = spawnSync('cp', ['--attributes-only', '--preserve=all', '/dev/fd/3', '/dev/fd/4'], {
-    stdio: ['ignore', 'ignore', 'ignore', from.fd, to.fd],
-  });
+  const { problem } = copyMetadata(from.fd, to.fd);
   await from.close();
-  const { uid, gid } = await to.stat();
-  return status === 0 && uid === old.uid && gid === old.gid;
+  return problem === undefined;
 }
 
 /** Writes in place, if a rename cannot keep everything: for a hard link, a bind mount or incomplete metadata. */
@@ -117,7 +121,7 @@ async function claim(path: string): Promise<void> {
   try {
     await (await open(path, 'wx', 0o600)).close();
   } catch (error) {
-    if (codeOf(error) !== 'EEXIST') throw error;
+    if (errorCode(error) !== 'EEXIST') throw error;
     throw new CommandError(`${path} already exists; use --force to replace it`);
   }
 }
@@ -167,11 +171,7 @@ async function exists(path: string): Promise<boolean> {
     await lstat(path);
     return true;
   } catch (error) {
-    if (codeOf(error) === 'ENOENT') return false;
+    if (errorCode(error) === 'ENOENT') return false;
     throw error;
   }
-}
-
-function codeOf(error: unknown): unknown {
-  return error instanceof Error && 'code' in error ? error.code : undefined;
 }

@@ -1,7 +1,7 @@
 // Copies ACLs, extended attributes and SELinux labels between open files. Node.js has no API for them, so GNU cp
 // does the work.
 
-import { spawnSync } from 'node:child_process';
+import { type SpawnSyncReturns, spawnSync } from 'node:child_process';
 
 export interface MetadataCopy {
   /** True if the copy is known to have the original's ACL, or no ACL if the original has none. */
@@ -14,20 +14,33 @@ const timeoutMs = 10_000;
 
 /** Copies the mode, ACL, extended attributes, label and times from one file descriptor to another. */
 export function copyMetadata(from: number, to: number): MetadataCopy {
-  // Paths could be redirected by another user, so the programs get the descriptors.
-  const run = (program: string, ...args: string[]) =>
-    spawnSync(program, [...args, '/proc/self/fd/3', '/proc/self/fd/4'], {
-      stdio: ['ignore', 'pipe', 'pipe', from, to],
-      encoding: 'utf8',
-      timeout: timeoutMs,
-    });
-  const copy = run('cp', '--attributes-only', '--preserve=all', '--no-preserve=ownership,links');
+  const copy = run(
+    'cp',
+    ['--attributes-only', '--preserve=all', '--no-preserve=ownership,links'],
+    [from, to],
+  );
   const complaint = copy.error?.message ?? (copy.stderr.trim().split('\n')[0] || undefined);
   if (copy.status !== 0) return { hasSameAcl: false, problem: complaint ?? 'cp failed' };
-  // cp can succeed without making the ACLs equal, for example if the copy has inherited one. ls marks an ACL with +.
-  const marks = (run('ls', '-dnL').stdout ?? '').match(/^-\S+/gm)?.map((mode) => mode.endsWith('+'));
-  const hasSameAcl = marks?.length === 2 && marks[0] === marks[1];
+  // cp can succeed without making the ACLs equal, for example if the copy has inherited one.
+  const marks = haveAcls(from, to);
+  const hasSameAcl = marks.length === 2 && marks[0] === marks[1];
   return { hasSameAcl, problem: hasSameAcl ? complaint : 'cp did not reproduce the ACL' };
+}
+
+/** Returns whether each open file has an ACL, or an empty list if that is unknown. */
+export function haveAcls(...descriptors: number[]): boolean[] {
+  const modes = (run('ls', ['-dnL'], descriptors).stdout ?? '').match(/^-\S+/gm) ?? [];
+  return modes.map((mode) => mode.endsWith('+'));
+}
+
+/** Paths could be redirected by another user, so the program gets the descriptors. */
+function run(program: string, args: string[], descriptors: number[]): SpawnSyncReturns<string> {
+  const paths = descriptors.map((_, index) => `/proc/self/fd/${3 + index}`);
+  return spawnSync(program, [...args, ...paths], {
+    stdio: ['ignore', 'pipe', 'pipe', ...descriptors],
+    encoding: 'utf8',
+    timeout: timeoutMs,
+  });
 }
 
 /**

@@ -311,7 +311,7 @@ export class Activation {
     );
     log.error(
       { event: 'activation_failed', run_id: runId, why: message },
-      'activation failed and was rolled back',
+      isIncomplete ? 'activation failed, and so did its rollback' : 'activation failed and was rolled back',
     );
   }
 

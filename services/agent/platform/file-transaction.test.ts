@@ -1,6 +1,6 @@
 import { execFileSync, spawnSync } from 'node:child_process';
 import { chmodSync, chownSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { LinuxAgentHarness } from '../../../test/support/harnesses/linux-agent-harness.js';
 import { mayMount, SmallDisk } from '../../../test/support/small-disk.js';
@@ -47,6 +47,18 @@ describe.runIf(hasTools)('a replaced file', () => {
     const [harness, reference] = [withKey(), withKey()];
     await harness.provision({ files: [harness.file('key', 'new', { mode: 0o440 })] });
     expect(shell(harness, attributes)).toBe(shell(reference, `chmod 440 key; ${attributes}`));
+  });
+
+  test.for([
+    ['raises the mask', 'chmod 600 key', ''],
+    ['grants access to another group', 'true', '4003'],
+  ])('gets exactly a mode that %s, with a warning', async ([, script, group], { skip }) => {
+    if (group !== '' && !isRoot) skip();
+    const harness = withKey();
+    shell(harness, script);
+    await harness.provision({ files: [harness.file('key', 'new', { mode: 0o640, group })] });
+    expect(shell(harness, 'getfacl -cn key')).toBe('user::rw-\ngroup::r--\nother::---');
+    expect(harness.logged).toEqual([metadataLost]);
   });
 
   test("does not gain its directory's default ACL", async () => {
@@ -120,6 +132,13 @@ describe.runIf(isRoot)('in a shared directory', () => {
     await expect(harness.configure({ files })).rejects.toMatchObject(refusal(/sub belongs to user 4001/));
     const directories = [directory(join(harness.allowed, 'sub'), { owner: '4001' })];
     expect(await harness.provision({ files, directories })).toBe(true);
+  });
+
+  test("another user's directory above the allowed ones is the administrator's choice", async () => {
+    const harness = new LinuxAgentHarness();
+    expect(statSync(dirname(harness.root)).mode & 0o002).toBe(0o002);
+    chownSync(harness.root, 4001, 4001);
+    expect(await harness.provision({ files: [harness.file('key')] })).toBe(true);
   });
 });
 
@@ -195,6 +214,15 @@ describe("Slipway's own", () => {
     expect([harness.read(second), readdirSync(harness.allowed)]).toEqual(['two', ['site']]);
     await harness.provision({ files: [harness.file(first, 'one')] });
     expect(harness.snapshot()).toEqual(before);
+  });
+
+  test('file is restored even if a hook has written to the directory that replaced it', async () => {
+    const harness = new LinuxAgentHarness();
+    await harness.provision({ files: [harness.file('site', 'one')] });
+    harness.hooks = { activate: 'echo precious > "$APP/site/data"; false', rollback: 'true' };
+    await harness.provision({ files: [harness.file('site/main.conf')] });
+    expect([harness.read('site'), await harness.rollbackFailed()]).toEqual(['one', false]);
+    expect(shell(harness, 'cat .slipway-*.new/data')).toBe('precious');
   });
 
   test('directory does not become a file if it holds anything else', async () => {

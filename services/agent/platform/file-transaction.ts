@@ -20,9 +20,9 @@ import { isDeepStrictEqual } from 'node:util';
 import { stagedPath, stateDirectory } from '../../../shared/agent/state/layout.js';
 import type { CommittedConfiguration, ManifestFile } from '../../../shared/agent/state/node-state.js';
 import { errorCode, messageOf } from '../../../shared/errors.js';
+import { withoutGroupAccess } from '../../../shared/files/metadata.js';
 import { defaultDirectoryMode, defaultFileMode } from '../../../shared/model/node-files.js';
 import type { Journal, Transaction } from './journal.js';
-import { withoutGroupAccess } from './metadata.js';
 import { isWithin, lstatIfExists, missingDirectories } from './paths.js';
 import {
   createFile,
@@ -233,7 +233,7 @@ export function restoreFiles(
   for (const directory of transaction.directories.toReversed())
     attempt(directory, rmdirSync, [...absent, 'ENOTEMPTY']);
   for (const [index, path] of transaction.displaced.entries())
-    attempt(path, (pinned) => renameSync(asidePath(pinned, transaction, index), pinned), ['ENOENT']);
+    attempt(path, (pinned) => putBack(asidePath(pinned, transaction, index), pinned), ['ENOENT']);
   for (const previous of transaction.adjusted)
     attempt(previous.path, (pinned) => setDirectoryAttributes(pinned, previous), []);
   try {
@@ -272,6 +272,13 @@ export function keepNeededBackups(
 /** Returns the directory with the previous versions of the files. It is only needed during a transaction. */
 export function backupDirectory(stateDir: string): string {
   return join(stateDirectory(stateDir), 'backup');
+}
+
+/** A directory that took a file's place, and that a hook or the workload has written to, is kept beside it. */
+function putBack(aside: string, target: string): void {
+  if (lstatSync(aside).isFile() && lstatIfExists(target)?.isDirectory())
+    renameSync(target, aside.replace(/old$/, 'new'));
+  renameSync(aside, target);
 }
 
 function restoreFile(backup: string, target: string, temporary: string, warn: Warn): void {

@@ -4,7 +4,7 @@ import { userInfo } from 'node:os';
 
 /** These settings are not secret, and `slipway agent status` in a hook needs them if they are not in the file. */
 const passedSettings =
-  /^SLIPWAY_(?:CONFIG|DISCOVERY|JWT_FILE|CA|PROVISIONER_NAMES|LISTEN|CALL_HOME(?:_KEEP_OPEN)?|ADVERTISE_HOST|LABELS|(?:STATE|FACTS)_DIR|ALLOWED_PATHS|HOOKS_TIMEOUT|EXIT_AFTER_UPGRADE|LOGLEVEL|LOGFILE)$/;
+  /^SLIPWAY_(?:CONFIG|DISCOVERY|JWT_FILE|CA|PROVISIONER_NAMES|LISTEN|CALL_HOME(?:_KEEP_OPEN)?|ADVERTISE_HOST|LABELS|(?:STATE|FACTS)_DIR|ALLOWED_PATHS|(?:HOOKS|CLOUD_INIT)_TIMEOUT|EXIT_AFTER_UPGRADE|LOGLEVEL|LOGFILE)$/;
 
 /** Adds the variables that systemd omits for a system service, and removes the other SLIPWAY_ variables. */
 export function hookEnvironment(env: NodeJS.ProcessEnv): NodeJS.ProcessEnv {

@@ -20,7 +20,7 @@ import {
 } from 'node:fs';
 import { basename, dirname } from 'node:path';
 import { errorCode, messageOf } from '../../../shared/errors.js';
-import { copyMetadata, withoutGroupAccess } from './metadata.js';
+import { copyMetadata, haveAcls, withoutGroupAccess } from '../../../shared/files/metadata.js';
 
 export interface Attributes {
   readonly mode?: number | undefined;
@@ -92,6 +92,14 @@ export function createSuccessor(
   const inherited = stats.mode & 0o777;
   const mode = wanted.mode ?? (owner.gid === undefined ? withoutGroupAccess(inherited) : inherited);
   if (owner.gid === undefined) warn(`the agent's user is not in group ${stats.gid}`);
+  // chmod would enable entries that the ACL's mask disables, and would not give a new group its access.
+  const grantsMore = (mode & ~inherited & 0o070) !== 0;
+  const grantsNewGroup = ((wanted.mode ?? 0) & 0o070) !== 0 && (wanted.gid ?? stats.gid) !== stats.gid;
+  if ((grantsMore || grantsNewGroup) && haveAcls(original)[0]) {
+    warn("the helper's reply gives a group new access, so the ACL and the extended attributes were not kept");
+    createFile(path, content, { ...owner, mode });
+    return;
+  }
   const copy = (from: number, to: number) => {
     const { hasSameAcl, problem } = copyMetadata(from, to);
     if (problem !== undefined) warn(problem);

@@ -73,10 +73,10 @@ export class Targets {
   /**
    * The owner of a directory can read new files in it through a default ACL, and can replace them.
    *
-   * @throws Error if the directory or one of its ancestors is planted
+   * @throws Error if the directory, or an ancestor within the allowed directories, is planted
    */
   assertTrustedDirectory(directory: string, uid: number | undefined): void {
-    for (let path = directory; path !== '/'; path = dirname(path)) {
+    for (let path = directory; path !== '/' && this.policy.allows(path); path = dirname(path)) {
       const stats = lstatSync(path);
       if (!this.isPlanted({ path, uid }, stats)) continue;
       if (this.#declared.some((each) => each.path === path && each.uid === stats.uid)) continue;
