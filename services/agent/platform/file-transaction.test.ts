@@ -52,7 +52,7 @@ describe.runIf(hasTools)('a replaced file', () => {
   test.for([
     ['raises the mask', 'chmod 600 key', ''],
     ['grants access to another group', 'true', '4003'],
-  ])('gets exactly a mode that %s, with a warning', async ([, script, group], { skip }) => {
+  ] as const)('gets exactly a mode that %s, with a warning', async ([, script, group], { skip }) => {
     if (group !== '' && !isRoot) skip();
     const harness = withKey();
     shell(harness, script);

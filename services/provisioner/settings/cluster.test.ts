@@ -15,6 +15,7 @@ function load(settings: Readonly<Record<string, unknown>>, urlFile: string | Buf
   writeFileSync(
     file,
     JSON.stringify({ discovery: 'd:1', helper: 'true', tls: { mode: 'insecure' }, ...settings }),
+    { mode: 0o600 },
   );
   writeFileSync(join(folder, 'url'), urlFile);
   return loadProvisionerConfig({ file, env });
