@@ -122,6 +122,14 @@ describe('a report about a run that the record lacks', () => {
     expect(findLoggedRun).not.toHaveBeenCalled();
   });
 
+  it('does not confirm a node that an operator has reprovisioned', async () => {
+    const node = new Node();
+    await node.run(1, failure());
+    node.events.publish(event('OPERATOR_COMMAND', { identity: a, action: 'REPROVISION', bootId: boot(2) }));
+    await node.report(2, newRunId(), { isReplayed: true });
+    expect([node.confirmed, node.record?.state]).toEqual([[], 'WAITING']);
+  });
+
   it('confirms a failed node if this site made the run and lost its events', async () => {
     const node = new Node({ isOwnRun: (name, runId) => isOwnRunId('log', name, runId) });
     const lost = newMarkedRunId('log', a);
@@ -154,6 +162,20 @@ it.each(['before', 'after'])('stops waiting for a run that is rolled back %s it 
   expect(node.confirmations.pending).toBe(0);
   await node.report(3, runId);
   expect([node.sink.of('ACTIVATION_FAILED').length, node.confirmed]).toEqual([1, []]);
+});
+
+it.each([
+  { stopped: 1, reporting: 2, state: 'CONFIRMED' },
+  { stopped: 2, reporting: 2, state: 'SHUT_DOWN' },
+  { stopped: 2, reporting: 3, state: 'CONFIRMED' },
+])('is $state if boot $reporting confirms a run after boot $stopped was shut down', async (each) => {
+  const node = new Node();
+  const runId = await node.run(1, provisioned);
+  node.events.publish(
+    event('OPERATOR_COMMAND', { identity: a, action: 'SHUTDOWN', bootId: boot(each.stopped) }),
+  );
+  await node.report(each.reporting, runId);
+  expect([node.confirmed.length, node.record?.state]).toEqual([1, each.state]);
 });
 
 describe('a confirmed node', () => {
@@ -191,6 +213,39 @@ describe('a confirmed node', () => {
     expect(node.record?.state).toBe(state);
     await node.report(3, runId);
     expect(node.record).toMatchObject({ state: 'CONFIRMED', returnRequested: undefined });
+  });
+
+  it.each([
+    ['SHUTDOWN', 'SHUT_DOWN'],
+    ['REPROVISION', 'WAITING'],
+  ] as const)(
+    'is not confirmed again after %s by the retained report of an earlier boot',
+    async (action, state) => {
+      const { node, runId } = await confirmedNode();
+      await node.report(3, runId);
+      node.events.publish(event('OPERATOR_COMMAND', { identity: a, action, bootId: boot(3) }));
+      await node.report(2, runId, { isReplayed: true, at: node.clock.now() - 60_000 });
+      expect(node.record?.state).toBe(state);
+      await node.report(4, runId, { isReplayed: true, at: node.clock.now() + 60_000 });
+      expect(node.record?.state).toBe('CONFIRMED');
+    },
+  );
+
+  it('is confirmed again while the host of a deferred machine counts its boot as replaced', async () => {
+    const node = new Node();
+    const runId = await node.run(1, provisioned);
+    await node.report(2, runId);
+    await node.run(3, { ...deferred, retryAfterMs: 600_000 }, { address: '192.0.2.9:7430' });
+    expect(node.record?.state).toBe('DEFERRED');
+    await node.report(2, runId);
+    expect(node.record).toMatchObject({ state: 'CONFIRMED', address: '192.0.2.1:7430' });
+  });
+
+  it('loses the message about its shutdown when it is queued', async () => {
+    const { node } = await confirmedNode();
+    node.events.publish(event('OPERATOR_COMMAND', { identity: a, action: 'SHUTDOWN', bootId: boot(2) }));
+    node.intake.handle(sighted(a, 3));
+    expect(node.record).toMatchObject({ state: 'RUNNING', message: '' });
   });
 
   it('is not replaced by a machine that reports an unknown run', async () => {

@@ -72,22 +72,32 @@ export class Reports {
   }
 
   #handleReport(report: Report, verdict: Verdict['kind']): Promise<void> | undefined {
-    const { confirmations, recordOf, findLoggedRun, events } = this.#options;
+    const { confirmations, recordOf, findLoggedRun } = this.#options;
     const { node, runId, configurationDigest } = report;
-    const { identity, address, bootId } = node;
+    const { identity } = node;
     // A matching run ID and digest prove an awaited run, even while another machine may own the identity.
-    if (confirmations.handleReport({ identity, runId, configurationDigest }) || verdict === 'CONTESTED')
-      return;
+    const wasAwaited = confirmations.handleReport({ identity, runId, configurationDigest });
+    if (verdict === 'CONTESTED') return undefined;
     const record = recordOf(identity);
-    if (record?.confirmed?.runId === runId) {
-      if (verdict === 'ACCEPTED' && isBack(record, report))
-        events.publish({ type: 'NODE_RECONFIRMED', identity, runId, address, bootId });
-    } else if (findRun(record, runId) !== undefined) {
-      this.#judge(report, undefined);
-    } else if (this.#rejected.get(identity) !== runId) {
-      return findLoggedRun(identity, runId).then((logged) => this.#judge(report, logged));
+    if (!wasAwaited && record?.confirmed?.runId !== runId) {
+      if (findRun(record, runId) !== undefined) this.#judge(report, undefined);
+      else if (this.#rejected.get(identity) !== runId)
+        return findLoggedRun(identity, runId).then((logged) => this.#judge(report, logged));
     }
+    this.#reconfirm(report, verdict);
     return undefined;
+  }
+
+  #reconfirm(report: Report, verdict: Verdict['kind']): void {
+    const { recordOf, events } = this.#options;
+    const { runId, isReplayed, node } = report;
+    const { identity, address, bootId } = node;
+    const record = recordOf(identity);
+    if (record?.confirmed?.runId !== runId) return;
+    // The host of a deferred machine counts the boot whose name it took as replaced.
+    const isDisplaced = record.state === 'DEFERRED' && record.configuredBoot === bootId && !isReplayed;
+    if ((verdict === 'ACCEPTED' || isDisplaced) && isBack(record, report))
+      events.publish({ type: 'NODE_RECONFIRMED', identity, runId, address, bootId });
   }
 
   /** Confirms a run that is not awaited: its timeout has passed, or another process started it. */
@@ -128,18 +138,23 @@ function acceptsUnverified(record: NodeRecord | undefined, runId: RunId, isOwnRu
   if (isOwnRun) return true;
   // A run from elsewhere must not override a result of this site. The fleet has applied the report itself already.
   const hasFailed = record.reason !== '' && record.message !== configuredElsewhere.message;
-  const isPending = record.state === 'AWAITING_CONFIRMATION' || record.state === 'SHUT_DOWN';
-  return !hasFailed && !isPending && lastFinishedRun(record)?.outcome !== 'DEFERRED';
+  const isAwaited = record.state === 'AWAITING_CONFIRMATION';
+  return !hasFailed && !isAwaited && !wasStopped(record) && lastFinishedRun(record)?.outcome !== 'DEFERRED';
 }
 
 /** Returns true if a report of the confirmed run shows that the node runs it now, although the record does not. */
-function isBack(record: NodeRecord, { node, configurationDigest, isReplayed }: Report): boolean {
+function isBack(record: NodeRecord, { node, configurationDigest, isReplayed, at }: Report): boolean {
   const { state, confirmed, expectConfigured } = record;
   if (record.callInFlight?.bootId === node.bootId) return false;
-  const wasStopped = state === 'SHUT_DOWN' || record.reprovisionedBy !== undefined;
-  if (state === 'AWAITING_CONFIRMATION' || (state === 'CONFIRMED' && !wasStopped)) return false;
+  const isStopped = wasStopped(record);
+  if (state === 'AWAITING_CONFIRMATION' || (state === 'CONFIRMED' && !isStopped)) return false;
   if (confirmed?.configurationDigest && confirmed.configurationDigest !== configurationDigest) return false;
   const knownBoot = record.configuredBoot ?? (expectConfigured ? record.bootId : node.bootId);
   // Discovery retains a report after its boot has ended, and a boot that is about to stop can still report.
-  return node.bootId !== knownBoot || (isReplayed === undefined && !wasStopped);
+  if (isReplayed && at !== undefined && at < record.stateSince && state !== 'CONFIRMED') return false;
+  return node.bootId !== knownBoot || (isReplayed === undefined && !isStopped);
+}
+
+function wasStopped({ state, reprovisionedBy }: NodeRecord): boolean {
+  return state === 'SHUT_DOWN' || reprovisionedBy !== undefined;
 }

@@ -47,6 +47,8 @@ export interface ProvisionedEvent {
   readonly runId: RunId | undefined;
   /** Hex SHA-256 of the configuration; empty if not reported. */
   readonly configurationDigest: string;
+  /** When discovery received the report, in Unix milliseconds by its own clock. */
+  readonly at?: number | undefined;
   /** Set if the event comes from a snapshot or a cache, so that the boot may have ended since. */
   readonly isReplayed?: true;
 }

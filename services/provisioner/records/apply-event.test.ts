@@ -172,3 +172,9 @@ it('accepts a self-reported confirmation of an unknown run unless the node is kn
   expect(recordAfter([...done, report])).toEqual(recordAfter(done));
   expect(recordAfter([...done, returned, report]).confirmed?.runId).toBe(report.runId);
 });
+
+it('keeps its record if a requested return and the start of its run are replayed together', () => {
+  const events = [{ ...returned, requestedBy: 'eve' }, second.RUN_STARTED];
+  const record = recordAfter([...done, ...events]);
+  expect(recordAfter(events, record)).toEqual(record);
+});

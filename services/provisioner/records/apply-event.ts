@@ -117,10 +117,12 @@ function changeOf(record: NodeRecord, event: RecordedEvent, at: number): Change 
 
 function queued(record: NodeRecord, event: EventOf<'HOST_QUEUED'>, at: number): Change {
   const { cause, bootId, requestedBy } = event;
+  const startsAfresh =
+    record.state === 'SHUT_DOWN' || (record.run === undefined && record.state === 'FAILED');
   const isSighted = cause === 'ADMITTED' || cause === 'NEW_BOOT';
   return {
-    // A node that left without a run starts afresh.
-    ...(record.run === undefined && record.state === 'FAILED' && { reason: '', message: '' }),
+    // A node that was shut down, or left without a run, starts afresh.
+    ...(startsAfresh && { reason: '', message: '' }),
     ...(isSighted &&
       requestedBy === undefined &&
       isLoopReturn(record, bootId) &&

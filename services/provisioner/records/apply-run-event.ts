@@ -1,7 +1,7 @@
 // Computes how the events of a run change its node's record.
 
 import { activationReason } from '../../../shared/model/activation-failure.js';
-import type { RunId } from '../../../shared/model/identity.js';
+import type { BootId, RunId } from '../../../shared/model/identity.js';
 import type { EventOf } from '../model/event.js';
 import { lastUnconfirmedRun, maxConsecutiveUpgrades, recentUpgrades } from '../model/node-past.js';
 import { findRun, lastFinishedRun, type NodeRecord, type RecordedRun } from '../model/node-record.js';
@@ -11,7 +11,13 @@ import { storableText } from './storable-text.js';
 
 export function started(record: NodeRecord, event: EventOf<'RUN_STARTED'>, at: number): Change {
   const { runId, address, failuresInRow: failures } = event;
-  const change = { state: 'RUNNING', address, loop: undefined, released: undefined } as const;
+  const change = {
+    state: 'RUNNING',
+    address,
+    loop: undefined,
+    released: undefined,
+    reprovisionedBy: undefined,
+  } as const;
   if (record.run?.runId === runId) return change;
   const { rollbacks } = record;
   return {
@@ -19,7 +25,6 @@ export function started(record: NodeRecord, event: EventOf<'RUN_STARTED'>, at: n
     run: startedRun(event, at),
     previousRun: lastFinishedRun(record),
     unconfirmedRun: lastUnconfirmedRun(record),
-    reprovisionedBy: undefined,
     failures,
     // Rollbacks expire together with the other failures.
     rollbacks: rollbacks && { ...rollbacks, count: Math.min(rollbacks.count, failures) },
@@ -123,6 +128,9 @@ export function confirmed(record: NodeRecord, event: EventOf<'NODE_CONFIRMED'>, 
   const hasNewerRun = (record.run?.runId ?? '') > runId && record.state === 'AWAITING_CONFIRMATION';
   const wasReprovisioned = isLatest && record.reprovisionedBy !== undefined && record.state === 'WAITING';
   if (hasNewerRun || wasReprovisioned) return change;
+  // An operator has shut down a later boot than the run's. If the report is from yet another one, NODE_RECONFIRMED follows.
+  if (isLatest && record.state === 'SHUT_DOWN' && record.bootId !== bootId)
+    return { ...change, expectConfigured: true, failures: 0, configuredBoot: record.bootId as BootId };
   return {
     ...change,
     ...running(record, at),

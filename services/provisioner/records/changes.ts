@@ -60,7 +60,8 @@ function haveSameEntries(a: NodeRecord['labels'], b: NodeRecord['labels']): bool
 
 /** Follows a confirmed node through later boots. A report that names another run proves nothing and is ignored. */
 export function reportedConfigured(record: NodeRecord, { node, runId }: ProvisionedEvent): Change {
-  if (!record.expectConfigured || record.confirmed?.runId !== runId) return undefined;
+  if (!record.expectConfigured || record.state === 'SHUT_DOWN' || record.confirmed?.runId !== runId)
+    return undefined;
   const change = sighted(record, node);
   return record.configuredBoot === node.bootId ? change : { ...change, configuredBoot: node.bootId };
 }

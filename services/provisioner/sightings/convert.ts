@@ -43,6 +43,7 @@ export function toNodeEvent(event: WireEvent, discovery: string, discoveryAddres
       return {
         type: 'PROVISIONED',
         node,
+        at: event.time?.getTime() || undefined,
         runId: parseRunId(event.runId),
         configurationDigest: event.configurationDigest.length === 32 ? hex(event.configurationDigest) : '',
       };

@@ -106,6 +106,9 @@ async function checkReplay(
     log: silentLogger(),
   };
   const rebuilt = await new NodeRecords(options).restore(allPartitions);
+  for (const name of [identity('n1.example.net'), identity('n2.example.net')]) {
+    if (records.get(name)?.run !== undefined) expect(rebuilt.map((each) => each.identity)).toContain(name);
+  }
   for (const record of rebuilt) {
     const live = records.get(record.identity) as NodeRecord;
     // The log holds neither a call in flight, nor the state of a node that is sighted but has not been admitted.

@@ -7,11 +7,17 @@ import type { HostDetails } from '../../../services/provisioner/status/host-quer
  *
  * @param isUp whether a machine with this identity is configured
  */
-export function waitProblems({ host, waits, runs }: HostDetails, now: number, isUp: boolean): string[] {
+export function waitProblems(
+  { host, waits, runs, record }: HostDetails,
+  now: number,
+  isUp: boolean,
+): string[] {
   const { identity, state, lastRun } = host;
   const prefix = `${identity} is ${state}, but its status`;
   const problems: string[] = [];
-  if (waits.length === 0 && !needsNoWait(host, runs[0], isUp)) problems.push(`${prefix} gives no cause`);
+  const isConfigured = isUp || record?.state === 'CONFIRMED';
+  if (waits.length === 0 && !needsNoWait(host, runs[0], isConfigured))
+    problems.push(`${prefix} gives no cause`);
   for (const { cause, until, message } of waits) {
     if (message === '' || message.includes('undefined'))
       problems.push(`${prefix} has an invalid message for ${cause}: ${message}`);
@@ -35,10 +41,10 @@ export function waitProblems({ host, waits, runs }: HostDetails, now: number, is
 function needsNoWait(
   { state }: HostDetails['host'],
   run: HostDetails['runs'][number] | undefined,
-  isUp: boolean,
+  isConfigured: boolean,
 ): boolean {
   if (state === 'RUNNING') return true;
   if (state !== 'RELEASED') return false;
   // If two machines share an identity, a run for one can fail although the other is configured.
-  return isUp || run?.outcome !== 'FAILED' || run.confirmation === 'CONFIRMED';
+  return isConfigured || run?.outcome !== 'FAILED' || run.confirmation === 'CONFIRMED';
 }

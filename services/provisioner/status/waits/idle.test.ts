@@ -134,6 +134,14 @@ describe('a released host', () => {
     expect(wait?.message).toContain('The node was last sighted 5s ago');
   });
 
+  it.each([
+    ['DEFERRED', 'DEFERRED'],
+    ['FAILED', 'BACKOFF'],
+  ] as const)('also waits for the delay that its record holds after a %s run', (outcome, cause) => {
+    const all = waits({ situation: afterRelease, runs: [run({ outcome })], past: { nextRetryAt: until } });
+    expect(all).toMatchObject([{ cause: 'SIGHTING' }, { cause, until }]);
+  });
+
   it('reports each outcome', () => {
     const texts: Partial<Record<OutcomeKind, RegExp>> = {
       UPGRADED: /was upgraded from 1 to 2 and restarts/,

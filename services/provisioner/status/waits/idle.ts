@@ -1,6 +1,7 @@
 // Computes the waits of a host that is held, backing off or released.
 
 import { staleAfterIntervals } from '../../fleet/staleness.js';
+import { backoffLeftMs } from '../../model/node-past.js';
 import type { RecordedRun } from '../../model/node-record.js';
 import {
   breakerWait,
@@ -107,7 +108,21 @@ export function releasedWaits(subject: HostFacts, context: WaitContext): Wait[] 
   const confirmation = confirmationWait(subject);
   if (state === 'AWAITING_CONFIRMATION' && confirmation.length > 0) return confirmation;
   const sighting = sightingWait(context, describeRelease(subject, run, context));
-  return [...pauseWait(context), sighting, ...breakerWait(context), ...confirmation];
+  const delay = remainingDelayWait(subject, run, context);
+  return [...pauseWait(context), sighting, ...delay, ...breakerWait(context), ...confirmation];
+}
+
+/** A backoff or deferral in the record outlasts the host, and applies again when the node is admitted. */
+function remainingDelayWait(
+  { record }: HostFacts,
+  run: RecordedRun | undefined,
+  { now }: WaitContext,
+): Wait[] {
+  const leftMs = backoffLeftMs(record, now);
+  if (leftMs === 0) return [];
+  const isDeferred = record.loop === undefined && run?.outcome === 'DEFERRED';
+  const message = 'No run starts before this delay ends, even if the node is sighted';
+  return [{ cause: isDeferred ? 'DEFERRED' : 'BACKOFF', until: now + leftMs, message }];
 }
 
 /** Explains why the host was released and how it will be admitted again. */

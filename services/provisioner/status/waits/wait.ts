@@ -8,8 +8,9 @@ export type WaitCause =
   /** A free worker; the host is queued. */
   | 'TURN'
   | 'PAUSED'
-  /** The helper's circuit breaker to close. */
+  /** This member's cluster lease. */
   | 'NOT_LEADER'
+  /** The helper's circuit breaker to close. */
   | 'BREAKER'
   | 'HOLD'
   | 'BACKOFF'
@@ -49,7 +50,7 @@ export interface ShownRun extends RecordedRun {
 /** The inputs that concern one host. */
 export interface HostFacts {
   readonly situation: HostSituation;
-  /** Undefined if the node has not been sighted since the provisioner started. */
+  /** Undefined if the node has no recorded sighting. */
   readonly lastSightedAt: number | undefined;
   /** True if the last sighting is too old for a run to start. */
   readonly isStale: boolean;
