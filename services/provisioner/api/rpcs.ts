@@ -16,7 +16,7 @@ export type Route<Request, Response = unknown> =
   /** The member that received the call answers it, from the shared stores. */
   | { readonly to: 'ANY' }
   /** Every member takes part, and `merge` names the function that coordinates them. */
-  | { readonly to: 'ALL'; readonly merge: 'STATUS' | 'HOSTS' | 'PAUSE' }
+  | { readonly to: 'ALL'; readonly merge: 'STATUS' | 'HOSTS' | 'PAUSE' | 'WEBHOOKS' }
   /**
    * The host's owner executes the call. A call that `changes` something needs the owner's lease, and is not repeated
    * if it may have been executed. If `identity` returns undefined, any member answers.
@@ -99,7 +99,7 @@ export const rpcs: ReadonlyMap<string, Rpc> = new Map([
     listEvents: { access: readers, limits: paged, route: any },
   }),
   ...declare(WebhookServiceService, {
-    listWebhooks: { access: readers, limits: paged, route: any },
+    listWebhooks: { access: readers, limits: paged, route: { to: 'ALL', merge: 'WEBHOOKS' } },
     // Each test opens a connection to a receiver.
     testWebhook: { access: operators, limits: { maxCalls: 16 }, route: { ...read, ...webhook } },
     skipWebhookEvent: { access: operators, route: { ...change, ...webhook } },

@@ -9,12 +9,18 @@ import { type Route, rpcs } from '../rpcs.js';
 import { listClusterHosts } from './cluster-hosts.js';
 import { changeClusterPause, pauseFollower } from './cluster-pause.js';
 import { getClusterStatus } from './cluster-status.js';
+import { listClusterWebhooks } from './cluster-webhooks.js';
 import type { LocalMethod } from './local-method.js';
 import { callOwner } from './owner-call.js';
 import { peerService } from './peer-service.js';
 import { type Cluster, RoutedCall } from './routed-call.js';
 
-const mergers = { STATUS: getClusterStatus, HOSTS: listClusterHosts, PAUSE: changeClusterPause } as const;
+const mergers = {
+  STATUS: getClusterStatus,
+  HOSTS: listClusterHosts,
+  PAUSE: changeClusterPause,
+  WEBHOOKS: listClusterWebhooks,
+} as const;
 
 /** Returns the services with routing added, and the service through which members call each other. */
 export function clusterApi(
