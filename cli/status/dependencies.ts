@@ -20,8 +20,9 @@ export function breakerLine(breaker: BreakerStatus | undefined, view: View): Sty
   const last = reason === '' ? '' : `; last error: ${printable(reason)}${colon(breaker.message)}`;
   const streak = `${count(failures, 'failure')} in a row`;
   if (!open) return `${streak}; the circuit breaker opens at ${limit}${last}`;
-  const probe =
-    breaker.nextProbeAt === undefined ? '' : `; next probe ${formatTime(breaker.nextProbeAt, view)}`;
+  const { nextProbeAt } = breaker;
+  const isDue = nextProbeAt === undefined || nextProbeAt.getTime() < view.now;
+  const probe = isDue ? '; the next run is a probe' : `; next probe ${formatTime(nextProbeAt, view)}`;
   const text = `failing: runs suspended ${formatSince(breaker.since, view)}, after ${streak}${probe}${last}`;
   return { text, style: 'bad' };
 }

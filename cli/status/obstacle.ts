@@ -18,10 +18,10 @@ export interface Obstacle {
 /** Returns undefined if runs can start. */
 export function obstacleOf(status: GetStatusResponse): Obstacle | undefined {
   const { pause, breaker, ready, notReadyBecause, credentials, cluster } = status;
-  // A member that has handed over its partitions delays no run.
+  // A member that cannot provision hands its partitions to the others.
   const owners = cluster?.members.filter(({ partitions }) => partitions > 0);
   if (pause?.paused) return { message: 'the provisioner is paused; run slipway resume', isBrief: false };
-  if (breaker?.open && (owners?.some((member) => member.status?.breakerOpen) ?? true)) {
+  if (breaker?.open && (owners?.every((member) => member.status?.breakerOpen) ?? true)) {
     return {
       message: `the helper fails for every node (${breaker.reason}); see slipway status`,
       isBrief: false,
