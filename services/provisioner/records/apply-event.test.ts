@@ -113,6 +113,14 @@ const cases: readonly (readonly [string, readonly RecordedEvent[], Partial<NodeR
   ],
   ['cancelled', [queued, started, { ...ended, outcome: 'CANCELLED' }], { state: 'WAITING' }],
   [
+    'deferred after its rollback failed',
+    [
+      ...[queued, started, provisioned, { ...first.ACTIVATION_FAILED, message: 'rollback failed: no nginx' }],
+      ...[second.RUN_STARTED, { ...secondFailed, outcome: 'DEFERRED' } as const],
+    ],
+    { state: 'DEFERRED', reason: 'ROLLBACK_FAILED' },
+  ],
+  [
     'gone from the queue',
     [queued, { ...first.HOST_RELEASED, cause: 'GONE' }],
     { state: 'FAILED', reason: 'NODE_GONE' },

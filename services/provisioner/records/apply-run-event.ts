@@ -62,6 +62,8 @@ export function finished(record: NodeRecord, event: EventOf<'RUN_FINISHED'>, at:
     failures: Math.max(event.failuresInRow, record.rollbacks?.count ?? 0),
     nextRetryAt: backoffEnd,
     ...resultOf(record, event, run.message ?? ''),
+    // The workload may be down until the node reports the result of another activation.
+    ...(record.reason === 'ROLLBACK_FAILED' && { reason: record.reason, message: record.message }),
   };
 }
 
