@@ -53,7 +53,9 @@ function newestRuns(
     return lines.length === 0 ? [] : [title, ...lines];
   };
   const shown = runs.slice(0, limit);
-  const [current, earlier] = [shown.filter((run) => !run.earlier), shown.filter((run) => run.earlier)];
+  // A member that regains a node has runs of its own from before the takeover too.
+  const split = shown.findIndex((run) => run.earlier);
+  const [current, earlier] = split === -1 ? [shown, []] : [shown.slice(0, split), shown.slice(split)];
   const omitted = runs.length - shown.length;
   return [
     ...section('Runs, newest first:', current),

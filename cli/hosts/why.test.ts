@@ -183,6 +183,17 @@ Runs, newest first:
     expect(hostDetails(GetHostResponse.create(response), plainView).join('\n')).not.toContain('restarted');
   });
 
+  test('keeps the runs in order if a cluster member has regained the node', () => {
+    const runs = [-10, -20, -30].map((at) => ({
+      ...unreachable,
+      earlier: at === -20,
+      startedAt: fromNoon(at),
+    }));
+    expect(why({ provisionerStartedAt: fromNoon(-60), runs })).toMatch(
+      /11:59:50.*took over the node:\n {2}11:59:40.*11:59:30/s,
+    );
+  });
+
   test('lists the runs of a previous provisioner process separately', () => {
     const response = {
       provisionerStartedAt: fromNoon(-60),

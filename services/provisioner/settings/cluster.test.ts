@@ -56,7 +56,7 @@ it.each([
 
 it.each([
   [{ url: 'mysql://u:hunter2@db/x' }, 'another beginning'],
-  [{ url: 'host=db password=hunter2' }, 'another beginning'],
+  [{ url: 'host=db password=hunter2' }, 'the keyword=value form is not supported'],
   [{ url: 'postgres://u:12/hunter2@db/x' }, 'percent-encode'],
   [{ url: 'postgres://u:12/a=hunter2@db/x' }, 'percent-encode'],
   [{ url: 'postgres://u:12?hunter2@db/x' }, 'percent-encode'],

@@ -60,7 +60,7 @@ const byOutcome: Readonly<Record<OutcomeKind, (run: RecordedRun) => RunDescripti
     deferredByHelper(run)
       ? {
           summary: `The helper deferred the run${colon(run.message)}`,
-          advice: 'Check why the helper defers this node',
+          advice: 'Check why the helper defers this node. To ask it again now, run slipway provision',
         }
       : {
           summary: `The node deferred the run${colon(run.message)}`,

@@ -46,7 +46,10 @@ export interface Server {
 export function urlProblem(text: string): string | undefined {
   if (text.length > maxUrlLength)
     return `the URL has ${text.length} characters; the limit is ${maxUrlLength}`;
-  if (!/^postgres(ql)?:\/\//.test(text)) return `${expected}, got a value with another beginning`;
+  if (!/^postgres(ql)?:\/\//.test(text)) {
+    const hint = /^\w+\s*=/.test(text) ? '; the keyword=value form is not supported' : '';
+    return `${expected}, got a value with another beginning${hint}`;
+  }
   if (/[\s\p{Cc}]/u.test(text))
     return `${expected}, got a value with a space, line break or control character`;
   const parameters = parse(text);
