@@ -106,6 +106,7 @@ const mayBeZero = [
   'slipway_provisioner_events_subscribers',
   'slipway_provisioner_events_lost_total',
   'slipway_provisioner_cluster_members',
+  'slipway_provisioner_cluster_members_differing',
   'slipway_provisioner_database_unavailable',
   'slipway_provisioner_database_outages_total',
   'slipway_provisioner_cluster_lease_lapses_total',
