@@ -76,7 +76,8 @@ test('every member lists, tests and skips, and a member that leaves hands the cu
       .toMatchObject({
         state: 'WEBHOOK_STATE_RETRYING',
         lastError: 'HTTP 500',
-        lagEvents: String(2 - index),
+        // A skip removes one event from the lag, and adds WEBHOOK_SKIPPED.
+        lagEvents: '2',
       });
     expect((await member.run('webhooks', 'test', 'CMDB')).out).toContain('HTTP 202');
     expect((await member.run('webhooks', 'skip', 'CMDB')).out).toContain(`skipped event ${index + 1}:`);
@@ -88,7 +89,7 @@ test('every member lists, tests and skips, and a member that leaves hands the cu
   await owner.app.stop();
   receiver.answer = () => 204;
   await other.run('pause');
-  await expect.poll(() => receiver.sequences).toEqual(['3']);
+  await expect.poll(() => receiver.sequences).toEqual(['5']);
   await expect.poll(() => statusAt(other)).toMatchObject({ owner: isA ? 'b' : 'a', lagEvents: '0' });
 });
 

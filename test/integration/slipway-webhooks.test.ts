@@ -42,8 +42,9 @@ it('shows the lag and the last error, and skips the failing event', async () => 
   ]);
 
   expect((await run('webhooks', 'skip', 'cmdb')).out).toContain('skipped event 1: slipway.paused, ID ');
-  await expect.poll(() => receiver.sequences).toEqual(['2', '3']);
+  await expect.poll(() => receiver.sequences).toEqual(['2']);
   await expect.poll(async () => (await run('webhooks')).out).toMatch(/^cmdb +ok +0 +- .* ago$/m);
+  expect(receiver.sequences).toEqual(['2']);
   expect((await run('events', '--earliest')).out).toMatch(
     /WEBHOOK_SKIPPED .* cmdb skipped by 127\.0\.0\.1$/m,
   );

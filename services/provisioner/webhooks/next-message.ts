@@ -80,7 +80,9 @@ async function scan(source: MessageSource, cursor: WebhookCursor, maxEvents: num
         return result();
       }
       at = item.sequence;
-      if (!matches(filter, item.header)) {
+      // If a receiver rejected this type, each skip would add another event that it rejects.
+      const isUnwanted = item.header.type === 'WEBHOOK_SKIPPED' && filter.types.size === 0;
+      if (isUnwanted || !matches(filter, item.header)) {
         if (events.length === 0) start = at;
         continue;
       }
