@@ -64,8 +64,8 @@ async function setUp(maxCount?: number) {
 it('starts after the existing events, and sends every type as a CloudEvent', async () => {
   const { stores, receiver } = await setUp();
   await commit(stores.events, times(2));
-  await deliver(stores, receiver);
   const samples = Object.values(sampleEvents());
+  await deliver(stores, receiver, { types: samples.map(({ type }) => type) });
   for (const sample of samples) stores.events.publish(sample);
   await expect.poll(() => receiver.sequences).toEqual(samples.map((_, index) => String(index + 3)));
   const first = JSON.parse(receiver.requests[0]?.body ?? '');
@@ -80,6 +80,15 @@ it('starts after the existing events, and sends every type as a CloudEvent', asy
     data: expect.objectContaining({ logId: stores.events.logId, type: 'EVENT_TYPE_HOST_QUEUED' }),
   });
   expect(receiver.requests[0]?.id).toBe(first.id);
+});
+
+it('sends every type but WEBHOOK_SKIPPED by default', async () => {
+  const { stores, receiver } = await setUp();
+  await deliver(stores, receiver);
+  const { WEBHOOK_SKIPPED: skipped, ...others } = sampleEvents();
+  const samples = Object.values(others);
+  for (const sample of [skipped, ...samples]) stores.events.publish(sample);
+  await expect.poll(() => receiver.sequences).toEqual(samples.map((_, index) => String(index + 2)));
 });
 
 it('moves the cursor over excluded events, however many there are', async () => {
