@@ -20,7 +20,7 @@ export function defineImport(cluster: Command, terminal: Terminal): void {
   cluster
     .command('import')
     .description(
-      "Copy a stopped provisioner's events, node records, webhook cursors and pause into an empty database",
+      "Copy a stopped provisioner's events, node records, keyed store, webhook cursors and pause into an empty database",
     )
     .option('--data-dir <DIR>', "the provisioner's data directory (default: its data_dir setting)")
     .option(
@@ -61,16 +61,20 @@ async function runImport(options: ImportOptions, terminal: Terminal): Promise<vo
   const log = loggerTo({ write }, { service: 'provisioner', site, level: 'warn' });
   const dataDir = resolve(options.dataDir ?? configured);
   const result = await importDataDir(member.url, { dataDir, site, clock: systemClock, log });
-  const { database, logId, lastSequence, events, nodeRecords, webhooks, paused } = result;
+  const { database, logId, lastSequence, events, nodeRecords, webhooks, keyedEntries, counters, paused } =
+    result;
   if (options.json === true) {
     const counts = { last_sequence: lastSequence, events, node_records: nodeRecords, webhooks };
-    terminal.out(jsonDocument({ site, database, log_id: logId, ...counts, paused }));
+    const keyed = { keyed_entries: keyedEntries, counters };
+    terminal.out(jsonDocument({ site, database, log_id: logId, ...counts, ...keyed, paused }));
     return;
   }
   terminal.out(
     `Imported site ${site} into ${database}.\n` +
       `  events:        ${events}, up to number ${lastSequence} of log ${logId}\n` +
       `  node records:  ${nodeRecords}\n` +
+      `  keyed entries: ${keyedEntries}\n` +
+      `  counters:      ${counters}\n` +
       `  webhooks:      ${webhooks}\n` +
       `  paused:        ${paused ? 'yes' : 'no'}\n` +
       'Start the provisioners with cluster.url set. Do not start one on this data directory without it.\n',

@@ -9,8 +9,10 @@ import { setTimeout } from 'node:timers/promises';
 import { afterEach, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { DatabaseUnavailableError } from '../../services/provisioner/store/database-health.js';
 import { Database } from '../../services/provisioner/store/postgres/database.js';
+import { PostgresKeyedStore } from '../../services/provisioner/store/postgres/postgres-keyed.js';
 import { Secret } from '../../shared/trust/secret.js';
 import { listenAnywhere } from '../support/e2e/listen.js';
+import { claim } from '../support/keyed-store-suite.js';
 import { openTestDatabase, sharedPostgres } from '../support/postgres/fixture.js';
 import { temporaryDirectory } from '../support/temporary-directory.js';
 
@@ -129,6 +131,10 @@ it('works through PgBouncer in session mode', async ({ skip }) => {
   const pooled = `postgres://slipway:${password}@/test1?host=${folder}&port=6432`;
   await expect.poll(() => connect(pooled)).toBe('plain');
   expect(await (await pool(pooled)).query('show statement_timeout')).toEqual([{ statement_timeout: '30s' }]);
+  const keyed = await PostgresKeyedStore.open(await pool(pooled));
+  onTestFinished(() => keyed.close());
+  expect(await keyed.put('s', 'k', 1, claim(0))).toEqual({ status: 'EXHAUSTED' });
+  expect(await keyed.put('s', 'k', 1, claim(1))).toMatchObject({ status: 'OK' });
   expect(await connect(pooled.replace(password, 'wrong'))).toContain('check the user and password');
   expect(await connect(pooled.replace('test1', 'absent'))).toMatch(/no such database|authentication/);
 });

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { inspect } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
 import { DatabaseError } from '../../services/provisioner/store/postgres/database.js';
-import { migrations } from '../../services/provisioner/store/postgres/migrations.js';
+import { compatibleVersion, migrations } from '../../services/provisioner/store/postgres/migrations.js';
 import { openDatabase } from '../../services/provisioner/store/postgres/open-database.js';
 import { Secret } from '../../shared/trust/secret.js';
 import { openTestDatabase, sharedPostgres } from '../support/postgres/fixture.js';
@@ -18,7 +18,7 @@ test('creates the schema once when several members start together', async () => 
   const members = await Promise.all(Array.from({ length: 5 }, () => openTestDatabase(url)));
   for (const db of members) {
     expect(await db.query(`select version from ${db.schema}.schema_version`)).toEqual([
-      { version: migrations.length },
+      { version: compatibleVersion },
     ]);
   }
 });
@@ -26,10 +26,10 @@ test('creates the schema once when several members start together', async () => 
 test('applies only new migrations, and then refuses an older release for that site alone', async () => {
   const { url } = await postgres().createDatabase();
   await openTestDatabase(url);
-  const newer = await openDatabase(new Secret(url), 'default', [
-    ...migrations,
-    ['create table added (n int)'],
-  ]);
+  const newer = await openDatabase(new Secret(url), 'default', {
+    excludeReleased: true,
+    steps: [...migrations, ['create table added (n int)']],
+  });
   onTestFinished(() => newer.close());
   expect(await newer.query(`select from ${newer.schema}.added`)).toEqual([]);
   await expect(openTestDatabase(url)).rejects.toMatchObject({

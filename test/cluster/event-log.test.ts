@@ -29,7 +29,13 @@ async function open(url: string, options: Parameters<typeof openTestStores>[0] =
 
 /** Opens the storage without a log on top, so that nothing polls it. */
 async function openStorage(url: string, synchronousFailover = false) {
-  const options = { site: 'lab', instance: 'test', log: silentLogger(), seen: undefined };
+  const options = {
+    site: 'lab',
+    instance: 'test',
+    log: silentLogger(),
+    seen: undefined,
+    excludeReleased: false,
+  };
   const storage = await openPostgres({ ...memberAt(url, { synchronousFailover }), ...options });
   onTestFinished(() => storage.close());
   return storage.log;

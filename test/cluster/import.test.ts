@@ -8,6 +8,7 @@ import { expect, it } from 'vitest';
 import { allPartitions, partitionOf } from '../../services/provisioner/model/partition.js';
 import { EventType } from '../../shared/gen/slipway/provisioner/v1/events.js';
 import { slipway } from '../support/fakes/fake-terminal.js';
+import { absent, awkwardValue, claim, stored } from '../support/keyed-store-suite.js';
 import { nodeRecord } from '../support/node-records.js';
 import { memberAt, sharedPostgres } from '../support/postgres/fixture.js';
 import { follow, startMember } from '../support/postgres/members.js';
@@ -69,6 +70,49 @@ it('copies events byte for byte, with gaps, retention, node records and their po
   const { events, records, pause } = await openTestStores({ member: memberAt(url) });
   expect([await events.read(0, 10_000), await records.load(allPartitions)]).toEqual(expected);
   expect([events.logId, await pause.load()]).toEqual([position.logId, undefined]);
+});
+
+async function keyedDataDir(): Promise<{ dataDir: string; version: string }> {
+  const dataDir = temporaryDirectory();
+  const source = await openTestStores({ dataDir });
+  await commit(source.events, ['a']);
+  const version = await stored(source.keyed.put('s', 'k', awkwardValue, claim(5)));
+  await Promise.all(times(600).map((_, index) => source.keyed.put('other', `n${index}`, index, absent)));
+  await source.close();
+  return { dataDir, version };
+}
+
+it('copies keyed entries with their versions, and counters, completely or not at all', async () => {
+  const { name, url } = await postgres().createDatabase();
+  const { dataDir, version } = await keyedDataDir();
+  await (await openTestStores({ member: memberAt(url) })).close();
+  await postgres().sql(name, 'alter table slipway_lab.counters add constraint broken check (false)');
+  expect((await runImport(url, dataDir)).err).toContain('did not finish');
+  await postgres().sql(name, 'alter table slipway_lab.counters drop constraint broken');
+  expect(JSON.parse((await runImport(url, dataDir)).out)).toMatchObject({ keyed_entries: 601, counters: 1 });
+  const { keyed } = await openTestStores({ member: memberAt(url) });
+  expect(await keyed.load('s', [partitionOf('k')])).toEqual([{ key: 'k', value: awkwardValue, version }]);
+  expect([await keyed.count('other'), await keyed.used('token')]).toEqual([600, 1]);
+});
+
+it('refuses a database that has a keyed entry, or only a counter', async () => {
+  const { url } = await postgres().createDatabase();
+  const { keyed } = await openTestStores({ member: memberAt(url) });
+  const version = await stored(keyed.put('s', 'k', 1, absent));
+  expect((await runImport(url, releasedDataDir())).err).toContain('already has keyed entries');
+  await keyed.delete('s', 'k', await stored(keyed.put('s', 'k', 1, { ...claim(1), ifVersion: version })));
+  expect((await runImport(url, releasedDataDir())).err).toContain('already has keyed entries');
+});
+
+it('warns about a keyed journal only if the keyed store in the database is empty', async () => {
+  const { name, url } = await postgres().createDatabase();
+  const { dataDir } = await keyedDataDir();
+  await runImport(url, dataDir);
+  const warning = expect.objectContaining({ event: 'event_log_not_imported' });
+  expect((await startMember(url, 'a', { data_dir: dataDir })).site.lines).not.toContainEqual(warning);
+  await postgres().sql(name, 'truncate slipway_lab.keyed, slipway_lab.counters');
+  const other = await keyedDataDir();
+  expect((await startMember(url, 'b', { data_dir: other.dataDir })).site.lines).toContainEqual(warning);
 });
 
 it('gives the embedded log a new ID if it is used again after the cluster has continued it', async () => {

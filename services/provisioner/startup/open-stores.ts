@@ -10,7 +10,9 @@ import { SharedEventLog } from '../events/log/shared-event-log.js';
 import { SilentMemberGaps } from '../events/log/shared-gaps.js';
 import type { MemberConfig } from '../settings/cluster.js';
 import type { DatabaseHealth } from '../store/database-health.js';
+import type { KeyedStore } from '../store/keyed-store.js';
 import { HighWaterMarkWriter, readHighWaterMark } from '../store/local/high-water-mark.js';
+import { hasKeyedJournal, openKeyedJournal } from '../store/local/keyed-journal.js';
 import { hasEmbeddedLog, openStore } from '../store/local/open.js';
 import { LocalOwnershipStore } from '../store/local/ownership.js';
 import { PauseFile } from '../store/local/pause-file.js';
@@ -32,6 +34,7 @@ export interface Stores {
   /** Undefined if the stores need no server. */
   readonly database?: DatabaseHealth;
   readonly records: NodeRecordStore;
+  readonly keyed: KeyedStore;
   readonly ownership: OwnershipStore;
   readonly webhooks: WebhookStore;
   /** Writes buffered events and closes all stores. */
@@ -58,7 +61,8 @@ async function openEmbedded(config: StoreConfig, context: StoreContext): Promise
   const { data_dir: dataDir, site } = config;
   const { clock, log } = context;
   const store = await openStore({ dataDir, site, clock, log });
-  const records = await openRecordJournal(dataDir, log).catch(async (error: unknown) => {
+  const journals = Promise.all([openRecordJournal(dataDir, log), openKeyedJournal(dataDir, log)]);
+  const [records, keyed] = await journals.catch(async (error: unknown) => {
     await store.close();
     throw error;
   });
@@ -69,8 +73,11 @@ async function openEmbedded(config: StoreConfig, context: StoreContext): Promise
     pause: new PauseFile(dataDir),
     ownership: new LocalOwnershipStore(clock),
     records,
+    keyed,
     webhooks: new WebhookFile(dataDir),
     close: async () => {
+      // Closing the event log releases the lock on data_dir.
+      await keyed.close();
       await events.close();
       await highWaterMark.close();
       await records.close();
@@ -82,15 +89,21 @@ async function openShared(config: StoreConfig, member: MemberConfig, context: St
   const { data_dir: dataDir, site } = config;
   const { clock, log, instance } = context;
   const seen = await readHighWaterMark(dataDir);
-  const postgres = await openPostgres({ ...member, site, instance, log, seen });
+  const postgres = await openPostgres({ ...member, site, instance, log, seen, excludeReleased: false });
   const gaps = new SilentMemberGaps(postgres.log, clock, log);
   const ownership = await PostgresOwnershipStore.open(postgres.database, member.leaseMs, (silent) =>
     gaps.record(silent),
   );
-  if (postgres.log.head.last === 0 && hasEmbeddedLog(dataDir)) {
+  const lacksLog = postgres.log.head.last === 0 && hasEmbeddedLog(dataDir);
+  const lacksKeyed = postgres.wasKeyedEmpty && hasKeyedJournal(dataDir);
+  if (lacksLog || lacksKeyed) {
+    const missing = [
+      ...(lacksLog ? ['event log, node records and pause'] : []),
+      ...(lacksKeyed ? ['keyed entries'] : []),
+    ];
     log.warn(
       { event: 'event_log_not_imported', data_dir: dataDir },
-      'the cluster starts without the event log, node records and pause in data_dir; to keep them, see "slipway cluster import"',
+      `the cluster starts without the ${missing.join(' and the ')} in data_dir; to keep them, see "slipway cluster import"`,
     );
   }
   const events = new SharedEventLog({ store: postgres.log, ...eventLogOptions(config, context) });
@@ -111,6 +124,7 @@ async function openShared(config: StoreConfig, member: MemberConfig, context: St
     events,
     pause,
     records: postgres.records,
+    keyed: postgres.keyed,
     ownership,
     webhooks: new PostgresWebhookStore(postgres.database),
     database: events.health,

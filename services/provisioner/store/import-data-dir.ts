@@ -3,6 +3,7 @@
 import { StartError } from '../../../shared/process/start-error.js';
 import type { Secret } from '../../../shared/trust/secret.js';
 import { allPartitions } from '../model/partition.js';
+import { openKeyedJournal } from './local/keyed-journal.js';
 import { type OpenOptions, openExistingStore } from './local/open.js';
 import { PauseFile } from './local/pause-file.js';
 import { openRecordJournal } from './local/record-journal.js';
@@ -19,6 +20,8 @@ export interface ImportResult {
   readonly events: number;
   readonly nodeRecords: number;
   readonly webhooks: number;
+  readonly keyedEntries: number;
+  readonly counters: number;
   readonly paused: boolean;
 }
 
@@ -32,8 +35,9 @@ export async function importDataDir(url: Secret, options: OpenOptions): Promise<
     const records = await journal.load(allPartitions).finally(() => journal.close());
     const pause = await new PauseFile(dataDir).load();
     const webhooks = await new WebhookFile(dataDir).list();
+    const keyed = (await openKeyedJournal(dataDir, options.log)).contents();
     const database = await openDatabase(url, site);
-    const events = await importInto(database, { log, records, pause, webhooks }).finally(() =>
+    const events = await importInto(database, { log, records, pause, webhooks, keyed }).finally(() =>
       database.close(),
     );
     return {
@@ -43,6 +47,8 @@ export async function importDataDir(url: Secret, options: OpenOptions): Promise<
       events,
       nodeRecords: records.records.length,
       webhooks: webhooks.size,
+      keyedEntries: keyed.rows.length,
+      counters: keyed.counters.length,
       paused: pause !== undefined,
     };
   } catch (error) {

@@ -59,7 +59,7 @@ export function leakedFiles(stack: Stack, machines: readonly Machine[], temporar
 
 /** The provisioner's persistent files, by folder. */
 const persistentFiles: Readonly<Record<string, readonly string[]>> = {
-  'provisioner-data': ['paused.json', 'lock', 'events', 'events.head', 'nodes.journal'],
+  'provisioner-data': ['paused.json', 'lock', 'events', 'events.head', 'nodes.journal', 'keyed.journal'],
   'provisioner-data/events': ['data.mdb', 'lock.mdb'],
 };
 

@@ -19,7 +19,7 @@ export async function prepareDataDir(folder: string): Promise<void> {
 }
 
 /** The embedded stores cannot start without these files. An earlier start as root leaves them inaccessible. */
-const embeddedFiles = ['events/data.mdb', 'events/lock.mdb', 'nodes.journal'];
+const embeddedFiles = ['events/data.mdb', 'events/lock.mdb', 'nodes.journal', 'keyed.journal'];
 
 /** Returns why a start would fail to write to the folder or the embedded stores, without creating anything. */
 export function findDataDirProblem(

@@ -1,13 +1,15 @@
-// Copies an event log, node records, webhook cursors and a pause into an empty PostgreSQL schema, in one transaction.
+// Copies a single provisioner's stores into an empty PostgreSQL schema, in one transaction.
 
 import { StartError } from '../../../../shared/process/start-error.js';
 import type { WebhookCursor } from '../../model/webhook.js';
+import type { KeyedContents } from '../keyed-rows.js';
 import type { LogStore } from '../log-store.js';
 import type { LoadedRecords } from '../node-record-store.js';
 import type { PauseRecord } from '../pause-store.js';
 import { lastOf } from '../record.js';
 import type { Database, Queryable } from './database.js';
 import { toColumns, withoutNumber } from './event-rows.js';
+import { hasKeyedData, insertKeyed } from './postgres-keyed.js';
 import { savePause } from './postgres-pause.js';
 import { writeRecords } from './postgres-records.js';
 import { PostgresWebhookStore } from './postgres-webhooks.js';
@@ -17,6 +19,7 @@ export interface ImportSource {
   readonly records: LoadedRecords;
   readonly pause: PauseRecord | undefined;
   readonly webhooks: ReadonlyMap<string, WebhookCursor>;
+  readonly keyed: KeyedContents;
 }
 
 const eventsPerStatement = 2_000;
@@ -35,6 +38,7 @@ export async function importInto(database: Database, source: ImportSource): Prom
       const events = await copyLog(transaction, source.log);
       await copyRecords(transaction, source.records);
       await copyWebhooks(transaction, source.webhooks);
+      await insertKeyed(transaction, source.keyed);
       if (source.pause !== undefined) await savePause(transaction, source.pause);
       return events;
     });
@@ -59,6 +63,11 @@ async function lockEmpty(transaction: Queryable, address: string): Promise<void>
   }
   if (found.live !== null)
     throw new StartError(`the cluster has running members: ${found.live}; stop them first`);
+  if (await hasKeyedData(transaction)) {
+    throw new StartError(
+      `the schema ${schema} at ${address} already has keyed entries or counters; import into an empty database`,
+    );
+  }
   // Members that were killed may still hold partitions, which would exclude their records from the import.
   await transaction.query(`delete from ${schema}.partitions`);
   // They would also cause a gap in the imported log.

@@ -25,4 +25,9 @@ export const migrations: readonly (readonly string[])[] = [
        cursor json not null
      )`,
   ],
+  // Version 2 changes no table. It keeps out the releases that would ignore the keyed store.
+  [],
 ];
+
+/** The version that releases without the keyed store accept. */
+export const compatibleVersion = 1;

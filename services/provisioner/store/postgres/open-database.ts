@@ -4,23 +4,34 @@ import { StartError } from '../../../../shared/process/start-error.js';
 import type { Secret } from '../../../../shared/trust/secret.js';
 import { DatabaseUnavailableError } from '../database-health.js';
 import { Database, DatabaseError, type Queryable } from './database.js';
-import { migrations } from './migrations.js';
+import { createKeyedTables } from './keyed-schema.js';
+import { compatibleVersion, migrations } from './migrations.js';
 
 const minServerVersion = 150_000;
 /** Long enough to wait for another member's migration. */
 const migrationLimits = { connections: 1, timeoutMs: 30_000 };
+
+export interface SchemaOptions {
+  /** Raises the schema version, so that releases without the keyed store refuse to start. It is never lowered. */
+  readonly excludeReleased: boolean;
+  readonly steps?: typeof migrations;
+}
 
 /**
  * Opens the site's database with an up-to-date schema. Several processes may call this at once.
  *
  * @throws StartError if the server is unreachable or unsuitable, or the schema is too new
  */
-export async function openDatabase(url: Secret, site: string, steps = migrations): Promise<Database> {
+export async function openDatabase(
+  url: Secret,
+  site: string,
+  options: SchemaOptions = { excludeReleased: false },
+): Promise<Database> {
   const database = await Database.create(url, site);
   const migrator = await database.separatePool(migrationLimits);
   try {
     await checkServer(database);
-    await migrator.transaction((transaction) => migrate(transaction, steps));
+    await migrator.transaction((transaction) => migrate(transaction, options));
     return database;
   } catch (error) {
     await database.close();
@@ -69,7 +80,8 @@ async function checkServer(database: Database): Promise<void> {
   }
 }
 
-async function migrate(transaction: Queryable, steps: typeof migrations): Promise<void> {
+async function migrate(transaction: Queryable, options: SchemaOptions): Promise<void> {
+  const { excludeReleased, steps = migrations } = options;
   const { schema } = transaction;
   await transaction.query('select pg_advisory_xact_lock(hashtextextended($1, 0))', [schema]);
   const version = await versionOf(transaction);
@@ -78,10 +90,11 @@ async function migrate(transaction: Queryable, steps: typeof migrations): Promis
       `the database schema ${schema} has version ${version}, but this release supports only up to ${steps.length}; upgrade Slipway`,
     );
   }
-  if (version === steps.length) return;
+  const target = excludeReleased ? steps.length : compatibleVersion;
   await transaction.query(`set local search_path = ${schema}`);
-  for (const statement of steps.slice(version).flat()) await transaction.query(statement);
-  await transaction.query('update schema_version set version = $1', [steps.length]);
+  for (const statement of steps.slice(version, target).flat()) await transaction.query(statement);
+  if (version < target) await transaction.query('update schema_version set version = $1', [target]);
+  await createKeyedTables(transaction);
 }
 
 /** Creates only what is missing, because IF NOT EXISTS needs the CREATE privilege even if the object exists. */

@@ -13,7 +13,7 @@ import type {
 import type { Database, Queryable } from './database.js';
 
 /** Keeps each statement far below the timeout, whatever the size of the fleet. */
-const perStatement = { records: 2_000, partitions: 16 } as const;
+export const perStatement = { records: 2_000, partitions: 16 } as const;
 
 export class PostgresRecordStore implements NodeRecordStore {
   readonly #database: Database;
@@ -156,7 +156,8 @@ function toSql(filter: NodeFilter, leading: readonly unknown[]): { condition: st
   return { condition: present.join(' and ') || 'true', values };
 }
 
-function chunks<T>(items: readonly T[], size: number): T[][] {
+/** Splits the items into groups of at most `size`. */
+export function chunks<T>(items: readonly T[], size: number): T[][] {
   return Array.from({ length: Math.ceil(items.length / size) }, (_, index) =>
     items.slice(index * size, (index + 1) * size),
   );

@@ -1,0 +1,108 @@
+// Stores the keyed store in data_dir/keyed.journal, with one line for each transaction. Nothing can rebuild this data,
+// so a damaged file prevents start-up.
+
+import { existsSync, statSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { messageOf } from '../../../../shared/errors.js';
+import { StartError } from '../../../../shared/process/start-error.js';
+import type { Logger } from '../../../../shared/telemetry/logger.js';
+import { StoreError } from '../log-store.js';
+import { describeWriteError } from './disk.js';
+import { JournalFile } from './journal-file.js';
+import { type KeyedChange, MemoryKeyedStore } from './memory-keyed-store.js';
+
+type Entry = { readonly format: number } | KeyedChange;
+
+const fileName = 'keyed.journal';
+const format = 1;
+/** A small file is not worth compacting. */
+const minObsoleteBytes = 256 * 1_024;
+
+/**
+ * Opens the journal, which the first write creates. The caller must hold the lock on data_dir.
+ *
+ * @throws StartError if the file cannot be read, is damaged or has a later format
+ */
+export async function openKeyedJournal(
+  dataDir: string,
+  log: Pick<Logger, 'warn'>,
+): Promise<MemoryKeyedStore> {
+  const path = join(dataDir, fileName);
+  const journal = new KeyedJournal(path);
+  await journal.read(log).catch((error: unknown) => {
+    if (error instanceof StartError) throw error;
+    const advice = 'fix the file, or restore it from a backup';
+    throw new StartError(`cannot read ${path}: ${messageOf(error)}; ${advice}`, { cause: error });
+  });
+  return journal;
+}
+
+/** Returns true if `dataDir` has a journal, in whatever condition. */
+export function hasKeyedJournal(dataDir: string): boolean {
+  return existsSync(join(dataDir, fileName));
+}
+
+class KeyedJournal extends MemoryKeyedStore {
+  readonly #file: JournalFile<Entry>;
+  /** An estimate of the space that compaction would free. */
+  #obsoleteBytes = 0;
+
+  constructor(path: string) {
+    super();
+    this.#file = new JournalFile(path);
+  }
+
+  async read(log: Pick<Logger, 'warn'>): Promise<void> {
+    const { path } = this.#file;
+    const damaged = (line: number) =>
+      new StartError(
+        `line ${line} of ${path} is damaged; restore the file from a backup, or remove ${line === 1 ? 'the file and lose all its entries' : 'the line and lose the write that it records'}`,
+      );
+    await this.#file.read((entry, line) => {
+      if (entry === undefined || 'format' in entry !== (line === 1)) throw damaged(line);
+      if (!('format' in entry)) this.apply(entry);
+      else if (entry.format !== format) {
+        throw new StartError(
+          `line 1 of ${path} has format ${entry.format}, but this version reads format ${format}; upgrade Slipway`,
+        );
+      }
+    });
+    if (!existsSync(path)) return;
+    // The file is created by a rename, so a crash cannot leave it without a complete line.
+    if (this.#file.lines === 0) throw damaged(1);
+    if (statSync(path).size === this.#file.bytes) return;
+    log.warn(
+      { event: 'keyed_journal_torn', path, line: this.#file.lines + 1 },
+      'dropped the incomplete last line of the keyed store, which a crash during a write can leave',
+    );
+  }
+
+  protected override apply(change: KeyedChange) {
+    const previous = super.apply(change);
+    if (previous !== undefined) this.#obsoleteBytes += Buffer.byteLength(JSON.stringify({ entry: previous }));
+    return previous;
+  }
+
+  protected override async persist(changes: readonly KeyedChange[]): Promise<void> {
+    const file = this.#file;
+    try {
+      if (file.needsRewrite || this.#obsoleteBytes > Math.max(file.bytes / 2, minObsoleteBytes))
+        await this.#compact();
+      await file.append(changes);
+    } catch (cause) {
+      const why = describeWriteError(dirname(file.path), cause);
+      throw new StoreError(`cannot write ${file.path}: ${why}`, { cause });
+    }
+  }
+
+  /** A disk without room for a second copy can still take appends, so a failure only postpones compaction. */
+  async #compact(): Promise<void> {
+    const { rows, counters } = this.contents();
+    this.#obsoleteBytes = 0;
+    await this.#file
+      .rewrite([{ format }, ...rows.map((entry) => ({ entry })), ...counters.map((counter) => ({ counter }))])
+      .catch((error: unknown) => {
+        if (this.#file.needsRewrite) throw error;
+      });
+  }
+}
