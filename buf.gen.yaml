@@ -27,6 +27,7 @@ plugins:
     strategy: all
     types:
       - slipway.provisioner.v1.ProvisionerService
+      - slipway.provisioner.v1.IdentityService
       - slipway.provisioner.v1.FleetService
       - slipway.provisioner.v1.ProvisioningEventService
       - slipway.provisioner.v1.WebhookService

@@ -114,6 +114,11 @@ export const commandTable: readonly CommandGroup[] = [
         async () => (await import('./control/hosts.js')).defineRelease,
       ),
       entry(
+        'identity',
+        'Approve, list, retire and forget the machines behind names',
+        async () => (await import('./identity/command.js')).defineIdentity,
+      ),
+      entry(
         'discover',
         'Run a discovery cycle now',
         async () => (await import('./nodes/commands.js')).defineDiscover,

@@ -3,6 +3,7 @@
 import type { ListRefusalsResponse } from '../shared/gen/readable/slipway/discovery/v1/refusals.js';
 import type * as events from '../shared/gen/readable/slipway/provisioner/v1/events.js';
 import type * as fleet from '../shared/gen/readable/slipway/provisioner/v1/fleet.js';
+import type * as identity from '../shared/gen/readable/slipway/provisioner/v1/identity.js';
 import type * as provisioner from '../shared/gen/readable/slipway/provisioner/v1/provisioner.js';
 import type * as webhooks from '../shared/gen/readable/slipway/provisioner/v1/webhooks.js';
 import type { Position, PositionStore } from './position.js';
@@ -36,6 +37,7 @@ type Filter<T> = { readonly [Key in keyof T]?: Readonly<T[Key]> | undefined };
 export type EventFilter = Filter<events.EventFilter>;
 export type NodeFilter = Filter<fleet.NodeFilter>;
 export type HostFilter = Filter<Pick<provisioner.ListHostsRequest, 'states' | 'identityPrefix'>>;
+export type IdentityFilter = Filter<Pick<identity.ListIdentitiesRequest, 'match' | 'token'>>;
 
 type CamelCase<Name extends string> = Name extends `${infer First}_${infer Rest}`
   ? `${Lowercase<First>}${Capitalize<CamelCase<Rest>>}`
@@ -106,6 +108,10 @@ export interface Client {
   host(identity: string): Promise<provisioner.GetHostResponse>;
   /** Returns up to 1,000 refusals of the last hour, of one node or of all. */
   refusals(identity?: string): Promise<ListRefusalsResponse>;
+  /** Lists the bound and the retired names, ordered by identity. */
+  identities(filter?: IdentityFilter): AsyncGenerator<identity.Binding, void, undefined>;
+  /** Returns up to 1,000 machines that an approval would admit. */
+  pending(): Promise<identity.ListPendingMachinesResponse>;
   /** Returns the state and the lag of each webhook. */
   webhooks(): Promise<webhooks.ListWebhooksResponse>;
 
@@ -125,6 +131,19 @@ export interface Client {
   shutdown(identity: string, options?: NodeCallOptions): Promise<fleet.ShutdownNodeResponse>;
   /** Stops tracking a host, so that its next sighting admits it again. */
   release(identity: string): Promise<provisioner.ReleaseHostResponse>;
+  /** Binds a name to a node key. The fingerprint is needed unless the name is unbound and one machine claims it. */
+  approve(identity: string, fingerprint?: string): Promise<identity.ApproveIdentityResponse>;
+  /** Refuses every machine under the name, until it is forgotten. */
+  retire(identity: string): Promise<identity.RetireIdentityResponse>;
+  /** Deletes the name's binding or retirement, and its record. */
+  forget(identity: string): Promise<identity.ForgetIdentityResponse>;
+  /** Lets one new key with a valid token replace the bound one. `forMs` defaults to an hour, and 0 closes the window. */
+  allowRebind(
+    identity: string,
+    options?: { readonly forMs?: number | undefined },
+  ): Promise<identity.AllowRebindResponse>;
+  /** Lets new nodes enrol again after a restore or a failover. */
+  openEnrolment(): Promise<identity.OpenEnrolmentResponse>;
   /** Dry-runs the helper on a host's last input, or on the given JSON text. */
   testHelper(
     input: { readonly identity: string } | { readonly inputJson: string },

@@ -3,6 +3,7 @@
 import { maxTimerMs } from '../shared/async/clock.js';
 import { suggestion } from '../shared/config/nearest.js';
 import type { ListNodeRecordsResponse } from '../shared/gen/readable/slipway/provisioner/v1/fleet.js';
+import type { ListIdentitiesResponse } from '../shared/gen/readable/slipway/provisioner/v1/identity.js';
 import type { ListHostsResponse } from '../shared/gen/readable/slipway/provisioner/v1/provisioner.js';
 import { RefusalServiceService } from '../shared/gen/slipway/discovery/v1/refusals.js';
 import { ProvisioningEventServiceService as eventLog } from '../shared/gen/slipway/provisioner/v1/events.js';
@@ -12,10 +13,12 @@ import {
   NodeState,
 } from '../shared/gen/slipway/provisioner/v1/fleet.js';
 import { HostState } from '../shared/gen/slipway/provisioner/v1/host.js';
+import { IdentityServiceService as identities } from '../shared/gen/slipway/provisioner/v1/identity.js';
 import { ProvisionerServiceService as provisioner } from '../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { WebhookServiceService as webhooks } from '../shared/gen/slipway/provisioner/v1/webhooks.js';
 import { describeCallFailure } from '../shared/grpc/client/describe-failure.js';
 import { RpcError, statusName } from '../shared/grpc/errors.js';
+import { toDuration } from '../shared/grpc/time.js';
 import type { Client, ConnectOptions } from './api.js';
 import { readableItem, subscribe, wireEventFilter } from './events.js';
 import { pageSize, pagesOf } from './pages.js';
@@ -42,6 +45,7 @@ const optionNames = {
   ],
   events: ['filter', 'position', 'start', 'signal', 'onDisconnect', 'onReconnect'],
   listEvents: ['filter', 'newestFirst'],
+  allowRebind: ['forMs'],
 } as const;
 
 /**
@@ -137,6 +141,29 @@ export function connect(options: ConnectOptions = {}): Client {
       );
       for await (const { hosts } of pages) yield* hosts;
     },
+    async *identities(filter = {}) {
+      const request = { pageSize, ...wireFilter(filter, { match: '', token: '' }, {}) };
+      const pages = pagesOf<ListIdentitiesResponse>((pageToken) =>
+        call(identities.listIdentities, { ...request, pageToken }),
+      );
+      for await (const { bindings } of pages) yield* bindings;
+    },
+    pending: () => call(identities.listPendingMachines, {}),
+    approve: (identity, nodeKey = '') =>
+      call(identities.approveIdentity, { identity, nodeKey, unverified: false }),
+    retire: (identity) => call(identities.retireIdentity, { identity }),
+    forget: (identity) => call(identities.forgetIdentity, { identity }, slow),
+    async allowRebind(identity, given = {}) {
+      checkOptions('allowRebind', given);
+      const { forMs } = given;
+      if (forMs !== undefined && !(Number.isFinite(forMs) && forMs >= 0))
+        throw new SettingsError('forMs must be a number of 0 or more');
+      return await call(identities.allowRebind, {
+        identity,
+        duration: forMs === undefined ? undefined : toDuration(forMs),
+      });
+    },
+    openEnrolment: () => call(identities.openEnrolment, {}),
     status: () => call(provisioner.getStatus, {}),
     totals: async (filter) => call(fleet.getFleetTotals, { filter: nodeFilter(filter) }),
     host: (identity) => call(provisioner.getHost, { identity }),

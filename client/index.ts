@@ -1,9 +1,14 @@
 // The entry point of `import ... from 'slipway'`.
 
 export type { ListRefusalsResponse } from '../shared/gen/readable/slipway/discovery/v1/refusals.js';
-export type { EventType, GapReason } from '../shared/gen/readable/slipway/provisioner/v1/events.js';
+export type {
+  BindingChange,
+  EventType,
+  GapReason,
+} from '../shared/gen/readable/slipway/provisioner/v1/events.js';
 export type * from '../shared/gen/readable/slipway/provisioner/v1/fleet.js';
 export type * from '../shared/gen/readable/slipway/provisioner/v1/host.js';
+export type * from '../shared/gen/readable/slipway/provisioner/v1/identity.js';
 export type * from '../shared/gen/readable/slipway/provisioner/v1/provisioner.js';
 export type * from '../shared/gen/readable/slipway/provisioner/v1/webhooks.js';
 export type {
@@ -14,6 +19,7 @@ export type {
   EventsOptions,
   GapEvent,
   HostFilter,
+  IdentityFilter,
   NodeCallOptions,
   NodeFilter,
   SlipwayEvent,

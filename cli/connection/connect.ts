@@ -5,6 +5,7 @@ import { NodeDiscoveryServiceService } from '../../shared/gen/slipway/discovery/
 import { RefusalServiceService } from '../../shared/gen/slipway/discovery/v1/refusals.js';
 import { ProvisioningEventServiceService } from '../../shared/gen/slipway/provisioner/v1/events.js';
 import { FleetServiceService } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
+import { IdentityServiceService } from '../../shared/gen/slipway/provisioner/v1/identity.js';
 import { ProvisionerServiceService } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { WebhookServiceService } from '../../shared/gen/slipway/provisioner/v1/webhooks.js';
 import { RpcError } from '../../shared/grpc/errors.js';
@@ -27,6 +28,7 @@ export const withProvisioner = connector(ProvisionerServiceService, 'provisioner
 export const withFleet = connector(FleetServiceService, 'provisioner');
 export const withEvents = connector(ProvisioningEventServiceService, 'provisioner');
 export const withWebhooks = connector(WebhookServiceService, 'provisioner');
+export const withIdentities = connector(IdentityServiceService, 'provisioner');
 export const withDiscovery = connector(NodeDiscoveryServiceService, 'discovery');
 export const withRefusals = {
   provisioner: connector(RefusalServiceService, 'provisioner'),

@@ -1,6 +1,7 @@
 // Formats the details column of an event.
 
 import {
+  BindingChange,
   type Event,
   type HostQueued,
   OperatorAction,
@@ -81,6 +82,14 @@ export function describeEvent({ details }: Event, view: View): string {
       const { by, webhook, eventId } = details.value;
       return `event ${printable(eventId)} of webhook ${printable(webhook)} skipped by ${printable(by)}`;
     }
+    case 'bindingChanged': {
+      const { change, nodeKey, previousNodeKey, by } = details.value;
+      const verb = enumName(BindingChange, change).toLowerCase().replace('_', ' ');
+      const keys = [nodeKey, previousNodeKey && `was ${previousNodeKey}`].filter((part) => part !== '');
+      return `${verb}${by === '' ? '' : ` by ${printable(by)}`}${colon(keys.join(', '))}`;
+    }
+    case 'enrolmentOpened':
+      return `by ${printable(details.value.by)}`;
     case 'paused':
     case 'resumed': {
       const { by, message } = details.value;

@@ -71,6 +71,7 @@ export function eventStyle({ type, details }: Event): Style | undefined {
     case EventType.STEP_FAILED:
     case EventType.OPERATOR_COMMAND:
     case EventType.WEBHOOK_SKIPPED:
+    case EventType.ENROLMENT_OPENED:
     case EventType.PAUSED:
     case EventType.RESUMED:
       return 'busy';

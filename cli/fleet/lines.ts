@@ -74,7 +74,9 @@ export function totalsLines(totals: GetFleetTotalsResponse, view: View): string[
 /** Reconciles the counts by reason with the failed nodes: a node keeps its reason while it is retried. May be empty. */
 export function retryNote({ states, reasons }: GetFleetTotalsResponse): string {
   const failed = states.find(({ state }) => state === NodeState.FAILED)?.count ?? 0;
-  const retried = reasons.reduce((sum, each) => sum + each.count, 0) - failed;
+  const retried =
+    reasons.filter(({ reason }) => reason !== 'NODE_RETIRED').reduce((sum, each) => sum + each.count, 0) -
+    failed;
   return retried > 0 ? `${failed} failed and ${retried} being retried` : '';
 }
 

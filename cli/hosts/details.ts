@@ -14,6 +14,7 @@ import { describeRunMessage, outcomeName, styledRunStatus } from '../describe/ou
 import { styledState } from '../describe/states.js';
 import { describeWaitCause } from '../describe/wait-causes.js';
 import { shortMessage, styledNodeState } from '../fleet/lines.js';
+import { describeBinding } from '../identity/lines.js';
 import { count } from '../text/count.js';
 import { enumName } from '../text/enum-name.js';
 import { formatFields } from '../text/fields.js';
@@ -50,6 +51,7 @@ export function hostDetails(response: GetHostResponse, view: View): string[] {
         ['route', shown.address === '' ? '' : routeOf(shown.address)],
         ['boot', printable(shown.bootId)],
         ['version', printable(shown.version)],
+        ['node key', describeBinding(response.binding, view)],
         ['certificate', Buffer.from(shown.certificateSha256).toString('hex')],
         ['discovery', printable(shown.discovery)],
         ['owner', printable(shown.owner ?? '')],

@@ -46,6 +46,7 @@ export function headline(response: GetHostResponse, view: View): string {
 
 /** Returns false if something has changed the node's state since the run, such as an operator's command. */
 function explains({ outcome, confirmation, reason }: Run, record: NodeRecord): boolean {
+  if (record.reason === 'NODE_RETIRED') return false;
   if (confirmation === Confirmation.CONFIRMED) return record.state === NodeState.CONFIRMED;
   const hasFailed = confirmation === Confirmation.ACTIVATION_FAILED || reason !== '';
   if (hasFailed || confirmation === Confirmation.MISSED) return record.state === NodeState.FAILED;
@@ -65,6 +66,7 @@ function explains({ outcome, confirmation, reason }: Run, record: NodeRecord): b
 
 function describeRecord(record: NodeRecord, view: View): string {
   const { state, stateSince, reason } = record;
+  if (reason === 'NODE_RETIRED') return `is retired: ${shortMessage(record)}${atTime(stateSince, view)}`;
   const detail = [printable(reason), shortMessage(record)].filter((text) => text !== '');
   const since = stateSince === undefined ? '' : ` since ${formatClock(stateSince, view)}`;
   const summary =
@@ -101,6 +103,7 @@ function describeLastRun(host: Host, run: Run, view: View): string {
     case Outcome.UPGRADED:
       return `was upgraded${when}${detail}`;
     case Outcome.DEFERRED:
+      if (run.lastStep === Step.ENROL) return `is not enrolled yet${detail}`;
       return `was deferred by the ${run.lastStep === Step.HELPER ? 'helper' : 'node'}${when}${detail}`;
     case Outcome.SHUT_DOWN:
       return `was shut down by the helper${when}${detail}`;

@@ -11,6 +11,7 @@ import {
 import { routeOf } from '../../shared/model/route.js';
 import { stateName } from '../describe/states.js';
 import { describeWaitCause } from '../describe/wait-causes.js';
+import { describeBinding } from '../identity/lines.js';
 import { hostRefusalLines } from '../nodes/refusal-lines.js';
 import { count } from '../text/count.js';
 import { summariseLines } from '../text/multiline.js';
@@ -31,6 +32,9 @@ export function whyLines(response: GetHostResponse, view: View): string[] {
   const summary = [
     ...headlineLines(response, headlineRun, view),
     ...stateLines(host, waits, view),
+    ...(response.binding?.nodeKey
+      ? indented(`Node key: ${describeBinding(response.binding, view)}.`, 0, view.columns)
+      : []),
     ...hostRefusalLines(response, view),
     ...waitLines(waits, headlineRun, view),
   ];

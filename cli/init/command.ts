@@ -20,7 +20,7 @@ interface Options {
 
 const forceHelp = `
 --force overwrites the configuration files and the helper, and renews the certificates and the token. It keeps the CA,
-the signing key and the provisioning secret, so tokens that were issued earlier stay valid.
+the signing key and the provisioning secret, so tokens that were issued earlier stay valid. It also keeps node_keys.
 `;
 
 /** Adds the options and the action of `slipway init DIR`. */
@@ -86,7 +86,13 @@ function nextSteps(directory: string, network: SiteNetwork, connection: string):
   const path = (...names: string[]) => shellWord(join(directory, ...names));
   const otherMachines = network.isLoopback
     ? 'This site listens on loopback only. To provision other machines, create a site with a --host that they can reach.'
-    : `To provision another machine, boot an image that contains the agent package with ${path(sitePaths.userData)} as its user data.`;
+    : `To provision another machine, boot an image that contains the agent package with ${path(sitePaths.userData)} as its user data.
+That file has the site's unlimited token. For other machines, put a limited one in its place:
+
+  slipway token provisioning node.jwt --uses 1 --signing-key ${path(sitePaths.signingKey)} \\
+    --secret-file ${path(sitePaths.secret)} --ca ${path(sitePaths.certificates, 'ca.pem')}
+
+Once every agent has a node key, set node_keys to required in ${path(sitePaths.provisioner)}.`;
   return `Created a site in ${directory}. Its certificates are valid for ${validityDays} days, and its token for ${tokenValidityDays} days.
 
 Start the services, and an agent for this machine, each in its own terminal:

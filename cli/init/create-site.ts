@@ -3,6 +3,7 @@
 import { randomBytes, X509Certificate } from 'node:crypto';
 import { existsSync, lstatSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+import { readConfigFile } from '../../shared/config/config-file.js';
 import { maxFileBytes, readTextFileAsync } from '../../shared/files/text-file.js';
 import { pinOf } from '../../shared/trust/ca-pin.js';
 import { mintProvisioningToken } from '../../shared/trust/mint-provisioning-token.js';
@@ -75,7 +76,11 @@ export async function createSite({ directory, host, force, now }: SiteOptions): 
     { path: path('token'), text: token, isPrivate: true },
     { path: path('userData'), text: userData(network, token), isPrivate: true },
     { path: path('discovery'), text: discoveryYaml(network), isPrivate: false },
-    { path: path('provisioner'), text: provisionerYaml(network, resolve(directory)), isPrivate: false },
+    {
+      path: path('provisioner'),
+      text: provisionerYaml(network, resolve(directory), nodeKeysOf(path('provisioner'))),
+      isPrivate: false,
+    },
     { path: path('agent'), text: agentYaml(network), isPrivate: false },
     { path: path('helper'), text: helperScript, isPrivate: false, isProgram: true },
   ];
@@ -101,6 +106,17 @@ function refuseConflicts(directory: string, force: boolean): void {
     `${existing[0]} ${subject}. Nothing was changed. Choose another directory, or pass --force to replace ` +
       'everything except the CA, the signing key and the provisioning secret. Revoked tokens stay revoked.',
   );
+}
+
+/** An existing site keeps its setting: a change could lock its nodes out, or give their names away. */
+function nodeKeysOf(path: string): string {
+  try {
+    if (!existsSync(path)) return 'optional';
+    const { node_keys: mode = 'off' } = readConfigFile({ path, namedBy: undefined }).settings;
+    return mode === 'off' || mode === false ? 'off' : mode === 'required' ? mode : 'optional';
+  } catch {
+    return 'optional';
+  }
 }
 
 async function readIfExists(path: string): Promise<string | undefined> {

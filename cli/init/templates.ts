@@ -20,7 +20,7 @@ ${commonSettings('discovery', network)}`;
  *
  * @param directory the absolute path of the site
  */
-export function provisionerYaml(network: SiteNetwork, directory: string): string {
+export function provisionerYaml(network: SiteNetwork, directory: string, nodeKeys: string): string {
   return `# The provisioner runs the helper for each new node and applies the result.
 # Relative paths are resolved from this file's directory.
 
@@ -41,6 +41,9 @@ features:
   files: true
 jwt_signing_key: ${sitePaths.signingKey}
 token_file: ${sitePaths.secret}
+# Binds each name to the key of the first machine that enrols with it: off, optional or required.
+# "optional" also serves older agents, which have no key. Set "required" once every agent has one.
+node_keys: ${nodeKeys}
 # With features.pki, a node may request only its own name. List patterns here to allow more.
 cert_allowed_names: []
 `;

@@ -18,6 +18,7 @@ const columns: readonly Column[] = [
   { title: 'TIMES', alignRight: true },
   { title: 'LAST', alignRight: true },
   { title: 'BY' },
+  { title: 'NODE KEY', optional: true },
   { title: 'MESSAGE' },
 ];
 
@@ -31,6 +32,7 @@ export function refusalLines({ refusals }: ListRefusalsResponse, view: View): st
       `${each.count}`,
       formatDistance(each.lastAt, view),
       each.refusedBy,
+      each.nodeKey ?? '',
       each.message,
     ].map(printable),
   );
@@ -66,15 +68,18 @@ export function hostRefusalLines(response: GetHostResponse, view: View): string[
 
 /** Describes each of a host's refusals, except those that a later sighting has made obsolete. */
 export function describeHostRefusals(
-  { host, refusals }: GetHostResponse,
+  { host, refusals, binding }: GetHostResponse,
   view: View,
 ): { readonly heading: string; readonly details: readonly string[] }[] {
   const sightedAt = host?.lastSightedAt?.getTime() ?? 0;
+  const isAnotherMachine = ({ reason, nodeKey }: Refusal) =>
+    reason === 'KEY_MISMATCH' && nodeKey !== binding?.nodeKey;
   return (refusals?.refusals ?? [])
-    .filter(({ lastAt }) => (lastAt?.getTime() ?? 0) >= sightedAt)
+    .filter((each) => (each.lastAt?.getTime() ?? 0) >= sightedAt || isAnotherMachine(each))
     .map((each) => {
       const when = `${count(each.count, 'time')}, last ${formatTime(each.lastAt, view)}`;
-      const heading = printable(`Refused by ${each.refusedBy} ${when}, from ${each.source}.`);
+      const key = each.nodeKey === undefined ? '' : ` with the node key ${each.nodeKey}`;
+      const heading = printable(`Refused by ${each.refusedBy} ${when}, from ${each.source}${key}.`);
       return { heading, details: sentencesOf(each) };
     });
 }

@@ -7,6 +7,7 @@ import { type NodeRecord, NodeState } from '../../shared/gen/slipway/provisioner
 import { parseIdentity } from '../../shared/model/identity.js';
 import { printable } from '../../shared/telemetry/printable.js';
 import { CommandError, exitCodes, SilentExitError, UsageError } from '../command-error.js';
+import { confirm } from '../confirm.js';
 import { withFleet, withProvisioner } from '../connection/connect.js';
 import type { ConnectionOptions } from '../connection/options.js';
 import { addFilterOptions, type FilterOptions, filterOf, hasFilter } from '../fleet/filter.js';
@@ -111,7 +112,10 @@ async function selectAndRoll(
     connections.fleet,
     filterOf(flags, identity === undefined ? [] : [identity]),
   );
-  const selected = matching.filter((record) => record.identity >= from);
+  const isRetired = (record: NodeRecord) => record.reason === 'NODE_RETIRED';
+  const selected = matching.filter((record) => record.identity >= from && !isRetired(record));
+  const retired = matching.filter((record) => record.identity >= from && isRetired(record));
+  if (retired.length > 0) terminal.err(`Left out ${count(retired.length, 'retired node')}.\n`);
   const identities = selected.map((record) => record.identity);
   // With --json, standard output has only the document.
   const write = flags.json ? terminal.err : terminal.out;
@@ -191,16 +195,6 @@ function selectionText(selected: readonly NodeRecord[], maxRows: number, view: V
     `Selected ${totalsLine({ total: selected.length, states }, view)}`,
   ];
   return `${lines.join('\n')}\n`;
-}
-
-async function confirm(plan: string, terminal: Terminal): Promise<void> {
-  if (terminal.ask === undefined) {
-    throw new UsageError(
-      `cannot ask for confirmation, because standard input is not a terminal; pass --yes to ${plan}`,
-    );
-  }
-  const answer = await terminal.ask(`${plan.charAt(0).toUpperCase()}${plan.slice(1)}? [y/N] `);
-  if (!/^y(es)?$/i.test(answer.trim())) throw new CommandError('cancelled; no node was changed');
 }
 
 function rolloutApi(name: OperationName, connections: Connections, force: boolean): RolloutApi {

@@ -45,6 +45,7 @@ export function statusFields(status: GetStatusResponse, view: View, extras: Stat
     ['ready', readyLine(status)],
     ['cluster', clusterLines(status.cluster)],
     ['paused', pauseLine(status.pause, view)],
+    ['node keys', nodeKeysLine(status)],
     ['nodes', nodesLines(extras.totals, view)],
     ['queue', queueLine(status.queue)],
     ['workers', workersLine(status.workers)],
@@ -65,6 +66,13 @@ export function statusFields(status: GetStatusResponse, view: View, extras: Stat
 function readyLine({ ready, notReadyBecause }: GetStatusResponse): StyledText {
   if (ready) return { text: 'yes', style: 'good' };
   return { text: `no: ${printable(notReadyBecause)}`, style: 'bad' };
+}
+
+function nodeKeysLine({ nodeKeys }: GetStatusResponse): StyledText {
+  if (!nodeKeys?.enrolmentClosed) return printable(nodeKeys?.mode ?? '');
+  const text =
+    'enrolment is closed after a restore or a failover; check the bindings, then run "slipway identity open"';
+  return { text, style: 'bad' };
 }
 
 /** Shows whether provisioning is paused, since when, by whom and why. */

@@ -1,13 +1,13 @@
 // The `slipway token provisioning` command, which creates the token that nodes boot with.
 
 import { createPublicKey, type KeyObject, randomBytes } from 'node:crypto';
-import { type Command, InvalidArgumentError, Option } from 'commander';
+import { type Command, InvalidArgumentError } from 'commander';
 import { DurationError, durationMs } from '../../shared/config/durations.js';
 import { messageOf } from '../../shared/errors.js';
 import { namePatternProblem } from '../../shared/model/name-pattern.js';
 import { formatUnixTime } from '../../shared/trust/claims.js';
 import { mintProvisioningToken } from '../../shared/trust/mint-provisioning-token.js';
-import { readProvisioningToken } from '../../shared/trust/provisioning-token.js';
+import { maxTokenUses, readProvisioningToken } from '../../shared/trust/provisioning-token.js';
 import { rawPublicKey } from '../../shared/trust/raw-keys.js';
 import { Secret } from '../../shared/trust/secret.js';
 import { parseSigningKey, type SigningKey } from '../../shared/trust/signing-key.js';
@@ -16,6 +16,8 @@ import { UsageError } from '../command-error.js';
 import { readText } from '../files/read.js';
 import { assertDistinctPaths, assertNoneExist, writeAtomically } from '../files/write.js';
 import type { Terminal } from '../terminal.js';
+import { count } from '../text/count.js';
+import { wholeNumberParser } from '../text/option-parsers.js';
 import { readAuthorityPin } from './authority-hash.js';
 
 export function addProvisioningCommand(token: Command, terminal: Terminal): void {
@@ -40,11 +42,14 @@ export function addProvisioningCommand(token: Command, terminal: Terminal): void
       'accept the token only for matching identities; a glob such as "rack7-*.example.net" (repeatable)',
       addPattern,
     )
+    .option('--uses <N>', 'enrol at most N nodes; needs node_keys', wholeNumberParser(1, maxTokenUses))
+    .option('--require-approval', 'make each new node wait for "slipway identity approve"; needs node_keys')
+    .option('--rebindable', "for diskless nodes: let a new key replace an enrolled node's; needs --identity")
     .option('--default', 'start unconfigured nodes in provisioning mode')
-    .addOption(
-      new Option('--validity <DURATION>', 'validity, such as 30d or 1y, or "never" for no expiry')
-        .argParser(parseValidity)
-        .default(parseValidity('1y'), '1y'),
+    .option(
+      '--validity <DURATION>',
+      'validity, such as 30d or 1y, or "never" for no expiry (default: 1d with --uses or --require-approval, else 1y)',
+      parseValidity,
     )
     .option('--org <NAME>', 'the organisation', 'choria')
     .option('--extensions <JSON>', 'JSON object with extra data for nodes and helpers', parseExtensions)
@@ -67,7 +72,7 @@ Without --secret-file, a new secret is written to FILE.secret. Set the provision
 One input file may be "-" for standard input. The options from --url to --upgrades are for agents that also
 connect to Choria brokers; the mock node does not need them.
 
-Keep the token private: it contains the secret, which gives control over every node that shares it.
+Keep the token private: it contains the secret, and its holder can take any name that is not bound to a node key.
 `;
 
 interface Options {
@@ -76,7 +81,10 @@ interface Options {
   readonly ca?: string;
   readonly identity?: readonly string[];
   readonly default?: true;
-  readonly validity: Validity;
+  readonly uses?: number;
+  readonly requireApproval?: true;
+  readonly rebindable?: true;
+  readonly validity?: Validity;
   readonly org: string;
   readonly extensions?: Readonly<Record<string, unknown>>;
   readonly url?: readonly string[];
@@ -99,6 +107,10 @@ async function makeToken(file: string, options: Options, terminal: Terminal): Pr
   if (inputs.filter((input) => input === '-').length > 1) {
     throw new UsageError('standard input ("-") can be used for only one file');
   }
+  if (options.rebindable && options.identity === undefined)
+    throw new UsageError(
+      '--rebindable needs --identity, because any holder of the token can take over its nodes',
+    );
   const force = options.force === true;
   assertDistinctPaths([file, options.signingKey, options.ca]);
   assertDistinctPaths([file, options.secretFile ?? `${file}.secret`, options.signingKey]);
@@ -112,7 +124,8 @@ async function makeToken(file: string, options: Options, terminal: Terminal): Pr
     options.passwordFile &&
     (await readText(options.passwordFile, 'the password', terminal, { secret: true }));
   const now = Math.floor(terminal.now().getTime() / 1000);
-  const { seconds } = options.validity;
+  const isLimited = options.uses !== undefined || options.requireApproval === true;
+  const { seconds } = options.validity ?? parseValidity(isLimited ? '1d' : '1y');
   const expiresAt = seconds === undefined ? undefined : now + seconds;
   const token = await mintProvisioningToken(
     {
@@ -121,6 +134,9 @@ async function makeToken(file: string, options: Options, terminal: Terminal): Pr
       provisioningByDefault: options.default ?? false,
       ...pin,
       ...(options.identity && { identities: options.identity }),
+      ...(options.uses !== undefined && { maxUses: options.uses }),
+      requiresApproval: options.requireApproval ?? false,
+      isRebindable: options.rebindable ?? false,
       organization: options.org,
       ...(options.extensions && { extensions: options.extensions }),
       secure: options.secure ?? false,
@@ -150,6 +166,9 @@ async function makeToken(file: string, options: Options, terminal: Terminal): Pr
     ...publicKeyLines(signingKey.key),
     ...(pin === undefined ? [] : [`CA, SHA-256: ${pin.caSha256}`]),
     ...(options.identity ? [`valid only for: ${options.identity.join(', ')}`] : []),
+    ...(options.uses === undefined ? [] : [`enrols at most ${count(options.uses, 'node')}`]),
+    ...(options.requireApproval ? ['each new node waits for "slipway identity approve"'] : []),
+    ...(isLimited ? [`fingerprint: ${readProvisioningToken(token).fingerprint}`] : []),
   ];
   terminal.out(`${lines.join('\n')}\n`);
   if (pin === undefined) {

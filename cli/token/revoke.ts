@@ -47,7 +47,8 @@ async function revoke(files: readonly string[], options: Options, terminal: Term
   const { revokedTokens: path, id: ids = [] } = options;
   if (files.length + ids.length === 0) throw new UsageError('nothing to revoke: pass a token file or --id');
   const labels = new Map<string, string>();
-  for (const file of files) labels.set(await entryOfFile(file, terminal), printable(file));
+  for (const file of files)
+    labels.set(`sha256:${await readTokenFingerprint(file, terminal)}`, printable(file));
   for (const id of ids) labels.set(entryOfId(id), `--id ${id}`);
 
   const isNew = !existsSync(path);
@@ -77,13 +78,14 @@ export async function readList(path: string): Promise<RevocationList> {
   }
 }
 
-async function entryOfFile(file: string, terminal: Terminal): Promise<string> {
+/** @throws UsageError if the file is not a provisioning token */
+export async function readTokenFingerprint(file: string, terminal: Terminal): Promise<string> {
   const text = await readText(file, 'the token', terminal);
   try {
-    return `sha256:${readProvisioningToken(text).fingerprint}`;
+    return readProvisioningToken(text).fingerprint;
   } catch (error) {
     if (!(error instanceof TrustError)) throw error;
-    throw new UsageError(`${file} is not a provisioning token: ${error.message}; nothing was revoked`);
+    throw new UsageError(`${file} is not a provisioning token: ${error.message}; nothing was changed`);
   }
 }
 

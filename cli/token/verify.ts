@@ -6,6 +6,7 @@ import { printable } from '../../shared/telemetry/printable.js';
 import { formatUnixTime, textClaim } from '../../shared/trust/claims.js';
 import { decodeToken } from '../../shared/trust/compact-token.js';
 import {
+  enrolmentPurpose,
   identityProblem,
   provisioningPurpose,
   verifyProvisioningToken,
@@ -109,7 +110,7 @@ function endOf(expiresAt: number | undefined): string {
 function statedPurpose(text: string): Purpose {
   const { claims } = decodeToken(text);
   const purpose = textClaim(claims, 'purpose') || textClaim(claims, 'sub');
-  if (purpose === provisioningPurpose) return 'provisioning';
+  if (purpose === provisioningPurpose || purpose === enrolmentPurpose) return 'provisioning';
   if (purpose === 'choria_server') return 'server';
   throw new TrustError(
     'PURPOSE',

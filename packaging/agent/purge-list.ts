@@ -1,8 +1,9 @@
 // Lists the agent's token and state, which purging the package deletes.
 
-import { existsSync, lstatSync, readdirSync, readFileSync, realpathSync } from 'node:fs';
+import { existsSync, lstatSync, readFileSync, realpathSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import { z } from 'zod';
+import { stateEntries } from '../../services/agent/control/state-entries.js';
 import { isWithin } from '../../services/agent/platform/paths.js';
 import { manifestPath, settingsFile } from '../../shared/agent/state/layout.js';
 import { decodeManifest } from '../../shared/agent/state/manifest.js';
@@ -20,13 +21,6 @@ const settingsSchema = z.object({
   config_dir: z.string().default('/etc/slipway/node'),
   ca: z.string().optional(),
 });
-
-/** The agent's entries in state_dir. That directory may be shared, so no other entry is listed or searched. */
-const ownEntries = [
-  /^(?:agent\.sock|site-ca\.pem|activation\.(?:json|json\.new|progress)|(?:activate|check|rollback|upgrade)\.log)$/,
-  /^(?:server\.seed|ssl|ssl\/(?:private|csr)\.pem)$/,
-  /^state(?:\/manifest\.json(?:\.new)?|\/(?:staging-(?:\d+|server\.seed|private\.pem|csr\.pem)|backup(?:-[\da-f-]{36})?)(?:\/\d+)?)?$/,
-];
 
 /**
  * Returns paths without symbolic links in their directories. Each directory follows its entries.
@@ -69,20 +63,12 @@ export function purgeList(root: string, warn: (message: string) => void): string
     const mayBeDelivered = (path: string) =>
       kept.has(path) || (isShared && /(?:\.seed|\.pem|\/ssl)$/.test(path));
     if (isDefault || manifest !== undefined) {
-      paths.push(...stateEntries(stateDir, '').filter((path) => !mayBeDelivered(path)));
+      paths.push(...stateEntries(stateDir).filter((path) => !mayBeDelivered(path)));
       // The agent creates its directory with this mode.
       if (isDefault || (lstatSync(stateDir).mode & 0o777) === 0o700) paths.push(stateDir);
     } else warn(`keeping ${stateDir}: it has no valid state/manifest.json`);
   }
   return paths.filter((path) => isWithin(path, real(root || '/')));
-}
-
-function stateEntries(stateDir: string, folder: string): string[] {
-  return readdirSync(join(stateDir, folder), { withFileTypes: true }).flatMap((entry) => {
-    const name = join(folder, entry.name);
-    if (entry.isSymbolicLink() || !ownEntries.some((pattern) => pattern.test(name))) return [];
-    return [...(entry.isDirectory() ? stateEntries(stateDir, name) : []), join(stateDir, name)];
-  });
 }
 
 function attempt<T>(read: () => T): T | undefined {

@@ -2,6 +2,8 @@
 
 import { randomBytes, randomUUID } from 'node:crypto';
 import { newCsr } from '../../shared/agent/core/own-keys.js';
+import { diskFiles } from '../../shared/agent/state/files.js';
+import { NodeKey } from '../../shared/agent/state/node-key.js';
 import { type Clock, systemClock } from '../../shared/async/clock.js';
 import { systemRandom } from '../../shared/async/random.js';
 import { errorCode } from '../../shared/errors.js';
@@ -15,7 +17,7 @@ import { waitForMachine } from './boot-waits.js';
 import { checkFiles, readSavedState } from './check.js';
 import { type AgentConfig, defaultListen } from './config.js';
 import { ControlSocket } from './control/socket.js';
-import { newStore, readState, resetState } from './control/state-dir.js';
+import { newStore, readState, readStatus, resetState } from './control/state-dir.js';
 import { statusOf } from './control/status.js';
 import type { Credentials } from './credentials.js';
 import { Lifecycle } from './lifecycle.js';
@@ -93,6 +95,7 @@ async function start(
       version: productVersion(),
       platform: new LinuxPlatform({ config, identity, env, signal, clock, log }),
       newStore: () => newStore(stateDir, identity),
+      openNodeKey: () => NodeKey.open(diskFiles, stateDir, identity),
       newCsr,
       randomBytes,
       newEventId: randomUUID,
@@ -104,8 +107,9 @@ async function start(
     credentialsFor: (certificate) => ({
       certificate,
       token: credentials.token,
-      secret: credentials.claims.secret,
-      provisioningByDefault: credentials.claims.provisioningByDefault ?? false,
+      secret: credentials.claims?.secret,
+      provisioningByDefault: credentials.claims?.provisioningByDefault ?? false,
+      pins: credentials.claims,
       registry: reporting.forBoot(certificate),
     }),
     exitAfterUpgrade: config.exit_after_upgrade,
@@ -114,8 +118,8 @@ async function start(
   lifecycle = running;
 
   control.serve({
-    status: async () =>
-      statusOf(await readState(stateDir), {
+    status: () =>
+      readStatus(stateDir, {
         identity,
         listen: server.address,
         lastReport: reporting.lastReport,
@@ -128,12 +132,16 @@ async function start(
       log.info({ event: 'reprovision_requested' }, 'returning to provisioning mode on local request');
       await running.betweenBoots(() => resetState(stateDir));
     },
+    stop: () => {
+      log.info({ event: 'stop_requested' }, 'stopping on local request');
+      return running.shutDown();
+    },
   });
 
   let latest = initial;
   const reload = async () => {
     const next = await checkFiles(config, (warning) => log.warn({ event: 'config_warning' }, warning));
-    if (next.token.equals(latest.token) && next.caPem === latest.caPem) return;
+    if (next.token?.reveal() === latest.token?.reveal() && next.caPem === latest.caPem) return;
     latest = next;
     // A boot's reports and proofs are bound to its token, so new credentials need a new boot.
     running.beforeNextBoot(() => {

@@ -7,7 +7,7 @@ import type { Identity } from '../../shared/model/identity.js';
 import { findProcessProblems } from '../../shared/process/preflight.js';
 import { StartError } from '../../shared/process/start-error.js';
 import { type AgentConfig, defaultListen, loadAgentConfig } from './config.js';
-import { readState } from './control/state-dir.js';
+import { readNodeKey, readState } from './control/state-dir.js';
 import { type Credentials, readCredentials } from './credentials.js';
 import { defaultIdentity, readMachineNames } from './identity.js';
 import { readCustomFacts } from './platform/custom-facts.js';
@@ -42,6 +42,7 @@ export async function readSavedState(
   warn: (warning: string) => void,
 ): Promise<Identity> {
   const previous = await readState(config.state_dir);
+  await readNodeKey(config.state_dir);
   // A damaged journal must stop the start with a clear error, instead of failing every boot.
   const { machine_id: machineId } = readJournal(config.state_dir);
   if (config.identity !== undefined) return config.identity;
@@ -58,7 +59,9 @@ export async function readSavedState(
  * @throws ConfigError
  */
 export async function checkFiles(config: AgentConfig, warn: (warning: string) => void): Promise<Credentials> {
-  const credentials = await readCredentials(config, Date.now(), warn);
+  // A damaged key is reported with the rest of the saved state.
+  const key = await readNodeKey(config.state_dir).catch(() => undefined);
+  const credentials = await readCredentials(config, Date.now(), warn, key?.enrolment);
   const problems = (['config_dir', 'state_dir'] as const).flatMap((path) => {
     const message = findDirectoryProblem(config[path]);
     return message === undefined ? [] : [{ path, message }];

@@ -110,6 +110,8 @@ export const agentSchema = z
         check: hook,
         /** Runs once after a failed activation, when the previous files are back. Default: activate, if it has succeeded before. */
         rollback: hook,
+        /** Stops the workload if the disk boots under another name. Default: rollback, or else activate. */
+        deactivate: hook,
         /** Installs a release. */
         upgrade: hook,
         /** The time limit for each hook. For check it covers all attempts together. */

@@ -1,6 +1,7 @@
 // Reads the provisioning token and the site's CA from the files that the settings name.
 
 import { X509Certificate } from 'node:crypto';
+import type { CaPins, Enrolment } from '../../shared/agent/state/node-key.js';
 import { ConfigError } from '../../shared/config-error.js';
 import { errorCode, messageOf } from '../../shared/errors.js';
 import { maxFileBytes, readTextFile, TextFileError } from '../../shared/files/text-file.js';
@@ -12,36 +13,56 @@ import { Secret } from '../../shared/trust/secret.js';
 import type { AgentConfig } from './config.js';
 
 export interface Credentials {
-  readonly token: Secret;
-  readonly claims: ProvisioningClaims;
+  /** Undefined if the node is enrolled and its token was deleted. */
+  readonly token: Secret | undefined;
+  readonly claims: ProvisioningClaims | undefined;
+  /** From the token, or else from the enrolment. */
+  readonly pin: CaPins;
   /** The certificates in the `ca` file. If undefined, the token pins the CA. */
   readonly caPem: string | undefined;
 }
 
 /**
  * @param now Unix milliseconds
- * @throws ConfigError if there is no usable token, or no way to identify the site's CA
+ * @throws ConfigError if there is no usable token and no enrolment, or no way to identify the site's CA
  */
 export async function readCredentials(
   config: Pick<AgentConfig, 'jwt_file' | 'ca'>,
   now: number,
   warn: (warning: string) => void,
+  enrolment?: Enrolment,
 ): Promise<Credentials> {
+  const readCa = () =>
+    config.ca === undefined ? undefined : readSetting('ca', config.ca, 'a PEM certificate', parseCa);
+  if (enrolment !== undefined && isMissingOrEmpty(config.jwt_file)) {
+    const caPem = readCa();
+    if (caPem === undefined && !hasPin(enrolment))
+      throw invalid('ca', "is required, because the node has no token that pins the site's CA");
+    return { token: undefined, claims: undefined, pin: enrolment, caPem };
+  }
   const { token, claims } = readSetting('jwt_file', config.jwt_file, 'a provisioning token', (text) => ({
     token: new Secret(text),
     claims: readProvisioningToken(text),
   }));
-  const caPem =
-    config.ca === undefined ? undefined : readSetting('ca', config.ca, 'a PEM certificate', parseCa);
+  const caPem = readCa();
   if (caPem === undefined && !hasPin(claims)) {
     throw invalid('ca', `is required, because the token in ${config.jwt_file} does not pin the site's CA`);
   }
-  if (claims.expiresAt !== undefined && claims.expiresAt * 1000 <= now) {
+  if (!enrolment?.isBound && claims.expiresAt !== undefined && claims.expiresAt * 1000 <= now) {
     const date = new Date(claims.expiresAt * 1000).toISOString();
     warn(`jwt_file: the token expired at ${date}; replace it and reload the agent`);
   }
   await warnIfWorldReadable('jwt_file', config.jwt_file, { warn: (_fields, message) => warn(message) });
-  return { token, claims, caPem };
+  return { token, claims, pin: claims, caPem };
+}
+
+/** Sites often blank the file instead of deleting it. Any other problem is reported when the file is read. */
+function isMissingOrEmpty(path: string): boolean {
+  try {
+    return readTextFile(path, maxFileBytes.credential, { regularOnly: true }).trim() === '';
+  } catch (error) {
+    return errorCode(error) === 'ENOENT';
+  }
 }
 
 function readSetting<T>(setting: string, path: string, expected: string, parse: (text: string) => T): T {

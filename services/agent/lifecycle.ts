@@ -38,6 +38,7 @@ export class Lifecycle {
   #startError: string | undefined;
   /** True while an accepted stop or upgrade is about to end the boot. */
   #isEnding = false;
+  #isShutDown = false;
 
   constructor(options: LifecycleOptions) {
     this.#options = options;
@@ -60,6 +61,7 @@ export class Lifecycle {
     let failures = 0;
     while (!signal.aborted) {
       for (const task of this.#tasks.splice(0)) await task();
+      if (this.#isShutDown) return 'SHUTDOWN';
       try {
         const end = await this.#runBoot();
         if (end === 'Shutdown') return 'SHUTDOWN';
@@ -81,6 +83,13 @@ export class Lifecycle {
     return new Promise((resolve, reject) => {
       this.#tasks.push(() => task().then(resolve, reject));
       this.#endCurrent?.('INTERRUPTED');
+    });
+  }
+
+  /** Ends the current boot and starts no other. Waits for an activation. */
+  shutDown(): Promise<void> {
+    return this.betweenBoots(async () => {
+      this.#isShutDown = true;
     });
   }
 

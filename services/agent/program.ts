@@ -11,6 +11,7 @@ import { createApp } from './app.js';
 import { checkAgent } from './check.js';
 import { type AgentConfig, loadAgentConfig } from './config.js';
 import { resetCommand, statusCommand } from './control/commands.js';
+import { forgetCommand } from './control/forget.js';
 
 const usage = `Usage: slipway agent [COMMAND] [--config FILE]
 
@@ -19,6 +20,8 @@ Runs the agent that provisions this machine.
 Commands:
   status [--json]  Show the state of this node
   reset            Return this node to provisioning mode; installed files stay in place
+  reset --forget   Stop the agent, and remove the node key, the state and the delivered credentials.
+                   Run it before you capture an image
   check            Check the configuration, the token and the CA
 
 Options:
@@ -37,10 +40,10 @@ class UsageError extends Error {
 
 export async function runAgent(process: NodeJS.Process): Promise<void> {
   try {
-    const { command, config: file, json, help, version } = parseCommandLine(process.argv.slice(2));
+    const { command, config: file, help, version, ...flags } = parseCommandLine(process.argv.slice(2));
     if (help) process.stdout.write(usage);
     else if (command === undefined || version) await serve(process);
-    else process.stdout.write(await runCommand(command, { file, env: process.env }, json, process));
+    else process.stdout.write(await runCommand(command, { file, env: process.env }, flags, process));
   } catch (error) {
     const isInvalid = error instanceof UsageError || error instanceof ConfigError;
     if (!isInvalid && !(error instanceof StartError) && errorCode(error) === undefined) throw error;
@@ -66,7 +69,7 @@ const commands = ['status', 'reset', 'check'] as const;
 async function runCommand(
   command: (typeof commands)[number],
   source: ConfigSource,
-  json: boolean,
+  { json, forget }: { readonly json: boolean; readonly forget: boolean },
   process: NodeJS.Process,
 ): Promise<string> {
   const notify = (line: string) => void process.stderr.write(`${printable(line)}\n`);
@@ -74,7 +77,7 @@ async function runCommand(
     case 'status':
       return await statusCommand(loadAgentConfig(source).config, json);
     case 'reset':
-      return await resetCommand(loadAgentConfig(source).config, notify);
+      return await (forget ? forgetCommand : resetCommand)(loadAgentConfig(source).config, notify);
     case 'check':
       await checkAgent(source, (warning) => notify(`warning: ${warning}`));
       return 'ok: the agent can start with this configuration\n';
@@ -85,6 +88,7 @@ function parseCommandLine(args: string[]) {
   const options = {
     config: { type: 'string' },
     json: { type: 'boolean', default: false },
+    forget: { type: 'boolean', default: false },
     help: { type: 'boolean', short: 'h', default: false },
     version: { type: 'boolean', default: false },
   } as const;
@@ -94,6 +98,7 @@ function parseCommandLine(args: string[]) {
     const unexpected = positionals[command === undefined ? 0 : 1];
     if (unexpected !== undefined) throw new Error(`unexpected argument ${JSON.stringify(unexpected)}`);
     if (values.json && command !== 'status') throw new Error('--json applies only to status');
+    if (values.forget && command !== 'reset') throw new Error('--forget applies only to reset');
     return { command, ...values };
   } catch (cause) {
     throw new UsageError(`${messageOf(cause)} (see --help)`, { cause });

@@ -22,7 +22,7 @@ import { FailoverRegistry } from './failover-registry.js';
 export interface ReportingOptions {
   readonly config: AgentConfig;
   readonly anchor: RegistryAnchor;
-  readonly token: Secret;
+  readonly token: Secret | undefined;
   /** Passes a tunnel to the agent's gRPC server. A tunnel has no other destination. */
   readonly accept: (socket: Socket) => void;
   readonly clock: Clock;

@@ -18,9 +18,9 @@ export class SiteCa {
   readonly #log: Logger;
   #pem: string | undefined;
 
-  constructor({ caPem, claims }: Credentials, stateDir: string, log: Logger) {
+  constructor({ caPem, pin }: Credentials, stateDir: string, log: Logger) {
     this.#cacheFile = join(stateDir, 'site-ca.pem');
-    this.#pin = { caSha256: claims.caSha256, caKeySha256: claims.caKeySha256 };
+    this.#pin = { caSha256: pin.caSha256, caKeySha256: pin.caKeySha256 };
     this.#configuredPem = caPem;
     this.#log = log;
     this.#pem = caPem ?? this.#readCache();

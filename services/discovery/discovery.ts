@@ -22,6 +22,7 @@ import { cachedLookup } from './probes/name-cache.js';
 import { TargetProbes } from './probes/target-probes.js';
 import { type ReadText, Targets } from './probes/targets.js';
 import { Ticker } from './probes/ticker.js';
+import type { NameBinding } from './registry/bindings.js';
 import { Registry } from './registry/registry.js';
 import { SightingSlots } from './registry/sighting-slots.js';
 import { AbandonedHandshakes } from './reports/abandoned-handshakes.js';
@@ -132,6 +133,7 @@ export class Discovery {
       maxBoots: config.max_nodes,
       certificateNeeded: config.tls.mode === 'required',
       tokens,
+      bindings: this.registry.bindings,
     });
     this.#refusals = new RefusalLog(clock, (summaries) => logRefusals(log, summaries));
     this.recentRefusals = new RecentRefusals(clock, 'discovery');
@@ -170,6 +172,10 @@ export class Discovery {
           log.debug({ event: 'probe_failed', target }, `probe failed: ${why}`);
         },
         refused: (target, why) => this.#recordRefusal('ADDRESS_REFUSED', target, why, ''),
+        unwanted: ({ reason, message }, address, { identity, nodeKey }) => {
+          if (reason === 'KEY_MISMATCH' || reason === 'NODE_RETIRED')
+            this.#recordRefusal(reason, address, message, identity, nodeKey);
+        },
       }),
       intervalMs: config.interval,
       slots: slots.count,
@@ -177,7 +183,7 @@ export class Discovery {
     });
     this.#ticker = new Ticker(clock, secondMs, 1, () => {
       this.#estimator.tick();
-      if (tokens) this.registry.removeWithdrawn((token) => tokens.isWithdrawn(token, clock.now() / 1000));
+      this.registry.removeWithdrawn((token) => tokens?.isWithdrawn(token, clock.now() / 1000) ?? false);
       this.registry.tick(this.#estimator.overloaded);
       this.#abandoned.tick(this.#estimator.overloaded);
       this.switchboard.tick();
@@ -188,6 +194,13 @@ export class Discovery {
   async start(): Promise<void> {
     this.#ticker.start();
     await this.cycles.start();
+  }
+
+  /** Applies a binding from the provisioner. */
+  bind(binding: NameBinding): void {
+    this.registry.bind(binding);
+    if (binding.nodeKey !== undefined && !binding.retired)
+      this.recentRefusals.remove(binding.identity, binding.nodeKey);
   }
 
   /** Counts an accepted report. */
@@ -201,9 +214,9 @@ export class Discovery {
    *
    * @param identity as claimed by the report; empty if it is unknown
    */
-  refused(reason: RefusalReason, peerIp: string, message: string, identity = ''): void {
+  refused(reason: RefusalReason, peerIp: string, message: string, identity = '', nodeKey?: string): void {
     this.#abandoned.discardOne(peerIp);
-    this.#recordRefusal(reason, peerIp, message, identity);
+    this.#recordRefusal(reason, peerIp, message, identity, nodeKey);
   }
 
   /** Records a node connection that ended before its first request. */
@@ -212,11 +225,17 @@ export class Discovery {
     else this.#recordRefusal(failure.reason, failure.peerIp, failure.message, '');
   }
 
-  #recordRefusal(reason: RefusalReason, source: string, message: string, identity: string): void {
+  #recordRefusal(
+    reason: RefusalReason,
+    source: string,
+    message: string,
+    identity: string,
+    nodeKey?: string,
+  ): void {
     this.metrics.reportRefused(reason);
     if (routineReasons.has(reason)) return;
     this.#refusals.count(reason, originOf(source), message);
-    this.recentRefusals.record({ reason, identity, source, message });
+    this.recentRefusals.record({ reason, identity, source, message, nodeKey });
   }
 
   /** Records a node connection that was closed because of overload. */

@@ -3,11 +3,13 @@
 import { type Clock, systemClock } from '../../shared/async/clock.js';
 import { type Random, systemRandom } from '../../shared/async/random.js';
 import { messageOf } from '../../shared/errors.js';
+import { certificateAuthenticator } from '../../shared/grpc/server/certificate-authenticator.js';
 import type { App } from '../../shared/process/run-process.js';
 import { ShutdownPhases } from '../../shared/process/shutdown.js';
 import { StartError } from '../../shared/process/start-error.js';
 import type { Logger } from '../../shared/telemetry/logger.js';
 import { type Monitor, type Readiness, startMonitor } from '../../shared/telemetry/monitor.js';
+import { defaultRolePatterns } from '../../shared/tls/roles.js';
 import { type Listeners, startListeners } from './api/listeners.js';
 import { RefusedProofs } from './api/refused-proofs.js';
 import { bootCredentials } from './boot/boot-credentials.js';
@@ -95,6 +97,7 @@ export async function createApp(
       nodes: config.identities.length,
       agentOf: (index) => swarm?.node(index)?.served,
       tls: config.tls,
+      authenticator: config.nodeKey && certificateAuthenticator(defaultRolePatterns, clock),
       credentialsOf: (index) => swarm?.node(index)?.serverCredentials,
       injector,
       // Configured faults come first, so they take precedence over a persona's if both would end the call.
@@ -113,8 +116,9 @@ export async function createApp(
       discovery === undefined
         ? undefined
         : createRegistries(config, discovery, files.caPem, callHome, clock, log);
-    const { tls, shareCertificate } = config;
-    const issuer = () => bootCredentials({ ...files, tls, shareCertificate, registries, release, clock });
+    const { tls, shareCertificate, nodeKey } = config;
+    const issuer = () =>
+      bootCredentials({ ...files, tls, shareCertificate, nodeKey, registries, release, clock });
     let issue = issuer();
     const newCredentials: typeof issue = (...node) => issue(...node);
     const reloadCredentials = () => {

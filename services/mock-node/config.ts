@@ -38,6 +38,8 @@ export interface MockNodeConfig {
   /** Absolute path. If undefined, state is kept in memory. */
   readonly directory: string | undefined;
   readonly tls: boolean;
+  /** Set if each node has a node key, and verifies the provisioner's certificate. */
+  readonly nodeKey?: true;
   /** If true, all boots in the process use one certificate. */
   readonly shareCertificate: boolean;
   /** Absolute path of discovery's CA certificate. If undefined, the token identifies the CA. */
@@ -142,6 +144,10 @@ export function parseFlags(args: readonly string[], hostName: string): MockNodeC
     parseCount(values['streams-per-connection'], maxStreamsPerConnection),
   );
   const tls = read('tls-mode', true, () => parseTlsMode(values['tls-mode']));
+  const nodeKey = values['node-key'] === true;
+  if (nodeKey && !tls) refuse('node-key', 'needs TLS, because the key signs the boot certificate');
+  if (nodeKey && discovery === undefined && values.ca === undefined)
+    refuse('node-key', "needs --ca or --discovery, to learn the CA of the provisioner's certificate");
   const pathOf = (flag: 'dir' | 'jwt-file' | 'secret-file' | 'ca' | 'fault-file') => {
     const path = values[flag];
     if (path === '') refuse(flag, 'needs a path');
@@ -173,6 +179,7 @@ export function parseFlags(args: readonly string[], hostName: string): MockNodeC
     ...(callsHome && { callHome: { keepOpen, streamsPerConnection } }),
     directory,
     tls,
+    ...(nodeKey && { nodeKey }),
     shareCertificate: values['share-certificate'] ?? false,
     caFile,
     tokenFile,
@@ -283,7 +290,7 @@ export function warningsOf({ tls, shareCertificate, caFile, ...config }: MockNod
     ];
     if (ignored.length > 0) warnings.push(`${ignored.join(', ')}: ignored because --tls-mode is insecure`);
   }
-  if (config.tokenFile === undefined && config.secretFile === undefined) {
+  if (config.tokenFile === undefined && config.secretFile === undefined && !config.nodeKey) {
     warnings.push(
       'neither --jwt-file nor --secret-file is set: any proof is accepted, so callers are not authenticated',
     );

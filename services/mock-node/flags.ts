@@ -26,6 +26,7 @@ Simulate one node that needs provisioning, or a swarm of them. Defaults are in p
                             nodes do not report
   --tls-mode required       use a new certificate for each boot, and sign reports (default)
              insecure       disable encryption
+  --node-key                give each node a lasting node key, and require the provisioner's certificate
   --share-certificate       use one certificate for all boots, so that a large swarm starts faster
   --monitor-port PORT       port for /livez, /readyz and /metrics; 0 disables them (0)
   --monitor-host HOST       host for the monitor port (0.0.0.0)
@@ -59,6 +60,7 @@ const options = {
   'secret-file': { type: 'string' },
   ca: { type: 'string' },
   'tls-mode': { type: 'string', default: 'required' },
+  'node-key': { type: 'boolean' },
   'share-certificate': { type: 'boolean' },
   'monitor-port': { type: 'string', default: '0' },
   'monitor-host': { type: 'string', default: '0.0.0.0' },

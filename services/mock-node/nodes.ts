@@ -4,6 +4,7 @@ import { randomBytes, randomUUID } from 'node:crypto';
 import { join } from 'node:path';
 import { setImmediate as nextIteration } from 'node:timers/promises';
 import { newCsr } from '../../shared/agent/core/own-keys.js';
+import { NodeKey } from '../../shared/agent/state/node-key.js';
 import { NodeStore } from '../../shared/agent/state/node-store.js';
 import type { Clock } from '../../shared/async/clock.js';
 import type { Random } from '../../shared/async/random.js';
@@ -81,6 +82,7 @@ export function createSwarm(config: MockNodeConfig, parts: SwarmParts): Swarm {
         newCredentials: () => nextIteration().then(() => parts.newCredentials(identity, index)),
         newCsr: (subject, signal) => keyGenerations.use(() => newCsr(subject), signal),
         newStore: () => new NodeStore({ identity, directory, files, disk }),
+        openNodeKey: config.nodeKey && (() => disk.use(() => NodeKey.open(files, directory, identity))),
         randomBytes,
         newEventId: randomUUID,
         clock,

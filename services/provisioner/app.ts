@@ -12,9 +12,11 @@ import { Metrics } from '../../shared/telemetry/metrics.js';
 import { type Monitor, startMonitor } from '../../shared/telemetry/monitor.js';
 import { provisioningEventService } from './api/events-service.js';
 import { fleetService } from './api/fleet-service.js';
+import { identityService } from './api/identity-service.js';
 import { provisionerService } from './api/provisioner-service.js';
 import { createHistoryLoader, recordedEvents } from './api/recorded-events.js';
 import { webhookService } from './api/webhook-service.js';
+import { checkNodeKeysMode } from './bindings/node-keys.js';
 import type { ProvisionerConfig } from './config.js';
 import { allPartitions } from './model/partition.js';
 import { withoutDatabasePassword } from './settings/cluster.js';
@@ -86,6 +88,7 @@ export async function createApp(
       pauseStore: stores.pause,
       database: stores.database,
       recordStore: stores.records,
+      keyedStore: stores.keyed,
       recordedEvents: recordedEvents(eventLog),
       membership: membership.isShared ? membership : undefined,
       subscribers,
@@ -118,6 +121,7 @@ export async function createApp(
     // This comes before any other I/O, so that it reads the events that retention is about to remove.
     // In a cluster, each partition is restored when this member takes it over.
     if (!membership.isShared) await provisioner.restore(allPartitions);
+    await checkNodeKeysMode(config.node_keys, stores.keyed);
     await webhooks.register();
     // Restore the pause before the API can change it.
     await waitForDatabase(() => provisioner.pause.restore(), config, context);
@@ -130,11 +134,19 @@ export async function createApp(
             overview: provisioner.overview,
             control: provisioner.control,
             refusals: provisioner.refusals,
+            nodeKeys: provisioner.nodeKeys,
             loadHistory: createHistoryLoader(eventLog, clock, log),
             authenticator: trust.tls?.authenticator,
             log,
           }),
           fleetService({ records: provisioner.records, control: provisioner.control, log }),
+          identityService({
+            ...provisioner.nodeKeys,
+            commands: provisioner.bindingCommands,
+            store: stores.keyed,
+            clock,
+            log,
+          }),
           events,
           webhookService(webhooks, provisioner.events, log),
           refusalService(provisioner.refusals, log),

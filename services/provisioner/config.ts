@@ -28,6 +28,8 @@ import { allowedNameProblem } from './enrolment/csr.js';
 import { DenyListError, parseDenyList } from './enrolment/deny-list.js';
 import { readTokenFile, TokenFileError } from './enrolment/token-file.js';
 import { CommandError, parseHelperCommand } from './helper/command.js';
+import type { NodeKeysMode } from './model/binding.js';
+import { nodeKeysModes } from './model/binding.js';
 import {
   type ClusterSettings,
   clusterFields,
@@ -93,6 +95,8 @@ const fields = {
   jwt_verify_cert: verificationKey().optional(),
   /** The file that lists revoked provisioning tokens. Reloaded when it changes. */
   revoked_tokens: path().optional(),
+  /** Whether each name is bound to its node's key. YAML 1.1 tools write `off` as false. */
+  node_keys: z.preprocess((value) => (value === false ? 'off' : value), enumOf(nodeKeysModes)).default('off'),
   /** The file with the key that signs server tokens. */
   jwt_signing_key: path().optional(),
   /** The file with the token that the organisation issued for the signing key, unless it is the organisation's key. */
@@ -138,7 +142,7 @@ const fields = {
     .prefault({}),
   records: z
     .object({
-      /** The maximum number of node records. */
+      /** The maximum number of node records, and of bindings. */
       max_count: wholeNumber(1_000).default(200_000),
     })
     .prefault({}),
@@ -188,6 +192,17 @@ export const provisionerSchema = z.object(fields).check(
       if (key !== undefined || !needsTokens(features)) return undefined;
       const feature = features.jwt ? 'features.jwt' : 'features.ed25519, which turns features.jwt on,';
       return `is required: ${feature} needs the key that verifies provisioning tokens`;
+    },
+  ),
+  rule<Features & Readonly<{ node_keys: NodeKeysMode; tls: { mode: string } }>>(
+    ['node_keys', 'features.jwt', 'features.ed25519', 'tls.mode'],
+    ({ node_keys: mode, features, tls }) => {
+      if (mode === 'off') return undefined;
+      if (tls.mode === 'insecure')
+        return 'needs TLS, because a node key signs the certificate of each boot; set tls.mode to required';
+      return needsTokens(features)
+        ? undefined
+        : 'needs features.jwt, because a node enrols with its token; turn it on';
     },
   ),
   rule<Features & { readonly jwt_signing_key?: unknown }>(

@@ -13,6 +13,10 @@ import type { Logger } from '../../shared/telemetry/logger.js';
 import type { Metrics } from '../../shared/telemetry/metrics.js';
 import type { Readiness } from '../../shared/telemetry/monitor.js';
 import { productVersion } from '../../shared/telemetry/version.js';
+import { Adoption } from './bindings/adoption.js';
+import { BindingCommands } from './bindings/commands.js';
+import { guarded } from './bindings/guard.js';
+import { NodeKeys } from './bindings/node-keys.js';
 import { IdleStreams } from './call-home/idle-streams.js';
 import { Tunnels } from './call-home/tunnels.js';
 import { Fitness } from './cluster/fitness.js';
@@ -60,6 +64,7 @@ import { credentialStates } from './status/credentials.js';
 import { Overview } from './status/overview.js';
 import { readinessOf } from './status/readiness.js';
 import type { DatabaseHealth } from './store/database-health.js';
+import type { KeyedStore } from './store/keyed-store.js';
 import type { NodeRecordStore } from './store/node-record-store.js';
 import type { PauseStore } from './store/pause-store.js';
 
@@ -77,6 +82,7 @@ export interface Dependencies {
   readonly pauseStore: PauseStore;
   readonly database?: DatabaseHealth | undefined;
   readonly recordStore: NodeRecordStore;
+  readonly keyedStore: KeyedStore;
   readonly recordedEvents: RecordedEventSource;
   /** Set in a cluster. Without it, this provisioner is responsible for every node. */
   readonly membership?: Membership | undefined;
@@ -105,6 +111,8 @@ export interface Provisioner {
   readonly overview: Overview;
   readonly control: OperatorControl;
   readonly refusals: SiteRefusals;
+  readonly nodeKeys: NodeKeys;
+  readonly bindingCommands: BindingCommands;
   /** Publishes an event to the log and every other sink. */
   readonly events: EventSink;
   /** The caller closes them, after the API and before the stores. */
@@ -112,7 +120,7 @@ export interface Provisioner {
   /** Starts and stops the work on partitions as the membership gains and loses them. */
   readonly work: MemberWork;
   readiness(): Readiness;
-  /** Takes over the nodes of the partitions: loads their records and resumes their pending confirmations. */
+  /** Takes over the nodes of the partitions: loads their bindings and records, and resumes their pending confirmations. */
   restore(partitions: readonly number[]): Promise<void>;
   /** Starts watching discovery. Restore the stored pause and the partitions first. */
   start(): void;
@@ -155,15 +163,21 @@ export function createProvisioner(
   });
   const runs = createRuns(base, network, later);
   const fleet: Fleet = createFleet(base, network, runs, later);
-  const { intake, reports } = createIntake(base, network, runs, fleet);
   const pause = createPause(base, network, fleet);
+  const { nodeKeys } = network;
+  const { adoption, bindingCommands } = createBindingWork(base, network, runs, fleet, pause);
+  const { intake, reports } = createIntake(base, network, runs, fleet, adoption);
   let stopping = false;
   const { overview, readiness } = createStatus(base, network, runs, fleet, pause, () => stopping);
   const control = createControl(base, network, runs, fleet, overview);
   const restore = async (partitions: readonly number[]) => {
-    for (const record of await records.restore(partitions)) {
+    // The records come first, because their replay must read the log before retention shortens it.
+    const restored = await records.restore(partitions);
+    nodeKeys.publisher.restored(await nodeKeys.bindings.restore(partitions));
+    for (const record of restored) {
       runs.confirmations.resume(record);
       control.recover(record);
+      bindingCommands.markRetired(record.identity);
     }
   };
   const work: FleetWork | undefined = createWork(base, network, runs, { fleet, intake, pause, restore });
@@ -177,11 +191,16 @@ export function createProvisioner(
     overview,
     control,
     refusals: network.refusals,
+    nodeKeys,
+    bindingCommands,
     events,
     records,
     readiness,
     restore,
-    start: () => network.sightings.start(),
+    start: () => {
+      nodeKeys.start();
+      network.sightings.start();
+    },
     stopRuns: async (graceMs) => {
       stopping = true;
       onReadinessChange();
@@ -189,7 +208,15 @@ export function createProvisioner(
       await fleet.stop(graceMs);
     },
     close: async () => {
-      for (const each of [reports, runs.confirmations, network.refusals, pause, network.tunnels])
+      for (const each of [
+        reports,
+        adoption,
+        nodeKeys,
+        runs.confirmations,
+        network.refusals,
+        pause,
+        network.tunnels,
+      ])
         each.close();
       await Promise.all([network.sightings.stop(), runs.helper.close()]);
     },
@@ -223,7 +250,26 @@ function createBase(config: ProvisionerConfig, dependencies: Dependencies, overr
 function createNetwork(base: Base, later: Later, onEvent: (event: NodeEvent) => void) {
   const { config, overrides, instance, trust, staleness, meters, metrics, clock, random, log } = base;
   const credentials = discoveryCredentials(trust, clock);
-  const sightings = new Sightings({
+  const watches = () => sightings.statuses;
+  const refusals = new SiteRefusals({
+    clock,
+    metrics,
+    credentials: discoveryCredentials(trust, clock),
+    watches,
+  });
+  const nodeKeys = new NodeKeys({
+    ...base,
+    mode: config.node_keys,
+    store: base.keyedStore,
+    maxCount: config.records.max_count,
+    membership: base.membership,
+    eventLog: base.recordedEvents,
+    trust: { enrolment: trust.enrolment, tokens: trust.tokens, clock },
+    recordOf: base.records.get,
+    refusals,
+  });
+  const sightings: Sightings = new Sightings({
+    bindings: nodeKeys.publisher,
     discoveries: config.discovery,
     components: config.lifecycle_component,
     connect:
@@ -233,13 +279,6 @@ function createNetwork(base: Base, later: Later, onEvent: (event: NodeEvent) => 
     clock,
     random,
     log,
-  });
-  const watches = () => sightings.statuses;
-  const refusals = new SiteRefusals({
-    clock,
-    metrics,
-    credentials: discoveryCredentials(trust, clock),
-    watches,
   });
   const tunnels = new Tunnels({
     instances: watches,
@@ -267,13 +306,20 @@ function createNetwork(base: Base, later: Later, onEvent: (event: NodeEvent) => 
     observer: meters,
     onAddressRefused: (identity, ip, message) => refusals.addressRefused(identity, ip, message),
   };
-  const dial = overrides.dial ?? createDialer(dialing);
+  const guard = { ...nodeKeys, clock };
+  const connect = overrides.dial ?? createDialer(dialing);
+  const contact = overrides.firstContact ?? createFirstContact(dialing);
+  const dial: Dial = (node) => guarded(connect(node), guard);
+  const firstContact: FirstContact = (address) => {
+    const { agent, certificateSha256 } = contact(address);
+    return { agent: guarded(agent, guard), certificateSha256 };
+  };
   const timeouts = { identifyTimeoutMs: config.identify_timeout, rpcTimeoutMs: config.rpc_timeout };
-  return { sightings, refusals, tunnels, idleStreams, dialing, dial, timeouts };
+  return { sightings, refusals, nodeKeys, tunnels, idleStreams, dialing, dial, firstContact, timeouts };
 }
 
 /** The helper, the runner and the confirmations. */
-function createRuns(base: Base, { dial, timeouts }: Network, later: Later) {
+function createRuns(base: Base, { dial, timeouts, nodeKeys }: Network, later: Later) {
   const { config, overrides, env, staleness, events, meters, membership, clock, random, log } = base;
   const { tokens, enrolment } = base.trust;
   const fences = new Fences(clock);
@@ -318,6 +364,7 @@ function createRuns(base: Base, { dial, timeouts }: Network, later: Later) {
     dial,
     fences,
     confirmations,
+    bindings: nodeKeys.enroller,
     enrolment,
     tokens,
     tracer: base.tracer,
@@ -360,7 +407,27 @@ function createFleet(base: Base, { idleStreams }: Network, { breaker, startRun }
   });
 }
 
-function createIntake(base: Base, { dial, timeouts, idleStreams }: Network, runs: Runs, fleet: Fleet) {
+/** Adoption, and the operator's commands for names. */
+function createBindingWork(base: Base, network: Network, runs: Runs, fleet: Fleet, pause: OperatorPause) {
+  const { nodeKeys, dial, timeouts, refusals } = network;
+  const adoption = new Adoption({
+    ...base,
+    ...nodeKeys,
+    ...timeouts,
+    dial,
+    recordOf: base.records.get,
+    tokens: base.trust.tokens,
+    fences: runs.fences,
+    isPaused: () => pause.record !== undefined,
+  });
+  return {
+    adoption,
+    bindingCommands: new BindingCommands({ ...base, ...nodeKeys, ...runs, adoption, fleet, refusals }),
+  };
+}
+
+function createIntake(base: Base, network: Network, runs: Runs, fleet: Fleet, adoption: Adoption) {
+  const { dial, timeouts, idleStreams, nodeKeys } = network;
   const { records, recordedEvents } = base;
   const reports = new Reports({
     ...base,
@@ -370,7 +437,10 @@ function createIntake(base: Base, { dial, timeouts, idleStreams }: Network, runs
     isOwnRun: (identity, runId) => isOwnRunId(recordedEvents.position().logId, identity, runId),
   });
   const isStillThere = createIncumbentCheck({ dial, ...timeouts });
-  return { reports, intake: new Intake({ ...base, fleet, reports, idleStreams, isStillThere }) };
+  return {
+    reports,
+    intake: new Intake({ ...base, fleet, reports, idleStreams, isStillThere, gate: nodeKeys.gate, adoption }),
+  };
 }
 
 function createPause(
@@ -400,7 +470,7 @@ function createControl(
 ): OperatorControl {
   const { config, records, events, clock, random } = base;
   const { tokens, enrolment } = base.trust;
-  const { dial, dialing, timeouts } = network;
+  const { dial, firstContact, dialing, timeouts, nodeKeys } = network;
   const { fences, helper, inputs } = runs;
   return new OperatorControl({
     ...timeouts,
@@ -410,7 +480,8 @@ function createControl(
     events,
     getHost: (identity) => overview.hosts.of(identity)?.host,
     dial,
-    firstContact: base.overrides.firstContact ?? createFirstContact(dialing),
+    firstContact,
+    bindingOf: (identity) => nodeKeys.bindings.get(identity),
     networks: dialing.networks,
     lookup: systemLookup,
     tokens,
@@ -509,7 +580,7 @@ function createStatus(
 /** Returns undefined outside a cluster. */
 function createWork(
   base: Base,
-  { sightings }: Network,
+  { sightings, nodeKeys }: Network,
   { confirmations, breaker }: Runs,
   parts: Pick<Provisioner, 'pause' | 'restore'> & { readonly fleet: Fleet; readonly intake: Intake },
 ): FleetWork | undefined {
@@ -527,7 +598,10 @@ function createWork(
     state: {
       restore,
       flush: () => recordedEvents.committed().then(() => records.flush()),
-      forget: (partitions) => records.forget(partitions),
+      forget: (partitions) => {
+        records.forget(partitions);
+        nodeKeys.bindings.forget(partitions);
+      },
     },
     canWork: () => fitness.canWork(),
     refreshPause: () => pause.refresh(),

@@ -4,9 +4,11 @@ import { type Identity, newBootId } from '../model/identity.js';
 import type { Secret } from '../trust/secret.js';
 import { Agent } from './core/agent.js';
 import type { AgentOptions } from './core/agent-options.js';
+import { BootEnrolment } from './core/enrolment.js';
 import type { BootCertificate } from './reports/boot-certificate.js';
 import type { Registry } from './reports/report.js';
 import { Reporter } from './reports/reporter.js';
+import type { CaPins, NodeKey } from './state/node-key.js';
 import type { NodeStore } from './state/node-store.js';
 
 /** The credentials of one boot. */
@@ -18,6 +20,8 @@ export interface BootCredentials {
   readonly secret: Secret | undefined;
   /** The token's `chpd` claim. */
   readonly provisioningByDefault: boolean;
+  /** The token's CA pins. Undefined without a token. */
+  readonly pins?: CaPins | undefined;
   /** Undefined if the node does not report. */
   readonly registry: Registry | undefined;
 }
@@ -32,6 +36,8 @@ export interface BootOptions
   readonly labels?: Readonly<Record<string, string>>;
   /** Returns a store that has not been opened. Each boot gets its own. */
   readonly newStore: () => NodeStore;
+  /** Returns the node key, which is created if necessary. Undefined if the node has none. */
+  readonly openNodeKey?: (() => Promise<NodeKey>) | undefined;
   readonly randomBytes: (size: number) => Uint8Array;
   readonly newEventId: () => string;
 }
@@ -54,12 +60,14 @@ export async function startBoot(
   listener: BootListener,
 ): Promise<Boot> {
   const { identity, host, port, labels, platform, clock, random, log } = options;
-  const { certificate, token, secret, provisioningByDefault, registry } = credentials;
+  const { certificate, token, secret, provisioningByDefault, pins, registry } = credentials;
   const store = options.newStore();
   const { provisioning, upgraded } = await store.open(
     () => platform.activate(store, provisioningByDefault),
     () => clock.now(),
   );
+  const nodeKey = certificate && (await options.openNodeKey?.());
+  const enrolment = certificate && nodeKey && new BootEnrolment(nodeKey, certificate.sha256, pins);
   const agent = new Agent({
     bootId: newBootId(),
     ...options,
@@ -68,6 +76,7 @@ export async function startBoot(
     certificateSha256: certificate?.sha256 ?? '',
     token,
     secret,
+    enrolment,
     provisioning,
     provisioningByDefault,
     store,
@@ -78,7 +87,8 @@ export async function startBoot(
     registry &&
     new Reporter({
       registry,
-      facts: { identity, bootId, version, host, port, labels, activationFailure },
+      facts: { identity, bootId, version, host, port, labels, activationFailure, nodeKey: enrolment?.proof },
+      isEnrolled: () => enrolment?.current?.isBound,
       upgraded,
       provisioned: provisioning
         ? undefined

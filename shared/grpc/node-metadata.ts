@@ -15,6 +15,8 @@ export interface NodeMetadata {
   readonly provisioner: string;
   readonly run: string;
   readonly fence: bigint;
+  /** Set if the site uses the node's key. `bound` means that the node is enrolled. */
+  readonly enrolment?: 'pending' | 'bound' | undefined;
 }
 
 /** Unvalidated metadata. A missing or malformed string is empty, and such a fence is undefined. */
@@ -39,11 +41,13 @@ export function writeNodeMetadata(values: NodeMetadata): Metadata {
   metadata.set('slipway-provisioner', values.provisioner);
   metadata.set('slipway-run', values.run);
   metadata.set('slipway-fence', values.fence.toString());
+  if (values.enrolment !== undefined) metadata.set('slipway-enrolment', values.enrolment);
   return metadata;
 }
 
 /** Reads a call's metadata. Never throws on malformed input. */
 export function readNodeMetadata(metadata: Metadata): ReceivedNodeMetadata {
+  const enrolment = readText(metadata, 'slipway-enrolment');
   return {
     proof: readText(metadata, 'slipway-proof'),
     identity: readText(metadata, 'slipway-identity'),
@@ -52,6 +56,7 @@ export function readNodeMetadata(metadata: Metadata): ReceivedNodeMetadata {
     provisioner: readText(metadata, 'slipway-provisioner'),
     run: readText(metadata, 'slipway-run'),
     fence: readFence(metadata),
+    enrolment: enrolment === 'pending' || enrolment === 'bound' ? enrolment : undefined,
   };
 }
 

@@ -57,3 +57,31 @@ function matchesCharacter(element: string, character: string): boolean {
 function rangesOf(set: string): [from: string, to: string][] {
   return (set.slice(1, -1).match(/.-.|./g) ?? []).map((range) => [range.charAt(0), range.slice(-1)]);
 }
+
+/**
+ * Matches a filter's glob, in which `*` is any text and `?` one character. Backtracks only to the last `*`, because a
+ * regular expression would take exponential time on a pattern with many.
+ */
+export function matchesGlob(glob: string, text: string): boolean {
+  let position = 0;
+  let afterStar = -1;
+  let starEnd = 0;
+  for (let index = 0; index < text.length; ) {
+    if (glob[position] === '*') {
+      position += 1;
+      afterStar = position;
+      starEnd = index;
+    } else if (glob[position] === '?' || glob[position] === text[index]) {
+      position += 1;
+      index += 1;
+    } else if (afterStar >= 0) {
+      position = afterStar;
+      starEnd += 1;
+      index = starEnd;
+    } else {
+      return false;
+    }
+  }
+  while (glob[position] === '*') position += 1;
+  return position === glob.length;
+}

@@ -1,15 +1,28 @@
 // Defines the remedy for each refusal reason.
 
+import type { RefusedNode } from './recent-refusals.js';
+
+const approve =
+  'Run "slipway agent status" on the machine, and if it shows the same node key, run "slipway identity approve NAME FINGERPRINT"';
+
 const adviceByReason = new Map(
   Object.entries({
     ADDRESS_REFUSED:
       "Add the node's network to node_networks on both services. Behind a NAT or a proxy, also set trust_advertised_host in discovery",
+    APPROVAL_REQUIRED: approve,
     ARGUMENT_INVALID: "Check the agent's version and settings",
     CERTIFICATE_MISMATCH: 'Identify the sender: it used the boot ID of another machine',
+    ENROLMENT_CLOSED:
+      'The store was restored or failed over, and may have lost bindings. Follow the recovery steps in docs/guides/bind-names.md, which end with "slipway identity open"',
     HANDSHAKE_FAILED:
       "Check the node's clock, that its token or ca file has this site's CA, and that it supports TLS 1.3. The agent's log has the exact cause",
     IDENTITY_NOT_ALLOWED:
       "Correct the node's identity, or give it a token whose --identity patterns match it",
+    KEY_MISMATCH: `Another machine has this name. If this one replaces it: ${approve}`,
+    KEY_REQUIRED: "Upgrade the node's agent, or set node_keys to optional",
+    KEY_UNKNOWN: `This passes within a minute after a restart of discovery, if a provisioner is running. Otherwise the name was forgotten, or the store was lost. ${approve}`,
+    NAME_CONTESTED: `Several machines claim this name. ${approve}`,
+    NODE_RETIRED: 'Switch the machine off. To use the name again, run "slipway identity forget NAME"',
     NODES_LIMIT: 'Increase max_nodes',
     PROTOCOL_MISMATCH: "Compare tls.mode of discovery with the node's TLS setting, and check the port",
     PROXY_HEADER:
@@ -17,13 +30,25 @@ const adviceByReason = new Map(
     SIGNATURE_INVALID: 'Compare the TLS modes of the node and discovery. If they match, identify the sender',
     SOURCE_NODES_LIMIT: 'Increase max_nodes_per_source if many nodes share this address',
     SOURCE_RATE_LIMITED: 'Increase max_reports_per_source if many nodes share this address',
+    TOKEN_EXHAUSTED: `Give the node a new token. To admit it without one: ${approve}`,
     TOKEN_INVALID:
       "Check the node's token with slipway token verify. jwt_verify_cert must be the signer's public key",
     TOKEN_REVOKED: 'Give the node a new token, unless it is meant to be locked out',
   }),
 );
 
-/** Returns an empty string for a reason without advice. */
-export function refusalAdvice(reason: string): string {
-  return adviceByReason.get(reason) ?? '';
+/**
+ * Returns an empty string for a reason without advice.
+ *
+ * @param machine fills in the placeholders of commands
+ */
+export function refusalAdvice(reason: string, machine?: Pick<RefusedNode, 'identity' | 'nodeKey'>): string {
+  const advice = adviceByReason.get(reason) ?? '';
+  if (!machine?.identity) return advice;
+  if (machine.nodeKey === undefined && advice.includes('FINGERPRINT'))
+    return 'The machine has no node key, so it cannot be approved. Upgrade its agent, or give it another name';
+  return advice.replace(
+    / NAME( FINGERPRINT)?"/,
+    (_, key) => ` ${machine.identity}${key ? ` ${machine.nodeKey}` : ''}"`,
+  );
 }

@@ -11,7 +11,18 @@ export interface RefusedNode {
   /** An IP address, or the address of a static target. */
   readonly source: string;
   readonly message: string;
+  /** The fingerprint of the machine's node key, if it has proved one. */
+  readonly nodeKey?: string | undefined;
 }
+
+/** The reasons that an operator's approval overcomes. */
+const pendingReasons: ReadonlySet<string> = new Set([
+  'APPROVAL_REQUIRED',
+  'ENROLMENT_CLOSED',
+  'KEY_MISMATCH',
+  'KEY_UNKNOWN',
+  'NAME_CONTESTED',
+]);
 
 /** The repeated refusals of one node for one reason. Times are Unix milliseconds. */
 export interface Refusal extends RefusedNode {
@@ -32,6 +43,8 @@ export interface RefusalQuery {
   /** Empty matches all. */
   readonly identity: string;
   readonly limit: number;
+  /** If true, only the {@link pendingReasons} match. */
+  readonly pending?: boolean | undefined;
 }
 
 export interface RefusalList {
@@ -59,12 +72,12 @@ export class RecentRefusals {
   }
 
   /** The reason must come from a fixed set. */
-  record({ reason, identity, source, message }: RefusedNode): void {
+  record({ reason, identity, source, message, nodeKey }: RefusedNode): void {
     const nodes =
       this.#byReason.get(reason) ??
       new TtlCache<string, Refusal>(this.#clock, { maxEntries: maxNodesPerReason, ttlMs: retentionMs });
     this.#byReason.set(reason, nodes);
-    const key = `${identity} ${source}`;
+    const key = `${identity} ${nodeKey ?? source}`;
     const lastAt = this.#clock.now();
     const { count = 0, firstAt = lastAt } = nodes.get(key) ?? {};
     nodes.set(key, {
@@ -72,6 +85,7 @@ export class RecentRefusals {
       identity,
       source,
       message: clip(message, maxMessageBytes),
+      ...(nodeKey !== undefined && { nodeKey }),
       count: count + 1,
       firstAt,
       lastAt,
@@ -81,9 +95,17 @@ export class RecentRefusals {
     nodes.stopPurging();
   }
 
-  list({ identity, limit }: RefusalQuery): RefusalList {
+  /** Removes the refusals of a machine that is now accepted. */
+  remove(identity: string, nodeKey: string): void {
+    for (const nodes of this.#byReason.values()) nodes.delete(`${identity} ${nodeKey}`);
+  }
+
+  list({ identity, limit, pending }: RefusalQuery): RefusalList {
     const all = [...this.#byReason.values()].flatMap((nodes) => [...nodes.values()].reverse());
-    const refusals = identity === '' ? all : all.filter((each) => each.identity === identity);
+    const refusals = all.filter(
+      (each) =>
+        (identity === '' || each.identity === identity) && (!pending || pendingReasons.has(each.reason)),
+    );
     const reasons = all.map(({ reason, count, lastAt }) => ({ reason, nodes: 1, count, lastAt }));
     return mergeRefusals([{ refusals, reasons, unavailable: [] }], limit);
   }

@@ -6,6 +6,7 @@ import {
   type ListRefusalsResponse,
   RefusalServiceService,
 } from '../gen/slipway/discovery/v1/refusals.js';
+import type { Refusal as WireRefusal } from '../gen/slipway/provisioner/v1/host.js';
 import { RpcError } from '../grpc/errors.js';
 import { pageSizeOf, pageSizeProblem } from '../grpc/pages.js';
 import type { Access, AccessTable } from '../grpc/server/access.js';
@@ -15,7 +16,7 @@ import { toTimestamp } from '../grpc/time.js';
 import { parseIdentity } from '../model/identity.js';
 import type { Logger } from '../telemetry/logger.js';
 import { refusalAdvice } from './advice.js';
-import type { RefusalList, RefusalQuery } from './recent-refusals.js';
+import type { Refusal, RefusalList, RefusalQuery } from './recent-refusals.js';
 
 export interface RefusalReader {
   list(query: RefusalQuery): RefusalList | Promise<RefusalList>;
@@ -37,7 +38,7 @@ function queryOf(request: ListRefusalsRequest): RefusalQuery {
   if (limit === undefined) throw invalid('limit', pageSizeProblem);
   const identity = request.identity === '' ? '' : parseIdentity(request.identity);
   if (identity === undefined) throw invalid('identity', 'is not a valid identity');
-  return { identity, limit };
+  return { identity, limit, pending: request.pending };
 }
 
 function invalid(field: string, description: string): RpcError {
@@ -45,15 +46,21 @@ function invalid(field: string, description: string): RpcError {
   return new RpcError(status.INVALID_ARGUMENT, `${field}: ${description}`, details);
 }
 
+export function toWireRefusal(refusal: Refusal): WireRefusal {
+  const { reason, count, firstAt, lastAt } = refusal;
+  const advice = refusalAdvice(reason, refusal);
+  return {
+    ...refusal,
+    advice,
+    count: BigInt(count),
+    firstAt: toTimestamp(firstAt),
+    lastAt: toTimestamp(lastAt),
+  };
+}
+
 export function toWireRefusals({ refusals, reasons, unavailable }: RefusalList): ListRefusalsResponse {
   return {
-    refusals: refusals.map((each) => ({
-      ...each,
-      advice: refusalAdvice(each.reason),
-      count: BigInt(each.count),
-      firstAt: toTimestamp(each.firstAt),
-      lastAt: toTimestamp(each.lastAt),
-    })),
+    refusals: refusals.map(toWireRefusal),
     summary: {
       reasons: reasons.map((each) => ({
         ...each,

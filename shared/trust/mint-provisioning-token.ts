@@ -2,7 +2,7 @@
 
 import { backdatedSeconds } from './claims.js';
 import { newKsuid } from './ksuid.js';
-import { provisioningPurpose } from './provisioning-token.js';
+import { enrolmentPurpose, provisioningPurpose } from './provisioning-token.js';
 import type { Secret } from './secret.js';
 import { type SigningKey, signToken } from './signing-key.js';
 
@@ -20,6 +20,12 @@ export interface NewProvisioningToken {
   readonly caKeySha256?: string;
   /** Globs for the identities that may use the token; becomes `extensions.slipway_identities`. */
   readonly identities?: readonly string[];
+  /** Becomes `extensions.slipway_max_uses`, and makes the token a limited one. */
+  readonly maxUses?: number;
+  /** Becomes `extensions.slipway_require_approval`, and makes the token a limited one. */
+  readonly requiresApproval?: boolean;
+  /** Becomes `extensions.slipway_rebindable`. */
+  readonly isRebindable?: boolean;
   /** `ou`. Default `choria`. */
   readonly organization?: string;
   readonly extensions?: Readonly<Record<string, unknown>>;
@@ -50,6 +56,8 @@ export function mintProvisioningToken(
   key: SigningKey,
   now: number,
 ): Promise<string> {
+  const isLimited = token.maxUses !== undefined || token.requiresApproval === true;
+  const purpose = isLimited ? enrolmentPurpose : provisioningPurpose;
   const claims = {
     cht: token.secret.reveal(),
     chs: token.secure ?? false,
@@ -64,9 +72,9 @@ export function mintProvisioningToken(
     ou: token.organization || 'choria',
     v2: token.protocolV2 || undefined,
     update: token.allowUpdate || undefined,
-    purpose: provisioningPurpose,
+    purpose,
     iss: 'Choria Tokens Package',
-    sub: provisioningPurpose,
+    sub: purpose,
     exp: token.expiresAt,
     nbf: now - backdatedSeconds,
     iat: now,
@@ -81,11 +89,17 @@ function extensionsOf({
   caSha256,
   caKeySha256,
   identities,
+  maxUses,
+  requiresApproval,
+  isRebindable,
 }: NewProvisioningToken): object | null {
   const own = {
     ...(caSha256 !== undefined && { slipway_ca_sha256: caSha256 }),
     ...(caKeySha256 !== undefined && { slipway_ca_key_sha256: caKeySha256 }),
     ...(identities !== undefined && { slipway_identities: identities }),
+    ...(maxUses !== undefined && { slipway_max_uses: maxUses }),
+    ...(requiresApproval && { slipway_require_approval: true }),
+    ...(isRebindable && { slipway_rebindable: true }),
   };
   return extensions === undefined && Object.keys(own).length === 0 ? null : { ...extensions, ...own };
 }

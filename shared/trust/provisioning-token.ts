@@ -26,6 +26,14 @@ export interface ProvisioningClaims {
   readonly id: string;
   /** Globs for the identities that may use the token (`extensions.slipway_identities`). Undefined allows all. */
   readonly identities: readonly string[] | undefined;
+  /** True if the token is valid only with a node key, because it has limits that only bindings can enforce. */
+  readonly isLimited: boolean;
+  /** How many nodes the token may enrol (`extensions.slipway_max_uses`). Undefined allows any number. */
+  readonly maxUses: number | undefined;
+  /** Whether each new node waits for an operator (`extensions.slipway_require_approval`). */
+  readonly requiresApproval: boolean;
+  /** Whether such a token may replace the key of a node that one enrolled (`extensions.slipway_rebindable`). */
+  readonly isRebindable: boolean;
   /** The provisioning secret (`cht`), if the token has one. */
   readonly secret: Secret | undefined;
   /** `chpd`: whether the node starts in provisioning mode if its settings do not specify that. */
@@ -44,6 +52,13 @@ export interface ProvisioningClaims {
 
 /** Purpose and subject of a provisioning token. */
 export const provisioningPurpose = 'choria_provisioning';
+/** Purpose and subject of a limited token. Releases without node keys reject it instead of ignoring its limits. */
+export const enrolmentPurpose = 'slipway_enrolment';
+
+export const maxTokenUses = 1_000_000;
+
+export const limitedTokenNeedsKey =
+  'the token is a limited one, but the node has no node key; upgrade its agent';
 
 /**
  * Verifies a node's token. Surrounding whitespace is ignored, but the caller must strip any `Bearer` prefix.
@@ -93,7 +108,7 @@ function readClaims(token: DecodedToken): ProvisioningClaims {
   const { claims } = token;
   // Very old tokens have no purpose, so fall back to the subject.
   const purpose = textClaim(claims, 'purpose') || textClaim(claims, 'sub');
-  if (purpose !== provisioningPurpose) {
+  if (purpose !== provisioningPurpose && purpose !== enrolmentPurpose) {
     throw new TrustError(
       'PURPOSE',
       `the token's purpose is ${JSON.stringify(purpose.slice(0, 50))}, not ${provisioningPurpose}`,
@@ -101,10 +116,16 @@ function readClaims(token: DecodedToken): ProvisioningClaims {
   }
   const secret = textClaim(claims, 'cht');
   textClaim(claims, 'chpwd');
+  const maxUses = usesClaim(claims);
+  const requiresApproval = switchClaim(claims, 'slipway_require_approval');
   return {
     fingerprint: createHash('sha256').update(signedPart(token).data).digest('hex'),
     id: textClaim(claims, 'jti'),
     identities: identitiesClaim(claims),
+    isLimited: purpose === enrolmentPurpose || maxUses !== undefined || requiresApproval,
+    maxUses,
+    requiresApproval,
+    isRebindable: switchClaim(claims, 'slipway_rebindable'),
     secret: secret === '' ? undefined : new Secret(secret),
     provisioningByDefault: flagClaim(claims, 'chpd'),
     caSha256: hashClaim(claims, 'slipway_ca_sha256'),
@@ -135,12 +156,34 @@ function identitiesClaim(claims: Claims): readonly string[] | undefined {
   return value;
 }
 
+function usesClaim(claims: Claims): number | undefined {
+  const value = objectClaim(claims, 'extensions')?.get('slipway_max_uses') ?? undefined;
+  if (value === undefined) return undefined;
+  if (typeof value === 'number' && Number.isInteger(value) && value >= 1 && value <= maxTokenUses)
+    return value;
+  throw new TrustError(
+    'CLAIM',
+    `the claim extensions.slipway_max_uses must be a whole number from 1 to ${maxTokenUses}`,
+  );
+}
+
+function switchClaim(claims: Claims, name: string): boolean {
+  const value = objectClaim(claims, 'extensions')?.get(name) ?? false;
+  if (typeof value === 'boolean') return value;
+  throw new TrustError('CLAIM', `the claim extensions.${name} must be true or false`);
+}
+
 function hashClaim(claims: Claims, name: string): string {
   const value = objectClaim(claims, 'extensions')?.get(name) ?? '';
   if (typeof value !== 'string' || !/^(?:[0-9a-fA-F]{64})?$/.test(value)) {
     throw new TrustError('CLAIM', `the claim extensions.${name} must be 64 hex digits`);
   }
   return value.toLowerCase();
+}
+
+/** Stands in for {@link ProvisioningClaims.forHelperJson} if an approved node has no usable token. */
+export function emptyHelperClaimsJson(): string {
+  return helperClaimsJson(new Map());
 }
 
 /** Serialises the claims in Choria's order and omits empty ones, as Choria does. */

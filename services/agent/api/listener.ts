@@ -7,7 +7,7 @@ import {
   createNodeAgentApi,
   type Dispatcher,
   maxRequestBytes,
-  servedRpcs,
+  provisionerOnlyAccess,
 } from '../../../shared/agent/api/service.js';
 import type { ServedAgent } from '../../../shared/agent/core/agent.js';
 import type { BootCertificate } from '../../../shared/agent/reports/boot-certificate.js';
@@ -15,7 +15,6 @@ import type { Clock } from '../../../shared/async/clock.js';
 import { errorCode, messageOf } from '../../../shared/errors.js';
 import { NodeAgentServiceService } from '../../../shared/gen/slipway/node/v1/node.js';
 import { RpcError } from '../../../shared/grpc/errors.js';
-import type { AccessTable } from '../../../shared/grpc/server/access.js';
 import { certificateAuthenticator } from '../../../shared/grpc/server/certificate-authenticator.js';
 import { type RunningServer, startServer } from '../../../shared/grpc/server/server.js';
 import {
@@ -41,10 +40,6 @@ export interface ListenerOptions {
   readonly clock: Clock;
   readonly log: Logger;
 }
-
-const access: AccessTable = Object.fromEntries(
-  servedRpcs.map((rpc) => [rpc, rpc === 'Identify' ? 'OPEN' : ['provisioner']]),
-);
 
 /** A node has few legitimate callers, and each makes one call at a time. */
 const quotas = {
@@ -85,7 +80,7 @@ export async function startListener(options: ListenerOptions): Promise<RunningSe
       {
         definition: NodeAgentServiceService,
         implementation: createNodeAgentApi(createDispatcher(currentBoot), log),
-        access,
+        access: provisionerOnlyAccess,
         limits: agentLimits,
       },
     ],

@@ -5,8 +5,8 @@ import { manifestPath } from '../../../shared/agent/state/layout.js';
 import { StartError } from '../../../shared/process/start-error.js';
 import { printableJson } from '../../../shared/telemetry/printable.js';
 import { ControlSocket, send } from './socket.js';
-import { readState, resetState } from './state-dir.js';
-import { formatStatus, statusOf } from './status.js';
+import { readState, readStatus, resetState } from './state-dir.js';
+import { formatStatus } from './status.js';
 
 interface Settings {
   readonly state_dir: string;
@@ -14,7 +14,7 @@ interface Settings {
 
 /** Returns the text to print. */
 export async function statusCommand({ state_dir: stateDir }: Settings, json: boolean): Promise<string> {
-  const status = (await send(stateDir, 'status'))?.result ?? statusOf(await readState(stateDir), undefined);
+  const status = (await send(stateDir, 'status'))?.result ?? (await readStatus(stateDir));
   return json ? `${printableJson(JSON.stringify(status, null, 2))}\n` : formatStatus(status);
 }
 

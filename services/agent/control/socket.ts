@@ -12,6 +12,8 @@ import type { AgentStatus } from './status.js';
 export interface ControlHandlers {
   status(): Promise<AgentStatus>;
   reset(): Promise<void>;
+  /** Resolves when the last boot has ended. The process then exits. */
+  stop(): Promise<void>;
 }
 
 type Request = keyof ControlHandlers;
@@ -76,7 +78,7 @@ export class ControlSocket {
   }
 
   async #handle(request: string): Promise<unknown> {
-    if (request !== 'status' && request !== 'reset') throw new Error('unknown request');
+    if (request !== 'status' && request !== 'reset' && request !== 'stop') throw new Error('unknown request');
     return await (await this.#handlers)[request]();
   }
 }
@@ -84,7 +86,7 @@ export class ControlSocket {
 const statusTimeoutMs = 10_000;
 
 /**
- * Sends a request to the running agent. A reset has no timeout, because it waits for a running activation.
+ * Sends a request to the running agent. A reset or stop has no timeout, because it waits for a running activation.
  *
  * @returns undefined if no agent is running
  * @throws StartError if the agent cannot be reached or the request fails

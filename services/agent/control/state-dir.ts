@@ -3,12 +3,15 @@
 import { diskFiles } from '../../../shared/agent/state/files.js';
 import { manifestPath } from '../../../shared/agent/state/layout.js';
 import { decodeManifest } from '../../../shared/agent/state/manifest.js';
+import { NodeKey } from '../../../shared/agent/state/node-key.js';
 import { type NodeState, withdrawConfiguration } from '../../../shared/agent/state/node-state.js';
 import { NodeStore } from '../../../shared/agent/state/node-store.js';
 import { Semaphore } from '../../../shared/async/semaphore.js';
 import { messageOf } from '../../../shared/errors.js';
 import type { Identity } from '../../../shared/model/identity.js';
 import { StartError } from '../../../shared/process/start-error.js';
+import type { AgentStatus, ProcessStatus } from './status.js';
+import { statusOf } from './status.js';
 
 /** Returns a store that has not been loaded. The node's keys stay in `stateDir` until they are activated. */
 export function newStore(stateDir: string, identity: Identity): NodeStore {
@@ -34,6 +37,23 @@ export async function readState(stateDir: string): Promise<NodeState | undefined
       cause,
     });
   }
+}
+
+/**
+ * Reads the node key without creating it.
+ *
+ * @throws StartError if it is unreadable or damaged
+ */
+export function readNodeKey(stateDir: string): Promise<NodeKey | undefined> {
+  return NodeKey.read(diskFiles, stateDir).catch((cause: unknown) => {
+    if (cause instanceof StartError) throw cause;
+    throw new StartError(`cannot read the node key: ${messageOf(cause)}`, { cause });
+  });
+}
+
+/** Returns the status from the files, and from the running agent if the caller is that agent. */
+export async function readStatus(stateDir: string, process?: ProcessStatus): Promise<AgentStatus> {
+  return statusOf(await readState(stateDir), process, await readNodeKey(stateDir));
 }
 
 /** Makes the next boot start in provisioning mode. No boot may be using the state. */

@@ -1,5 +1,6 @@
 // Builds and formats the result of `slipway agent status`.
 
+import type { NodeKey } from '../../../shared/agent/state/node-key.js';
 import type { ActivationFailure, NodeState } from '../../../shared/agent/state/node-state.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { productVersion } from '../../../shared/telemetry/version.js';
@@ -30,6 +31,10 @@ export interface ProcessStatus {
 export interface AgentStatus {
   readonly running: boolean;
   readonly identity: string | undefined;
+  /** The fingerprint. Undefined until the agent has started once. */
+  readonly nodeKey?: string | undefined;
+  /** True if a provisioner has said that the name is bound to the node key. */
+  readonly enrolled?: boolean | undefined;
   /** `activating`: a configuration is committed but has not passed its check yet. */
   readonly mode: 'provisioning' | 'activating' | 'configured';
   readonly version: string;
@@ -46,12 +51,18 @@ export interface AgentStatus {
 const modes = { COMMITTED: 'activating', INSTALLED: 'configured', WITHDRAWN: 'provisioning' } as const;
 
 /** @param process undefined if the agent is not running */
-export function statusOf(state: NodeState | undefined, process: ProcessStatus | undefined): AgentStatus {
+export function statusOf(
+  state: NodeState | undefined,
+  process: ProcessStatus | undefined,
+  key?: NodeKey,
+): AgentStatus {
   const mode = modes[state?.configuration?.status ?? 'WITHDRAWN'];
   const configuration = mode === 'provisioning' ? undefined : state?.configuration;
   return {
     running: process !== undefined,
-    identity: state?.identity,
+    identity: state?.identity ?? key?.identity,
+    nodeKey: key?.fingerprint,
+    enrolled: key && key.enrolment?.isBound === true,
     mode,
     version: state?.release ?? productVersion(),
     runId: configuration?.runId,
@@ -68,6 +79,7 @@ export function formatStatus(status: AgentStatus): string {
   const result = report?.error === undefined ? 'accepted' : `failed: ${report.error}`;
   const rows = [
     ['Identity', status.identity],
+    ['Node key', status.nodeKey && `${status.nodeKey}${status.enrolled ? ' (enrolled)' : ''}`],
     ['Mode', status.mode],
     ['Agent', status.running ? `running, ${describeRoute(status)}` : 'not running'],
     ['Error', status.error],

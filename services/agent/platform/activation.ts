@@ -15,6 +15,7 @@ import { messageOf } from '../../../shared/errors.js';
 import { rollbackFailedPrefix, rollbackIncompletePrefix } from '../../../shared/model/activation-failure.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
 import { clip } from '../../../shared/text.js';
+import { removeDeliveredCredentials, withInstalled } from './delivered-credentials.js';
 import {
   backupDirectory,
   discardDisplaced,
@@ -91,10 +92,31 @@ export class Activation {
       if (status === 'INSTALLED') this.#commit(transaction);
       else if (status !== 'COMMITTED' || !this.#progress.exists) await this.#rollBack(transaction);
     }
+    if (this.#journal.renamed) await this.#retireFormerNode();
     const next = this.#store.state.configuration;
     if (next?.status === 'COMMITTED') await this.#activate(next);
     rmSync(this.#progress.path, { force: true });
     rmSync(backupDirectory(this.#stateDir), { recursive: true, force: true });
+  }
+
+  /** A service keeps a key in memory after its file is removed, so a hook must stop or restart it. */
+  async #retireFormerNode(): Promise<void> {
+    const { directories, hooks, signal, log } = this.#options;
+    const paths = removeDeliveredCredentials(this.#journal, directories.config_dir);
+    const wasServing = this.#journal.has_activated;
+    // The journal is written first, so that the hook runs at most once, even if it reboots the machine.
+    this.#journal = { ...this.#journal, renamed: undefined, has_activated: false };
+    this.#save(undefined);
+    if (!wasServing && paths.length === 0) return;
+    log.warn({ event: 'credentials_removed', paths }, "removed the credentials of this disk's former node");
+    const hook = (['deactivate', 'rollback'] as const).find((name) => hooks.has(name)) ?? 'activate';
+    if (hook !== 'deactivate' && paths.length === 0) return;
+    const result = await hooks.run(hook, {}, signal);
+    if (result.failure === undefined) return;
+    log.error(
+      { event: 'deactivation_failed', why: describeFailure(hook, result) },
+      "a service may still be using the former node's key; stop it, and set hooks.deactivate",
+    );
   }
 
   async #activate(configuration: CommittedConfiguration): Promise<void> {
@@ -208,12 +230,14 @@ export class Activation {
       .filter(({ path, action }) => action === 'CREATE' || (action === 'REPLACE' && before.has(path)))
       .map(({ path }) => path);
     const ownDirectories = new Set([...(this.#journal.created_directories ?? []), ...directories]);
-    this.#journal = {
+    const journal = {
+      ...this.#journal,
       created,
       created_directories: [...ownDirectories].filter((path) => lstatIfExists(path)?.isDirectory()),
       machine_id: readMachineId(),
       has_activated: true,
     };
+    this.#journal = withInstalled(journal, changes);
     this.#save(undefined);
   }
 

@@ -11,7 +11,7 @@ import type { Logger } from '../../../shared/telemetry/logger.js';
 import { OutputFile } from './hook-output.js';
 import { killGroup } from './process-group.js';
 
-export type HookName = 'activate' | 'check' | 'rollback' | 'upgrade';
+export type HookName = 'activate' | 'check' | 'rollback' | 'deactivate' | 'upgrade';
 
 export interface HooksOptions {
   readonly commands: { readonly [Name in HookName]?: string | undefined };

@@ -31,6 +31,10 @@ const journalSchema = z.object({
   format: z.literal(1),
   /** Installed files that did not exist before Slipway wrote them. Only these are ever removed. */
   created: z.array(z.string()),
+  /** Installed files that existed before. One is removed only if it is a credential of another node. */
+  replaced: z.array(z.string()).optional(),
+  /** Set from when the node's name changes until the former node's credentials are removed. */
+  renamed: z.boolean().optional(),
   /** Directories that Slipway created. One is removed only if a file takes its place. */
   created_directories: z.array(z.string()).optional(),
   /** The machine ID at the last successful activation. A different one reveals a cloned disk. */

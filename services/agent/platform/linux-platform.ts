@@ -14,10 +14,12 @@ import type { Identity } from '../../../shared/model/identity.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
 import { productVersion } from '../../../shared/telemetry/version.js';
 import { Activation } from './activation.js';
+import { withInstalled } from './delivered-credentials.js';
 import { type FactsSettings, readFactsJson } from './facts.js';
 import { planFiles } from './file-plan.js';
 import { hookEnvironment } from './hook-environment.js';
 import { Hooks, type HooksOptions } from './hooks.js';
+import { readJournal, writeJournal } from './journal.js';
 import { findReasonToReprovision, isClockSet } from './self-check.js';
 import type { Directories } from './write-policy.js';
 
@@ -124,14 +126,16 @@ export class LinuxPlatform implements Platform {
 
   /** State that was written under another name comes from a cloned disk or a renamed machine. */
   async #discardOtherIdentity(store: NodeStore): Promise<void> {
-    const { identity, log } = this.#options;
-    const { identity: stored, release } = store.state;
+    const { identity, config, log } = this.#options;
+    const { identity: stored, release, configuration } = store.state;
     if (stored === identity) return;
     const reason = `the state on this disk belongs to ${stored}, not to ${identity}`;
     log.warn(
       { event: 'provisioning_mode_entered', why: reason },
       `returning to provisioning mode: ${reason}`,
     );
+    const journal = withInstalled(readJournal(config.state_dir), configuration?.files ?? []);
+    writeJournal(config.state_dir, { ...journal, renamed: true });
     const fresh = { ...initialState(identity), release };
     await store.replaceKeys(
       [],

@@ -9,6 +9,9 @@ export const discoveryAccess: AccessTable = {
   Discover: ['operator', 'provisioner'],
 };
 
+/** Access rules for slipway.discovery.v1.BindingService. */
+export const bindingAccess: AccessTable = { SetBindings: ['provisioner'] };
+
 /** NodeRegistryService is open: nodes have no site certificate, so each report is authenticated on its own. */
 export const registryAccess: AccessTable = { Report: 'OPEN' };
 

@@ -147,6 +147,7 @@ class CallHomeCall implements DuplexHandler<CallHomeRequest> {
       return admission;
     } catch (error) {
       if (!(error instanceof RpcError) || error.retryAfterMs === undefined) throw error;
+      if (error.code !== status.RESOURCE_EXHAUSTED) throw error;
       // A rate limit must not break the tunnels of a stream that is already held.
       if (this.#boot !== undefined) return { held: true, nextReportMs: error.retryAfterMs };
       // Nodes add up to 100% jitter to a retry delay.

@@ -32,6 +32,8 @@ export function wireNode(node: Node): WireNode {
     lastSeen: toTimestamp(node.lastSeen),
     source: NodeSource[node.source],
     activationFailure: node.activationFailure,
+    nodeKey: node.nodeKey,
+    enrolled: node.enrolled || undefined,
     ...(isCallHome(node.address) && { callHome: true }),
   };
 }

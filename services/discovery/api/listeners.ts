@@ -1,5 +1,6 @@
 // Discovery's three listeners: the gRPC port for nodes, the gRPC port for consumers, and the monitor port.
 
+import { BindingServiceService } from '../../../shared/gen/slipway/discovery/v1/bindings.js';
 import {
   CallHomeServiceService,
   NodeTunnelServiceService,
@@ -21,7 +22,8 @@ import { type Monitor, type Readiness, startMonitor } from '../../../shared/tele
 import type { DiscoveryConfig } from '../config.js';
 import type { Dependencies, Discovery } from '../discovery.js';
 import { originOf } from '../reports/source-rates.js';
-import { callHomeAccess, discoveryAccess, registryAccess, tunnelAccess } from './access.js';
+import { bindingAccess, callHomeAccess, discoveryAccess, registryAccess, tunnelAccess } from './access.js';
+import { bindingService } from './binding-service.js';
 import { callHomeService } from './call-home-service.js';
 import { discoveryService, discoveryServiceDefinition } from './discovery-service.js';
 import { type RegistryServiceOptions, registryService } from './registry-service.js';
@@ -115,7 +117,7 @@ export class Listeners {
       trust,
       log,
       accepted: (report, peerIp) => discovery.accepted(report, peerIp),
-      refused: (reason, peerIp, message, identity) => discovery.refused(reason, peerIp, message, identity),
+      refused: (...refusal) => discovery.refused(...refusal),
     };
     const streams = callHomeService({
       ...reports,
@@ -133,6 +135,12 @@ export class Listeners {
           implementation: consumers,
           access: discoveryAccess,
           limits: consumerLimits,
+        },
+        {
+          definition: BindingServiceService,
+          implementation: bindingService((binding) => discovery.bind(binding), log),
+          access: bindingAccess,
+          limits: { SetBindings: { maxRequestBytes: 128 << 10 } },
         },
         refusalService(discovery.recentRefusals, log),
         {

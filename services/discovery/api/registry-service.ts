@@ -13,7 +13,7 @@ import type { Logger } from '../../../shared/telemetry/logger.js';
 import type { StreamProof } from '../../../shared/trust/report-envelope.js';
 import type { RefusalReason, Refused, Reply, Report } from '../model/announcement.js';
 import type { Intake } from '../reports/intake.js';
-import { identityRefusal, type ReportTrust } from '../reports/trust.js';
+import type { ReportTrust } from '../reports/trust.js';
 import { claimedIdentity, oversizedParts, parseReport, type Violation } from './report.js';
 
 export interface RegistryServiceOptions {
@@ -22,8 +22,14 @@ export interface RegistryServiceOptions {
   readonly log: Logger;
   /** Called for each accepted report. */
   readonly accepted: (report: Report, peerIp: string) => void;
-  /** Called for each refused report, with the sender's IP address, the error message and the claimed identity. */
-  readonly refused: (reason: RefusalReason, peerIp: string, message: string, identity: string) => void;
+  /** Called for each refused report, with the sender's IP address, the error message, the claimed identity and the node key. */
+  readonly refused: (
+    reason: RefusalReason,
+    peerIp: string,
+    message: string,
+    identity: string,
+    nodeKey?: string,
+  ) => void;
 }
 
 /** Creates the Report handler. */
@@ -60,15 +66,26 @@ export async function acceptReport(
   const oversized = oversizedParts(request);
   if (oversized.length > 0) throw invalid(options, peerHost, oversized);
   const authorization = metadata.get('authorization').map(String);
-  const trusted = await trust.check({ authorization, ...request, proof: stream?.proof });
-  if (trusted.kind === 'REFUSED') throw refuse(options, peerHost, trusted, claimedIdentity(request.report));
-  const parsed = parseReport(request.report, trusted.certificateSha256, stream ? 'call-home' : 'direct');
+  const signed = trust.checkSignature({ ...request, proof: stream?.proof });
+  if (signed.kind === 'REFUSED') throw refuse(options, peerHost, signed, claimedIdentity(request.report));
+  const parsed = parseReport(
+    request.report,
+    signed.sender?.certificateSha256 ?? '',
+    stream ? 'call-home' : 'direct',
+  );
+  const claimant = parsed.ok ? parsed.report : undefined;
+  const trusted = await trust.authorise(signed, authorization, claimant);
+  if (trusted.kind === 'REFUSED') {
+    // The node's own backoff would delay its return by up to a minute after an approval.
+    const retry = trusted.reason === 'KEY_MISMATCH' && { retryAfterMs: intake.reportIntervalMs };
+    const identity = claimant?.identity ?? claimedIdentity(request.report);
+    throw refuse(options, peerHost, { ...trusted, ...retry }, identity, claimant?.nodeKey);
+  }
   if (!parsed.ok) throw invalid(options, peerHost, parsed.violations, claimedIdentity(request.report));
-  const notAllowed = identityRefusal(trusted.token, parsed.report.identity);
-  if (notAllowed !== undefined) throw refuse(options, peerHost, notAllowed, parsed.report.identity);
   stream?.screen(parsed.report);
   const outcome = await intake.submit({ ...parsed.report, token: trusted.token }, peerHost);
-  if (outcome.kind === 'REFUSED') throw refuse(options, peerHost, outcome, parsed.report.identity);
+  if (outcome.kind === 'REFUSED')
+    throw refuse(options, peerHost, outcome, parsed.report.identity, parsed.report.nodeKey);
   options.accepted(parsed.report, peerHost);
   return { report: parsed.report, reply: outcome.reply };
 }
@@ -90,8 +107,9 @@ function refuse(
   peerIp: string,
   { reason, message, retryAfterMs }: Refused,
   identity = '',
+  nodeKey?: string,
 ): RpcError {
-  options.refused(reason, peerIp, message, identity);
+  options.refused(reason, peerIp, message, identity, nodeKey);
   return new RpcError(refusalCodes[reason], message, { reason, retryAfterMs });
 }
 
@@ -101,6 +119,9 @@ const refusalCodes: Readonly<Record<RefusalReason, status>> = {
   TOKEN_INVALID: status.UNAUTHENTICATED,
   TOKEN_REVOKED: status.UNAUTHENTICATED,
   IDENTITY_NOT_ALLOWED: status.PERMISSION_DENIED,
+  KEY_MISMATCH: status.PERMISSION_DENIED,
+  KEY_UNKNOWN: status.UNAUTHENTICATED,
+  NODE_RETIRED: status.PERMISSION_DENIED,
   RATE_LIMITED: status.RESOURCE_EXHAUSTED,
   SOURCE_RATE_LIMITED: status.RESOURCE_EXHAUSTED,
   NODES_LIMIT: status.RESOURCE_EXHAUSTED,

@@ -10,6 +10,8 @@ import {
 import { maxActivationMessageBytes } from '../../../shared/model/activation-failure.js';
 import { parseBootId, parseIdentity, parseRunId } from '../../../shared/model/identity.js';
 import { callHomePort, type Route } from '../../../shared/model/route.js';
+import { verifyNodeKey } from '../../../shared/trust/node-key.js';
+import { TrustError } from '../../../shared/trust/trust-error.js';
 import type { Report, ReportType } from '../model/announcement.js';
 import { defaultComponent, type Labels } from '../model/node.js';
 
@@ -34,7 +36,7 @@ const maxSequence = 2n ** 64n - 1n;
 const noLabels: Labels = {};
 
 /**
- * Decodes a report and validates all of its fields.
+ * Decodes a report and validates all of its fields, including the proof of its node key.
  *
  * @param bytes the report exactly as it was signed
  * @param certificateSha256 hex hash of the signer's certificate; empty if the report is unsigned
@@ -53,7 +55,14 @@ export function parseReport(
   const parsed = (route === 'direct' ? reportSchema : callHomeSchema).safeParse(message);
   if (!parsed.success) return { ok: false, violations: parsed.error.issues.map(violationOf) };
   const digest = hash('sha256', bytes, 'base64');
-  return { ok: true, report: { digest, ...parsed.data, certificateSha256 } };
+  try {
+    const boot = { identity: parsed.data.identity, certificateSha256 };
+    const nodeKey = message.nodeKey && verifyNodeKey(message.nodeKey, boot);
+    return { ok: true, report: { digest, ...parsed.data, certificateSha256, nodeKey } };
+  } catch (error) {
+    if (!(error instanceof TrustError)) throw error;
+    return refused('node_key', error.message);
+  }
 }
 
 /** Returns the identity in a report that may be forged or invalid, or an empty string if it has none. */
@@ -151,6 +160,7 @@ const reportSchema = z.object({
     })
     .transform((digest) => Buffer.from(digest).toString('hex')),
   activationFailure: activationFailureSchema.optional(),
+  enrolled: z.boolean().optional(),
 });
 
 /** The port is signed, so a report that was made for one route cannot be replayed on the other. */

@@ -20,6 +20,8 @@ export interface Caller extends Boot {
   usedAt: number;
   /** A provisioner has declared that it does not need the node before this time. */
   idleUntil: number;
+  /** A provisioner has tried to reach the configured node, which may therefore hold a stream until this time. */
+  wantedUntil: number;
   /** The sighting to emit when the node next holds a stream. */
   withheld: Sighting['type'] | undefined;
   /** True if watchers have received a sighting of this boot. */
@@ -42,6 +44,7 @@ export function newCaller(
     placedAt: 0,
     usedAt: 0,
     idleUntil: 0,
+    wantedUntil: 0,
     withheld: undefined,
     offered: false,
     stopping: false,

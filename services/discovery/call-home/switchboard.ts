@@ -52,6 +52,8 @@ const reconnectMs = 3000;
 const lateBy = (delayMs: number) => delayMs * 1.1 + reconnectMs;
 
 const minRetryMs = 1000;
+/** How long a provisioner has to retry once the configured node that it wanted has called. */
+const wantedMs = 30_000;
 
 /** A boot that contests a lease retries quickly at first, because the contest usually ends within seconds. */
 const quickAttempts = 5n;
@@ -174,7 +176,7 @@ export class Switchboard {
   /** Opens a tunnel, or returns the reason why there is none. */
   openTunnel(target: Target, peer: TunnelPeer): Tunnel | TunnelRefusal {
     const caller = this.#callerOf(target);
-    if (caller !== undefined) caller.idleUntil = 0;
+    if (caller !== undefined) this.#want(caller);
     const stream = caller?.stream;
     if (caller === undefined || stream === undefined || stream.tunnels >= maxTunnelsPerStream) {
       const refusal = stream === undefined ? this.#whyNoStream(target, caller) : 'TUNNELS_LIMIT';
@@ -222,10 +224,25 @@ export class Switchboard {
         if (lease?.phase === 'CONFIGURED') registry.keepAlive(lease);
         this.#updateIdle(caller);
         stream.tick();
+        if (lease?.phase === 'CONFIGURED' && !isBusy) this.#dismissIfUnwanted(caller);
       } else if (this.#now() > caller.dueAt && this.#hasPlace(caller)) {
         this.#vacate(caller);
       }
     }
+  }
+
+  /** A configured node that holds no stream gets a spare place at its next report, so that a retry reaches it. */
+  #want(caller: Caller): void {
+    const lease = this.#options.registry.leaseOf(caller.identity);
+    caller.idleUntil = 0;
+    if (lease?.phase === 'CONFIGURED')
+      caller.wantedUntil = this.#now() + lateBy(lease.reply.nextReportMs) + wantedMs;
+  }
+
+  #dismissIfUnwanted(caller: Caller): void {
+    if (!this.#pool.has(caller) || this.#now() < caller.wantedUntil) return;
+    this.#vacate(caller);
+    this.#dismiss(caller);
   }
 
   #takePlace(caller: Caller, { phase }: Lease, keepOpen: boolean): boolean {
@@ -233,8 +250,10 @@ export class Switchboard {
     // A node that is stopping needs its stream only to answer the question whether its last call took effect.
     if (phase === 'GONE') return this.#hasPlace(caller) || this.#pool.requestSpare(caller);
     if (phase === 'CONFIGURED') {
+      const isKeptOpen = keepOpen && this.mayKeepOpen(caller) && this.#keptOpen.requestSpare(caller);
+      if (!isKeptOpen && this.#now() < caller.wantedUntil) return this.#pool.requestSpare(caller);
       this.#pool.remove(caller);
-      return keepOpen && this.mayKeepOpen(caller) && this.#keptOpen.requestSpare(caller);
+      return isKeptOpen;
     }
     this.#keptOpen.remove(caller);
     return this.#isReleased(caller) ? this.#pool.requestSpare(caller) : this.#pool.request(caller);

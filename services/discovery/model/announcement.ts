@@ -2,6 +2,7 @@
 
 import type { ActivationFailure } from '../../../shared/model/activation-failure.js';
 import type { Identity } from '../../../shared/model/identity.js';
+import type { KeyFingerprint } from '../../../shared/trust/node-key.js';
 import type { ProvisioningClaims } from '../../../shared/trust/provisioning-token.js';
 import type { Boot } from './boot.js';
 import type { Configured, Labels, NodeSource } from './node.js';
@@ -36,7 +37,11 @@ interface Statement extends Boot, Configured {
   /** Hash of the report's bytes. It distinguishes a retry from a different report with the same sequence. */
   readonly digest: string;
   readonly activationFailure?: ActivationFailure | undefined;
-  /** The token that authorised the report. Undefined for a probe response, or if tokens are not verified. */
+  /** Verified. */
+  readonly nodeKey?: KeyFingerprint | undefined;
+  /** True if the node considers itself enrolled. */
+  readonly enrolled?: boolean | undefined;
+  /** The token that authorised the report. Undefined for a probe response or a bound key, or if tokens are not verified. */
   readonly token?: ProvisioningClaims | undefined;
 }
 
@@ -64,6 +69,9 @@ export const refusalReasons = [
   'TOKEN_INVALID',
   'TOKEN_REVOKED',
   'IDENTITY_NOT_ALLOWED',
+  'KEY_MISMATCH',
+  'KEY_UNKNOWN',
+  'NODE_RETIRED',
   'RATE_LIMITED',
   'SOURCE_RATE_LIMITED',
   'NODES_LIMIT',

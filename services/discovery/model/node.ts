@@ -2,6 +2,7 @@
 
 import type { ActivationFailure } from '../../../shared/model/activation-failure.js';
 import type { Identity, RunId } from '../../../shared/model/identity.js';
+import type { KeyFingerprint } from '../../../shared/trust/node-key.js';
 import type { Boot } from './boot.js';
 
 /** Whether the node sent a report or was found by probing a static target. */
@@ -26,6 +27,8 @@ export interface Node extends Boot {
   readonly source: NodeSource;
   /** Set while the node reports that it rolled back its last configuration. */
   readonly activationFailure?: ActivationFailure | undefined;
+  readonly nodeKey?: KeyFingerprint | undefined;
+  readonly enrolled?: boolean | undefined;
 }
 
 /** The configuration that a node reports having started with. */

@@ -1,6 +1,7 @@
 // The interface for probing: calling Identify on the agent at an address.
 
 import type { BootId, Identity } from '../../../shared/model/identity.js';
+import type { KeyFingerprint } from '../../../shared/trust/node-key.js';
 import type { Boot } from './boot.js';
 
 /** A probe response. The certificate hash is from the TLS handshake, and is empty without TLS. */
@@ -10,6 +11,8 @@ export interface Answer extends Boot {
   /** True if the agent is in provisioning mode. */
   readonly provisioning: boolean;
   readonly version: string;
+  /** Verified. */
+  readonly nodeKey?: KeyFingerprint | undefined;
 }
 
 export type ProbeResult =

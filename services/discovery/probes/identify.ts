@@ -13,6 +13,8 @@ import {
 } from '../../../shared/grpc/client/node-credentials.js';
 import { RpcError, statusName } from '../../../shared/grpc/errors.js';
 import { parseBootId, parseIdentity } from '../../../shared/model/identity.js';
+import { verifyNodeKey } from '../../../shared/trust/node-key.js';
+import { TrustError } from '../../../shared/trust/trust-error.js';
 import type { ProbeResult, Prober } from '../model/prober.js';
 
 export interface GrpcProberOptions {
@@ -93,5 +95,11 @@ function resultOf(reply: Buffer, certificateSha256: string): ProbeResult {
   const { provisioning } = response;
   // Versions in reports cannot contain control characters, and consumers rely on that.
   const version = response.version.slice(0, maxVersionLength).replaceAll(/\p{Cc}/gu, '?');
-  return { kind: 'ANSWERED', identity, bootId, provisioning, version, certificateSha256 };
+  try {
+    const nodeKey = response.nodeKey && verifyNodeKey(response.nodeKey, { identity, certificateSha256 });
+    return { kind: 'ANSWERED', identity, bootId, provisioning, version, certificateSha256, nodeKey };
+  } catch (error) {
+    if (!(error instanceof TrustError)) throw error;
+    return { kind: 'SILENT', why: `the Identify response has an invalid node key: ${error.message}` };
+  }
 }

@@ -4,6 +4,7 @@ import type { Semaphore } from '../../../shared/async/semaphore.js';
 import { messageOf } from '../../../shared/errors.js';
 import type { Cidr, Lookup } from '../../../shared/net/dial-policy.js';
 import { resolveDialable } from '../../../shared/net/dial-policy.js';
+import type { Refused } from '../model/announcement.js';
 import { defaultComponent } from '../model/node.js';
 import type { Answer, Prober } from '../model/prober.js';
 import type { Registry } from '../registry/registry.js';
@@ -21,6 +22,8 @@ export interface TargetProbesOptions {
   readonly failed: (target: string, why: string) => void;
   /** Also called if the probe failed because the target's address may not be dialled. */
   readonly refused?: (target: string, why: string) => void;
+  /** Called if the registry refuses the node that answered. */
+  readonly unwanted?: (refusal: Refused, address: string, node: Answer) => void;
 }
 
 export class TargetProbes {
@@ -67,12 +70,12 @@ export class TargetProbes {
 
   #found(address: string, node: Answer): void {
     const { registry, intervalMs } = this.#options;
-    const { identity, bootId, version, certificateSha256 } = node;
+    const { identity, bootId, version, certificateSha256, nodeKey } = node;
     if (!node.provisioning) {
       registry.removeProbedLease(identity, node, address);
       return;
     }
-    registry.submit({
+    const outcome = registry.submit({
       source: 'PROBED',
       type: 'ALIVE',
       eventId: '',
@@ -84,11 +87,13 @@ export class TargetProbes {
       sequence: 0n,
       digest: '',
       certificateSha256,
+      nodeKey,
       address,
       origin: '',
       runId: undefined,
       configurationDigest: '',
       reply: { leaseMs: 3 * intervalMs, nextReportMs: intervalMs },
     });
+    if (outcome.kind === 'REFUSED') this.#options.unwanted?.(outcome, address, node);
   }
 }

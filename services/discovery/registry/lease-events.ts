@@ -47,6 +47,14 @@ export class LeaseEvents {
     }
   }
 
+  /** Emits the state of a lease again. A configured node's event is repeated only while it is retained. */
+  repeat(lease: Lease): void {
+    const retained = this.#provisioned.get(lease.identity)?.provisionedEvent;
+    if (lease.phase === 'PROVISIONING') this.emit('SIGHTED', lease);
+    else if (lease.phase === 'CONFIGURED' && retained && isSameBoot(retained.node, lease))
+      this.#emit(retained);
+  }
+
   /** Emits CONFLICT for a newcomer that claims the incumbent's identity. */
   conflict(incumbent: Lease, newcomer: Announcement): void {
     const time = this.#clock.now();

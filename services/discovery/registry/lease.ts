@@ -32,6 +32,10 @@ export interface Lease extends Expiring {
   digest: string;
   /** The token of the last accepted report. */
   token: Announcement['token'];
+  nodeKey: Announcement['nodeKey'];
+  enrolled: Announcement['enrolled'];
+  /** True once the name has been bound to the holder's key. The lease then ends with the binding. */
+  wasBound: boolean;
   reply: Reply;
   /** Unix milliseconds. */
   firstSeen: number;
@@ -65,6 +69,9 @@ export function newLease(from: Announcement, phase: LeasePhase, now: number): Le
     sequence: from.sequence,
     digest: from.digest,
     token: from.token,
+    nodeKey: from.nodeKey,
+    enrolled: from.enrolled,
+    wasBound: false,
     reply: from.reply,
     firstSeen: now,
     lastSeen: now,
@@ -108,6 +115,7 @@ export function refresh(lease: Lease, from: Announcement, now: number): void {
   lease.sequence = from.sequence;
   lease.digest = from.digest;
   lease.token = from.token;
+  lease.enrolled = from.enrolled;
   lease.reply = from.reply;
 }
 
@@ -147,6 +155,8 @@ export function nodeOf(lease: Lease): Node {
     lastSeen: lease.lastSeen,
     source: lease.source,
     activationFailure: lease.activationFailure,
+    nodeKey: lease.nodeKey,
+    enrolled: lease.enrolled,
   };
 }
 
@@ -163,5 +173,6 @@ export function announcedNode(from: Announcement, now: number): Node {
     firstSeen: now,
     lastSeen: now,
     source: from.source,
+    nodeKey: from.nodeKey,
   };
 }

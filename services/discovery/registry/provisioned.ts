@@ -24,6 +24,10 @@ export class ProvisionedNodes {
     this.#cache.set(provisionedEvent.node.identity, { eventId, provisionedEvent });
   }
 
+  delete(identity: Identity): void {
+    this.#cache.delete(identity);
+  }
+
   /** Returns the identity's last PROVISIONED event if it is still retained. */
   get(identity: Identity): Entry | undefined {
     return this.#cache.get(identity);

@@ -7,6 +7,8 @@ import type { ProvisioningClaims } from '../../../shared/trust/provisioning-toke
 import type { Announcement, Outcome, Report } from '../model/announcement.js';
 import { type Boot, isSameBoot } from '../model/boot.js';
 import type { NodeEvent } from '../model/node-event.js';
+import type { NameAccess, NameBinding } from './bindings.js';
+import { Bindings } from './bindings.js';
 import { certificateMismatch, claimOf } from './claim.js';
 import { ConflictResolver, type ConflictResolverOptions } from './conflict-resolver.js';
 import { Expiry } from './expiry.js';
@@ -45,6 +47,7 @@ const tombstoneMs = 30_000;
 const minReportGraceMs = 5_000;
 
 export class Registry {
+  readonly bindings: Bindings;
   readonly #clock: Clock;
   readonly #events: LeaseEvents;
   readonly #slots: SightingSlots;
@@ -58,6 +61,7 @@ export class Registry {
     const { clock, slots } = options;
     this.#clock = clock;
     this.#slots = slots;
+    this.bindings = new Bindings(clock);
     this.#leases = new LeaseTable(slots);
     this.#limits = new NodeLimits(options, this.#leases);
     this.#expiry = new Expiry(clock);
@@ -106,6 +110,8 @@ export class Registry {
 
   /** Processes an announcement from a report or a probe response. */
   submit(announcement: Announcement): Outcome {
+    const unwanted = this.bindings.refusalOf(announcement);
+    if (unwanted !== undefined) return unwanted;
     const lease = this.#leases.get(announcement.identity);
     const claim = claimOf(lease, announcement);
     switch (claim.kind) {
@@ -156,16 +162,29 @@ export class Registry {
     this.#expiry.extend(lease, lease.reply.leaseMs);
   }
 
+  /** Stores a binding, and evicts the lease and the retained event that contradict it. */
+  bind(binding: NameBinding): void {
+    const { identity } = binding;
+    const retained = this.#provisioned.get(identity)?.provisionedEvent.node;
+    const wasBound = retained !== undefined && this.bindings.accessOf(retained) === 'BOUND';
+    this.bindings.set(binding);
+    if (retained !== undefined && !mayStay(this.bindings.accessOf(retained), wasBound))
+      this.#provisioned.delete(identity);
+    const lease = this.#leases.get(identity);
+    if (lease !== undefined && this.#review(lease) !== 'REMOVED' && binding.announce)
+      this.#events.repeat(lease);
+  }
+
   /**
-   * Removes the leases whose token is no longer valid. Otherwise their holders could keep them by answering probes.
-   * Takes O(n) time.
+   * Removes the leases whose binding or token is no longer valid. Otherwise their holders could keep them by
+   * answering probes. Takes O(n) time.
    */
   removeWithdrawn(isWithdrawn: (token: ProvisioningClaims) => boolean): void {
     // Most leases share a token with the one before them.
     let valid: ProvisioningClaims | undefined;
     for (const lease of this.#leases.all()) {
       const { token } = lease;
-      if (token === undefined || token === valid) continue;
+      if (this.#review(lease) !== 'OPEN' || token === undefined || token === valid) continue;
       if (isWithdrawn(token)) this.#remove(lease, 'EXPIRED');
       else valid = token;
     }
@@ -217,6 +236,15 @@ export class Registry {
     return this.#leases.reporting;
   }
 
+  /** Removes the lease if the name's binding no longer allows it. */
+  #review(lease: Lease): NameAccess | 'REMOVED' {
+    const access = this.bindings.accessOf(lease);
+    if (access === 'BOUND') lease.wasBound = true;
+    if (mayStay(access, lease.wasBound)) return access;
+    this.#remove(lease, 'EXPIRED');
+    return 'REMOVED';
+  }
+
   #takenOver(newcomer: Announcement, emitConflict: boolean): void {
     const incumbent = this.#leases.get(newcomer.identity);
     if (emitConflict && incumbent !== undefined) this.#events.conflict(incumbent, newcomer);
@@ -231,6 +259,9 @@ export class Registry {
 
   /** Creates the identity's lease, or transfers it, for the announcing boot. */
   #assign(to: Announcement): void {
+    const access = this.bindings.accessOf(to);
+    // The name may have been bound while the newcomer waited for a probe.
+    if (access !== 'BOUND' && access !== 'OPEN') return;
     const now = this.#clock.now();
     let lease = this.#leases.get(to.identity);
     const next = transition(this.#previousPhase(lease, to), to.type);
@@ -250,6 +281,7 @@ export class Registry {
       const held = lease;
       this.#leases.change(held, () => handOver(held, to, phase, now));
     }
+    lease.wasBound = access === 'BOUND';
     this.#expiry.schedule(lease, phase === 'GONE' ? tombstoneMs : to.reply.leaseMs);
     this.#events.report(lease, to, event);
   }
@@ -292,6 +324,11 @@ export class Registry {
   #expiresSoon(lease: Lease): boolean {
     return this.#expiry.remaining(lease) < lease.reply.leaseMs / 3;
   }
+}
+
+/** A node that was admitted by its key may have no valid token, so it must report again if the name is freed. */
+function mayStay(access: NameAccess, wasBound: boolean): boolean {
+  return access === 'BOUND' || (access === 'OPEN' && !wasBound);
 }
 
 /** A live boot that changes address needs a SIGHTED event, even if its report would otherwise emit none. */

@@ -28,6 +28,11 @@ export class Intake {
     this.#options = options;
   }
 
+  /** The current interval between a node's reports. */
+  get reportIntervalMs(): number {
+    return this.#options.rateLimiter.defaultReply(this.#options.registry.reporting).nextReportMs;
+  }
+
   /** Applies the per-source rate limit. Call it before doing any other work on a request. */
   checkSourceRate(peerIp: string): Refused | undefined {
     const retryAfterMs = this.#options.sourceLimiter.admit(originOf(peerIp));

@@ -4,6 +4,7 @@ import { issueCertificate } from '../../../shared/trust/issue-certificate.js';
 import { certificateSha256, signReport } from '../../../shared/trust/report-envelope.js';
 import { TrustError } from '../../../shared/trust/trust-error.js';
 import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
+import { Bindings } from '../registry/bindings.js';
 import { type Envelope, ReportTrust } from './trust.js';
 
 const report = Buffer.from('report content');
@@ -39,10 +40,20 @@ function trust(options: { readonly certificateNeeded?: boolean; readonly tokens?
     maxBoots: 10,
     certificateNeeded: true,
     tokens: undefined,
+    bindings: new Bindings(clock),
     ...options,
   });
-  const check = (over: Partial<Envelope> = {}) =>
-    checked.check({ report, certificate, signature, authorization: [], ...over });
+  const check = async ({
+    authorization = [],
+    ...over
+  }: Partial<Envelope> & { authorization?: string[] } = {}) => {
+    const signed = checked.checkSignature({ report, certificate, signature, ...over });
+    if (signed.kind === 'REFUSED') return signed;
+    const trusted = await checked.authorise(signed, authorization, undefined);
+    return trusted.kind === 'REFUSED'
+      ? trusted
+      : { ...trusted, certificateSha256: signed.sender?.certificateSha256 ?? '' };
+  };
   return { clock, check };
 }
 

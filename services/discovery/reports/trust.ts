@@ -1,8 +1,12 @@
-// Authenticates a report by its boot's signature and its provisioning token, without parsing its content.
+// Authenticates a report by its boot's signature, and authorises it by its node key or its provisioning token.
 
 import type { Clock } from '../../../shared/async/clock.js';
 import { BootKeyCache } from '../../../shared/trust/boot-keys.js';
-import { identityProblem, type ProvisioningClaims } from '../../../shared/trust/provisioning-token.js';
+import {
+  identityProblem,
+  limitedTokenNeedsKey,
+  type ProvisioningClaims,
+} from '../../../shared/trust/provisioning-token.js';
 import {
   type Sender,
   type StreamProof,
@@ -11,28 +15,32 @@ import {
 } from '../../../shared/trust/report-envelope.js';
 import type { TokenVerifier } from '../../../shared/trust/token-verifier.js';
 import { TrustError } from '../../../shared/trust/trust-error.js';
-import type { Refused } from '../model/announcement.js';
+import type { RefusalReason, Refused } from '../model/announcement.js';
+import type { Bindings, Machine } from '../registry/bindings.js';
 
-/** A signed report and the values of its `authorization` metadata. */
+/** A signed report. */
 export interface Envelope {
   readonly report: Uint8Array;
   /** DER; empty without one. */
   readonly certificate: Uint8Array;
   readonly signature: Uint8Array;
-  readonly authorization: readonly string[];
   /** Set for the first report of a call-home stream. */
   readonly proof?: StreamProof | undefined;
 }
 
-export type Trusted =
-  | {
-      readonly kind: 'TRUSTED';
-      /** Hex SHA-256 of the certificate (DER); empty without one. */
-      readonly certificateSha256: string;
-      /** Undefined if tokens are not verified. */
-      readonly token: ProvisioningClaims | undefined;
-    }
-  | Refused;
+/** A report whose signature is valid. `sender` is undefined if it is unsigned and that is allowed. */
+export interface Signed {
+  readonly kind: 'SIGNED';
+  readonly sender: Sender | undefined;
+}
+
+/** The machine that a report names. */
+export interface Claimant extends Machine {
+  readonly enrolled?: boolean | undefined;
+}
+
+/** `token` is undefined if the name is bound to the node's key, or if tokens are not verified. */
+export type Trusted = { readonly kind: 'TRUSTED'; readonly token: ProvisioningClaims | undefined } | Refused;
 
 export interface ReportTrustOptions {
   readonly clock: Clock;
@@ -42,6 +50,7 @@ export interface ReportTrustOptions {
   readonly certificateNeeded: boolean;
   /** Undefined if tokens are not verified. */
   readonly tokens: Pick<TokenVerifier, 'verify'> | undefined;
+  readonly bindings: Pick<Bindings, 'accessOf' | 'refusalOf'>;
 }
 
 export class ReportTrust {
@@ -53,56 +62,65 @@ export class ReportTrust {
     this.#keys = new BootKeyCache(options.clock, options.maxBoots);
   }
 
-  async check(envelope: Envelope): Promise<Trusted> {
-    try {
-      const sender = this.#signedBy(envelope);
-      const token = await this.#checkToken(envelope.authorization);
-      if (sender === undefined) return { kind: 'TRUSTED', certificateSha256: '', token };
-      const { certificateSha256, key } = sender;
-      // Cache the key only after the token check, because any client can sign with a certificate of its own.
-      this.#keys.use(certificateSha256, key);
-      return { kind: 'TRUSTED', certificateSha256, token };
-    } catch (error) {
-      if (error instanceof RefusedError) return error.refused;
-      throw error;
-    }
-  }
-
-  /** Returns undefined if the report is unsigned and that is allowed. */
-  #signedBy({ report, certificate, signature, proof }: Envelope): Sender | undefined {
+  checkSignature({ report, certificate, signature, proof }: Envelope): Signed | Refused {
     if (certificate.length === 0 && signature.length === 0) {
-      if (!this.#options.certificateNeeded) return undefined;
-      throw new RefusedError('SIGNATURE_INVALID', unsigned);
+      return this.#options.certificateNeeded
+        ? refused('SIGNATURE_INVALID', unsigned)
+        : { kind: 'SIGNED', sender: undefined };
     }
     try {
       const sender = verifyReport({ report, certificate, signature }, this.#keys);
       if (proof !== undefined) verifyStreamProof(proof, report, sender.key);
-      return sender;
+      return { kind: 'SIGNED', sender };
     } catch (error) {
-      if (error instanceof TrustError) throw new RefusedError('SIGNATURE_INVALID', error.message);
+      if (error instanceof TrustError) return refused('SIGNATURE_INVALID', error.message);
       throw error;
     }
   }
 
-  async #checkToken(authorization: readonly string[]): Promise<ProvisioningClaims | undefined> {
+  /**
+   * @param authorization the values of that metadata
+   * @param claimant undefined if the report is invalid, in which case only the token is checked
+   */
+  async authorise(
+    { sender }: Signed,
+    authorization: readonly string[],
+    claimant: Claimant | undefined,
+  ): Promise<Trusted> {
+    const { bindings } = this.#options;
+    const isBound = claimant !== undefined && bindings.accessOf(claimant) === 'BOUND';
+    const trusted: Trusted = isBound
+      ? { kind: 'TRUSTED', token: undefined }
+      : ((claimant && bindings.refusalOf(claimant)) ?? (await this.#checkToken(authorization, claimant)));
+    // Cache the key only now, because any client can sign with a certificate of its own.
+    if (trusted.kind === 'TRUSTED' && sender !== undefined)
+      this.#keys.use(sender.certificateSha256, sender.key);
+    return trusted;
+  }
+
+  async #checkToken(authorization: readonly string[], claimant: Claimant | undefined): Promise<Trusted> {
     const { clock, tokens } = this.#options;
-    if (tokens === undefined) return undefined;
     try {
-      return await tokens.verify(bearerOf(authorization), clock.now() / 1000);
+      const token = await tokens?.verify(bearerOf(authorization), clock.now() / 1000);
+      return (token && claimant && tokenRefusal(token, claimant)) ?? { kind: 'TRUSTED', token };
     } catch (error) {
       if (!(error instanceof TrustError)) throw error;
-      throw new RefusedError(error.fault === 'REVOKED' ? 'TOKEN_REVOKED' : 'TOKEN_INVALID', error.message);
+      if (claimant?.enrolled && claimant.nodeKey !== undefined)
+        return refused(
+          'KEY_UNKNOWN',
+          `the node is enrolled, but its name is not bound to its key, and ${error.message}`,
+        );
+      return refused(error.fault === 'REVOKED' ? 'TOKEN_REVOKED' : 'TOKEN_INVALID', error.message);
     }
   }
 }
 
-/** Returns a refusal if the token is restricted to other identities. */
-export function identityRefusal(
-  token: ProvisioningClaims | undefined,
-  identity: string,
-): Refused | undefined {
-  const message = token && identityProblem(token, identity);
-  return message === undefined ? undefined : { kind: 'REFUSED', reason: 'IDENTITY_NOT_ALLOWED', message };
+function tokenRefusal(token: ProvisioningClaims, { identity, nodeKey }: Claimant): Refused | undefined {
+  const problem = identityProblem(token, identity);
+  if (problem !== undefined) return refused('IDENTITY_NOT_ALLOWED', problem);
+  return token.isLimited && nodeKey === undefined
+    ? refused('TOKEN_INVALID', limitedTokenNeedsKey)
+    : undefined;
 }
 
 const unsigned =
@@ -112,20 +130,14 @@ function bearerOf(authorization: readonly string[]): string {
   const [only, ...more] = authorization;
   const token = /^bearer +(\S+)$/i.exec(only ?? '')?.[1];
   if (token !== undefined && more.length === 0) return token;
-  throw new RefusedError(
-    'TOKEN_INVALID',
+  throw new TrustError(
+    'MALFORMED',
     only === undefined
       ? 'the report was sent without a provisioning token, which discovery requires (jwt_verify_cert)'
       : 'expected one authorization value of the form "Bearer TOKEN"',
   );
 }
 
-class RefusedError extends Error {
-  override readonly name = 'RefusedError';
-  readonly refused: Refused;
-
-  constructor(reason: 'SIGNATURE_INVALID' | 'TOKEN_INVALID' | 'TOKEN_REVOKED', message: string) {
-    super(message);
-    this.refused = { kind: 'REFUSED', reason, message };
-  }
+function refused(reason: RefusalReason, message: string): Refused {
+  return { kind: 'REFUSED', reason, message };
 }

@@ -4,9 +4,15 @@
 
 import type { Socket } from 'node:net';
 import type { ServerCredentials } from '@grpc/grpc-js';
-import { agentLimits, createNodeAgentApi, maxRequestBytes } from '../../../shared/agent/api/service.js';
+import {
+  agentLimits,
+  createNodeAgentApi,
+  maxRequestBytes,
+  provisionerOnlyAccess,
+} from '../../../shared/agent/api/service.js';
 import type { ServedAgent } from '../../../shared/agent/core/agent.js';
 import { NodeAgentServiceService } from '../../../shared/gen/slipway/node/v1/node.js';
+import type { Authenticator } from '../../../shared/grpc/server/access.js';
 import { type RunningServer, startServer } from '../../../shared/grpc/server/server.js';
 import { formatHostPort, parseHostPort, unmapIp } from '../../../shared/net/addresses.js';
 import type { Quota } from '../../../shared/net/connection-limiter.js';
@@ -34,6 +40,8 @@ export interface ListenersOptions {
   /** Returns a node's agent, or undefined if the node is down. */
   readonly agentOf: (index: number) => ServedAgent | undefined;
   readonly tls: boolean;
+  /** If set, callers need the provisioner's certificate. */
+  readonly authenticator?: Authenticator | undefined;
   /** Returns a node's TLS credentials, or undefined if the node is down. */
   readonly credentialsOf: (index: number) => ServerCredentials | undefined;
   readonly injector: FaultInjector;
@@ -138,7 +146,8 @@ async function serve(
   nodeAt: NodeAt,
   log: Logger,
 ): Promise<RunningServer> {
-  const { agentOf, credentialsOf, tls, callHome } = options;
+  const { agentOf, credentialsOf, tls, callHome, authenticator } = options;
+  const quota = quotaFor(options.addressing === 'LOOPBACK' ? options.nodes : 1);
   const hostOf = (authority: string) => {
     if (callHome === undefined) return authority.slice(0, authority.lastIndexOf(':'));
     const index = callHome.nodeOf(authority);
@@ -159,15 +168,16 @@ async function serve(
           createDispatcher({ ...options, agentAt, targetOf, garble }),
           options.log,
         ),
-        access: agentAccess,
+        access: authenticator ? provisionerOnlyAccess : agentAccess,
         limits: agentLimits,
       },
     ],
     ...(tls && { credentialsFor }),
+    ...(authenticator && { authenticator }),
     intercept: (socket) =>
       dead.intercept(socket, forHost(localHostOf(socket), options.connectionHandlingOf) ?? 'SERVED'),
     log,
-    quotas: { anonymous: quotaFor(options.addressing === 'LOOPBACK' ? options.nodes : 1) },
+    quotas: { anonymous: quota, authenticated: quota },
     options: { 'grpc.max_receive_message_length': maxRequestBytes },
   });
   return server;

@@ -4,22 +4,26 @@ import type { ServerCredentials } from '@grpc/grpc-js';
 import type { BootCredentials } from '../../../shared/agent/boot.js';
 import { type BootCertificate, newBootCertificate } from '../../../shared/agent/reports/boot-certificate.js';
 import type { Clock } from '../../../shared/async/clock.js';
-import { fixedServerCredentials } from '../../../shared/grpc/server/server-credentials.js';
+import {
+  fixedServerCredentials,
+  verifyingServerCredentials,
+} from '../../../shared/grpc/server/server-credentials.js';
 import type { Identity } from '../../../shared/model/identity.js';
 import type { Secret } from '../../../shared/trust/secret.js';
 import type { Registries } from './registries.js';
 import type { TokenFile } from './token-file.js';
 
 export interface MockBootCredentials extends BootCredentials {
-  /** Undefined without TLS. */
-  readonly serverCredentials?: ServerCredentials | undefined;
+  /** Returns undefined without TLS. */
+  serverCredentials?(): ServerCredentials | undefined;
   /** Called when the boot has ended. */
   release(): void;
 }
 
 interface ServedCertificate {
   readonly certificate: BootCertificate;
-  readonly serverCredentials: ServerCredentials;
+  /** One for each CA that has verified clients, and for none. */
+  readonly byCa: Map<string | undefined, ServerCredentials>;
 }
 
 export interface BootCredentialsOptions {
@@ -30,6 +34,10 @@ export interface BootCredentialsOptions {
   readonly tls: boolean;
   /** If true, all boots in the process use one certificate. */
   readonly shareCertificate: boolean;
+  /** If true, client certificates are verified against the site's CA. */
+  readonly nodeKey?: boolean | undefined;
+  /** From --ca. */
+  readonly caPem?: string | undefined;
   /** Undefined without --discovery. */
   readonly registries: Registries | undefined;
   /** Called with server credentials that are no longer in use. */
@@ -41,7 +49,7 @@ export interface BootCredentialsOptions {
 export function bootCredentials(
   options: BootCredentialsOptions,
 ): (identity: Identity, index?: number) => Promise<MockBootCredentials> {
-  const { tokenFile, tls, shareCertificate, registries, release, clock } = options;
+  const { tokenFile, tls, shareCertificate, nodeKey, caPem, registries, release, clock } = options;
   let shared: Promise<ServedCertificate> | undefined;
 
   async function certificateOf(identity: Identity): Promise<ServedCertificate | undefined> {
@@ -52,27 +60,40 @@ export function bootCredentials(
   }
 
   return async (identity, index = 0) => {
-    const { certificate, serverCredentials } = (await certificateOf(identity)) ?? {};
+    const served = await certificateOf(identity);
+    const certificate = served?.certificate;
     const token = tokenFile?.current();
     const pin = { caSha256: token?.caSha256 ?? '', caKeySha256: token?.caKeySha256 };
     return {
       certificate,
-      serverCredentials,
+      serverCredentials: () =>
+        served && credentialsOf(served, nodeKey ? (caPem ?? registries?.learnedCaPem) : undefined),
+      pins: token,
       token: token?.text,
       secret: token === undefined ? options.secret : token.secret,
       provisioningByDefault: token?.provisioningByDefault ?? false,
       registry: registries?.open({ certificate, token: token?.text, index, ...pin }),
       release: () => {
-        if (serverCredentials !== undefined && !shareCertificate) release(serverCredentials);
+        if (!shareCertificate) for (const each of served?.byCa.values() ?? []) release(each);
       },
     };
   };
 }
 
 async function newServedCertificate(commonName: string, now: number): Promise<ServedCertificate> {
-  const certificate = await newBootCertificate(commonName, now);
-  return {
-    certificate,
-    serverCredentials: fixedServerCredentials(certificate.certificatePem, certificate.keyPem),
-  };
+  return { certificate: await newBootCertificate(commonName, now), byCa: new Map() };
+}
+
+function credentialsOf(
+  { certificate, byCa }: ServedCertificate,
+  caPem: string | undefined,
+): ServerCredentials {
+  const { certificatePem, keyPem } = certificate;
+  const credentials =
+    byCa.get(caPem) ??
+    (caPem === undefined
+      ? fixedServerCredentials(certificatePem, keyPem)
+      : verifyingServerCredentials(certificatePem, keyPem, caPem));
+  byCa.set(caPem, credentials);
+  return credentials;
 }

@@ -43,6 +43,8 @@ export class Registries {
   readonly #failureLog: ReportFailureLog;
   #caPem: string | undefined;
   #warned = false;
+  /** The CA that a token pins, once discovery has presented it. */
+  learnedCaPem: string | undefined;
 
   constructor(options: RegistriesOptions) {
     this.#options = options;
@@ -60,7 +62,11 @@ export class Registries {
       return undefined;
     }
     const name = anchor.kind === 'CA' ? anchor.caPem : `${anchor.caSha256} ${anchor.caKeySha256}`;
-    return this.#clientOf(name, () => registryCredentials(anchor, clock)).forBoot(boot);
+    const onLearned = (pem: string) => {
+      this.learnedCaPem = pem;
+    };
+    const learning = anchor.kind === 'HASH' ? { ...anchor, onLearned } : anchor;
+    return this.#clientOf(name, () => registryCredentials(learning, clock)).forBoot(boot);
   }
 
   /** Sets the CA for later boots. */

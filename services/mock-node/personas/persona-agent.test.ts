@@ -84,9 +84,11 @@ describe('a lying node', () => {
     const text = await keys.token(now);
     plainAgent = await harness.boot(undefined, { token: new Secret(text) });
     const { token } = await lyingAgent('foreign-token').getJwt(harness.callOf(harness.newRun()));
-    expect(token.reveal().split('.')[1]).toBe(text.split('.')[1]);
+    expect(token?.reveal().split('.')[1]).toBe(text.split('.')[1]);
     await expect(keys.verifier().verify(text, now)).resolves.toBeDefined();
-    await expect(keys.verifier().verify(token.reveal(), now)).rejects.toMatchObject({ name: 'TrustError' });
+    await expect(keys.verifier().verify(token?.reveal() ?? text, now)).rejects.toMatchObject({
+      name: 'TrustError',
+    });
   });
 
   test('requests a certificate for a different name', async () => {

@@ -44,7 +44,7 @@ function withMisbehaviour(agent: ServedAgent, { misbehaviour }: Persona): Served
       return overrideCalls(agent, {
         getJwt: async (call) => {
           const answer = await agent.getJwt(call);
-          return { ...answer, token: signWithUnknownKey(answer.token) };
+          return { ...answer, token: answer.token && signWithUnknownKey(answer.token) };
         },
       });
     case 'foreign-request':

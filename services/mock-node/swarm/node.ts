@@ -81,7 +81,7 @@ export class Node {
 
   /** The current boot's TLS credentials. Undefined while the node is down, and without TLS. */
   get serverCredentials(): ServerCredentials | undefined {
-    return this.#boot?.credentials.serverCredentials;
+    return this.#boot?.credentials.serverCredentials?.();
   }
 
   /**

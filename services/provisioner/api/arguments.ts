@@ -3,7 +3,7 @@
 import { status } from '@grpc/grpc-js';
 import { z } from 'zod';
 import { type FieldViolation, RpcError } from '../../../shared/grpc/errors.js';
-import { pageSizeOf, pageSizeProblem } from '../../../shared/grpc/pages.js';
+import { decodePageToken, pageSizeOf, pageSizeProblem } from '../../../shared/grpc/pages.js';
 import { type Identity, parseIdentity } from '../../../shared/model/identity.js';
 
 /**
@@ -63,6 +63,16 @@ export const identityPrefixArgument = z
   .string()
   .max(maxIdentityLength, `is too long: an identity has at most ${maxIdentityLength} characters`)
   .transform((prefix) => prefix.toLowerCase());
+
+/** The page token of an RPC that lists by identity. It yields the identity after which the page starts. */
+export function identityPageToken(rpc: string) {
+  return z.string().transform((token, context) => {
+    const after = decodePageToken(token);
+    if (after === '' || (after !== undefined && parseIdentity(after) === after)) return after;
+    context.addIssue({ code: 'custom', message: `is not a token returned by ${rpc}` });
+    return z.NEVER;
+  });
+}
 
 /** An unset page size becomes the default, and one above the maximum is clamped. */
 export const pageSizeArgument = z.number().transform((requested, context): number => {

@@ -2,6 +2,7 @@
 
 import { BinaryWriter } from '@bufbuild/protobuf/wire';
 import {
+  BindingChange,
   Event,
   EventType,
   IncompleteState,
@@ -123,6 +124,15 @@ function detailsOf(event: ProvisioningEvent, at: number): Details {
       const { by, webhook, eventId } = event;
       return { $case: 'webhookSkipped', value: { by: truncate(by), webhook, eventId } };
     }
+    case 'BINDING_CHANGED': {
+      const { change, nodeKey, previousNodeKey, enrolmentToken: token, by } = event;
+      return {
+        $case: 'bindingChanged',
+        value: { change: BindingChange[change], nodeKey, previousNodeKey, token, by },
+      };
+    }
+    case 'ENROLMENT_OPENED':
+      return { $case: 'enrolmentOpened', value: { by: event.by } };
     case 'PAUSED':
       return { $case: 'paused', value: { by: truncate(event.by), message: truncate(event.message) } };
     case 'RESUMED':

@@ -2,12 +2,15 @@
 
 import { status } from '@grpc/grpc-js';
 import { z } from 'zod';
+import type { Binding as WireBinding } from '../../../shared/gen/slipway/provisioner/v1/identity.js';
 import type {
   GetHostRequest,
   GetHostResponse,
 } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { RpcError } from '../../../shared/grpc/errors.js';
 import { toTimestamp } from '../../../shared/grpc/time.js';
+import type { Identity } from '../../../shared/model/identity.js';
+import { retiredMessage } from '../model/binding.js';
 import type { HistoryLoader } from '../records/history.js';
 import type { Overview } from '../status/overview.js';
 import type { ProvisionerStatus } from '../status/status.js';
@@ -22,23 +25,31 @@ export async function getHost(
   overview: Pick<Overview, 'hosts' | 'about' | 'status'>,
   loadHistory: HistoryLoader,
   request: GetHostRequest,
+  bindingOf?: (identity: Identity) => WireBinding | undefined,
 ): Promise<GetHostResponse> {
   const { identity } = parseRequest(requestSchema, request);
   const account = overview.hosts.of(identity, await loadHistory(identity));
-  if (account === undefined) throw notFoundError(identity, overview.status());
+  const binding = bindingOf?.(identity);
+  if (account === undefined) throw notFoundError(identity, overview.status(), binding);
   const { host, waits, runs, record } = account;
   return {
     host: toHost(host),
     waits: waits.map(toWait),
     runs: runs.map(toRun),
     record: record && toWireRecord(record),
+    ...(binding && { binding }),
     provisionerStartedAt: toTimestamp(overview.about.startedAt),
   };
 }
 
 /** Builds the NOT_FOUND error. The node may exist, so the message lists anything that blocks admission. */
-function notFoundError(identity: string, { pause, readiness, dropped }: ProvisionerStatus): RpcError {
+function notFoundError(
+  identity: string,
+  { pause, readiness, dropped }: ProvisionerStatus,
+  binding: WireBinding | undefined,
+): RpcError {
   const reasons = [
+    ...(binding === undefined ? [] : [describeBinding(binding)]),
     'it has not been sighted since the provisioner started and is not in the event log; run "slipway nodes" to check whether discovery lists it',
     ...(pause === undefined ? [] : ['the provisioner is paused and admits no hosts']),
     ...(readiness.ready ? [] : [`the provisioner is not ready: ${readiness.why}`]),
@@ -48,4 +59,10 @@ function notFoundError(identity: string, { pause, readiness, dropped }: Provisio
   ];
   const message = `host ${identity} was not found: ${reasons.join('; ')}`;
   return new RpcError(status.NOT_FOUND, message, { reason: 'HOST_NOT_FOUND' });
+}
+
+function describeBinding({ identity, nodeKey, retiredAt, retiredBy }: WireBinding): string {
+  return retiredAt === undefined
+    ? `its name is bound to the node key ${nodeKey}`
+    : retiredMessage(identity, { at: retiredAt.getTime(), by: retiredBy });
 }

@@ -13,13 +13,12 @@ import {
 } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { Outcome } from '../../../shared/gen/slipway/provisioner/v1/host.js';
 import { RpcError } from '../../../shared/grpc/errors.js';
-import { countFitting, decodePageToken, encodePageToken } from '../../../shared/grpc/pages.js';
+import { countFitting, encodePageToken } from '../../../shared/grpc/pages.js';
 import { toTimestamp } from '../../../shared/grpc/time.js';
-import { parseIdentity } from '../../../shared/model/identity.js';
 import { lastFinishedRun, type NodeRecord, nodeStates, type RecordReason } from '../model/node-record.js';
 import { adviceFor } from '../status/waits/format.js';
 import type { NodeRecordStore } from '../store/node-record-store.js';
-import { pageSizeArgument, parseRequest } from './arguments.js';
+import { identityPageToken, pageSizeArgument, parseRequest } from './arguments.js';
 import { nodeFilterArgument } from './node-filter-argument.js';
 
 export type RecordReader = Pick<NodeRecordStore, 'list' | 'count'>;
@@ -28,12 +27,7 @@ const totalsSchema = z.object({ filter: nodeFilterArgument });
 
 const listSchema = totalsSchema.extend({
   pageSize: pageSizeArgument,
-  pageToken: z.string().transform((token, context) => {
-    const after = decodePageToken(token);
-    if (after === '' || (after !== undefined && parseIdentity(after) === after)) return after;
-    context.addIssue({ code: 'custom', message: 'is not a token returned by ListNodeRecords' });
-    return z.NEVER;
-  }),
+  pageToken: identityPageToken('ListNodeRecords'),
 });
 
 const recordAdvice: ReadonlyMap<string, string> = new Map<RecordReason, string>([

@@ -21,8 +21,10 @@ import type { Authenticator } from '../../../shared/grpc/server/access.js';
 import { type CallContext, unary } from '../../../shared/grpc/server/handler.js';
 import type { ServedService } from '../../../shared/grpc/server/server.js';
 import { toDuration } from '../../../shared/grpc/time.js';
+import type { Identity } from '../../../shared/model/identity.js';
 import type { RefusalReader } from '../../../shared/refusals/refusal-service.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
+import type { NodeKeys } from '../bindings/node-keys.js';
 import { type OperatorPause, PauseNotKeptError, PauseNotSharedError } from '../fleet/pause.js';
 import type { OperatorControl } from '../operator/operator-control.js';
 import type { HistoryLoader } from '../records/history.js';
@@ -32,6 +34,7 @@ import { callerOf, describeCaller } from './control-status.js';
 import { toPauseStatus } from './convert-pause.js';
 import { toStatus } from './convert-status.js';
 import { getHost } from './get-host.js';
+import { toWireBinding } from './identity-service.js';
 import { listHosts } from './list-hosts.js';
 import { provisionHost, releaseHost, stopNode } from './node-commands.js';
 import { served } from './rpcs.js';
@@ -56,6 +59,7 @@ export interface ProvisionerServiceOptions {
   /** Undefined without TLS. */
   readonly authenticator?: Authenticator | undefined;
   readonly refusals?: RefusalReader;
+  readonly nodeKeys?: Pick<NodeKeys, 'bindings' | 'status'>;
   readonly log: Logger;
   /** Used to time-slice ListHosts calls. */
   readonly clock?: Clock;
@@ -63,7 +67,11 @@ export interface ProvisionerServiceOptions {
 
 /** Creates the provisioner service. */
 export function provisionerService(options: ProvisionerServiceOptions): ServedService {
-  const { pause, overview, control, loadHistory, log, clock = systemClock } = options;
+  const { pause, overview, control, loadHistory, nodeKeys, log, clock = systemClock } = options;
+  const bindingOf = (identity: Identity) => {
+    const binding = nodeKeys?.bindings.get(identity);
+    return binding && toWireBinding(identity, binding, clock.now());
+  };
   const timeSlicer = new TimeSlicer(clock);
   const pauseHandler = (apply: (by: string, message: string) => Promise<void>) =>
     unary(log, async (request: { message: string }, context: CallContext) => {
@@ -74,6 +82,7 @@ export function provisionerService(options: ProvisionerServiceOptions): ServedSe
   const implementation: ProvisionerServiceServer = {
     getStatus: unary(log, async (_, context) => ({
       ...(await statusWithRefusals(options.refusals, () => toStatus(overview.status()))),
+      nodeKeys: nodeKeys?.status(),
       caller: describeCaller(context, options.authenticator),
     })),
     listHosts: unary(log, (request: ListHostsRequest, { signal }) =>
@@ -83,7 +92,9 @@ export function provisionerService(options: ProvisionerServiceOptions): ServedSe
       }),
     ),
     getHost: unary(log, (request: GetHostRequest) =>
-      hostWithRefusals(options.refusals, request.identity, () => getHost(overview, loadHistory, request)),
+      hostWithRefusals(options.refusals, request.identity, () =>
+        getHost(overview, loadHistory, request, bindingOf),
+      ),
     ),
     pause: pauseHandler((by, message) => pause.pause(by, message)),
     resume: pauseHandler((by, message) => pause.resume(by, message)),

@@ -2,6 +2,7 @@
 
 import { type Clock, waitAtMost } from '../../../shared/async/clock.js';
 import {
+  BindingChange,
   Event,
   IncompleteState,
   OperatorAction,
@@ -169,6 +170,11 @@ function toDomainEvent(wire: Event, at: number, configurationDigest: string): Pr
       const { value } = details;
       const action = nameOf(OperatorAction, value.action);
       return action && { type: 'OPERATOR_COMMAND', ...run, ...value, action, bootId: value.bootId as BootId };
+    }
+    case 'bindingChanged': {
+      const { token: enrolmentToken, ...value } = details.value;
+      const change = nameOf(BindingChange, value.change);
+      return change && { type: 'BINDING_CHANGED', ...host, ...value, change, enrolmentToken };
     }
     case 'confirmationMissed':
       return { type: 'CONFIRMATION_MISSED', ...run, timeoutMs: msOf(details.value.timeout) };

@@ -5,6 +5,7 @@ import { RefusalServiceService } from '../../../shared/gen/slipway/discovery/v1/
 import { PeerServiceService } from '../../../shared/gen/slipway/provisioner/v1/cluster.js';
 import { ProvisioningEventServiceService } from '../../../shared/gen/slipway/provisioner/v1/events.js';
 import { FleetServiceService } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
+import { IdentityServiceService } from '../../../shared/gen/slipway/provisioner/v1/identity.js';
 import { ProvisionerServiceService } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { WebhookServiceService } from '../../../shared/gen/slipway/provisioner/v1/webhooks.js';
 import type { Access } from '../../../shared/grpc/server/access.js';
@@ -16,7 +17,7 @@ export type Route<Request, Response = unknown> =
   /** The member that received the call answers it, from the shared stores. */
   | { readonly to: 'ANY' }
   /** Every member takes part, and `merge` names the function that coordinates them. */
-  | { readonly to: 'ALL'; readonly merge: 'STATUS' | 'HOSTS' | 'PAUSE' | 'WEBHOOKS' }
+  | { readonly to: 'ALL'; readonly merge: 'STATUS' | 'HOSTS' | 'PAUSE' | 'WEBHOOKS' | 'PENDING' }
   /**
    * The host's owner executes the call. A call that `changes` something needs the owner's lease, and is not repeated
    * if it may have been executed. If `identity` returns undefined, any member answers.
@@ -57,7 +58,7 @@ const operators = ['operator'] as const;
 export const maxWatches = 1000;
 /** A reply that is not being read holds up to 1 MiB. */
 const paged = { maxCalls: 128 } as const;
-/** Each call may dial a node and wait for it. */
+/** Each call may wait for a node or for the store. */
 const dialling = { maxCalls: 256, maxRequestBytes: 64 << 10 } as const;
 
 const identity = (request: { readonly identity: string }) => request.identity;
@@ -93,6 +94,15 @@ export const rpcs: ReadonlyMap<string, Rpc> = new Map([
     getFleetTotals: { access: readers, limits: paged, route: any },
     restartNode: { access: operators, limits: dialling, route: change },
     shutdownNode: { access: operators, limits: dialling, route: change },
+  }),
+  ...declare(IdentityServiceService, {
+    listIdentities: { access: readers, limits: paged, route: any },
+    listPendingMachines: { access: readers, limits: paged, route: { to: 'ALL', merge: 'PENDING' } },
+    approveIdentity: { access: operators, limits: dialling, route: change },
+    retireIdentity: { access: operators, limits: dialling, route: change },
+    forgetIdentity: { access: operators, limits: dialling, route: change },
+    allowRebind: { access: operators, limits: dialling, route: change },
+    openEnrolment: { access: operators, limits: dialling, route: any },
   }),
   ...declare(ProvisioningEventServiceService, {
     watchEvents: { access: readers, limits: { maxCalls: maxWatches, reason: 'WATCHES_LIMIT' }, route: any },

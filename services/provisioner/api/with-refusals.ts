@@ -47,10 +47,11 @@ export async function hostWithRefusals(
   }
 }
 
-function describe({ identity, source, refusedBy, reason, message, lastAt }: Refusal): string {
-  const advice = refusalAdvice(reason);
+function describe(refusal: Refusal): string {
+  const { identity, source, refusedBy, reason, message, lastAt, nodeKey } = refusal;
+  const advice = refusalAdvice(reason, refusal);
   return (
     `host ${identity} was not found, because ${refusedBy} refused it at ${new Date(lastAt).toISOString()} ` +
-    `(from ${source}): ${reason}: ${message}${advice === '' ? '' : `. What to do: ${advice}`}`
+    `(from ${source}${nodeKey === undefined ? '' : `, node key ${nodeKey}`}): ${reason}: ${message}${advice === '' ? '' : `. What to do: ${advice}`}`
   );
 }

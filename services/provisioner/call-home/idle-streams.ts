@@ -44,12 +44,21 @@ export class IdleStreams implements EventSink {
     if (isCallHome(node.address)) this.#options.tunnels.release(node, 0);
   }
 
+  /** Releases the stream of a machine that may not use its name. */
+  unwanted(event: NodeEvent): void {
+    if (holdsStream(event)) this.#options.tunnels.release(event.node, this.#options.intervalMs());
+  }
+
   /** Releases the stream of a sighted host that is backing off or held. Call it after the fleet has the event. */
-  sighted({ type, node }: NodeEvent): void {
-    if (!isCallHome(node.address) || (type !== 'STARTUP' && type !== 'SIGHTED' && type !== 'UPGRADED'))
-      return;
+  sighted(event: NodeEvent): void {
+    if (!holdsStream(event)) return;
+    const { node } = event;
     const { tunnels, hostOf, clock } = this.#options;
     const until = hostOf(node.identity)?.until;
     if (until !== undefined && until > clock.now()) tunnels.release(node, until - clock.now());
   }
+}
+
+function holdsStream({ type, node }: NodeEvent): boolean {
+  return isCallHome(node.address) && (type === 'STARTUP' || type === 'SIGHTED' || type === 'UPGRADED');
 }

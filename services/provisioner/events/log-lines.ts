@@ -33,6 +33,8 @@ const levels: Readonly<Record<EventType, 'debug' | 'info' | 'warn' | 'error'>> =
   ACTIVATION_FAILED: 'warn',
   PROVISION_LOOP: 'warn',
   NODE_CONFLICT: 'warn',
+  BINDING_CHANGED: 'info',
+  ENROLMENT_OPENED: 'info',
   PAUSED: 'info',
   RESUMED: 'info',
   BREAKER_OPENED: 'error',
@@ -67,6 +69,10 @@ function messageOf(event: LoggedEvent): string {
       return 'node keeps coming back unprovisioned';
     case 'NODE_CONFLICT':
       return 'two machines speak in the name of one node';
+    case 'BINDING_CHANGED':
+      return `binding changed: ${event.change}`;
+    case 'ENROLMENT_OPENED':
+      return 'enrolment opened by an operator';
     case 'PAUSED':
       return 'paused by an operator';
     case 'RESUMED':

@@ -17,6 +17,7 @@ export function encodeInput(input: HelperInput, traceparent?: string): string {
     member('jwt', input.claimsJson ?? 'null'),
     member('previous', input.previous === undefined ? 'null' : encodePrevious(input.previous)),
   ];
+  if (input.nodeKey !== undefined) members.push(member('node_key', JSON.stringify(input.nodeKey)));
   if (traceparent !== undefined) members.push(member('traceparent', JSON.stringify(traceparent)));
   return `{${members.join(',')}}\n`;
 }

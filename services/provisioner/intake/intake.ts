@@ -1,4 +1,4 @@
-// Handles each event from discovery: passes it to the fleet, the confirmations and the records, in that order.
+// Handles each event from discovery: checks its node key, and passes it to the fleet, the confirmations and the records, in that order.
 
 import type { Clock } from '../../../shared/async/clock.js';
 import type { BootId } from '../../../shared/model/identity.js';
@@ -17,7 +17,9 @@ export interface IntakeOptions {
   readonly fleet: Pick<Fleet, 'handle' | 'hostReader'>;
   readonly reports: Pick<Reports, 'handle'>;
   readonly records: Pick<NodeRecords, 'update' | 'upsert'>;
-  readonly idleStreams: Pick<IdleStreams, 'sighted'>;
+  readonly idleStreams: Pick<IdleStreams, 'sighted' | 'unwanted'>;
+  readonly gate?: { admits(event: NodeEvent): boolean };
+  readonly adoption?: { consider(event: NodeEvent): void };
   readonly isStillThere: LivenessCheck;
   readonly events: EventSink;
   readonly clock: Clock;
@@ -35,8 +37,8 @@ export class Intake {
 
   /** @param isOutdated true for a cached report that a later event has overtaken; it can still confirm its run */
   handle(event: NodeEvent, isOutdated = false): void {
-    if (event.type === 'CONFLICT') this.#publishConflict(event);
-    else this.#apply(event, isOutdated);
+    if (event.type !== 'CONFLICT') this.#apply(event, isOutdated);
+    else if (this.#options.gate?.admits(event) !== false) this.#publishConflict(event);
   }
 
   /** Cancels the liveness checks that have not started. */
@@ -45,12 +47,17 @@ export class Intake {
   }
 
   #apply(event: HostEvent, isOutdated: boolean, deadBoot?: BootId): void {
-    const { fleet, reports, idleStreams, log } = this.#options;
+    const { fleet, reports, idleStreams, gate, adoption, log } = this.#options;
+    if (gate?.admits(event) === false) {
+      idleStreams.unwanted(event);
+      return;
+    }
     const verdict: Verdict = isOutdated ? { kind: 'OUTDATED' } : fleet.handle(event, deadBoot);
     if (verdict.kind === 'CONTESTED') this.#checkIncumbent(verdict.incumbent, event);
     idleStreams.sighted(event);
     const lookup = reports.handle(event, verdict.kind);
     if (verdict.kind === 'ACCEPTED' && lookup === undefined) this.#record(event);
+    if (verdict.kind === 'ACCEPTED') adoption?.consider(event);
     lookup
       ?.then(() => verdict.kind === 'ACCEPTED' && this.#record(event))
       .catch((err) =>

@@ -2,6 +2,7 @@
 // become log field names, so they must not change.
 
 import type { BootId, Identity, RunId } from '../../../shared/model/identity.js';
+import type { BindingChange } from './binding.js';
 import type { IncompleteState } from './incomplete-run.js';
 import type { FailureReason, HelperFailureReason, OutcomeKind, UpgradeFailureReason } from './outcome.js';
 
@@ -9,6 +10,7 @@ import type { FailureReason, HelperFailureReason, OutcomeKind, UpgradeFailureRea
 export type StepName =
   | 'IDENTIFY'
   | 'GET_JWT'
+  | 'ENROL'
   | 'GENERATE_KEY'
   | 'GET_INVENTORY'
   | 'GENERATE_CSR'
@@ -199,6 +201,18 @@ export type ProvisioningEvent =
       readonly webhook: string;
       readonly eventId: string;
     }
+  | {
+      readonly type: 'BINDING_CHANGED';
+      readonly identity: Identity;
+      readonly change: BindingChange;
+      /** Fingerprints. Each is empty if there is none. */
+      readonly nodeKey: string;
+      readonly previousNodeKey: string;
+      readonly enrolmentToken: string;
+      /** Empty unless an operator made the change. */
+      readonly by: string;
+    }
+  | { readonly type: 'ENROLMENT_OPENED'; readonly by: string }
   | { readonly type: 'PAUSED'; readonly by: string; readonly message: string }
   | { readonly type: 'RESUMED'; readonly by: string; readonly message: string }
   | {

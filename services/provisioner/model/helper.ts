@@ -18,6 +18,8 @@ export interface HelperInput {
   readonly inventory: Inventory;
   /** The provisioning token's verified claims as a JSON object, without secrets. */
   readonly claimsJson?: string | undefined;
+  /** The fingerprint of the node key, or null if the node has none. Absent if node_keys is off. */
+  readonly nodeKey?: string | null | undefined;
   /** The node's last confirmation, at `at` in Unix milliseconds, and whether an operator asked for its return. */
   readonly previous?:
     | { readonly at: number; readonly runId: string; readonly requested: boolean }

@@ -1,7 +1,10 @@
 // Defines the interface for calling a node's agent, with its results and failures.
 
+import type { NodeMetadata } from '../../../shared/grpc/node-metadata.js';
 import type { BootId, Identity, RunId } from '../../../shared/model/identity.js';
+import type { KeyFingerprint } from '../../../shared/trust/node-key.js';
 import type { Secret } from '../../../shared/trust/secret.js';
+import type { KeyRefusal } from './binding.js';
 import type { Configuration } from './configuration.js';
 import type { Inventory } from './inventory.js';
 
@@ -25,11 +28,18 @@ export interface NodeDescription {
   readonly provisioning: boolean;
   readonly version: string;
   readonly features: NodeFeatures;
+  /** Verified against the connection's certificate. */
+  readonly nodeKey?: KeyFingerprint | undefined;
+  /** What later calls tell the node. Undefined if the site does not use the node's key. */
+  readonly enrolment?: Caller['enrolment'];
+  /** True if the name is bound to another key, which this node's may replace. */
+  readonly isRebinding?: boolean;
 }
 
 /** A node's provisioning token, not yet verified. */
 export interface NodeToken {
-  readonly jwt: Secret;
+  /** Undefined if an enrolled node no longer has one. */
+  readonly jwt: Secret | undefined;
   /** X25519 public key generated for this call: 32 bytes, not of low order. */
   readonly ecdhPublic: Uint8Array;
 }
@@ -63,6 +73,7 @@ export interface Caller {
   readonly fence: bigint;
   /** The provisioning secret; undefined if the site has none. */
   readonly secret: Secret | undefined;
+  readonly enrolment?: NodeMetadata['enrolment'];
 }
 
 /** A release to install. */
@@ -212,6 +223,8 @@ export type CallFailure =
       readonly retryAfterMs: number | undefined;
       readonly message: string;
     }
+  /** Identify succeeded, but the machine may not use its name. */
+  | ({ readonly kind: 'KEY_REFUSED' } & KeyRefusal)
   /** The call succeeded, but the reply failed validation. */
   | { readonly kind: 'REPLY_INVALID'; readonly message: string }
   /** The call succeeded, but the reply exceeds the size limit. */

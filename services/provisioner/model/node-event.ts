@@ -2,6 +2,7 @@
 
 import type { ActivationFailure } from '../../../shared/model/activation-failure.js';
 import type { BootId, Identity, RunId } from '../../../shared/model/identity.js';
+import type { KeyFingerprint } from '../../../shared/trust/node-key.js';
 
 /** Whether the node reported to discovery or was found by a probe. */
 export type NodeSource = 'REPORTED' | 'PROBED';
@@ -21,6 +22,10 @@ export interface SightedNode {
   readonly discoveryAddress?: string;
   /** Identifies the discovery process, which loses its leases when it restarts. Empty for `operator`. */
   readonly epoch: string;
+  /** As verified by discovery. */
+  readonly nodeKey?: KeyFingerprint | undefined;
+  /** True if the node reports that it is enrolled. */
+  readonly enrolled?: boolean | undefined;
   /** The release and labels that the node reported. Absent if discovery is not the source. */
   readonly reported?: { readonly version: string; readonly labels: Readonly<Record<string, string>> };
 }
@@ -61,6 +66,7 @@ export interface Conflict {
   readonly newcomerAddress: string;
   /** Undefined if not reported. */
   readonly newcomerBootId: BootId | undefined;
+  readonly newcomerKey?: KeyFingerprint | undefined;
 }
 
 /** An event that can change a host. */

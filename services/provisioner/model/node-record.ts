@@ -120,6 +120,8 @@ export interface NodeRecord {
   readonly released?: { readonly cause: ReleaseCause; readonly at: number } | undefined;
   /** Set if a provisioning loop was detected since the last run started. */
   readonly loop?: { readonly times: number; readonly withinMs: number } | undefined;
+  /** Set while the name is retired. The state is then SHUT_DOWN, which every release knows. */
+  readonly retiredAt?: number | undefined;
   /** The last identity conflict. */
   readonly conflict?:
     | { readonly at: number; readonly address: string; readonly newcomerAddress: string }

@@ -18,6 +18,11 @@ export type FailureReason =
   | 'TOKEN_INVALID'
   | 'TOKEN_REVOKED'
   | 'IDENTITY_NOT_ALLOWED'
+  | 'TOKEN_EXHAUSTED'
+  | 'KEY_MISMATCH'
+  | 'KEY_REQUIRED'
+  | 'NODE_RETIRED'
+  | 'BINDINGS_LIMIT'
   | 'KEY_PROOF_INVALID'
   | 'KEY_CHANGED'
   | 'CSR_INVALID'
@@ -62,10 +67,10 @@ export type Outcome =
   | { readonly kind: 'UPGRADED'; readonly from: string; readonly to: string; readonly unsettled?: true }
   /** The helper requested an upgrade, which was refused or failed. */
   | { readonly kind: 'UPGRADE_FAILED'; readonly reason: UpgradeFailureReason; readonly message: string }
-  /** The helper or the node requested a later retry, optionally after `retryAfterMs`. */
+  /** The helper or the node requested a later retry, or the node cannot be enrolled yet. */
   | {
       readonly kind: 'DEFERRED';
-      readonly by: 'HELPER' | 'NODE';
+      readonly by: 'HELPER' | 'NODE' | 'ENROLMENT';
       readonly message: string;
       readonly retryAfterMs: number | undefined;
     }

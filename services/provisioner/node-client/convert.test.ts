@@ -80,7 +80,7 @@ describe('a token', () => {
 
   it('is kept as a secret', () => {
     const read = toNodeToken(token);
-    expect(read.jwt.reveal()).toBe('a.b.c');
+    expect(read.jwt?.reveal()).toBe('a.b.c');
     expect(JSON.stringify(read)).not.toContain('a.b.c');
   });
 

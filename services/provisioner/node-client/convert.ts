@@ -20,7 +20,9 @@ import { fromDuration } from '../../../shared/grpc/time.js';
 import { parseBootId, parseIdentity } from '../../../shared/model/identity.js';
 import { configurationDigest } from '../../../shared/trust/digest.js';
 import { isLowOrder } from '../../../shared/trust/low-order.js';
+import { verifyNodeKey } from '../../../shared/trust/node-key.js';
 import { Secret } from '../../../shared/trust/secret.js';
+import { TrustError } from '../../../shared/trust/trust-error.js';
 import type { Configuration } from '../model/configuration.js';
 import type { Inventory } from '../model/inventory.js';
 import type {
@@ -49,7 +51,7 @@ const maxPathLength = 4_096;
 const maxMessageLength = 2_048;
 
 /** @throws ReplyError */
-export function toNodeDescription(reply: IdentifyResponse): NodeDescription {
+export function toNodeDescription(reply: IdentifyResponse, certificateSha256 = ''): NodeDescription {
   const identity = parseIdentity(reply.identity);
   if (identity === undefined) throw new ReplyError('identity is not a valid node name');
   const bootId = parseBootId(reply.bootId);
@@ -59,15 +61,22 @@ export function toNodeDescription(reply: IdentifyResponse): NodeDescription {
   const { challenge, provisioning } = reply;
   const { jwt = false, ed25519 = false, pki = false, upgrades = false, files = false } = reply.features ?? {};
   const features = { jwt, ed25519, pki, upgrades, files, directories: reply.features?.directories };
-  return { identity, bootId, challenge, provisioning, version, features };
+  const description = { identity, bootId, challenge, provisioning, version, features };
+  try {
+    return reply.nodeKey
+      ? { nodeKey: verifyNodeKey(reply.nodeKey, { identity, certificateSha256 }), ...description }
+      : description;
+  } catch (error) {
+    throw error instanceof TrustError ? new ReplyError(`node_key: ${error.message}`) : error;
+  }
 }
 
 /** @throws ReplyError */
-export function toNodeToken(reply: GetJwtResponse): NodeToken {
-  if (reply.jwt === '') throw new ReplyError('jwt is empty');
+export function toNodeToken(reply: GetJwtResponse, mayBeEmpty = false): NodeToken {
+  if (reply.jwt === '' && !mayBeEmpty) throw new ReplyError('jwt is empty');
   const ecdhPublic = bytesOf(reply.ecdhPublic, publicKeyBytes, 'ecdh_public');
   if (isLowOrder(ecdhPublic)) throw new ReplyError('ecdh_public is a point of low order');
-  return { jwt: new Secret(reply.jwt), ecdhPublic };
+  return { jwt: reply.jwt === '' ? undefined : new Secret(reply.jwt), ecdhPublic };
 }
 
 /** @throws ReplyError */

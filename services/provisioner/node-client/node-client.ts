@@ -118,12 +118,13 @@ export class NodeClient implements NodeAgent {
   }
 
   identify(limits: CallLimits): Promise<NodeDescription> {
-    const read = (reply: Buffer) => toNodeDescription(IdentifyResponse.decode(reply));
+    const read = (reply: Buffer) =>
+      toNodeDescription(IdentifyResponse.decode(reply), this.#certificateSha256());
     return this.#call({ rpc: 'Identify', method: service.identify, request: {}, read }, limits);
   }
 
   getJwt(caller: Caller, limits: CallLimits): Promise<NodeToken> {
-    const read = (reply: Buffer) => toNodeToken(GetJwtResponse.decode(reply));
+    const read = (reply: Buffer) => toNodeToken(GetJwtResponse.decode(reply), caller.enrolment !== undefined);
     return this.#call({ rpc: 'GetJwt', method: service.getJwt, request: {}, caller, read }, limits);
   }
 
@@ -223,10 +224,19 @@ export class NodeClient implements NodeAgent {
   }
 
   #metadata(caller: Caller): Metadata {
-    const { identity, bootId, runId, fence } = caller;
+    const { identity, bootId, runId, fence, enrolment } = caller;
     const { site, provisioner } = this.#options;
     const proof = this.#proof.of(caller, this.#certificateSha256());
-    return writeNodeMetadata({ proof, identity, boot: bootId, site, provisioner, run: runId, fence });
+    return writeNodeMetadata({
+      proof,
+      identity,
+      boot: bootId,
+      site,
+      provisioner,
+      run: runId,
+      fence,
+      enrolment,
+    });
   }
 }
 

@@ -1,5 +1,9 @@
 // The error for a rejected or failed operator request. The API maps its kind to a gRPC status.
 
+import type { Identity } from '../../../shared/model/identity.js';
+import type { Binding } from '../model/binding.js';
+import { retiredMessage } from '../model/binding.js';
+
 export type ControlErrorKind =
   /** The host is unknown and the request has no address. */
   | 'UNKNOWN_HOST'
@@ -32,4 +36,11 @@ export class ControlError extends Error {
     this.reason = reason;
     this.retryAfterMs = options.retryAfterMs;
   }
+}
+
+/** @throws ControlError */
+export function refuseIfRetired(identity: Identity, binding: Binding | undefined): void {
+  if (binding?.retired === undefined) return;
+  const message = `${retiredMessage(identity, binding.retired)}; to use it again, run "slipway identity forget ${identity}"`;
+  throw new ControlError('NOT_NOW', 'NODE_RETIRED', message);
 }

@@ -99,6 +99,8 @@ function callHomeAdvice(address: string, { failure }: NodeCallError): string {
 
 function identifyError(address: string, error: NodeCallError): ControlError {
   const { failure } = error;
+  if (failure.kind === 'KEY_REFUSED')
+    return new ControlError('NOT_NOW', failure.reason, `${address} was sent no command: ${failure.message}`);
   if (showsAnotherCertificate(failure)) {
     const message =
       `${address} presented a different certificate than the known boot: the node has rebooted, or ` +

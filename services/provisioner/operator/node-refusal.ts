@@ -22,6 +22,8 @@ export function toControlError(identity: Identity, failure: CallFailure, outcome
     case 'REPLY_INVALID':
     case 'REPLY_TOO_LARGE':
       return new ControlError('NOT_NOW', 'REPLY_INVALID', `${identity}: ${describe(failure)}`);
+    case 'KEY_REFUSED':
+      return new ControlError('NOT_NOW', failure.reason, failure.message);
     case 'STATUS':
       break;
   }

@@ -3,6 +3,7 @@
 import { type Identity, newRunId } from '../../../shared/model/identity.js';
 import { isCallHome } from '../../../shared/model/route.js';
 import type { ReleaseResult } from '../fleet/operator-requests.js';
+import type { Binding } from '../model/binding.js';
 import type { EventSink, StopAction } from '../model/event.js';
 import type { NodeRecord, OperatorCall } from '../model/node-record.js';
 import { sighted } from '../records/changes.js';
@@ -10,7 +11,7 @@ import type { NodeRecords } from '../records/node-records.js';
 import { callEnded } from '../records/record-change.js';
 import { storableText } from '../records/storable-text.js';
 import type { HostSummary } from '../status/host-queries.js';
-import { ControlError } from './control-error.js';
+import { ControlError, refuseIfRetired } from './control-error.js';
 import { type DryRun, type DryRunInput, type DryRunOptions, dryRun } from './dry-run/dry-run.js';
 import type { NodeLocation } from './identify-node.js';
 import { nextBoot } from './next-boot.js';
@@ -22,6 +23,7 @@ export interface ControlOptions extends ProvisionOptions, StopOptions {
   readonly records: NodeRecords;
   readonly events: EventSink;
   readonly dryRuns: DryRunOptions;
+  readonly bindingOf?: (identity: Identity) => Binding | undefined;
   /** Returns the current or last known state of a host, or undefined if it is unknown. */
   readonly getHost: (identity: Identity) => HostSummary | undefined;
 }
@@ -43,7 +45,8 @@ export class OperatorControl {
    * @throws ControlError, or the signal's reason
    */
   async provision(request: ProvisionRequest, signal: AbortSignal): Promise<HostSummary | undefined> {
-    const { records, hostReader, getHost } = this.#options;
+    const { records, hostReader, getHost, bindingOf } = this.#options;
+    refuseIfRetired(request.identity, bindingOf?.(request.identity));
     await provision(this.#options, request, signal);
     // The node may never be sighted, and events lack its certificate.
     const host = hostReader.get(request.identity);
@@ -61,7 +64,8 @@ export class OperatorControl {
     { identity, by, address }: NodeCommand,
     signal: AbortSignal,
   ): Promise<StopResult> {
-    const { records } = this.#options;
+    const { records, bindingOf } = this.#options;
+    refuseIfRetired(identity, bindingOf?.(identity));
     const location = this.#locate(action, identity, address);
     const runId = newRunId();
     let call: OperatorCall | undefined;

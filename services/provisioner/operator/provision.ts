@@ -85,11 +85,20 @@ function toSighting(
   { found, address, certificateSha256 }: IdentifiedNode,
   known: { readonly source?: SightedNode['source'] | undefined } | undefined,
 ): SightedNode {
-  const { identity, bootId, provisioning } = found;
+  const { identity, bootId, provisioning, nodeKey } = found;
   checkMode(identity, provisioning);
   // An unknown node might not send reports, so it is probed for its confirmation.
   const source = known?.source ?? 'PROBED';
-  return { identity, bootId, address, certificateSha256, source, discovery: 'operator', epoch: '' };
+  return {
+    identity,
+    bootId,
+    address,
+    certificateSha256,
+    ...(nodeKey && { nodeKey }),
+    source,
+    discovery: 'operator',
+    epoch: '',
+  };
 }
 
 function checkMode(identity: Identity, provisioning: boolean): void {

@@ -5,6 +5,7 @@ import { sleep } from '../../../shared/async/clock.js';
 import type { Random } from '../../../shared/async/random.js';
 import type { BootId, Identity, RunId } from '../../../shared/model/identity.js';
 import type { Secret } from '../../../shared/trust/secret.js';
+import { keyMismatch } from '../model/binding.js';
 import type { StopAction } from '../model/event.js';
 import { type CallFailure, NodeCallError } from '../model/node-agent.js';
 import type { Fences } from '../run/fences.js';
@@ -71,6 +72,10 @@ export async function stopNode(
   const session = new Session(runId, fences.next(), tokens());
   const identifyAndCall = () =>
     withIdentifiedNode(options, identity, location, signal, async (identified) => {
+      if (identified.found.isRebinding) {
+        const { reason, message } = keyMismatch(identified.found);
+        throw new ControlError('NOT_NOW', reason, `${identified.address} was sent no command: ${message}`);
+      }
       if (action === 'REPROVISION' && identified.found.provisioning) {
         const message = `${identity} is already in provisioning mode`;
         throw new ControlError('NOT_NOW', 'PROVISIONING', message);

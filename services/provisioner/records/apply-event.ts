@@ -13,6 +13,7 @@ import {
   gone,
   idleState,
   newRecord,
+  retired,
   returned,
   upgradesEnded,
   withChange,
@@ -31,6 +32,7 @@ const recordedTypes = [
   'PROVISION_LOOP',
   'NODE_CONFLICT',
   'OPERATOR_COMMAND',
+  'BINDING_CHANGED',
 ] as const;
 
 /** An event that can change a record. */
@@ -46,20 +48,25 @@ export function isRecorded<T extends Pick<ProvisioningEvent, 'type'>>(
 /** How long after a confirmation a sighting of the boot that was configured can still be in transit. */
 const lateSightingMs = 10 * 60_000;
 
-/** Returns the record after the event, or undefined if the node has none and the event does not create one. */
+/** Returns the record after the event, or undefined if the node then has none. */
 export function applyEvent(
   before: NodeRecord | undefined,
   event: RecordedEvent,
   at: number,
 ): NodeRecord | undefined {
-  if (before === undefined && !createsRecord(event)) return undefined;
+  if (isForgotten(event) || (before === undefined && !createsRecord(event))) return undefined;
   const record = before ?? newRecord(event.identity, at);
   return withChange(record, changeOf(record, event, at), at);
 }
 
+/** Returns true if the event deletes the node's record. */
+export function isForgotten(event: ProvisioningEvent): boolean {
+  return event.type === 'BINDING_CHANGED' && event.change === 'FORGOTTEN';
+}
+
 function createsRecord(event: RecordedEvent): boolean {
   if (event.type === 'OPERATOR_COMMAND') return event.action !== 'RESTART' && event.unsettled !== true;
-  return event.type !== 'HOST_RELEASED' && event.type !== 'NODE_CONFLICT';
+  return event.type !== 'HOST_RELEASED' && event.type !== 'NODE_CONFLICT' && event.type !== 'BINDING_CHANGED';
 }
 
 /** Returns true if the event queues a confirmed node whose return to provisioning mode was not requested. */
@@ -98,6 +105,13 @@ function changeOf(record: NodeRecord, event: RecordedEvent, at: number): Change 
       return missed(record, event, at);
     case 'OPERATOR_COMMAND':
       return { ...commanded(record, event, at), ...callEnded(record, event.runId) };
+    case 'BINDING_CHANGED':
+      if (event.change === 'RETIRED')
+        return { ...retired(`an operator retired the name (${event.by})`), retiredAt: at };
+      // The operator expects another machine, so its return is no surprise.
+      return event.by !== '' && record.confirmed !== undefined
+        ? { returnRequested: true, provisioned: undefined }
+        : undefined;
     case 'ACTIVATION_FAILED':
       return rolledBack(record, event, at);
     case 'PROVISION_LOOP': {
@@ -130,6 +144,8 @@ function queued(record: NodeRecord, event: EventOf<'HOST_QUEUED'>, at: number): 
     ...(requestedBy !== undefined && returnRequested(requestedBy)),
     ...atBoot(record, event),
     state: 'WAITING',
+    // Only a name whose retirement the store has lost is queued.
+    retiredAt: undefined,
     expectConfigured: record.expectConfigured && !isReturn(record, event, at),
     unexpectedReturnAt: event.unexpectedReturn === true ? at : record.unexpectedReturnAt,
     nextRetryAt: undefined,

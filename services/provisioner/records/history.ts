@@ -3,7 +3,7 @@
 import type { Identity, RunId } from '../../../shared/model/identity.js';
 import type { ProvisioningEvent } from '../model/event.js';
 import type { NodeRecord, RecordedRun } from '../model/node-record.js';
-import { applyEvent, isRecorded } from './apply-event.js';
+import { applyEvent, isForgotten, isRecorded } from './apply-event.js';
 import { applyToRun, startedRun } from './apply-to-run.js';
 
 /** An event with the time and the instance ID with which it was logged. */
@@ -29,6 +29,7 @@ export function historyOf(events: readonly HistoryEvent[]): History {
   let record: NodeRecord | undefined;
   for (const { event, at, provisioner } of events) {
     if (isRecorded(event)) record = applyEvent(record, event, at);
+    if (isForgotten(event)) runs.clear();
     if (event.type === 'RUN_STARTED') runs.set(event.runId, { ...startedRun(event, at), provisioner });
     const run = 'runId' in event && event.runId !== undefined ? runs.get(event.runId) : undefined;
     if (run !== undefined) runs.set(run.runId, { ...run, ...applyToRun(run, event, at) });

@@ -10,7 +10,7 @@ import type { NodeFilter, NodeRecord, RecordedRun, RecordOf } from '../model/nod
 import { partitionCount, partitionOf } from '../model/partition.js';
 import { StoreError } from '../store/log-store.js';
 import type { LoadedRecords, LogPosition, NodeRecordStore, RecordCount } from '../store/node-record-store.js';
-import { applyEvent, isRecorded } from './apply-event.js';
+import { applyEvent, isForgotten, isRecorded } from './apply-event.js';
 import { takenOver } from './changes.js';
 import type { HistoryEvent } from './history.js';
 import { type Change, newRecord, withChange } from './record-change.js';
@@ -72,6 +72,10 @@ export class NodeRecords implements EventSink {
     const before = this.#records.get(event.identity);
     if (before === undefined && !this.#owns(event.identity)) return;
     this.#store(before, applyEvent(before, event, this.#options.clock.now()));
+    if (!isForgotten(event)) return;
+    this.#records.delete(event.identity);
+    this.#unwritten.add(event.identity);
+    this.#schedule(0);
   }
 
   /** Changes a node's record, if it has one. */
@@ -105,7 +109,11 @@ export class NodeRecords implements EventSink {
     const replayed = await this.#replay(partitions, loaded.positions, stored);
     const now = this.#options.clock.now();
     const restored: NodeRecord[] = [];
-    for (const record of new Map([...stored, ...replayed]).values()) {
+    for (const [identity, record] of new Map([...stored, ...replayed])) {
+      if (record === undefined) {
+        this.#unwritten.add(identity);
+        continue;
+      }
       const current = takenOver(record, now);
       this.#records.set(record.identity, current);
       if (replayed.has(record.identity) || current !== record) this.#unwritten.add(record.identity);
@@ -185,14 +193,14 @@ export class NodeRecords implements EventSink {
     });
   }
 
-  /** Returns the records that the events change. */
+  /** Returns the records that the events change, and undefined for those that they delete. */
   async #replay(
     partitions: readonly number[],
     positions: LoadedRecords['positions'],
     stored: ReadonlyMap<Identity, NodeRecord>,
-  ): Promise<Map<Identity, NodeRecord>> {
+  ): Promise<Map<Identity, NodeRecord | undefined>> {
     const { events, log } = this.#options;
-    const changed = new Map<Identity, NodeRecord>();
+    const changed = new Map<Identity, NodeRecord | undefined>();
     if (partitions.length === 0) return changed;
     const { logId } = events.position();
     const sequences = partitions.map((partition) => {
@@ -209,8 +217,12 @@ export class NodeRecords implements EventSink {
           const base = stored.get(event.identity);
           // A record can be ahead of its position, which is the last commit before the record was written.
           if (base !== undefined && at < base.updatedAt) continue;
-          const record = applyEvent(changed.get(event.identity) ?? base, event, at);
-          if (record !== undefined) changed.set(event.identity, record);
+          const record = applyEvent(
+            changed.has(event.identity) ? changed.get(event.identity) : base,
+            event,
+            at,
+          );
+          if (record !== undefined || isForgotten(event)) changed.set(event.identity, record);
         }
       }
     } catch (err) {
@@ -240,6 +252,7 @@ export class NodeRecords implements EventSink {
         const owned = records.filter(({ identity }) => this.#records.has(identity));
         await store.write({
           records: owned,
+          deleted: [...identities].filter((identity) => !this.#records.has(identity) && this.#owns(identity)),
           position,
           partitions: partitions.filter((each) => this.#partitions.has(each)),
         });

@@ -47,6 +47,7 @@ export function newRecord(identity: Identity, at: number): NodeRecord {
     lastSightedAt: undefined,
     released: undefined,
     loop: undefined,
+    retiredAt: undefined,
     conflict: undefined,
   };
 }
@@ -54,6 +55,9 @@ export function newRecord(identity: Identity, at: number): NodeRecord {
 /** Applies a change and updates the record's times. Returns the same object if there is no change. */
 export function withChange(record: NodeRecord, change: Change, at: number): NodeRecord {
   if (change === undefined) return record;
+  // A run or a report that was in progress must not bring a retired node back.
+  if (record.retiredAt !== undefined && !('retiredAt' in change))
+    return { ...record, ...change, ...retired(record.message), updatedAt: at };
   const stateSince = (change.state ?? record.state) === record.state ? record.stateSince : at;
   return { ...record, ...change, stateSince, updatedAt: at };
 }
@@ -99,6 +103,16 @@ export const configuredElsewhere: Partial<NodeRecord> = failed(
   'NOT_PROVISIONING',
   'the node started with a configuration from elsewhere',
 );
+
+export function retired(message: string): Partial<NodeRecord> {
+  return {
+    state: 'SHUT_DOWN',
+    reason: 'NODE_RETIRED',
+    message,
+    expectConfigured: false,
+    nextRetryAt: undefined,
+  };
+}
 
 export function failed(reason: string, message: string): Pick<NodeRecord, 'state' | 'reason' | 'message'> {
   return { state: 'FAILED', reason, message };

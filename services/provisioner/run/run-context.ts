@@ -8,6 +8,7 @@ import type { TokenVerifier } from '../../../shared/trust/token-verifier.js';
 import type { CertificateGuard } from '../enrolment/certificate-guard.js';
 import type { DenyList } from '../enrolment/deny-list.js';
 import type { SigningSource } from '../enrolment/signing.js';
+import type { RunBindings } from '../model/binding.js';
 import type { EventSink, FailedAttempt, StepName } from '../model/event.js';
 import type { Helper, HelperReply } from '../model/helper.js';
 import type { IncompleteState } from '../model/incomplete-run.js';
@@ -98,6 +99,7 @@ export interface RunDependencies {
   /** Returns the current interval between sightings of a live node, which discovery can change. */
   readonly intervalMs: () => number;
   readonly confirmations: Confirmations;
+  readonly bindings?: RunBindings;
   /** In a cluster, returns false if this member's lease may have expired. */
   readonly hasLease?: () => boolean;
 }

@@ -1,7 +1,6 @@
 // Defines the interface between the fleet, which schedules runs, and a run, which executes the steps.
 
 import type { BootId, RunId } from '../../../shared/model/identity.js';
-import type { ProvisioningClaims } from '../../../shared/trust/provisioning-token.js';
 import type { Secret } from '../../../shared/trust/secret.js';
 import type { StepName } from '../model/event.js';
 import type { HelperInput } from '../model/helper.js';
@@ -12,11 +11,12 @@ import type { SightedNode } from '../model/node-event.js';
 import type { Interruption, Outcome } from '../model/outcome.js';
 import type { RunProgress } from './progress.js';
 
-/** The verified result of GetJwt. */
+/** The result of GetJwt. */
 export interface FetchedToken {
   /** Kept so that it can be verified again. */
-  readonly jwt: Secret;
-  readonly claims: ProvisioningClaims;
+  readonly jwt: Secret | undefined;
+  /** For the helper. Undefined until the token or the binding has been checked. */
+  readonly claimsJson: string | undefined;
   /** X25519 public key of the node, 32 bytes. */
   readonly ecdhPublic: Uint8Array;
 }

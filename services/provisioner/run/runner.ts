@@ -11,7 +11,6 @@ import type { Fences } from './fences.js';
 import { Progress } from './progress.js';
 import type { RunInProgress, RunResult, RunTask, StartRun } from './run.js';
 import {
-  failStep,
   type RunContext,
   type RunDependencies,
   reportFailedAttempt,
@@ -20,7 +19,7 @@ import {
 import { sequence } from './sequence.js';
 import { Session } from './session.js';
 import { endWithOutcome } from './spans.js';
-import { recheckToken } from './token-check.js';
+import { recheckRight, reject } from './steps/enrol.js';
 
 export interface RunnerDependencies extends RunDependencies {
   readonly dial: Dial;
@@ -186,8 +185,7 @@ async function executePass(
   runSpan: Span | undefined,
 ): Promise<Extract<StepResult, { kind: 'ENDED' | 'START_OVER' }>> {
   for (const { name, gate, maxAttempts, execute, delivers } of sequence) {
-    // The token may have been withdrawn while the run waited for the helper or for signing credentials.
-    const withdrawn = delivers && run.token && gate(run) ? await recheckToken(run, run.token.jwt) : undefined;
+    const withdrawn = delivers && gate(run) ? await recheckRight(run) : undefined;
     // After a freeze, a reply can arrive before the timer that reports the lapsed lease.
     if (run.hasLease?.() === false) run.cancellation.interrupt('NO_LEASE');
     // The step starts synchronously after this check, so it need not repeat it.
@@ -196,7 +194,7 @@ async function executePass(
     run.progress.enter(name, maxAttempts);
     const startedAt = run.clock.monotonic();
     run.span = runSpan?.child(name);
-    const result = withdrawn ? failStep(run, name, withdrawn, 0) : await execute(run, maxAttempts);
+    const result = withdrawn ? reject(run, name, withdrawn, 0) : await execute(run, maxAttempts);
     if (result.kind === 'ENDED' || result.kind === 'START_OVER') endWithOutcome(run.span, result.outcome);
     else run.span?.end();
     if (result.kind === 'ENDED' || result.kind === 'START_OVER') return result;

@@ -4,6 +4,7 @@ import type { StepName } from '../model/event.js';
 import type { RunContext, RunFeatures, StepResult } from './run-context.js';
 import { askHelper } from './steps/ask-helper.js';
 import { configure } from './steps/configure.js';
+import { enrol, usesNodeKey } from './steps/enrol.js';
 import { generateCsr } from './steps/generate-csr.js';
 import { generateKey } from './steps/generate-key.js';
 import { getInventory } from './steps/get-inventory.js';
@@ -19,7 +20,7 @@ export interface Step {
   /** The step is skipped if this returns false. */
   readonly gate: (run: RunContext) => boolean;
   readonly maxAttempts: number;
-  /** The step sends the helper's decision to the node, so the node's token is checked again first. */
+  /** The step sends the helper's decision to the node, so the node's token or binding is checked again first. */
   readonly delivers?: true;
   readonly execute: (run: RunContext, maxAttempts: number) => Promise<StepResult>;
 }
@@ -42,6 +43,7 @@ function needsCredentials({ reply, settings }: RunContext): boolean {
 export const sequence: readonly Step[] = [
   { name: 'IDENTIFY', gate: always, maxAttempts: 1, execute: identify },
   { name: 'GET_JWT', gate: ifFeature('jwt'), maxAttempts: 3, execute: getJwt },
+  { name: 'ENROL', gate: usesNodeKey, maxAttempts: 1, execute: enrol },
   { name: 'GENERATE_KEY', gate: ifFeature('ed25519'), maxAttempts: 5, execute: generateKey },
   { name: 'GET_INVENTORY', gate: always, maxAttempts: 5, execute: getInventory },
   { name: 'GENERATE_CSR', gate: ifFeature('pki'), maxAttempts: 1, execute: generateCsr },

@@ -3,6 +3,7 @@
 import type { BootId, RunId } from '../../../shared/model/identity.js';
 import type { Secret } from '../../../shared/trust/secret.js';
 import type { Caller, NodeDescription } from '../model/node-agent.js';
+import { NodeCallError } from '../model/node-agent.js';
 
 export class Session {
   readonly runId: RunId;
@@ -60,10 +61,24 @@ export class Session {
     this.#token += 1;
   }
 
+  /** Makes a call, and repeats it with each older secret while the node rejects the proof. */
+  async withEachSecret<T>(call: () => Promise<T>): Promise<T> {
+    for (;;) {
+      try {
+        return await call();
+      } catch (error) {
+        const failure = error instanceof NodeCallError ? error.failure : undefined;
+        if (failure?.kind !== 'STATUS' || failure.reason !== 'PROOF_INVALID' || !this.hasNextToken)
+          throw error;
+        this.useNextToken();
+      }
+    }
+  }
+
   /** Returns the caller details for the identified node, or for `node` if it has rebooted. */
   caller(node: NodeDescription | undefined = this.#node): Caller {
     if (node === undefined) throw new Error('a call that needs a proof was made before Identify');
-    const { identity, bootId, challenge } = node;
+    const { identity, bootId, challenge, enrolment } = node;
     return {
       identity,
       bootId,
@@ -71,6 +86,7 @@ export class Session {
       runId: this.runId,
       fence: this.#fence,
       secret: this.secret,
+      enrolment,
     };
   }
 }

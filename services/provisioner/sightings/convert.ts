@@ -14,6 +14,7 @@ import { parseBootId, parseIdentity, parseRunId } from '../../../shared/model/id
 import { callHomePort } from '../../../shared/model/route.js';
 import { parseHostPort, parseIp } from '../../../shared/net/addresses.js';
 import { clip } from '../../../shared/text.js';
+import { parseFingerprint } from '../../../shared/trust/node-key.js';
 import type { NodeEvent, SightedNode, Sighting } from '../model/node-event.js';
 
 /** A discovery event failed validation. The message describes the problem. */
@@ -53,6 +54,7 @@ export function toNodeEvent(event: WireEvent, discovery: string, discoveryAddres
         node,
         newcomerAddress: event.newcomer?.address ?? '',
         newcomerBootId: parseBootId(event.newcomer?.bootId ?? ''),
+        newcomerKey: parseFingerprint(event.newcomer?.nodeKey ?? ''),
       };
     default:
       throw new InvalidEventError(`unknown event type ${event.type}`);
@@ -91,6 +93,7 @@ function toNode({ node, epoch }: WireEvent, discovery: string, discoveryAddress?
     discovery,
     ...(discoveryAddress !== undefined && { discoveryAddress }),
     epoch,
+    ...(node.nodeKey !== undefined && { nodeKey: parseFingerprint(node.nodeKey), enrolled: node.enrolled }),
     reported: { version: node.version, labels: node.labels },
   };
 }

@@ -1,4 +1,4 @@
-// gRPC client for one discovery service: streams node events and requests discovery cycles.
+// gRPC client for one discovery service: streams node events, requests discovery cycles and sends bindings.
 
 import {
   type ChannelCredentials,
@@ -6,6 +6,7 @@ import {
   Metadata,
   type ServiceError,
 } from '@grpc/grpc-js';
+import { BindingServiceClient, type NameBinding } from '../../../shared/gen/slipway/discovery/v1/bindings.js';
 import {
   NodeDiscoveryServiceClient,
   NodeDiscoveryServiceService,
@@ -14,17 +15,29 @@ import {
 } from '../../../shared/gen/slipway/discovery/v1/discovery.js';
 import { callUnary } from '../../../shared/grpc/client/call.js';
 import { fromServiceError, type RpcError } from '../../../shared/grpc/errors.js';
+import { toDuration } from '../../../shared/grpc/time.js';
 import { instanceChannelOptions } from './instance-channel.js';
 
 /** A message from the watch stream. `message` is undefined if it could not be decoded. */
 export type WatchMessage = WatchNodesResponse | { readonly message: undefined };
 
+/** A name's binding as discovery needs it. Without a key or a retirement, it frees the name. */
+export interface PublishedBinding extends Omit<NameBinding, 'rebindableFor'> {
+  readonly rebindableForMs: number;
+}
+
+const setBindingsTimeoutMs = 10_000;
+
 export class DiscoveryClient {
+  readonly #bindings: BindingServiceClient;
   readonly #client: NodeDiscoveryServiceClient;
 
   /** @param discovery the configured host:port that resolved to `address` */
   constructor(address: string, credentials: ChannelCredentials, discovery: string = address) {
     this.#client = new NodeDiscoveryServiceClient(address, credentials, instanceChannelOptions(discovery));
+    this.#bindings = new BindingServiceClient(address, credentials, {
+      channelOverride: this.#client.getChannel(),
+    });
   }
 
   /**
@@ -64,6 +77,16 @@ export class DiscoveryClient {
   /** @throws RpcError */
   async discover(timeoutMs: number): Promise<void> {
     await callUnary(this.#client.discover.bind(this.#client), {}, { timeoutMs });
+  }
+
+  /** @throws RpcError; the signal's reason */
+  async setBindings(entries: readonly PublishedBinding[], signal: AbortSignal): Promise<void> {
+    const bindings = entries.map((each) => ({ ...each, rebindableFor: toDuration(each.rebindableForMs) }));
+    await callUnary(
+      this.#bindings.setBindings.bind(this.#bindings),
+      { bindings },
+      { timeoutMs: setBindingsTimeoutMs, signal },
+    );
   }
 
   close(): void {

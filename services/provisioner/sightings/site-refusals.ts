@@ -29,13 +29,13 @@ const timeoutMs = 2000;
 
 export class SiteRefusals {
   readonly #options: SiteRefusalsOptions;
-  readonly #own: RecentRefusals;
+  readonly own: RecentRefusals;
   readonly #counter;
   readonly #clients = new Map<string, RefusalServiceClient>();
 
   constructor(options: SiteRefusalsOptions) {
     this.#options = options;
-    this.#own = new RecentRefusals(options.clock, 'provisioner');
+    this.own = new RecentRefusals(options.clock, 'provisioner');
     this.#counter = options.metrics.counter({
       name: 'addresses_refused_total',
       help: 'Connections to nodes that were not attempted because node_networks does not allow the address.',
@@ -44,7 +44,7 @@ export class SiteRefusals {
 
   addressRefused(identity: string, source: string, message: string): void {
     this.#counter.inc();
-    this.#own.record({ reason: 'ADDRESS_REFUSED', identity, source, message });
+    this.own.record({ reason: 'ADDRESS_REFUSED', identity, source, message });
   }
 
   /** Never rejects. A discovery service that does not respond is listed as unavailable. */
@@ -60,7 +60,7 @@ export class SiteRefusals {
         connected ? this.#fetch(address, discovery, query) : unavailable(address, 'not connected'),
       ),
     );
-    return mergeRefusals([this.#own.list(query), ...fetched], query.limit);
+    return mergeRefusals([this.own.list(query), ...fetched], query.limit);
   }
 
   close(): void {

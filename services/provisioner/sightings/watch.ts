@@ -1,21 +1,24 @@
 // Watches one discovery instance: receives its snapshot, then follows its events. After a disconnection, it
 // reconnects with backoff and resumes from the last position.
 
+import { status } from '@grpc/grpc-js';
 import { validate as isUuid } from 'uuid';
 import { backoffMs } from '../../../shared/async/backoff.js';
 import { type Clock, sleep } from '../../../shared/async/clock.js';
 import type { Random } from '../../../shared/async/random.js';
 import { formatDuration } from '../../../shared/config/durations.js';
+import { messageOf } from '../../../shared/errors.js';
 import type {
   Position,
   Synced,
   NodeEvent as WireEvent,
 } from '../../../shared/gen/slipway/discovery/v1/discovery.js';
 import { describeCallFailure } from '../../../shared/grpc/client/describe-failure.js';
+import { RpcError } from '../../../shared/grpc/errors.js';
 import { fromDuration } from '../../../shared/grpc/time.js';
 import type { NodeEvent } from '../model/node-event.js';
 import { InvalidEventError, toNodeEvent } from './convert.js';
-import type { DiscoveryClient, WatchMessage } from './discovery-client.js';
+import type { DiscoveryClient, PublishedBinding, WatchMessage } from './discovery-client.js';
 
 /**
  * Callbacks from a watch. `discovery` is the service's configured address, and `address` is the instance's own
@@ -34,7 +37,16 @@ export interface WatchListener {
 }
 
 /** One connection to a discovery service. */
-export type DiscoveryConnection = Pick<DiscoveryClient, 'watch' | 'discover' | 'close'>;
+export type DiscoveryConnection = Pick<DiscoveryClient, 'watch' | 'discover' | 'close'> &
+  Partial<Pick<DiscoveryClient, 'setBindings'>>;
+
+/** Keeps a discovery instance's copy of the bindings current. */
+export interface BindingFeed {
+  /** If true, an instance that cannot take bindings is not watched. */
+  readonly isRequired: boolean;
+  /** Called for each connection. The signal is aborted when it ends. */
+  start(send: (bindings: readonly PublishedBinding[]) => Promise<void>, signal: AbortSignal): void;
+}
 
 /** Opens a connection to the instance at `address`, which belongs to the service configured as `discovery`. */
 export type ConnectDiscovery = (address: string, discovery: string) => DiscoveryConnection;
@@ -50,6 +62,7 @@ export interface WatchOptions {
   readonly components: readonly string[];
   readonly connect: ConnectDiscovery;
   readonly listener: WatchListener;
+  readonly bindings?: BindingFeed;
   readonly clock: Clock;
   readonly random: Random;
 }
@@ -185,9 +198,17 @@ export class Watch {
     // Each attempt has a new client, which has no leftover gRPC backoff.
     const client = this.#options.connect(this.#address, this.#options.discovery);
     this.#client = client;
+    const { bindings } = this.#options;
+    const ended = new AbortController();
     try {
+      if (bindings?.isRequired) {
+        const why = await whyNoBindings(client, this.#stop.signal);
+        if (why !== undefined) return why;
+      }
+      bindings?.start(async (entries) => await client.setBindings?.(entries, ended.signal), ended.signal);
       return await this.#follow(client);
     } finally {
+      ended.abort();
       this.#client = undefined;
       this.#followedEpoch = undefined;
       client.close();
@@ -279,5 +300,19 @@ export class Watch {
   #skip(why: string): void {
     this.#skipped += 1;
     this.#options.listener.skipped(this.#options.discovery, why);
+  }
+}
+
+/** A discovery service without bindings does not report node keys either, so every enrolled node would be refused. */
+async function whyNoBindings(client: DiscoveryConnection, signal: AbortSignal): Promise<string | undefined> {
+  try {
+    await client.setBindings?.([], signal);
+    signal.throwIfAborted();
+    return undefined;
+  } catch (error) {
+    const isOld = error instanceof RpcError && error.code === status.UNIMPLEMENTED;
+    return isOld
+      ? 'this discovery service does not support node_keys; upgrade it'
+      : describeCallFailure(messageOf(error));
   }
 }

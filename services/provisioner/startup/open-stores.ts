@@ -48,7 +48,8 @@ export interface StoreContext {
   readonly instance: string;
 }
 
-type StoreConfig = Pick<ProvisionerConfig, 'data_dir' | 'site' | 'events' | 'member'>;
+type StoreConfig = Pick<ProvisionerConfig, 'data_dir' | 'site' | 'events' | 'member'> &
+  Partial<Pick<ProvisionerConfig, 'node_keys'>>;
 
 /** @throws StartError if the storage is in use by another process, or cannot be opened */
 export function openStores(config: StoreConfig, context: StoreContext): Promise<Stores> {
@@ -89,7 +90,14 @@ async function openShared(config: StoreConfig, member: MemberConfig, context: St
   const { data_dir: dataDir, site } = config;
   const { clock, log, instance } = context;
   const seen = await readHighWaterMark(dataDir);
-  const postgres = await openPostgres({ ...member, site, instance, log, seen, excludeReleased: false });
+  const postgres = await openPostgres({
+    ...member,
+    site,
+    instance,
+    log,
+    seen,
+    excludeReleased: (config.node_keys ?? 'off') !== 'off',
+  });
   const gaps = new SilentMemberGaps(postgres.log, clock, log);
   const ownership = await PostgresOwnershipStore.open(postgres.database, member.leaseMs, (silent) =>
     gaps.record(silent),

@@ -16,6 +16,7 @@ const plainSettings = [
   'confirm_timeout',
   'restart_splay',
   'max_inventory',
+  'node_keys',
   'server_jwt_validity',
   'upgrades_repository',
   'upgrades_optional',

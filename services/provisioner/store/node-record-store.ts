@@ -12,6 +12,8 @@ export interface LogPosition {
 export interface RecordBatch {
   /** Each replaces the stored record of its identity. An identity appears at most once. */
   readonly records: readonly NodeRecord[];
+  /** The identities whose records are deleted. */
+  readonly deleted?: readonly Identity[];
   /** The new position of each of `partitions`. Other partitions keep theirs. */
   readonly position: LogPosition;
   readonly partitions: readonly number[];

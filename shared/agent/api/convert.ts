@@ -46,6 +46,7 @@ export function fromAgentInfo(info: AgentInfo): IdentifyResponse {
     challenge: Buffer.from(info.challenge),
     provisioning: info.provisioning,
     version: info.version,
+    nodeKey: info.nodeKey,
     features: {
       jwt: info.hasToken,
       ed25519: true,

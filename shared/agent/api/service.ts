@@ -2,6 +2,7 @@
 
 import type { NodeAgentServiceServer } from '../../gen/slipway/node/v1/node.js';
 import { readNodeMetadata } from '../../grpc/node-metadata.js';
+import type { AccessTable } from '../../grpc/server/access.js';
 import { type CallContext, unary } from '../../grpc/server/handler.js';
 import { fromDuration, toDuration } from '../../grpc/time.js';
 import type { Logger } from '../../telemetry/logger.js';
@@ -25,6 +26,11 @@ export const servedRpcs = [
 ] as const;
 
 export type ServedRpc = (typeof servedRpcs)[number];
+
+/** Requires the provisioner's client certificate for every call except Identify. */
+export const provisionerOnlyAccess: AccessTable = Object.fromEntries(
+  servedRpcs.map((rpc) => [rpc, rpc === 'Identify' ? 'OPEN' : ['provisioner']]),
+);
 
 /** The largest request that an agent accepts: 16 MiB of files, plus the rest of a configuration. */
 export const maxRequestBytes = 20 * 2 ** 20;
@@ -51,7 +57,7 @@ export function createNodeAgentApi(dispatcher: Dispatcher, log: Logger): NodeAge
     identify: serve('Identify', async (agent) => fromAgentInfo(agent.identify())),
     getJwt: serve('GetJwt', async (agent, call) => {
       const { token, ecdhPublic } = await agent.getJwt(call);
-      return { jwt: token.reveal(), ecdhPublic };
+      return { jwt: token?.reveal() ?? '', ecdhPublic };
     }),
     generateEd25519Key: serve('GenerateEd25519Key', (agent, call, request) =>
       agent.generateEd25519Key(call, request.nonce),

@@ -7,6 +7,7 @@ import type { Secret } from '../../trust/secret.js';
 import type { NodeState } from '../state/node-state.js';
 import type { Caller, PendingStop, Rpc } from './call.js';
 import { checkAdmission } from './checks.js';
+import type { BootEnrolment } from './enrolment.js';
 import { AgentStoppedError, RefusedError } from './refusal.js';
 import { SiteLock } from './site-lock.js';
 
@@ -17,8 +18,10 @@ export interface AdmissionOptions {
   readonly challenge: Uint8Array;
   /** Hex SHA-256 of this boot's server certificate. Empty without TLS. */
   readonly certificateSha256: string;
-  /** The provisioning secret. Without one, any proof is accepted. */
+  /** The provisioning secret. Without one, a node that is not enrolled accepts any proof. */
   readonly secret: Secret | undefined;
+  /** Set if the node has a node key. The listener must then require the provisioner's certificate. */
+  readonly enrolment?: BootEnrolment | undefined;
   /** True if this boot started in provisioning mode. */
   readonly provisioning: boolean;
   readonly clock: Clock;
@@ -45,12 +48,13 @@ export class Admission {
    */
   admit(rpc: Rpc, caller: Caller): RunId {
     if (this.closed) throw new AgentStoppedError();
-    const { identity, bootId, provisioning, secret, clock } = this.#options;
+    const { identity, bootId, provisioning, secret, enrolment, clock } = this.#options;
     const refusal = checkAdmission(rpc, caller, {
       identity,
       bootId,
       provisioning,
-      hasSecret: secret !== undefined,
+      authenticatesCallers: secret !== undefined || enrolment?.current !== undefined,
+      hasNodeKey: enrolment !== undefined,
       acceptsProof: (candidate) => this.#acceptsProof(candidate),
       pending: this.pending,
       lockHolder: this.siteLock.current,
@@ -66,8 +70,10 @@ export class Admission {
   }
 
   #acceptsProof(caller: Caller): boolean {
-    const { secret, identity, challenge, certificateSha256 } = this.#options;
-    if (secret === undefined) return true;
+    const { secret, identity, challenge, certificateSha256, enrolment } = this.#options;
+    const enrolledSite = enrolment?.current?.site;
+    if (enrolledSite === caller.site) return true;
+    if (secret === undefined) return enrolledSite === undefined;
     return verifyProof(caller.proof, {
       secret: secret.reveal(),
       identity,

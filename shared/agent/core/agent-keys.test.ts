@@ -40,7 +40,7 @@ describe('GetJwt', () => {
     const run = harness.newRun();
     const first = await agent.getJwt(harness.callOf(run));
     const second = await agent.getJwt(harness.callOf(run));
-    expect(first.token.reveal()).toBe('the.provisioning.token');
+    expect(first.token?.reveal()).toBe('the.provisioning.token');
     expect(first.ecdhPublic).toHaveLength(32);
     expect(second.ecdhPublic).not.toEqual(first.ecdhPublic);
     expect(agent.identify().hasToken).toBe(true);

@@ -13,7 +13,7 @@ export interface AgentOptions extends AdmissionOptions {
   /** The version to report if the node has never been upgraded. */
   readonly version: string;
   readonly platform: Platform;
-  /** The provisioning token. Without one, GetJwt is unsupported. */
+  /** The provisioning token. Without one, only an enrolled node supports GetJwt. */
   readonly token: Secret | undefined;
   /** True if provisioning stays enabled when the settings do not mention it. */
   readonly provisioningByDefault: boolean;

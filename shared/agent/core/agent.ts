@@ -81,14 +81,15 @@ export class Agent {
    */
   identify(): AgentInfo {
     if (this.#admission.closed) throw new AgentStoppedError();
-    const { identity, bootId, challenge, provisioning, token, platform } = this.#options;
+    const { identity, bootId, challenge, provisioning, token, enrolment, platform } = this.#options;
     return {
       identity,
       bootId,
       challenge,
       version: this.#version,
       provisioning: provisioning && this.#admission.pending === undefined,
-      hasToken: token !== undefined,
+      hasToken: token !== undefined || enrolment?.current !== undefined,
+      nodeKey: enrolment?.proof,
       upgradable: platform.upgrade !== undefined,
     };
   }
@@ -101,8 +102,8 @@ export class Agent {
    */
   async getJwt(call: Call): Promise<TokenAndKey> {
     this.#admission.admit('GetJwt', call.caller);
-    const { token } = this.#options;
-    if (token === undefined) {
+    const { token, enrolment } = this.#options;
+    if (token === undefined && enrolment?.current === undefined) {
       await this.#mutations.persistLockHolder();
       throw new UnsupportedError('the node has no provisioning token');
     }
@@ -153,8 +154,7 @@ export class Agent {
 
   /** @throws RefusedError, AgentStoppedError */
   async getInventory(call: Call): Promise<Inventory> {
-    this.#admission.admit('GetInventory', call.caller);
-    await this.#mutations.persistLockHolder();
+    await this.#mutations.admitRead('GetInventory', call);
     const { platform } = this.#options;
     return {
       version: this.#version,
@@ -169,8 +169,7 @@ export class Agent {
    * @throws RefusedError, AgentStoppedError
    */
   async getRunStatus(call: Call, runId: string): Promise<RunRecord | undefined> {
-    this.#admission.admit('GetRunStatus', call.caller);
-    await this.#mutations.persistLockHolder();
+    await this.#mutations.admitRead('GetRunStatus', call);
     return findRun(this.#options.store.state, runId.toLowerCase());
   }
 
@@ -184,8 +183,7 @@ export class Agent {
   async updateRelease(call: Call, release: Release): Promise<void> {
     const { upgrade } = this.#options.platform;
     if (upgrade === undefined) {
-      this.#admission.admit('UpdateRelease', call.caller);
-      await this.#mutations.persistLockHolder();
+      await this.#mutations.admitRead('UpdateRelease', call);
       throw new UnsupportedError('this node does not support upgrades');
     }
     const { done } = await this.#mutations.run({ rpc: 'UpdateRelease', release }, call, (runId, guard) =>

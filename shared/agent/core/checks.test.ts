@@ -25,7 +25,7 @@ const unconfigured: AdmissionContext = {
   identity,
   bootId,
   provisioning: true,
-  hasSecret: true,
+  authenticatesCallers: true,
   acceptsProof: ({ proof }) => proof === 'right',
   pending: undefined,
   lockHolder: undefined,
@@ -109,7 +109,7 @@ test('identities are case-insensitive', () => {
 });
 
 describe('the modes in which each RPC is admitted', () => {
-  const withoutSecret = { hasSecret: false, acceptsProof: () => true };
+  const withoutSecret = { authenticatesCallers: false, acceptsProof: () => true };
   test.each<[Rpc, string, string, string]>([
     // RPC, in provisioning mode, configured, configured without a secret
     ['GetJwt', 'admitted', 'NOT_PROVISIONING', 'NOT_PROVISIONING'],

@@ -13,8 +13,9 @@ export interface AdmissionContext {
   readonly identity: string;
   readonly bootId: string;
   readonly provisioning: boolean;
-  readonly hasSecret: boolean;
-  /** Always returns true if the node has no secret. */
+  /** False if the node accepts any caller, because it has no secret and is not enrolled. */
+  readonly authenticatesCallers: boolean;
+  readonly hasNodeKey?: boolean;
   acceptsProof(caller: Caller): boolean;
   readonly pending: PendingStop | undefined;
   readonly lockHolder: LockHolder | undefined;
@@ -83,16 +84,19 @@ function checkProof(_rpc: Rpc, caller: Caller, node: AdmissionContext): Refusal 
   return node.acceptsProof(caller) ? undefined : { reason: 'PROOF_INVALID' };
 }
 
-function checkMode(rpc: Rpc, _caller: Caller, node: AdmissionContext): Refusal | undefined {
+function checkMode(rpc: Rpc, caller: Caller, node: AdmissionContext): Refusal | undefined {
   switch (rpc) {
     case 'GetRunStatus':
       return undefined;
     case 'Restart':
     case 'Shutdown':
-      return node.provisioning || node.hasSecret ? undefined : { reason: 'NOT_PROVISIONING' };
+      return node.provisioning || node.authenticatesCallers ? undefined : { reason: 'NOT_PROVISIONING' };
     case 'Reprovision':
       return node.provisioning ? { reason: 'PROVISIONING' } : undefined;
     case 'GetJwt':
+      // A node that was configured before it had a node key needs its token to be adopted.
+      if (node.provisioning || (node.hasNodeKey && caller.enrolment !== undefined)) return undefined;
+      return { reason: 'NOT_PROVISIONING' };
     case 'GenerateEd25519Key':
     case 'GetInventory':
     case 'GenerateCsr':

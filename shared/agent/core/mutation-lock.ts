@@ -6,14 +6,14 @@ import type { Logger } from '../../telemetry/logger.js';
 import { type NodeState, withStage } from '../state/node-state.js';
 import type { NodeStore } from '../state/node-store.js';
 import type { Admission, AdmissionOptions } from './admission.js';
-import type { Arguments, Call } from './call.js';
+import type { Arguments, Call, Rpc } from './call.js';
 import { checkRequest, type RequestContext } from './checks.js';
 import { RefusedError } from './refusal.js';
 
 /** Called immediately before a commit. Throws to cancel the commit. */
 export type CommitGuard = () => void;
 
-export interface MutationLockOptions extends Pick<AdmissionOptions, 'clock' | 'provisioning'> {
+export interface MutationLockOptions extends Pick<AdmissionOptions, 'clock' | 'provisioning' | 'enrolment'> {
   readonly admission: Admission;
   readonly store: NodeStore;
   /** Returns the current state for the argument checks. */
@@ -40,10 +40,11 @@ export class MutationLock {
     call: Call,
     mutate: (runId: RunId, guard: CommitGuard) => Promise<T>,
   ): Promise<T> {
-    const { admission, requestContext } = this.#options;
+    const { admission, enrolment, requestContext } = this.#options;
     admission.admit(request.rpc, call.caller);
     return await this.#mutex.use(async () => {
       const runId = admission.admit(request.rpc, call.caller);
+      if (enrolment?.isChangedBy(call.caller)) await enrolment.record(call.caller);
       const refusal = checkRequest(request, requestContext());
       if (refusal !== undefined) {
         await this.#recordFailure(runId);
@@ -65,6 +66,18 @@ export class MutationLock {
         throw error;
       }
     }, call.signal);
+  }
+
+  /**
+   * Admits a read-only call, and persists the lock holder and the enrolment.
+   *
+   * @throws RefusedError, AgentStoppedError
+   */
+  async admitRead(rpc: Rpc, { caller }: Call): Promise<void> {
+    const { admission, enrolment } = this.#options;
+    admission.admit(rpc, caller);
+    if (enrolment?.isChangedBy(caller)) await this.#mutex.use(() => enrolment.record(caller));
+    await this.persistLockHolder();
   }
 
   /** Persists a state transition together with the current lock holder. */

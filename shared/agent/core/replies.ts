@@ -1,6 +1,7 @@
 // Domain types for the agent's replies.
 
 import type { BootId, Identity } from '../../model/identity.js';
+import type { NodeKeyProof } from '../../trust/node-key.js';
 import type { Secret } from '../../trust/secret.js';
 import type { CsrWithKey } from './own-keys.js';
 
@@ -11,13 +12,16 @@ export interface AgentInfo {
   readonly challenge: Uint8Array;
   readonly provisioning: boolean;
   readonly version: string;
+  /** True if the node supports GetJwt. */
   readonly hasToken: boolean;
+  readonly nodeKey?: NodeKeyProof | undefined;
   readonly upgradable: boolean;
 }
 
 /** The result of GetJwt. */
 export interface TokenAndKey {
-  readonly token: Secret;
+  /** Undefined if an enrolled node no longer has one. */
+  readonly token: Secret | undefined;
   /** X25519, 32 bytes. */
   readonly ecdhPublic: Buffer;
 }

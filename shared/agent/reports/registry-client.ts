@@ -133,6 +133,8 @@ function encode(report: Report): Buffer {
     host: report.host,
     labels: report.labels ?? {},
     activationFailure: report.type === 'SHUTDOWN' ? undefined : report.activationFailure,
+    nodeKey: report.nodeKey,
+    enrolled: report.enrolled || undefined,
     runId: report.provisioned?.runId ?? '',
     configurationDigest: Buffer.from(report.provisioned?.configurationDigest ?? '', 'hex'),
   };

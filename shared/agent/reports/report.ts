@@ -1,6 +1,7 @@
 // Domain types for the reports that a node sends to discovery.
 
 import type { BootId, Identity, RunId } from '../../model/identity.js';
+import type { NodeKeyProof } from '../../trust/node-key.js';
 import type { ActivationFailure } from '../state/node-state.js';
 
 /** The configuration that a node started with. */
@@ -30,6 +31,9 @@ export interface Report {
   readonly labels?: Readonly<Record<string, string>> | undefined;
   /** Set if the last configuration was rolled back. */
   readonly activationFailure?: ActivationFailure | undefined;
+  readonly nodeKey?: NodeKeyProof | undefined;
+  /** True if a provisioner has said that the name is bound to the node key. */
+  readonly enrolled?: boolean | undefined;
 }
 
 /** The destination of reports. */

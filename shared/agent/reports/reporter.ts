@@ -14,8 +14,9 @@ export interface ReporterOptions {
   /** The fields that are the same in every report of this boot. */
   readonly facts: Pick<
     Report,
-    'identity' | 'bootId' | 'version' | 'host' | 'port' | 'labels' | 'activationFailure'
+    'identity' | 'bootId' | 'version' | 'host' | 'port' | 'labels' | 'activationFailure' | 'nodeKey'
   >;
+  readonly isEnrolled?: () => boolean | undefined;
   /** Undefined if the boot is in provisioning mode. */
   readonly provisioned: Provisioned | undefined;
   /** True for the first boot after an upgrade. */
@@ -179,6 +180,7 @@ export class Reporter {
       time: clock.now(),
       sequence: ++this.#sequence,
       provisioned: event.type === 'PROVISIONED' ? provisioned : undefined,
+      enrolled: this.#options.isEnrolled?.(),
       ...facts,
       ...event,
     };

@@ -48,7 +48,7 @@ export function createNodeAgent(transport: Transport): NodeAgent {
     getJwt: (caller, limits) =>
       transport('GetJwt', caller, limits, async (agent, call) => {
         const { token, ecdhPublic } = await agent.getJwt(call);
-        return toNodeToken({ jwt: token.reveal(), ecdhPublic });
+        return toNodeToken({ jwt: token?.reveal() ?? '', ecdhPublic });
       }),
     generateKey: (caller, nonce, limits) =>
       transport('GenerateEd25519Key', caller, limits, async (agent, call) =>

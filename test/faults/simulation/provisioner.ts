@@ -8,6 +8,7 @@ import type { EventSink } from '../../../services/provisioner/model/event.js';
 import { allPartitions } from '../../../services/provisioner/model/partition.js';
 import type { Trust } from '../../../services/provisioner/startup/trust.js';
 import type { Overview } from '../../../services/provisioner/status/overview.js';
+import { MemoryKeyedStore } from '../../../services/provisioner/store/local/memory-keyed-store.js';
 import { MemoryRecordStore } from '../../../services/provisioner/store/local/memory-record-store.js';
 import type { PauseStore } from '../../../services/provisioner/store/pause-store.js';
 import { createProvisioner, type Provisioner } from '../../../services/provisioner/wiring.js';
@@ -103,6 +104,7 @@ export class SimulatedProvisioner {
         },
         pauseStore,
         recordStore: storage?.records ?? new MemoryRecordStore(),
+        keyedStore: new MemoryKeyedStore(),
         recordedEvents: storage?.events ?? noRecordedEvents,
         subscribers: () => 0,
         onReadinessChange: () => {},

@@ -111,7 +111,7 @@ export class FakeNodes {
     this.#server.addService(mapValues(served, withRawReplies), {
       getJwt: this.#serve('GetJwt', (node) => {
         const { jwt, ecdhPublic } = node.keys.getJwt();
-        return { jwt: jwt.reveal(), ecdhPublic };
+        return { jwt: jwt?.reveal() ?? '', ecdhPublic };
       }),
       generateEd25519Key: this.#serve(
         'GenerateEd25519Key',

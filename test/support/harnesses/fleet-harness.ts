@@ -87,7 +87,7 @@ export class FleetHarness {
       fleet: this.fleet,
       reports,
       records,
-      idleStreams: { sighted: () => {} },
+      idleStreams: { sighted: () => {}, unwanted: () => {} },
       isStillThere: over.isStillThere ?? (async (incumbent) => this.stillThere.includes(incumbent)),
       events,
       clock,

@@ -8,6 +8,7 @@ import type { OperatorPause } from '../../fleet/pause.js';
 import { type Route, rpcs } from '../rpcs.js';
 import { listClusterHosts } from './cluster-hosts.js';
 import { changeClusterPause, pauseFollower } from './cluster-pause.js';
+import { listClusterPending } from './cluster-pending.js';
 import { getClusterStatus } from './cluster-status.js';
 import { listClusterWebhooks } from './cluster-webhooks.js';
 import type { LocalMethod } from './local-method.js';
@@ -20,6 +21,7 @@ const mergers = {
   HOSTS: listClusterHosts,
   PAUSE: changeClusterPause,
   WEBHOOKS: listClusterWebhooks,
+  PENDING: listClusterPending,
 } as const;
 
 /** Returns the services with routing added, and the service through which members call each other. */

@@ -59,6 +59,7 @@ const superseded: RetryDecision = { kind: 'END', outcome: takenOver };
 export function mayHaveHadEffect(failure: CallFailure): boolean {
   switch (failure.kind) {
     case 'NOT_SENT':
+    case 'KEY_REFUSED':
       return false;
     case 'STATUS':
       // An agent returns its other reasons before it changes anything.
@@ -169,6 +170,8 @@ function failureReason(failure: CallFailure, step: StepName): FailureReason {
   switch (failure.kind) {
     case 'REPLY_INVALID':
       return 'REPLY_INVALID';
+    case 'KEY_REFUSED':
+      return failure.reason;
     case 'REPLY_TOO_LARGE':
       return 'MESSAGE_TOO_LARGE';
     case 'NOT_SENT':

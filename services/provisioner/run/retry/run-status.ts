@@ -2,13 +2,12 @@
 
 import type { AgentReason } from '../../../../shared/grpc/reasons.js';
 import type { StepName } from '../../model/event.js';
-import {
-  type CallFailure,
-  type CallLimits,
-  type NodeAgent,
-  NodeCallError,
-  type NodeDescription,
-  type RunStatus,
+import type {
+  CallFailure,
+  CallLimits,
+  NodeAgent,
+  NodeDescription,
+  RunStatus,
 } from '../../model/node-agent.js';
 import { type RunContext, required } from '../run-context.js';
 import type { Session } from '../session.js';
@@ -66,14 +65,7 @@ export async function getRunStatus(
   node: NodeDescription,
   limits: CallLimits,
 ): Promise<RunStatus> {
-  for (;;) {
-    try {
-      return await agent.getRunStatus(session.caller(node), limits);
-    } catch (error) {
-      if (!isRefusal(error, 'PROOF_INVALID') || !session.hasNextToken) throw error;
-      session.useNextToken();
-    }
-  }
+  return await session.withEachSecret(() => agent.getRunStatus(session.caller(node), limits));
 }
 
 function query(run: RunContext, step: StepName, node: NodeDescription): Promise<Attempt<RunStatus>> {
@@ -85,10 +77,6 @@ function query(run: RunContext, step: StepName, node: NodeDescription): Promise<
     hasEffects: true,
   } as const;
   return attemptOnce(run, options, (limits) => getRunStatus(run.agent, run.session, node, limits));
-}
-
-function isRefusal(error: unknown, reason: AgentReason): boolean {
-  return error instanceof NodeCallError && isRefusedWith(error.failure, reason);
 }
 
 function isRefusedWith(failure: CallFailure, reason: AgentReason): boolean {

@@ -45,13 +45,14 @@ export async function askHelper(run: RunContext): Promise<StepResult> {
   return decided(run.reply);
 }
 
-function inputOf({ task, node, csr, key, inventory, token }: RunContext): HelperInput {
+function inputOf({ task, node, csr, key, inventory, token, bindings }: RunContext): HelperInput {
   return {
     identity: task.node.identity,
     csr,
     key,
     inventory: required(inventory, 'the inventory'),
-    claimsJson: token?.claims.forHelperJson,
+    claimsJson: token?.claimsJson,
+    ...(bindings !== undefined && bindings.mode !== 'off' && { nodeKey: node?.nodeKey ?? null }),
     previous: task.previous,
     nodeSupportsFiles: required(node, 'the node').features.files,
     nodeSupportsDirectories: node?.features.directories === true,

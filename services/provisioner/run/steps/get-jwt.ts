@@ -1,16 +1,17 @@
 // GET_JWT step: fetches the node's provisioning token and X25519 public key. The token must be signed by the
-// site and contain the secret that the run's proof used.
+// site and contain the secret that the run's proof used. If the site uses the node's key, ENROL checks it instead.
 
 import type { Secret } from '../../../../shared/trust/secret.js';
 import type { FailureReason } from '../../model/outcome.js';
 import { asCaller, callNode } from '../retry/retry-loop.js';
 import { cacheFetched, failStep, type RunContext, type StepResult } from '../run-context.js';
 import { recheckToken, verifyToken } from '../token-check.js';
+import { usesNodeKey } from './enrol.js';
 
 export async function getJwt(run: RunContext, maxAttempts: number): Promise<StepResult> {
   const cached = run.fetched?.token;
   if (cached !== undefined) {
-    if ((await recheckToken(run, cached.jwt)) === undefined) {
+    if (usesNodeKey(run) || (await recheckToken(run, cached.jwt)) === undefined) {
       run.token = cached;
       return { kind: 'SKIPPED' };
     }
@@ -31,12 +32,12 @@ export async function getJwt(run: RunContext, maxAttempts: number): Promise<Step
     failStep(run, 'GET_JWT', { kind: 'FAILED', reason, message }, run.clock.monotonic() - startedAt);
 
   const { jwt, ecdhPublic } = result.value;
-  const claims = await verifyToken(run, jwt);
-  if ('kind' in claims) return refuse(claims.reason, claims.message);
-  if (!isSame(claims.secret, run.session.secret)) {
+  const claims = usesNodeKey(run) ? undefined : await verifyToken(run, jwt);
+  if (claims !== undefined && 'kind' in claims) return refuse(claims.reason, claims.message);
+  if (claims !== undefined && !isSame(claims.secret, run.session.secret)) {
     return refuse('SECRET_MISMATCH', describeMismatch(claims.secret, run.session.secret));
   }
-  run.token = { jwt, claims, ecdhPublic };
+  run.token = { jwt, claimsJson: claims?.forHelperJson, ecdhPublic };
   cacheFetched(run, { token: run.token });
   return { kind: 'COMPLETED', tries: result.tries };
 }

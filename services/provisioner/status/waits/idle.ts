@@ -101,8 +101,9 @@ function isHelperDeferral(run: RecordedRun): boolean {
 
 export function releasedWaits(subject: HostFacts, context: WaitContext): Wait[] {
   const run = lastEnded(subject);
-  const { state, released } = subject.record;
-  const isStoppedByOperator = state === 'SHUT_DOWN' && run?.outcome !== 'SHUT_DOWN';
+  const { state, released, retiredAt } = subject.record;
+  const isStoppedByOperator =
+    state === 'SHUT_DOWN' && (run?.outcome !== 'SHUT_DOWN' || retiredAt !== undefined);
   const hasConfiguration = state !== 'WAITING' && released?.cause === 'CONFIGURED';
   if (state === 'CONFIRMED' || isStoppedByOperator || hasConfiguration) return [];
   const confirmation = confirmationWait(subject);

@@ -57,15 +57,20 @@ const byOutcome: Readonly<Record<OutcomeKind, (run: RecordedRun) => RunDescripti
     advice: "Nothing, unless you need the node again. Then change the helper's reply and start the node",
   }),
   DEFERRED: (run) =>
-    deferredByHelper(run)
+    run.lastStep === 'ENROL'
       ? {
-          summary: `The helper deferred the run${colon(run.message)}`,
-          advice: 'Check why the helper defers this node. To ask it again now, run slipway provision',
+          summary: `The node is not enrolled yet${colon(run.message)}`,
+          advice: 'Run slipway identity pending, and slipway status',
         }
-      : {
-          summary: `The node deferred the run${colon(run.message)}`,
-          advice: "If this persists, check the agent's log",
-        },
+      : deferredByHelper(run)
+        ? {
+            summary: `The helper deferred the run${colon(run.message)}`,
+            advice: 'Check why the helper defers this node. To ask it again now, run slipway provision',
+          }
+        : {
+            summary: `The node deferred the run${colon(run.message)}`,
+            advice: "If this persists, check the agent's log",
+          },
   FAILED: failed,
   UPGRADE_FAILED: failed,
   SKIPPED_STALE: () => ({

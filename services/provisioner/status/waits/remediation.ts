@@ -25,6 +25,13 @@ export const adviceByReason: Readonly<Record<Reason, string>> = {
   TOKEN_REVOKED:
     'If the node is yours, give it a new token. Otherwise, investigate the machine at that address',
   IDENTITY_NOT_ALLOWED: "Correct the node's identity, or give it a token whose --identity matches",
+  TOKEN_EXHAUSTED:
+    'Give the node a new token, or verify its node key and run slipway identity approve NAME FINGERPRINT',
+  KEY_MISMATCH:
+    'Investigate the machine at that address. If it replaces the node, see slipway identity pending',
+  KEY_REQUIRED: "Upgrade the node's agent, or set node_keys to optional",
+  NODE_RETIRED: 'Nothing. To use the name again, run slipway identity forget NAME',
+  BINDINGS_LIMIT: 'Run slipway identity forget for unused names, or increase records.max_count',
   KEY_PROOF_INVALID:
     "Check the agent's version. If it is correct, investigate which machine responds at that address",
   KEY_CHANGED:

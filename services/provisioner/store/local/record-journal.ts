@@ -40,7 +40,7 @@ export async function openRecordJournal(
 /** Memory is updated first, so reads stay current while the disk fails. */
 class RecordJournal extends MemoryRecordStore {
   readonly #file: JournalFile<Entry>;
-  /** Pruned identities whose deletion is not yet in the file. */
+  /** Identities whose deletion is not yet in the file. */
   #deleted: Identity[] = [];
 
   constructor(path: string) {
@@ -76,7 +76,8 @@ class RecordJournal extends MemoryRecordStore {
 
   override async write(batch: RecordBatch): Promise<void> {
     await super.write(batch);
-    const { records, position, partitions } = batch;
+    const { records, deleted = [], position, partitions } = batch;
+    this.#deleted = this.#deleted.concat(deleted);
     // The position comes last. If a crash cuts the batch short, replay restores the remaining records.
     await this.#persist([...records.map((record) => ({ record })), { position, partitions }]);
   }

@@ -47,7 +47,7 @@ export class PostgresRecordStore implements NodeRecordStore {
   }
 
   write(batch: RecordBatch): Promise<void> {
-    if (batch.records.length <= perStatement.records)
+    if (batch.records.length <= perStatement.records && !batch.deleted?.length)
       return writeRecords(this.#database, this.#instance, batch);
     return this.#database.transaction((transaction) => writeRecords(transaction, this.#instance, batch));
   }
@@ -90,7 +90,11 @@ export class PostgresRecordStore implements NodeRecordStore {
 /** Writes a batch for a member. A large batch takes several statements, so it is atomic only in a transaction. */
 export async function writeRecords(database: Queryable, instance: string, batch: RecordBatch): Promise<void> {
   const { schema } = database;
-  const { records, position, partitions } = batch;
+  const { records, deleted = [], position, partitions } = batch;
+  if (deleted.length > 0) {
+    const condition = `identity = any($2) and ${notOwnedByOthers(schema)}`;
+    await database.query(`delete from ${schema}.node_records where ${condition}`, [instance, deleted]);
+  }
   const groups = records.length === 0 ? [[]] : chunks(records, perStatement.records);
   for (const group of groups) {
     await database.query(

@@ -171,7 +171,15 @@ export interface Node {
     | boolean
     | undefined;
   /** Only in ListNodes: true if the node calls home and holds no stream, so that it is not offered for provisioning. */
-  waitingForStream?: boolean | undefined;
+  waitingForStream?:
+    | boolean
+    | undefined;
+  /** The fingerprint of the node key, which discovery has verified. Not set if the node has none. */
+  nodeKey?:
+    | string
+    | undefined;
+  /** True if the node reports that it is enrolled. */
+  enrolled?: boolean | undefined;
 }
 
 export interface Node_LabelsEntry {
@@ -695,6 +703,8 @@ function createBaseNode(): Node {
     activationFailure: undefined,
     callHome: undefined,
     waitingForStream: undefined,
+    nodeKey: undefined,
+    enrolled: undefined,
   };
 }
 
@@ -738,6 +748,12 @@ export const Node: MessageFns<Node> = {
     }
     if (message.waitingForStream !== undefined) {
       writer.uint32(248).bool(message.waitingForStream);
+    }
+    if (message.nodeKey !== undefined) {
+      writer.uint32(258).string(message.nodeKey);
+    }
+    if (message.enrolled !== undefined) {
+      writer.uint32(264).bool(message.enrolled);
     }
     return writer;
   },
@@ -862,6 +878,22 @@ export const Node: MessageFns<Node> = {
             message.waitingForStream = reader.bool();
             continue;
           }
+          case 32: {
+            if (tag !== 258) {
+              break;
+            }
+
+            message.nodeKey = reader.string();
+            continue;
+          }
+          case 33: {
+            if (tag !== 264) {
+              break;
+            }
+
+            message.enrolled = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -902,6 +934,8 @@ export const Node: MessageFns<Node> = {
       : undefined;
     message.callHome = object.callHome ?? undefined;
     message.waitingForStream = object.waitingForStream ?? undefined;
+    message.nodeKey = object.nodeKey ?? undefined;
+    message.enrolled = object.enrolled ?? undefined;
     return message;
   },
 };

@@ -29,6 +29,8 @@ export interface ListRefusalsRequest {
   identity: string;
   /** The maximum number of refusals. 0 means 100, and values above 1000 mean 1000. */
   limit: number;
+  /** If true, returns only the machines that wait for an operator's approval. It does not affect the summary. */
+  pending?: boolean | undefined;
 }
 
 /** The most recent refusals. */
@@ -40,7 +42,7 @@ export interface ListRefusalsResponse {
 }
 
 function createBaseListRefusalsRequest(): ListRefusalsRequest {
-  return { identity: "", limit: 0 };
+  return { identity: "", limit: 0, pending: undefined };
 }
 
 export const ListRefusalsRequest: MessageFns<ListRefusalsRequest> = {
@@ -50,6 +52,9 @@ export const ListRefusalsRequest: MessageFns<ListRefusalsRequest> = {
     }
     if (message.limit !== 0) {
       writer.uint32(16).int32(message.limit);
+    }
+    if (message.pending !== undefined) {
+      writer.uint32(24).bool(message.pending);
     }
     return writer;
   },
@@ -83,6 +88,14 @@ export const ListRefusalsRequest: MessageFns<ListRefusalsRequest> = {
             message.limit = reader.int32();
             continue;
           }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.pending = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -102,6 +115,7 @@ export const ListRefusalsRequest: MessageFns<ListRefusalsRequest> = {
     const message = createBaseListRefusalsRequest();
     message.identity = object.identity ?? "";
     message.limit = object.limit ?? 0;
+    message.pending = object.pending ?? undefined;
     return message;
   },
 };

@@ -17,6 +17,7 @@ import {
 } from "@grpc/grpc-js";
 import { Duration } from "../../../google/protobuf/duration.js";
 import { Timestamp } from "../../../google/protobuf/timestamp.js";
+import { NodeKeyProof } from "../../node/v1/node.js";
 
 export const protobufPackage = "slipway.discovery.v1";
 
@@ -32,6 +33,9 @@ export const protobufFileName = "slipway/discovery/v1/registry.proto";
  *   TOKEN_INVALID         UNAUTHENTICATED      the bearer token is not a valid provisioning token of this site
  *   TOKEN_REVOKED         UNAUTHENTICATED      the token is listed in revoked_tokens
  *   IDENTITY_NOT_ALLOWED  PERMISSION_DENIED    the token is restricted to other identities
+ *   KEY_MISMATCH          PERMISSION_DENIED    the name is bound to another node key
+ *   KEY_UNKNOWN           UNAUTHENTICATED      an enrolled node has no valid token, and its name is not bound
+ *   NODE_RETIRED          PERMISSION_DENIED    the name is retired
  *   RATE_LIMITED          RESOURCE_EXHAUSTED   the overall rate limit is exceeded
  *   SOURCE_RATE_LIMITED   RESOURCE_EXHAUSTED   the rate limit for this source address is exceeded
  *   NODES_LIMIT           RESOURCE_EXHAUSTED   discovery has reached its maximum number of nodes
@@ -138,7 +142,15 @@ export interface NodeReport {
    * Set if the node rolled back its last configuration. The node repeats it in each STARTUP, ALIVE and
    * UPGRADED report until it commits another configuration.
    */
-  activationFailure?: ActivationFailure | undefined;
+  activationFailure?:
+    | ActivationFailure
+    | undefined;
+  /** Set if the node has a node key. */
+  nodeKey?:
+    | NodeKeyProof
+    | undefined;
+  /** True if a provisioner's last call had "slipway-enrolment: bound". */
+  enrolled?: boolean | undefined;
 }
 
 export interface NodeReport_LabelsEntry {
@@ -325,6 +337,8 @@ function createBaseNodeReport(): NodeReport {
     runId: "",
     configurationDigest: Buffer.alloc(0),
     activationFailure: undefined,
+    nodeKey: undefined,
+    enrolled: undefined,
   };
 }
 
@@ -374,6 +388,12 @@ export const NodeReport: MessageFns<NodeReport> = {
     }
     if (message.activationFailure !== undefined) {
       ActivationFailure.encode(message.activationFailure, writer.uint32(114).fork()).join();
+    }
+    if (message.nodeKey !== undefined) {
+      NodeKeyProof.encode(message.nodeKey, writer.uint32(122).fork()).join();
+    }
+    if (message.enrolled !== undefined) {
+      writer.uint32(128).bool(message.enrolled);
     }
     return writer;
   },
@@ -506,6 +526,22 @@ export const NodeReport: MessageFns<NodeReport> = {
             message.activationFailure = ActivationFailure.decode(reader, reader.uint32());
             continue;
           }
+          case 15: {
+            if (tag !== 122) {
+              break;
+            }
+
+            message.nodeKey = NodeKeyProof.decode(reader, reader.uint32());
+            continue;
+          }
+          case 16: {
+            if (tag !== 128) {
+              break;
+            }
+
+            message.enrolled = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -547,6 +583,10 @@ export const NodeReport: MessageFns<NodeReport> = {
     message.activationFailure = (object.activationFailure !== undefined && object.activationFailure !== null)
       ? ActivationFailure.fromPartial(object.activationFailure)
       : undefined;
+    message.nodeKey = (object.nodeKey !== undefined && object.nodeKey !== null)
+      ? NodeKeyProof.fromPartial(object.nodeKey)
+      : undefined;
+    message.enrolled = object.enrolled ?? undefined;
     return message;
   },
 };
@@ -709,7 +749,7 @@ export const NodeRegistryServiceService = {
    * limit.
    *
    * The metadata `authorization: Bearer TOKEN` carries the node's provisioning token. Discovery verifies it
-   * if a verification key is configured.
+   * if a verification key is configured, unless the name is bound to the report's node key.
    */
   report: {
     path: "/slipway.discovery.v1.NodeRegistryService/Report" as const,
@@ -732,7 +772,7 @@ export interface NodeRegistryServiceServer extends UntypedServiceImplementation 
    * limit.
    *
    * The metadata `authorization: Bearer TOKEN` carries the node's provisioning token. Discovery verifies it
-   * if a verification key is configured.
+   * if a verification key is configured, unless the name is bound to the report's node key.
    */
   report: handleUnaryCall<ReportRequest, ReportResponse>;
 }
@@ -747,7 +787,7 @@ export interface NodeRegistryServiceClient extends Client {
    * limit.
    *
    * The metadata `authorization: Bearer TOKEN` carries the node's provisioning token. Discovery verifies it
-   * if a verification key is configured.
+   * if a verification key is configured, unless the name is bound to the report's node key.
    */
   report(
     request: ReportRequest,

@@ -35,11 +35,16 @@ export const protobufFileName = "slipway/node/v1/node.proto";
  *   slipway-provisioner  the caller's instance ID
  *   slipway-run          the run ID (UUIDv7)
  *   slipway-fence        the fence (fencing token): a decimal int64 that increases from run to run
+ *   slipway-enrolment    sent to a node with a node key if the site uses node keys: "bound" if the name is bound
+ *                        to that key and the node has been sent a configuration or was approved, else "pending"
  *   traceparent          W3C trace context; sent with every call of a run if tracing is on
  *
  * The proof's key is the secret, which is the `cht` claim of the provisioning token. Its input is these UTF-8
  * lines, joined by line feeds: "slipway/v1/caller", the identity, the run ID, the hex challenge, and the hex
  * SHA-256 of the node's TLS certificate (DER) as the caller sees it (empty without TLS). All hex is lower case.
+ *
+ * An agent with a node key durably records the caller's site before it answers an admitted call that has
+ * slipway-enrolment. From then on, that site's provisioner certificate replaces the proof.
  *
  * A refusal carries a google.rpc.ErrorInfo with the domain "slipway" and one of these stable reasons. The
  * agent checks them in this order:
@@ -129,7 +134,22 @@ export interface IdentifyResponse {
   /** The version of the node's release. */
   version: string;
   /** The optional features that the agent supports. */
-  features: Features | undefined;
+  features:
+    | Features
+    | undefined;
+  /** Set if the node has a node key. */
+  nodeKey?: NodeKeyProof | undefined;
+}
+
+/** A node's lasting key, with proof that the current boot belongs to it. */
+export interface NodeKeyProof {
+  /** The ed25519 public key, 32 bytes. */
+  publicKey: Buffer;
+  /**
+   * The ed25519 signature, 64 bytes, over these UTF-8 lines, joined by line feeds: "slipway/v1/node-key", the
+   * identity, and the lower-case hex SHA-256 of the boot certificate (DER).
+   */
+  signature: Buffer;
 }
 
 /** The optional features of an agent. */
@@ -156,7 +176,7 @@ export interface GetJwtRequest {
 
 /** The provisioning token, and a public key for encrypting ConfigureRequest.key_pem. */
 export interface GetJwtResponse {
-  /** The provisioning token, a compact JWS. */
+  /** The provisioning token, a compact JWS. Empty if an enrolled node no longer has one. */
   jwt: string;
   /** The X25519 public key that this call generated, 32 bytes. */
   ecdhPublic: Buffer;
@@ -470,6 +490,7 @@ function createBaseIdentifyResponse(): IdentifyResponse {
     provisioning: false,
     version: "",
     features: undefined,
+    nodeKey: undefined,
   };
 }
 
@@ -492,6 +513,9 @@ export const IdentifyResponse: MessageFns<IdentifyResponse> = {
     }
     if (message.features !== undefined) {
       Features.encode(message.features, writer.uint32(50).fork()).join();
+    }
+    if (message.nodeKey !== undefined) {
+      NodeKeyProof.encode(message.nodeKey, writer.uint32(58).fork()).join();
     }
     return writer;
   },
@@ -557,6 +581,14 @@ export const IdentifyResponse: MessageFns<IdentifyResponse> = {
             message.features = Features.decode(reader, reader.uint32());
             continue;
           }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.nodeKey = NodeKeyProof.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -582,6 +614,76 @@ export const IdentifyResponse: MessageFns<IdentifyResponse> = {
     message.features = (object.features !== undefined && object.features !== null)
       ? Features.fromPartial(object.features)
       : undefined;
+    message.nodeKey = (object.nodeKey !== undefined && object.nodeKey !== null)
+      ? NodeKeyProof.fromPartial(object.nodeKey)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseNodeKeyProof(): NodeKeyProof {
+  return { publicKey: Buffer.alloc(0), signature: Buffer.alloc(0) };
+}
+
+export const NodeKeyProof: MessageFns<NodeKeyProof> = {
+  encode(message: NodeKeyProof, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.publicKey.length !== 0) {
+      writer.uint32(10).bytes(message.publicKey);
+    }
+    if (message.signature.length !== 0) {
+      writer.uint32(18).bytes(message.signature);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): NodeKeyProof {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseNodeKeyProof();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.publicKey = Buffer.from(reader.bytes());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.signature = Buffer.from(reader.bytes());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<NodeKeyProof>): NodeKeyProof {
+    return NodeKeyProof.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<NodeKeyProof>): NodeKeyProof {
+    const message = createBaseNodeKeyProof();
+    message.publicKey = object.publicKey ?? Buffer.alloc(0);
+    message.signature = object.signature ?? Buffer.alloc(0);
     return message;
   },
 };
@@ -2695,7 +2797,7 @@ export const NodeAgentServiceService = {
   },
   /**
    * Returns the provisioning token and the public key of a new X25519 key pair, which replaces the previous
-   * pair.
+   * pair. A configured node answers only if the call has slipway-enrolment.
    */
   getJwt: {
     path: "/slipway.node.v1.NodeAgentService/GetJwt" as const,
@@ -2823,7 +2925,7 @@ export interface NodeAgentServiceServer extends UntypedServiceImplementation {
   identify: handleUnaryCall<IdentifyRequest, IdentifyResponse>;
   /**
    * Returns the provisioning token and the public key of a new X25519 key pair, which replaces the previous
-   * pair.
+   * pair. A configured node answers only if the call has slipway-enrolment.
    */
   getJwt: handleUnaryCall<GetJwtRequest, GetJwtResponse>;
   /**
@@ -2880,7 +2982,7 @@ export interface NodeAgentServiceClient extends Client {
   ): ClientUnaryCall;
   /**
    * Returns the provisioning token and the public key of a new X25519 key pair, which replaces the previous
-   * pair.
+   * pair. A configured node answers only if the call has slipway-enrolment.
    */
   getJwt(
     request: GetJwtRequest,

@@ -105,6 +105,10 @@ export const EventType = {
   NODE_RECONFIRMED: 20,
   /** WEBHOOK_SKIPPED - An operator skipped an event that a webhook could not deliver. */
   WEBHOOK_SKIPPED: 21,
+  /** BINDING_CHANGED - A name was bound to a node key, retired or freed, or its binding changed. */
+  BINDING_CHANGED: 22,
+  /** ENROLMENT_OPENED - An operator opened enrolment after a restore or a failover. */
+  ENROLMENT_OPENED: 23,
   UNRECOGNIZED: -1,
 } as const;
 
@@ -133,6 +137,8 @@ export namespace EventType {
   export type OPERATOR_COMMAND = typeof EventType.OPERATOR_COMMAND;
   export type NODE_RECONFIRMED = typeof EventType.NODE_RECONFIRMED;
   export type WEBHOOK_SKIPPED = typeof EventType.WEBHOOK_SKIPPED;
+  export type BINDING_CHANGED = typeof EventType.BINDING_CHANGED;
+  export type ENROLMENT_OPENED = typeof EventType.ENROLMENT_OPENED;
   export type UNRECOGNIZED = typeof EventType.UNRECOGNIZED;
 }
 
@@ -253,6 +259,44 @@ export namespace OperatorAction {
   export type SHUTDOWN = typeof OperatorAction.SHUTDOWN;
   export type RELEASE = typeof OperatorAction.RELEASE;
   export type UNRECOGNIZED = typeof OperatorAction.UNRECOGNIZED;
+}
+
+/** How a binding changed. */
+export const BindingChange = {
+  /** UNSPECIFIED - Never sent by the provisioner. */
+  UNSPECIFIED: 0,
+  /** ENROLLED - A new node bound the name with its token. */
+  ENROLLED: 1,
+  /** ADOPTED - A node that was confirmed before it had a node key bound its name. */
+  ADOPTED: 2,
+  /** REBOUND - A new key replaced the bound one, as an operator or a rebindable token allowed. */
+  REBOUND: 3,
+  /** APPROVED - An operator bound the name to a key. */
+  APPROVED: 4,
+  /** REBIND_ALLOWED - An operator allowed one new key to replace the bound one. */
+  REBIND_ALLOWED: 5,
+  /** RETIRED - An operator retired the name. */
+  RETIRED: 6,
+  /** FORGOTTEN - An operator deleted the binding and the node's record. */
+  FORGOTTEN: 7,
+  /** WITHDRAWN - The site refused a new node, so its binding was deleted. */
+  WITHDRAWN: 8,
+  UNRECOGNIZED: -1,
+} as const;
+
+export type BindingChange = typeof BindingChange[keyof typeof BindingChange];
+
+export namespace BindingChange {
+  export type UNSPECIFIED = typeof BindingChange.UNSPECIFIED;
+  export type ENROLLED = typeof BindingChange.ENROLLED;
+  export type ADOPTED = typeof BindingChange.ADOPTED;
+  export type REBOUND = typeof BindingChange.REBOUND;
+  export type APPROVED = typeof BindingChange.APPROVED;
+  export type REBIND_ALLOWED = typeof BindingChange.REBIND_ALLOWED;
+  export type RETIRED = typeof BindingChange.RETIRED;
+  export type FORGOTTEN = typeof BindingChange.FORGOTTEN;
+  export type WITHDRAWN = typeof BindingChange.WITHDRAWN;
+  export type UNRECOGNIZED = typeof BindingChange.UNRECOGNIZED;
 }
 
 /** A cursor into a log. It points just after the given sequence number. */
@@ -472,6 +516,12 @@ export interface Event {
     | //
     /** For WEBHOOK_SKIPPED. */
     { $case: "webhookSkipped"; value: WebhookSkipped }
+    | //
+    /** For BINDING_CHANGED. */
+    { $case: "bindingChanged"; value: BindingChanged }
+    | //
+    /** For ENROLMENT_OPENED. */
+    { $case: "enrolmentOpened"; value: EnrolmentOpened }
     | undefined;
 }
 
@@ -730,6 +780,26 @@ export interface WebhookSkipped {
   webhook: string;
   /** The ID of the skipped CloudEvent. */
   eventId: string;
+}
+
+/** A name's binding changed. */
+export interface BindingChanged {
+  /** The kind of change. */
+  change: BindingChange;
+  /** The fingerprint of the bound node key. Empty if there is none after the change. */
+  nodeKey: string;
+  /** The fingerprint of the key that was replaced or removed. Empty if there was none. */
+  previousNodeKey: string;
+  /** The fingerprint of the token that enrolled the node, as in revoked_tokens. Empty if there is none. */
+  token: string;
+  /** The caller's name, as in OperatorCommand. Empty unless an operator made the change. */
+  by: string;
+}
+
+/** An operator opened enrolment. */
+export interface EnrolmentOpened {
+  /** The caller's name, as in OperatorCommand. */
+  by: string;
 }
 
 /** This provisioner became the leader. Never emitted by this version, which has no leader election. */
@@ -1770,6 +1840,12 @@ export const Event: MessageFns<Event> = {
       case "webhookSkipped":
         WebhookSkipped.encode(message.details.value, writer.uint32(290).fork()).join();
         break;
+      case "bindingChanged":
+        BindingChanged.encode(message.details.value, writer.uint32(298).fork()).join();
+        break;
+      case "enrolmentOpened":
+        EnrolmentOpened.encode(message.details.value, writer.uint32(306).fork()).join();
+        break;
     }
     return writer;
   },
@@ -2022,6 +2098,22 @@ export const Event: MessageFns<Event> = {
             message.details = { $case: "webhookSkipped", value: WebhookSkipped.decode(reader, reader.uint32()) };
             continue;
           }
+          case 37: {
+            if (tag !== 298) {
+              break;
+            }
+
+            message.details = { $case: "bindingChanged", value: BindingChanged.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 38: {
+            if (tag !== 306) {
+              break;
+            }
+
+            message.details = { $case: "enrolmentOpened", value: EnrolmentOpened.decode(reader, reader.uint32()) };
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2174,6 +2266,18 @@ export const Event: MessageFns<Event> = {
       case "webhookSkipped": {
         if (object.details?.value !== undefined && object.details?.value !== null) {
           message.details = { $case: "webhookSkipped", value: WebhookSkipped.fromPartial(object.details.value) };
+        }
+        break;
+      }
+      case "bindingChanged": {
+        if (object.details?.value !== undefined && object.details?.value !== null) {
+          message.details = { $case: "bindingChanged", value: BindingChanged.fromPartial(object.details.value) };
+        }
+        break;
+      }
+      case "enrolmentOpened": {
+        if (object.details?.value !== undefined && object.details?.value !== null) {
+          message.details = { $case: "enrolmentOpened", value: EnrolmentOpened.fromPartial(object.details.value) };
         }
         break;
       }
@@ -3733,6 +3837,164 @@ export const WebhookSkipped: MessageFns<WebhookSkipped> = {
     message.by = object.by ?? "";
     message.webhook = object.webhook ?? "";
     message.eventId = object.eventId ?? "";
+    return message;
+  },
+};
+
+function createBaseBindingChanged(): BindingChanged {
+  return { change: 0, nodeKey: "", previousNodeKey: "", token: "", by: "" };
+}
+
+export const BindingChanged: MessageFns<BindingChanged> = {
+  encode(message: BindingChanged, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.change !== 0) {
+      writer.uint32(8).int32(message.change);
+    }
+    if (message.nodeKey !== "") {
+      writer.uint32(18).string(message.nodeKey);
+    }
+    if (message.previousNodeKey !== "") {
+      writer.uint32(26).string(message.previousNodeKey);
+    }
+    if (message.token !== "") {
+      writer.uint32(34).string(message.token);
+    }
+    if (message.by !== "") {
+      writer.uint32(42).string(message.by);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): BindingChanged {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseBindingChanged();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.change = reader.int32() as any;
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.nodeKey = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.previousNodeKey = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.token = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.by = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<BindingChanged>): BindingChanged {
+    return BindingChanged.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<BindingChanged>): BindingChanged {
+    const message = createBaseBindingChanged();
+    message.change = object.change ?? 0;
+    message.nodeKey = object.nodeKey ?? "";
+    message.previousNodeKey = object.previousNodeKey ?? "";
+    message.token = object.token ?? "";
+    message.by = object.by ?? "";
+    return message;
+  },
+};
+
+function createBaseEnrolmentOpened(): EnrolmentOpened {
+  return { by: "" };
+}
+
+export const EnrolmentOpened: MessageFns<EnrolmentOpened> = {
+  encode(message: EnrolmentOpened, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.by !== "") {
+      writer.uint32(10).string(message.by);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): EnrolmentOpened {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseEnrolmentOpened();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.by = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<EnrolmentOpened>): EnrolmentOpened {
+    return EnrolmentOpened.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<EnrolmentOpened>): EnrolmentOpened {
+    const message = createBaseEnrolmentOpened();
+    message.by = object.by ?? "";
     return message;
   },
 };

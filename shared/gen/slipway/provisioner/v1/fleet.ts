@@ -40,7 +40,7 @@ export const NodeState = {
   FAILED: 5,
   /** DEFERRED - The helper or the node requested a later attempt. */
   DEFERRED: 6,
-  /** SHUT_DOWN - The helper or an operator stopped the node's agent. */
+  /** SHUT_DOWN - The helper or an operator stopped the node's agent, or the name is retired (reason NODE_RETIRED). */
   SHUT_DOWN: 7,
   UNRECOGNIZED: -1,
 } as const;

@@ -18,6 +18,7 @@ export const protobufFileName = "slipway/provisioner/v1/host.proto";
  * RPC_FAILED, MESSAGE_TOO_LARGE, REPLY_INVALID, RUN_TIMEOUT, TOKEN_INVALID, KEY_PROOF_INVALID,
  * KEY_CHANGED, CSR_INVALID, CSR_DENIED, EMPTY_CONFIGURATION, KEY_INVALID, SERVER_CLAIMS_EXPIRED,
  * TOKEN_REVOKED, IDENTITY_NOT_ALLOWED, CERTIFICATE_DENIED,
+ * TOKEN_EXHAUSTED, KEY_MISMATCH, KEY_REQUIRED, NODE_RETIRED, BINDINGS_LIMIT,
  * SIGNING_FAILED, FENCE_AHEAD, PROVISIONING_ENABLED, RESTARTED_UNCONFIGURED, UPGRADE_REFUSED,
  * UPGRADE_RPC_FAILED, UPGRADE_LOOP, HELPER_TIMEOUT, HELPER_EXIT, HELPER_EMPTY, HELPER_INVALID,
  * HELPER_TOO_LARGE and HELPER_NOT_FOUND.
@@ -53,8 +54,8 @@ export namespace HostState {
 }
 
 /**
- * A step of a run. The steps run in this order, except that SHUTDOWN directly follows HELPER and ends the
- * run. A run skips the steps that it does not need.
+ * A step of a run. The steps run in this order, except that ENROL directly follows GET_JWT, and SHUTDOWN
+ * directly follows HELPER and ends the run. A run skips the steps that it does not need.
  */
 export const Step = {
   /** UNSPECIFIED - No step was reached. */
@@ -81,6 +82,8 @@ export const Step = {
   RESTART: 10,
   /** SHUTDOWN - Stops the node at the helper's request. */
   SHUTDOWN: 11,
+  /** ENROL - Binds the name to the node's key, or checks the existing binding. */
+  ENROL: 12,
   UNRECOGNIZED: -1,
 } as const;
 
@@ -99,6 +102,7 @@ export namespace Step {
   export type CONFIGURE = typeof Step.CONFIGURE;
   export type RESTART = typeof Step.RESTART;
   export type SHUTDOWN = typeof Step.SHUTDOWN;
+  export type ENROL = typeof Step.ENROL;
   export type UNRECOGNIZED = typeof Step.UNRECOGNIZED;
 }
 
@@ -112,7 +116,7 @@ export const Outcome = {
   UPGRADED: 2,
   /** SHUT_DOWN - The node was stopped at the helper's request. */
   SHUT_DOWN: 3,
-  /** DEFERRED - The helper or the node requested a later attempt. */
+  /** DEFERRED - The helper or the node requested a later attempt, or the node cannot be enrolled yet. */
   DEFERRED: 4,
   /** UPGRADE_FAILED - The node could not be upgraded, and the upgrade was not optional. */
   UPGRADE_FAILED: 5,
@@ -170,6 +174,8 @@ export interface Refusal {
     | undefined;
   /** "provisioner" or "discovery". In the provisioner's responses, discovery's address follows after a space. */
   refusedBy: string;
+  /** The fingerprint of the machine's node key. Not set if it has none, or was refused before that was verified. */
+  nodeKey?: string | undefined;
 }
 
 /** The refusals of the last hour, by reason. */
@@ -209,6 +215,7 @@ function createBaseRefusal(): Refusal {
     firstAt: undefined,
     lastAt: undefined,
     refusedBy: "",
+    nodeKey: undefined,
   };
 }
 
@@ -243,6 +250,9 @@ export const Refusal: MessageFns<Refusal> = {
     }
     if (message.refusedBy !== "") {
       writer.uint32(74).string(message.refusedBy);
+    }
+    if (message.nodeKey !== undefined) {
+      writer.uint32(82).string(message.nodeKey);
     }
     return writer;
   },
@@ -332,6 +342,14 @@ export const Refusal: MessageFns<Refusal> = {
             message.refusedBy = reader.string();
             continue;
           }
+          case 10: {
+            if (tag !== 82) {
+              break;
+            }
+
+            message.nodeKey = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -358,6 +376,7 @@ export const Refusal: MessageFns<Refusal> = {
     message.firstAt = object.firstAt ?? undefined;
     message.lastAt = object.lastAt ?? undefined;
     message.refusedBy = object.refusedBy ?? "";
+    message.nodeKey = object.nodeKey ?? undefined;
     return message;
   },
 };

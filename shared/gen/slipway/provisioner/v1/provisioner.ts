@@ -20,6 +20,7 @@ import { Timestamp } from "../../../google/protobuf/timestamp.js";
 import { ClusterStatus } from "./cluster.js";
 import { NodeRecord } from "./fleet.js";
 import { HostRefusals, HostState, Outcome, RefusalSummary, Step } from "./host.js";
+import { Binding, NodeKeysStatus } from "./identity.js";
 
 export const protobufPackage = "slipway.provisioner.v1";
 
@@ -183,7 +184,11 @@ export interface GetStatusResponse {
    * The nodes that the provisioner and its discovery services refused in the last hour. Not set if there
    * are none and every discovery service responded.
    */
-  refusals?: RefusalSummary | undefined;
+  refusals?:
+    | RefusalSummary
+    | undefined;
+  /** Set unless the setting node_keys is off. */
+  nodeKeys?: NodeKeysStatus | undefined;
 }
 
 /** A caller, as the provisioner sees it. */
@@ -486,7 +491,11 @@ export interface GetHostResponse {
     | NodeRecord
     | undefined;
   /** The latest refusals of this identity in the last hour. Not set if there are none. */
-  refusals?: HostRefusals | undefined;
+  refusals?:
+    | HostRefusals
+    | undefined;
+  /** Set if the name is bound to a node key, or is retired. */
+  binding?: Binding | undefined;
 }
 
 /** A condition that a host is waiting for. */
@@ -820,6 +829,7 @@ function createBaseGetStatusResponse(): GetStatusResponse {
     cluster: undefined,
     caller: undefined,
     refusals: undefined,
+    nodeKeys: undefined,
   };
 }
 
@@ -884,6 +894,9 @@ export const GetStatusResponse: MessageFns<GetStatusResponse> = {
     }
     if (message.refusals !== undefined) {
       RefusalSummary.encode(message.refusals, writer.uint32(290).fork()).join();
+    }
+    if (message.nodeKeys !== undefined) {
+      NodeKeysStatus.encode(message.nodeKeys, writer.uint32(298).fork()).join();
     }
     return writer;
   },
@@ -1061,6 +1074,14 @@ export const GetStatusResponse: MessageFns<GetStatusResponse> = {
             message.refusals = RefusalSummary.decode(reader, reader.uint32());
             continue;
           }
+          case 37: {
+            if (tag !== 298) {
+              break;
+            }
+
+            message.nodeKeys = NodeKeysStatus.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1115,6 +1136,9 @@ export const GetStatusResponse: MessageFns<GetStatusResponse> = {
       : undefined;
     message.refusals = (object.refusals !== undefined && object.refusals !== null)
       ? RefusalSummary.fromPartial(object.refusals)
+      : undefined;
+    message.nodeKeys = (object.nodeKeys !== undefined && object.nodeKeys !== null)
+      ? NodeKeysStatus.fromPartial(object.nodeKeys)
       : undefined;
     return message;
   },
@@ -2918,6 +2942,7 @@ function createBaseGetHostResponse(): GetHostResponse {
     provisionerStartedAt: undefined,
     record: undefined,
     refusals: undefined,
+    binding: undefined,
   };
 }
 
@@ -2940,6 +2965,9 @@ export const GetHostResponse: MessageFns<GetHostResponse> = {
     }
     if (message.refusals !== undefined) {
       HostRefusals.encode(message.refusals, writer.uint32(242).fork()).join();
+    }
+    if (message.binding !== undefined) {
+      Binding.encode(message.binding, writer.uint32(250).fork()).join();
     }
     return writer;
   },
@@ -3005,6 +3033,14 @@ export const GetHostResponse: MessageFns<GetHostResponse> = {
             message.refusals = HostRefusals.decode(reader, reader.uint32());
             continue;
           }
+          case 31: {
+            if (tag !== 250) {
+              break;
+            }
+
+            message.binding = Binding.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3031,6 +3067,9 @@ export const GetHostResponse: MessageFns<GetHostResponse> = {
       : undefined;
     message.refusals = (object.refusals !== undefined && object.refusals !== null)
       ? HostRefusals.fromPartial(object.refusals)
+      : undefined;
+    message.binding = (object.binding !== undefined && object.binding !== null)
+      ? Binding.fromPartial(object.binding)
       : undefined;
     return message;
   },

@@ -12,6 +12,8 @@ export interface ListRefusalsRequest {
   identity: string;
   /** The maximum number of refusals. 0 means 100, and values above 1000 mean 1000. */
   limit: number;
+  /** If true, returns only the machines that wait for an operator's approval. It does not affect the summary. */
+  pending?: boolean | undefined;
 }
 
 /** The most recent refusals. */

@@ -85,6 +85,10 @@ export const EventType = {
   NODE_RECONFIRMED: "NODE_RECONFIRMED",
   /** WEBHOOK_SKIPPED - An operator skipped an event that a webhook could not deliver. */
   WEBHOOK_SKIPPED: "WEBHOOK_SKIPPED",
+  /** BINDING_CHANGED - A name was bound to a node key, retired or freed, or its binding changed. */
+  BINDING_CHANGED: "BINDING_CHANGED",
+  /** ENROLMENT_OPENED - An operator opened enrolment after a restore or a failover. */
+  ENROLMENT_OPENED: "ENROLMENT_OPENED",
   UNRECOGNIZED: "UNRECOGNIZED",
 } as const;
 
@@ -113,6 +117,8 @@ export namespace EventType {
   export type OPERATOR_COMMAND = typeof EventType.OPERATOR_COMMAND;
   export type NODE_RECONFIRMED = typeof EventType.NODE_RECONFIRMED;
   export type WEBHOOK_SKIPPED = typeof EventType.WEBHOOK_SKIPPED;
+  export type BINDING_CHANGED = typeof EventType.BINDING_CHANGED;
+  export type ENROLMENT_OPENED = typeof EventType.ENROLMENT_OPENED;
   export type UNRECOGNIZED = typeof EventType.UNRECOGNIZED;
 }
 
@@ -233,6 +239,44 @@ export namespace OperatorAction {
   export type SHUTDOWN = typeof OperatorAction.SHUTDOWN;
   export type RELEASE = typeof OperatorAction.RELEASE;
   export type UNRECOGNIZED = typeof OperatorAction.UNRECOGNIZED;
+}
+
+/** How a binding changed. */
+export const BindingChange = {
+  /** UNSPECIFIED - Never sent by the provisioner. */
+  UNSPECIFIED: "UNSPECIFIED",
+  /** ENROLLED - A new node bound the name with its token. */
+  ENROLLED: "ENROLLED",
+  /** ADOPTED - A node that was confirmed before it had a node key bound its name. */
+  ADOPTED: "ADOPTED",
+  /** REBOUND - A new key replaced the bound one, as an operator or a rebindable token allowed. */
+  REBOUND: "REBOUND",
+  /** APPROVED - An operator bound the name to a key. */
+  APPROVED: "APPROVED",
+  /** REBIND_ALLOWED - An operator allowed one new key to replace the bound one. */
+  REBIND_ALLOWED: "REBIND_ALLOWED",
+  /** RETIRED - An operator retired the name. */
+  RETIRED: "RETIRED",
+  /** FORGOTTEN - An operator deleted the binding and the node's record. */
+  FORGOTTEN: "FORGOTTEN",
+  /** WITHDRAWN - The site refused a new node, so its binding was deleted. */
+  WITHDRAWN: "WITHDRAWN",
+  UNRECOGNIZED: "UNRECOGNIZED",
+} as const;
+
+export type BindingChange = typeof BindingChange[keyof typeof BindingChange];
+
+export namespace BindingChange {
+  export type UNSPECIFIED = typeof BindingChange.UNSPECIFIED;
+  export type ENROLLED = typeof BindingChange.ENROLLED;
+  export type ADOPTED = typeof BindingChange.ADOPTED;
+  export type REBOUND = typeof BindingChange.REBOUND;
+  export type APPROVED = typeof BindingChange.APPROVED;
+  export type REBIND_ALLOWED = typeof BindingChange.REBIND_ALLOWED;
+  export type RETIRED = typeof BindingChange.RETIRED;
+  export type FORGOTTEN = typeof BindingChange.FORGOTTEN;
+  export type WITHDRAWN = typeof BindingChange.WITHDRAWN;
+  export type UNRECOGNIZED = typeof BindingChange.UNRECOGNIZED;
 }
 
 /** A cursor into a log. It points just after the given sequence number. */
@@ -466,7 +510,15 @@ export interface Event {
     | NodeReconfirmed
     | undefined;
   /** For WEBHOOK_SKIPPED. */
-  webhookSkipped?: WebhookSkipped | undefined;
+  webhookSkipped?:
+    | WebhookSkipped
+    | undefined;
+  /** For BINDING_CHANGED. */
+  bindingChanged?:
+    | BindingChanged
+    | undefined;
+  /** For ENROLMENT_OPENED. */
+  enrolmentOpened?: EnrolmentOpened | undefined;
 }
 
 /** A host was added to the queue. */
@@ -724,6 +776,26 @@ export interface WebhookSkipped {
   webhook: string;
   /** The ID of the skipped CloudEvent. */
   eventId: string;
+}
+
+/** A name's binding changed. */
+export interface BindingChanged {
+  /** The kind of change. */
+  change: BindingChange;
+  /** The fingerprint of the bound node key. Empty if there is none after the change. */
+  nodeKey: string;
+  /** The fingerprint of the key that was replaced or removed. Empty if there was none. */
+  previousNodeKey: string;
+  /** The fingerprint of the token that enrolled the node, as in revoked_tokens. Empty if there is none. */
+  token: string;
+  /** The caller's name, as in OperatorCommand. Empty unless an operator made the change. */
+  by: string;
+}
+
+/** An operator opened enrolment. */
+export interface EnrolmentOpened {
+  /** The caller's name, as in OperatorCommand. */
+  by: string;
 }
 
 /** This provisioner became the leader. Never emitted by this version, which has no leader election. */

@@ -22,7 +22,7 @@ export const NodeState = {
   FAILED: "FAILED",
   /** DEFERRED - The helper or the node requested a later attempt. */
   DEFERRED: "DEFERRED",
-  /** SHUT_DOWN - The helper or an operator stopped the node's agent. */
+  /** SHUT_DOWN - The helper or an operator stopped the node's agent, or the name is retired (reason NODE_RETIRED). */
   SHUT_DOWN: "SHUT_DOWN",
   UNRECOGNIZED: "UNRECOGNIZED",
 } as const;

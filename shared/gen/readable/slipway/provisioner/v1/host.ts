@@ -12,6 +12,7 @@
  * RPC_FAILED, MESSAGE_TOO_LARGE, REPLY_INVALID, RUN_TIMEOUT, TOKEN_INVALID, KEY_PROOF_INVALID,
  * KEY_CHANGED, CSR_INVALID, CSR_DENIED, EMPTY_CONFIGURATION, KEY_INVALID, SERVER_CLAIMS_EXPIRED,
  * TOKEN_REVOKED, IDENTITY_NOT_ALLOWED, CERTIFICATE_DENIED,
+ * TOKEN_EXHAUSTED, KEY_MISMATCH, KEY_REQUIRED, NODE_RETIRED, BINDINGS_LIMIT,
  * SIGNING_FAILED, FENCE_AHEAD, PROVISIONING_ENABLED, RESTARTED_UNCONFIGURED, UPGRADE_REFUSED,
  * UPGRADE_RPC_FAILED, UPGRADE_LOOP, HELPER_TIMEOUT, HELPER_EXIT, HELPER_EMPTY, HELPER_INVALID,
  * HELPER_TOO_LARGE and HELPER_NOT_FOUND.
@@ -47,8 +48,8 @@ export namespace HostState {
 }
 
 /**
- * A step of a run. The steps run in this order, except that SHUTDOWN directly follows HELPER and ends the
- * run. A run skips the steps that it does not need.
+ * A step of a run. The steps run in this order, except that ENROL directly follows GET_JWT, and SHUTDOWN
+ * directly follows HELPER and ends the run. A run skips the steps that it does not need.
  */
 export const Step = {
   /** UNSPECIFIED - No step was reached. */
@@ -75,6 +76,8 @@ export const Step = {
   RESTART: "RESTART",
   /** SHUTDOWN - Stops the node at the helper's request. */
   SHUTDOWN: "SHUTDOWN",
+  /** ENROL - Binds the name to the node's key, or checks the existing binding. */
+  ENROL: "ENROL",
   UNRECOGNIZED: "UNRECOGNIZED",
 } as const;
 
@@ -93,6 +96,7 @@ export namespace Step {
   export type CONFIGURE = typeof Step.CONFIGURE;
   export type RESTART = typeof Step.RESTART;
   export type SHUTDOWN = typeof Step.SHUTDOWN;
+  export type ENROL = typeof Step.ENROL;
   export type UNRECOGNIZED = typeof Step.UNRECOGNIZED;
 }
 
@@ -106,7 +110,7 @@ export const Outcome = {
   UPGRADED: "UPGRADED",
   /** SHUT_DOWN - The node was stopped at the helper's request. */
   SHUT_DOWN: "SHUT_DOWN",
-  /** DEFERRED - The helper or the node requested a later attempt. */
+  /** DEFERRED - The helper or the node requested a later attempt, or the node cannot be enrolled yet. */
   DEFERRED: "DEFERRED",
   /** UPGRADE_FAILED - The node could not be upgraded, and the upgrade was not optional. */
   UPGRADE_FAILED: "UPGRADE_FAILED",
@@ -164,6 +168,8 @@ export interface Refusal {
     | undefined;
   /** "provisioner" or "discovery". In the provisioner's responses, discovery's address follows after a space. */
   refusedBy: string;
+  /** The fingerprint of the machine's node key. Not set if it has none, or was refused before that was verified. */
+  nodeKey?: string | undefined;
 }
 
 /** The refusals of the last hour, by reason. */

@@ -6,6 +6,7 @@ import type { Duration } from "../../../../../grpc/duration-ms.js";
 import type { ClusterStatus } from "./cluster.js";
 import type { NodeRecord } from "./fleet.js";
 import type { HostRefusals, HostState, Outcome, RefusalSummary, Step } from "./host.js";
+import type { Binding, NodeKeysStatus } from "./identity.js";
 
 /** The provisioner's status and control API for operators. */
 
@@ -165,7 +166,11 @@ export interface GetStatusResponse {
    * The nodes that the provisioner and its discovery services refused in the last hour. Not set if there
    * are none and every discovery service responded.
    */
-  refusals?: RefusalSummary | undefined;
+  refusals?:
+    | RefusalSummary
+    | undefined;
+  /** Set unless the setting node_keys is off. */
+  nodeKeys?: NodeKeysStatus | undefined;
 }
 
 /** A caller, as the provisioner sees it. */
@@ -468,7 +473,11 @@ export interface GetHostResponse {
     | NodeRecord
     | undefined;
   /** The latest refusals of this identity in the last hour. Not set if there are none. */
-  refusals?: HostRefusals | undefined;
+  refusals?:
+    | HostRefusals
+    | undefined;
+  /** Set if the name is bound to a node key, or is retired. */
+  binding?: Binding | undefined;
 }
 
 /** A condition that a host is waiting for. */

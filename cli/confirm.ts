@@ -1,0 +1,18 @@
+// Asks the operator to confirm a change to several nodes.
+
+import { CommandError, UsageError } from './command-error.js';
+import type { Terminal } from './terminal.js';
+
+/**
+ * @param plan completes "pass --yes to ..."
+ * @throws CommandError unless the operator agrees
+ */
+export async function confirm(plan: string, terminal: Terminal): Promise<void> {
+  if (terminal.ask === undefined) {
+    throw new UsageError(
+      `cannot ask for confirmation, because standard input is not a terminal; pass --yes to ${plan}`,
+    );
+  }
+  const answer = await terminal.ask(`${plan.charAt(0).toUpperCase()}${plan.slice(1)}? [y/N] `);
+  if (!/^y(es)?$/i.test(answer.trim())) throw new CommandError('cancelled; no node was changed');
+}

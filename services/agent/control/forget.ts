@@ -1,0 +1,73 @@
+// Implements `slipway agent reset --forget`, which prepares a machine to be captured as an image.
+
+import { existsSync, rmSync, statSync } from 'node:fs';
+import { basename } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { StartError } from '../../../shared/process/start-error.js';
+import { printable } from '../../../shared/telemetry/printable.js';
+import { removeDeliveredCredentials, withInstalled } from '../platform/delivered-credentials.js';
+import { readJournal } from '../platform/journal.js';
+import { syncDirectory } from '../platform/safe-fs.js';
+import { ControlSocket, send } from './socket.js';
+import { readState } from './state-dir.js';
+import { stateEntries } from './state-entries.js';
+
+interface Settings {
+  readonly state_dir: string;
+  readonly config_dir: string;
+}
+
+const exitPollMs = 100;
+const maxExitPolls = 300;
+
+/**
+ * Stops the agent, which would otherwise create a new key at once, and removes the node key, the state and the
+ * delivered credentials. Returns the text to print.
+ *
+ * @throws StartError; file system errors, after which the command can be repeated
+ */
+export async function forgetCommand(settings: Settings, notify: (line: string) => void): Promise<string> {
+  const { state_dir: stateDir, config_dir: configDir } = settings;
+  if (!existsSync(stateDir)) return 'This machine has no node key and no state.\n';
+  const wasRunning = await stopAgent(stateDir, notify);
+  const lock = await ControlSocket.lock(stateDir);
+  try {
+    const journal = readJournal(stateDir);
+    if (journal.transaction !== undefined)
+      throw new StartError(
+        'an activation was interrupted; start the agent to finish it, then repeat this command',
+      );
+    // A damaged manifest must not keep the keys on the disk. The journal lists the files too.
+    const state = await readState(stateDir).catch(() => undefined);
+    const removed = removeDeliveredCredentials(
+      withInstalled(journal, state?.configuration?.files ?? []),
+      configDir,
+    );
+    for (const path of stateEntries(stateDir)) {
+      if (basename(path) !== 'agent.sock') rmSync(path, { recursive: statSync(path).isDirectory() });
+    }
+    syncDirectory(stateDir);
+    return [
+      ...removed.map((path) => `Removed ${printable(path)}`),
+      `Removed the node key and the state. The agent ${wasRunning ? 'was stopped' : 'is not running'}, and creates a new key when it next starts.`,
+      '',
+    ].join('\n');
+  } finally {
+    lock.close();
+  }
+}
+
+/** Returns false if no agent was running. */
+async function stopAgent(stateDir: string, notify: (line: string) => void): Promise<boolean> {
+  const status = await send(stateDir, 'status');
+  if (status === undefined) return false;
+  if (status.result.mode === 'activating') notify('Waiting for the running activation to finish.');
+  await send(stateDir, 'stop').catch((cause: unknown) => {
+    throw new StartError('cannot stop the running agent; stop it, then repeat this command', { cause });
+  });
+  for (let poll = 0; poll < maxExitPolls; poll++) {
+    if ((await send(stateDir, 'status').catch(() => status)) === undefined) break;
+    await sleep(exitPollMs);
+  }
+  return true;
+}

@@ -1,0 +1,47 @@
+// Finds and removes the credentials among the files that Slipway has installed, for a disk that another node will use.
+
+import { readFileSync, unlinkSync } from 'node:fs';
+import { basename, dirname, join } from 'node:path';
+import { seedFile, serverTokenFile } from '../../../shared/agent/state/layout.js';
+import { maxFileBytes } from '../../../shared/files/text-file.js';
+import type { Journal } from './journal.js';
+import { canonicalPath, lstatIfExists } from './paths.js';
+import { syncDirectory, withPinnedParent, withRegularFile } from './safe-fs.js';
+
+const certificateName = /^(?:cert|certificate|csr)\.pem$|-cert\.pub$/;
+
+/**
+ * Removes the server token and seed, each file with a private key, and each file that Slipway created and that is a
+ * certificate or is not world-readable. Other files that Slipway only replaced stay, because the machine may need them.
+ *
+ * @returns the removed paths
+ * @throws file system errors
+ */
+export function removeDeliveredCredentials(journal: Journal, configDir: string): string[] {
+  const standard = [serverTokenFile, seedFile].map((name) => join(canonicalPath(configDir), name));
+  const created = new Set(journal.created);
+  const isCredential = (path: string, pinned: string) =>
+    standard.includes(path) ||
+    withRegularFile(pinned, (descriptor, { mode, size }) => {
+      if (created.has(path) && ((mode & 0o004) === 0 || certificateName.test(basename(path)))) return true;
+      return size <= maxFileBytes.tls && readFileSync(descriptor).includes('PRIVATE KEY-----');
+    });
+  return [...new Set([...created, ...(journal.replaced ?? [])])].filter((path) => {
+    if (lstatIfExists(path)?.isFile() !== true) return false;
+    const isRemoved = withPinnedParent(path, (pinned) => {
+      if (!isCredential(path, pinned)) return false;
+      unlinkSync(pinned);
+      return true;
+    });
+    if (isRemoved) syncDirectory(dirname(path));
+    return isRemoved;
+  });
+}
+
+/** Adds installed files to the journal's list. Earlier releases listed only the files that they created. */
+export function withInstalled(journal: Journal, files: readonly { readonly path: string }[]): Journal {
+  const created = new Set(journal.created);
+  const all = new Set([...(journal.replaced ?? []), ...files.map(({ path }) => path)]);
+  const replaced = [...all].filter((path) => !created.has(path) && lstatIfExists(path)?.isFile());
+  return { ...journal, replaced: replaced.length === 0 ? undefined : replaced };
+}

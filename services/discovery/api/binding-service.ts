@@ -1,0 +1,37 @@
+// Implements slipway.discovery.v1.BindingService, through which the provisioner sends its bindings.
+
+import type {
+  BindingServiceServer,
+  SetBindingsRequest,
+  NameBinding as WireBinding,
+} from '../../../shared/gen/slipway/discovery/v1/bindings.js';
+import { unary } from '../../../shared/grpc/server/handler.js';
+import { fromDuration } from '../../../shared/grpc/time.js';
+import { parseIdentity } from '../../../shared/model/identity.js';
+import type { Logger } from '../../../shared/telemetry/logger.js';
+import { fingerprintFormat, parseFingerprint } from '../../../shared/trust/node-key.js';
+import type { NameBinding } from '../registry/bindings.js';
+import { invalid } from './arguments.js';
+
+const maxBindings = 200;
+
+/** Creates the SetBindings handler. It applies all entries of a request or none. */
+export function bindingService(bind: (binding: NameBinding) => void, log: Logger): BindingServiceServer {
+  return {
+    setBindings: unary(log, ({ bindings }: SetBindingsRequest) => {
+      if (bindings.length > maxBindings) throw invalid('bindings', `expected at most ${maxBindings} entries`);
+      for (const binding of bindings.map(toBinding)) bind(binding);
+      return {};
+    }),
+  };
+}
+
+function toBinding(wire: WireBinding, index: number): NameBinding {
+  const identity = parseIdentity(wire.identity);
+  if (identity === undefined) throw invalid(`bindings.${index}.identity`, 'is not a valid identity');
+  const nodeKey = parseFingerprint(wire.nodeKey);
+  if (nodeKey === undefined && wire.nodeKey !== '')
+    throw invalid(`bindings.${index}.node_key`, `expected ${fingerprintFormat}`);
+  const { retired, announce } = wire;
+  return { identity, nodeKey, retired, announce, rebindableForMs: fromDuration(wire.rebindableFor) };
+}

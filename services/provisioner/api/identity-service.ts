@@ -1,0 +1,169 @@
+// Implements slipway.provisioner.v1.IdentityService.
+
+import { status } from '@grpc/grpc-js';
+import { z } from 'zod';
+import type { Clock } from '../../../shared/async/clock.js';
+import { messageOf } from '../../../shared/errors.js';
+import {
+  BindingState,
+  type IdentityServiceServer,
+  IdentityServiceService,
+  type ListIdentitiesResponse,
+  type ListPendingMachinesResponse,
+  type Binding as WireBinding,
+} from '../../../shared/gen/slipway/provisioner/v1/identity.js';
+import { RpcError } from '../../../shared/grpc/errors.js';
+import { encodePageToken } from '../../../shared/grpc/pages.js';
+import { unary } from '../../../shared/grpc/server/handler.js';
+import type { ServedService } from '../../../shared/grpc/server/server.js';
+import { fromDuration, toTimestamp } from '../../../shared/grpc/time.js';
+import { matchesGlob } from '../../../shared/model/name-pattern.js';
+import { toWireRefusal } from '../../../shared/refusals/refusal-service.js';
+import type { Logger } from '../../../shared/telemetry/logger.js';
+import { fingerprintFormat, parseFingerprint } from '../../../shared/trust/node-key.js';
+import { listBindings } from '../bindings/bindings.js';
+import type { BindingCommands } from '../bindings/commands.js';
+import { type KeyRefusals, maxPendingMachines } from '../bindings/key-refusals.js';
+import { type Binding, rebindableForMs } from '../model/binding.js';
+import { storableText } from '../records/storable-text.js';
+import type { KeyedStore } from '../store/keyed-store.js';
+import {
+  identityArgument,
+  identityPageToken,
+  identityPrefixArgument,
+  pageSizeArgument,
+  parseRequest,
+} from './arguments.js';
+import { callerOf, withRpcErrors } from './control-status.js';
+import { served } from './rpcs.js';
+
+export interface IdentityServiceOptions {
+  readonly commands: BindingCommands;
+  readonly keyRefusals: Pick<KeyRefusals, 'pending'>;
+  readonly store: KeyedStore;
+  readonly clock: Clock;
+  readonly log: Logger;
+}
+
+const hourMs = 3_600_000;
+/** The most entries that one filtered page reads. */
+const scanSize = 1_000;
+
+const nameSchema = z.object({ identity: identityArgument });
+const approveSchema = nameSchema.extend({
+  nodeKey: z
+    .string()
+    .refine((text) => text === '' || parseFingerprint(text) !== undefined, `expected ${fingerprintFormat}`)
+    .transform(parseFingerprint),
+  unverified: z.boolean(),
+});
+const rebindSchema = nameSchema.extend({
+  duration: z
+    .custom<Parameters<typeof fromDuration>[0]>()
+    .optional()
+    .transform((duration) => (duration === undefined ? hourMs : fromDuration(duration)))
+    .refine((ms) => ms >= 0 && ms <= 30 * 24 * hourMs, 'expected 0 to 30 days'),
+});
+const listSchema = z.object({
+  match: identityPrefixArgument,
+  token: z
+    .string()
+    .regex(/^(?:[0-9a-f]{64})?$/i, "expected a token's fingerprint, which is 64 hex digits")
+    .toLowerCase(),
+  pageSize: pageSizeArgument,
+  pageToken: identityPageToken('ListIdentities'),
+});
+
+/** Creates the identity service. */
+export function identityService({
+  commands,
+  keyRefusals,
+  store,
+  clock,
+  log,
+}: IdentityServiceOptions): ServedService {
+  const wire = (identity: string, binding: Binding | undefined) =>
+    binding && toWireBinding(identity, binding, clock.now());
+  const handler = <Arguments, Response extends object>(
+    schema: z.ZodType<Arguments>,
+    execute: (request: Arguments, by: string) => Promise<Response>,
+  ) =>
+    unary(log, (request: unknown, context) => {
+      const parsed = parseRequest(schema, request);
+      return withRpcErrors(() => execute(parsed, storableText(callerOf(context), 255))).catch(
+        throwUnavailable,
+      );
+    });
+  const implementation: IdentityServiceServer = {
+    listIdentities: handler(listSchema, (request) => listIdentities(store, request, clock.now())),
+    listPendingMachines: handler(z.unknown(), async () => {
+      const { machines, unavailable } = await keyRefusals.pending();
+      const converted = machines.map((each) => ({ ...each, refusal: toWireRefusal(each.refusal) }));
+      return mergePending([{ machines: converted, unavailable: [...unavailable] }]);
+    }),
+    approveIdentity: handler(approveSchema, async (approval, by) => {
+      const { before, after, wasPending } = await commands.approve(approval, by);
+      return { binding: wire(approval.identity, after), previousNodeKey: before?.nodeKey ?? '', wasPending };
+    }),
+    retireIdentity: handler(nameSchema, async ({ identity }, by) => ({
+      binding: wire(identity, (await commands.retire(identity, by)).after),
+    })),
+    forgetIdentity: handler(nameSchema, ({ identity }, by) => commands.forget(identity, by).then(() => ({}))),
+    allowRebind: handler(rebindSchema, async ({ identity, duration }, by) => ({
+      binding: wire(identity, (await commands.allowRebind(identity, duration, by)).after),
+    })),
+    openEnrolment: handler(z.unknown(), async (_, by) => ({ wasClosed: await commands.openEnrolment(by) })),
+  };
+  return served(IdentityServiceService, implementation);
+}
+
+async function listIdentities(
+  store: KeyedStore,
+  { match, token, pageSize, pageToken }: z.infer<typeof listSchema>,
+  now: number,
+): Promise<ListIdentitiesResponse> {
+  const limit = match === '' && token === '' ? pageSize : scanSize;
+  const found = await listBindings(store, pageToken, limit + 1);
+  const scanned = found.slice(0, limit);
+  const matching = scanned.filter(
+    ([identity, binding]) =>
+      (match === '' || matchesGlob(match, identity)) && (token === '' || binding.token === token),
+  );
+  const page = matching.slice(0, pageSize);
+  const last =
+    page.length < matching.length ? page.at(-1) : found.length > limit ? scanned.at(-1) : undefined;
+  return {
+    bindings: page.map(([identity, binding]) => toWireBinding(identity, binding, now)),
+    nextPageToken: last === undefined ? '' : encodePageToken(last[0]),
+  };
+}
+
+/** Combines the lists of several members, ordered by identity. */
+export function mergePending(lists: readonly ListPendingMachinesResponse[]): ListPendingMachinesResponse {
+  const machines = lists.flatMap((list) => list.machines);
+  const nameOf = ({ refusal }: (typeof machines)[number]) => refusal?.identity ?? '';
+  machines.sort((a, b) => Number(nameOf(a) > nameOf(b)) - Number(nameOf(a) < nameOf(b)));
+  return {
+    machines: machines.slice(0, maxPendingMachines),
+    unavailable: [...new Set(lists.flatMap((list) => list.unavailable))],
+  };
+}
+
+export function toWireBinding(identity: string, binding: Binding, now: number): WireBinding {
+  const { nodeKey = '', token = '', approvedBy = '', boundAt, rebindUntil = 0, retired } = binding;
+  const state = retired ? 'RETIRED' : rebindableForMs(binding, now) > 0 ? 'REBINDABLE' : 'BOUND';
+  return {
+    ...{ identity, nodeKey, token, approvedBy },
+    state: BindingState[state],
+    boundAt: boundAt === undefined ? undefined : toTimestamp(boundAt),
+    rebindableUntil: rebindUntil > now ? toTimestamp(rebindUntil) : undefined,
+    retiredAt: retired && toTimestamp(retired.at),
+    retiredBy: retired?.by ?? '',
+  };
+}
+
+function throwUnavailable(cause: unknown): never {
+  if (cause instanceof RpcError) throw cause;
+  const message = `cannot use the store of bindings: ${messageOf(cause)}; it is safe to repeat the command`;
+  throw new RpcError(status.UNAVAILABLE, message, { reason: 'STORE_UNAVAILABLE', cause });
+}

@@ -1,0 +1,29 @@
+// Checks the node key in every reply to Identify, so that no other call reaches a machine that may not use its name.
+
+import type { Clock } from '../../../shared/async/clock.js';
+import { accessOf, type NodeKeysMode } from '../model/binding.js';
+import { type NodeAgent, NodeCallError, type NodeDescription } from '../model/node-agent.js';
+import type { Bindings } from './bindings.js';
+
+export interface GuardOptions {
+  readonly mode: NodeKeysMode;
+  readonly bindings: Pick<Bindings, 'get'>;
+  readonly clock: Clock;
+}
+
+/** Replaces the client's `identify` with one that applies the name's binding, and returns the client. */
+export function guarded(agent: NodeAgent, options: GuardOptions): NodeAgent {
+  const identify = agent.identify.bind(agent);
+  agent.identify = async (limits) => withAccess(await identify(limits), options);
+  return agent;
+}
+
+/** @throws NodeCallError */
+function withAccess(node: NodeDescription, { mode, bindings, clock }: GuardOptions): NodeDescription {
+  const binding = bindings.get(node.identity);
+  const access = accessOf(binding, node, mode, clock.now());
+  if (typeof access === 'object') throw new NodeCallError({ kind: 'KEY_REFUSED', ...access });
+  if (access === 'UNBOUND' && (mode === 'off' || node.nodeKey === undefined)) return node;
+  const enrolment = access === 'BOUND' && !binding?.provisional ? 'bound' : 'pending';
+  return { ...node, enrolment, isRebinding: access === 'REBIND' };
+}
