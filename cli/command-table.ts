@@ -150,6 +150,11 @@ export const commandTable: readonly CommandGroup[] = [
         async () => (await import('./config/commands.js')).defineConfig,
       ),
       entry(
+        'ca',
+        'Show the CAs that sign certificates for nodes',
+        async () => (await import('./ca/commands.js')).defineCa,
+      ),
+      entry(
         'certs',
         'Create development certificates',
         async () => (await import('./certs/commands.js')).defineCerts,

@@ -42,6 +42,7 @@ function styleOf(outcome: Outcome): Style | undefined {
     case Outcome.UPGRADE_FAILED:
       return 'bad';
     case Outcome.DEFERRED:
+    case Outcome.REFUSED:
     case Outcome.SKIPPED_STALE:
       return 'busy';
     default:
@@ -55,6 +56,7 @@ const descriptions: Readonly<Record<Outcome, string>> = {
   [Outcome.UPGRADED]: 'upgraded',
   [Outcome.SHUT_DOWN]: 'shut down by the helper',
   [Outcome.DEFERRED]: 'deferred',
+  [Outcome.REFUSED]: 'refused',
   [Outcome.UPGRADE_FAILED]: 'upgrade failed',
   [Outcome.FAILED]: 'failed',
   [Outcome.SKIPPED_STALE]: 'skipped because the last sighting was stale',

@@ -11,7 +11,7 @@ import {
   type RunFinished,
   type StepFailed,
 } from '../../shared/gen/slipway/provisioner/v1/events.js';
-import { HostState, Step } from '../../shared/gen/slipway/provisioner/v1/host.js';
+import { HostState, Outcome, Step } from '../../shared/gen/slipway/provisioner/v1/host.js';
 import { activationReason } from '../../shared/model/activation-failure.js';
 import { printable } from '../../shared/telemetry/printable.js';
 import { outcomeName } from '../describe/outcomes.js';
@@ -138,7 +138,8 @@ function finished(run: RunFinished, view: View): string {
   const { duration, message, nextState, nextStateUntil, failuresInARow, unsettled } = run;
   const until = nextStateUntil === undefined ? '' : ` until ${formatClock(nextStateUntil, view)}`;
   const next = nextState === HostState.UNSPECIFIED ? '' : `; then ${stateName(nextState)}${until}`;
-  const streak = failuresInARow > 1 ? `, ${count(failuresInARow, 'failure')} in a row` : '';
+  const isStreak = failuresInARow > 1 && run.outcome !== Outcome.REFUSED;
+  const streak = isStreak ? `, ${count(failuresInARow, 'failure')} in a row` : '';
   const unsettledNote = unsettled ? ', unsettled' : '';
   return `${outcomeName(run)} in ${formatWireDuration(duration)}${unsettledNote}${streak}${colon(message)}${next}`;
 }

@@ -14,7 +14,7 @@ export interface FilterOptions {
   readonly label?: Readonly<Record<string, string>>;
 }
 
-const states = 'waiting, running, awaiting-confirmation, confirmed, failed, deferred, shut-down';
+const states = 'waiting, running, awaiting-confirmation, confirmed, failed, deferred, shut-down, refused';
 
 export function addFilterOptions(command: Command): Command {
   return command

@@ -20,6 +20,7 @@ const styles: Partial<Record<NodeState, Style>> = {
   [NodeState.AWAITING_CONFIRMATION]: 'busy',
   [NodeState.CONFIRMED]: 'good',
   [NodeState.FAILED]: 'bad',
+  [NodeState.REFUSED]: 'busy',
 };
 
 const columns: readonly Column[] = [
@@ -74,9 +75,11 @@ export function totalsLines(totals: GetFleetTotalsResponse, view: View): string[
 /** Reconciles the counts by reason with the failed nodes: a node keeps its reason while it is retried. May be empty. */
 export function retryNote({ states, reasons }: GetFleetTotalsResponse): string {
   const failed = states.find(({ state }) => state === NodeState.FAILED)?.count ?? 0;
+  const refused = states.find(({ state }) => state === NodeState.REFUSED)?.count ?? 0;
   const retried =
     reasons.filter(({ reason }) => reason !== 'NODE_RETIRED').reduce((sum, each) => sum + each.count, 0) -
-    failed;
+    failed -
+    refused;
   return retried > 0 ? `${failed} failed and ${retried} being retried` : '';
 }
 

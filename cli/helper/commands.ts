@@ -30,7 +30,7 @@ export function defineHelper(helper: Command, terminal: Terminal): void {
     .argument('[ID]', "use the helper input from this host's last run")
     .option('--input <FILE>', 'read the helper input from a JSON file ("-" for standard input)')
     .option('--json', 'print JSON')
-    .addHelpText('after', '\nExit codes: 0 a run would succeed or be deferred, 1 it would fail.');
+    .addHelpText('after', '\nExit codes: 0 a run would succeed, be deferred or be refused, 1 it would fail.');
   addConnectionOptions(test, 'provisioner', '1m').action((identity: string | undefined, options: Options) =>
     testHelper(identity, options, terminal),
   );

@@ -48,6 +48,7 @@ export function headline(response: GetHostResponse, view: View): string {
 function explains({ outcome, confirmation, reason }: Run, record: NodeRecord): boolean {
   if (record.reason === 'NODE_RETIRED') return false;
   if (confirmation === Confirmation.CONFIRMED) return record.state === NodeState.CONFIRMED;
+  if (outcome === Outcome.REFUSED) return record.state === NodeState.REFUSED;
   const hasFailed = confirmation === Confirmation.ACTIVATION_FAILED || reason !== '';
   if (hasFailed || confirmation === Confirmation.MISSED) return record.state === NodeState.FAILED;
   switch (outcome) {
@@ -104,7 +105,11 @@ function describeLastRun(host: Host, run: Run, view: View): string {
       return `was upgraded${when}${detail}`;
     case Outcome.DEFERRED:
       if (run.lastStep === Step.ENROL) return `is not enrolled yet${detail}`;
+      if (run.lastStep === Step.ISSUE_CERTIFICATES)
+        return `was deferred${when} because the certificate signer is unavailable${detail}`;
       return `was deferred by the ${run.lastStep === Step.HELPER ? 'helper' : 'node'}${when}${detail}`;
+    case Outcome.REFUSED:
+      return `was refused${when}${detail}`;
     case Outcome.SHUT_DOWN:
       return `was shut down by the helper${when}${detail}`;
     case Outcome.SKIPPED_STALE:

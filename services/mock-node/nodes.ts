@@ -80,7 +80,7 @@ export function createSwarm(config: MockNodeConfig, parts: SwarmParts): Swarm {
         boots,
         downMs: config.downMs,
         newCredentials: () => nextIteration().then(() => parts.newCredentials(identity, index)),
-        newCsr: (subject, signal) => keyGenerations.use(() => newCsr(subject), signal),
+        newCsr: (subject, signal, type) => keyGenerations.use(() => newCsr(subject, signal, type), signal),
         newStore: () => new NodeStore({ identity, directory, files, disk }),
         openNodeKey: config.nodeKey && (() => disk.use(() => NodeKey.open(files, directory, identity))),
         randomBytes,

@@ -148,11 +148,6 @@ describe("the provisioner's settings", () => {
       /jwt_signing_key: is required: features.ed25519/,
     ],
     [
-      'features.ed25519 together with features.pki',
-      `${minimal}features: {ed25519: true, pki: true}\njwt_verify_cert: k\njwt_signing_key: k\n`,
-      /features\.pki: excludes features\.ed25519/,
-    ],
-    [
       'a repository URL with a line break',
       `${minimal}upgrades_repository: "http://a\\nb"\n`,
       /upgrades_repository: expected a URL, on one line/,
@@ -162,6 +157,11 @@ describe("the provisioner's settings", () => {
   for (const [name, yaml, message] of mistakes) {
     it(`refuse ${name}`, () => expect(loadError(yaml)).toMatch(message));
   }
+
+  it('accept features.ed25519 together with features.pki', () => {
+    const yaml = `${minimal}features: {ed25519: true, pki: true}\njwt_verify_cert: k\njwt_signing_key: k\n`;
+    expect(load(yaml).config.features).toMatchObject({ ed25519: true, pki: true });
+  });
 
   it('warn if certificates are issued without provisioning tokens', () => {
     const pki = load(`${minimal}features: {pki: true}\n`).warnings.join('\n');

@@ -30,6 +30,8 @@ import { readTokenFile, TokenFileError } from './enrolment/token-file.js';
 import { CommandError, parseHelperCommand } from './helper/command.js';
 import type { NodeKeysMode } from './model/binding.js';
 import { nodeKeysModes } from './model/binding.js';
+import type { CertificateSettings } from './model/certificate-settings.js';
+import { certificatesFields } from './settings/certificates.js';
 import {
   type ClusterSettings,
   clusterFields,
@@ -109,6 +111,8 @@ const fields = {
   cert_allowed_names: listOf(
     text('a pattern such as *.example.net').superRefine(checkAllowedName),
   ).optional(),
+  /** The authorities that sign certificates for nodes. */
+  certificates: certificatesFields,
   features: z
     .object({
       /** Nodes must present a provisioning token. */
@@ -180,11 +184,6 @@ export const provisionerSchema = z.object(fields).check(
       wanted && cluster.url === undefined && cluster.url_file === undefined
         ? 'needs cluster.url: several provisioners coordinate through PostgreSQL; set cluster.url, or leave this out'
         : undefined,
-  ),
-  rule<Features>(['features.pki', 'features.ed25519'], ({ features }) =>
-    features.pki && features.ed25519
-      ? 'excludes features.ed25519: a node has either a certificate or an ed25519 key; turn one of them off'
-      : undefined,
   ),
   rule<Features & { readonly jwt_verify_cert?: unknown }>(
     ['jwt_verify_cert', 'features.jwt', 'features.ed25519'],
@@ -289,6 +288,13 @@ export function loadStorageConfig(
   return { site: config.site, data_dir: config.data_dir, ...(member && { member }) };
 }
 
+/** Loads only the `certificates` settings. The others may be missing or invalid. @throws ConfigError */
+export function loadCertificateSettings(source: ConfigSource): CertificateSettings {
+  const unchecked = Object.fromEntries(Object.keys(fields).map((key) => [key, z.unknown().optional()]));
+  const schema = z.object({ ...unchecked, certificates: fields.certificates });
+  return loadConfig({ schema, service: 'provisioner', source, ignoredChoriaKeys }).config.certificates;
+}
+
 function tokensOf({ token, token_file: file }: Settings): readonly Secret[] {
   if (file === undefined) return token ?? [];
   try {
@@ -323,6 +329,13 @@ function warningsAbout(config: ProvisionerConfig, env: ConfigSource['env']): str
         'provisioning token; turn features.jwt on',
     );
   }
+  const { ca_cert, ssh_ca_key, vault } = config.certificates;
+  const hasAuthority = (ca_cert ?? ssh_ca_key ?? vault.url) !== undefined;
+  if (hasAuthority && !jwt) {
+    warnings.push(
+      'certificates is set and features.jwt is off: nodes receive certificates without presenting a provisioning token; turn features.jwt on',
+    );
+  }
   if (config.tokens.length === 0) {
     warnings.push('token is not set: nodes that hold a provisioning secret will reject this provisioner');
   }
@@ -338,8 +351,8 @@ function warningsAbout(config: ProvisionerConfig, env: ConfigSource['env']): str
   if (config.revoked_tokens !== undefined && !jwt) withoutEffect('revoked_tokens', 'jwt');
   if (config.jwt_signing_key !== undefined && !ed25519) withoutEffect('jwt_signing_key', 'ed25519');
   if (config.jwt_signing_token !== undefined && !ed25519) withoutEffect('jwt_signing_token', 'ed25519');
-  if (config.cert_deny_list !== undefined && !pki) withoutEffect('cert_deny_list', 'pki');
-  if (config.cert_deny_list?.length === 0 && pki)
+  if (config.cert_deny_list !== undefined && !pki && !hasAuthority) withoutEffect('cert_deny_list', 'pki');
+  if (config.cert_deny_list?.length === 0 && (pki || hasAuthority))
     warnings.push(
       'cert_deny_list is empty, so no name is denied; remove it to get the default list, as in Choria',
     );

@@ -501,6 +501,7 @@ function createControl(
       serverJwtValidityMs: enrolment.serverJwtValidityMs,
       signing: enrolment.signing,
       certificateGuard: enrolment.certificateGuard,
+      issuer: enrolment.issuer,
       clock,
     },
   });
@@ -561,7 +562,7 @@ function createStatus(
         signer: signing,
         hasSigningToken,
         staleFiles: trust.staleFiles(),
-      }),
+      }).concat(trust.authorities?.() ?? []),
     clock,
   });
   registerGauges(metrics, {

@@ -24,8 +24,9 @@ export function configurationDigest(request: ConfigureRequest): Buffer {
   const files = request.files?.items ?? [];
   const directories = request.directories?.items ?? [];
   // Empty lists at the end add nothing, so agents that predate them compute the same digest.
-  if (files.length + directories.length > 0) addEntries(hash, files);
-  if (directories.length > 0) addEntries(hash, directories);
+  const lists = [files, directories, request.tlsKey ? [request.tlsKey] : []];
+  const last = lists.findLastIndex((list) => list.length > 0);
+  for (const list of lists.slice(0, last + 1)) addEntries(hash, list);
   return hash.digest();
 }
 

@@ -77,7 +77,7 @@ export async function issueCertificate(
  * Returns 128 bits starting with 01, so the serial is positive and has a fixed length (RFC 5280, section
  * 4.1.2.2).
  */
-function newSerial(): string {
+export function newSerial(): string {
   const bytes = randomBytes(16);
   bytes[0] = ((bytes[0] ?? 0) & 0x3f) | 0x40;
   return bytes.toString('hex');
@@ -109,7 +109,7 @@ function extensionsOf({ ca = false, ...request }: NewCertificate): Extension[] {
 }
 
 /** Reuses the issuer's subject key identifier, if it has one. */
-async function authorityKeyIdOf(issuer: X509Certificate): Promise<Extension> {
+export async function authorityKeyIdOf(issuer: X509Certificate): Promise<Extension> {
   const subjectKeyId = issuer.getExtension(SubjectKeyIdentifierExtension);
   if (subjectKeyId !== null) return new AuthorityKeyIdentifierExtension(subjectKeyId.keyId);
   return AuthorityKeyIdentifierExtension.create(issuer.publicKey);

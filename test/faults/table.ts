@@ -13,6 +13,8 @@ export const steps = [
   'HELPER',
   'CREDENTIALS',
   'UPDATE_RELEASE',
+  'PREPARE_CERTIFICATES',
+  'ISSUE_CERTIFICATES',
   'CONFIGURE',
   'RESTART',
   'SHUTDOWN',
@@ -67,9 +69,9 @@ export const meanings: Readonly<Record<FaultName, string>> = {
   'node reboot': 'the node replies, and then reboots cleanly before the next step. It is down for a second',
 };
 
-/** Describes the faults that mean something different at the two steps that do not call the node. */
+/** Describes the faults that mean something different at the steps that do not call the node. */
 export const localStepMeanings: Readonly<
-  Record<'HELPER' | 'CREDENTIALS', Readonly<Partial<Record<FaultName, string>>>>
+  Record<'HELPER' | 'CREDENTIALS' | 'ISSUE_CERTIFICATES', Readonly<Partial<Record<FaultName, string>>>>
 > = {
   HELPER: {
     'lost request': 'the helper exits with code 1 without reading its input',
@@ -83,6 +85,12 @@ export const localStepMeanings: Readonly<
     duplicate:
       'a late duplicate of the key request makes the node replace the key that the token was signed for. The run starts over and signs a new token',
     hang: 'reading the signing files blocks for two minutes',
+  },
+  ISSUE_CERTIFICATES: {
+    'lost request': 'the signer is unreachable',
+    'lost reply': 'the signer signs, but its reply is lost',
+    duplicate: 'the signer signs twice, and the provisioner receives the second certificate',
+    hang: 'the signer does not reply, and the request times out',
   },
 };
 
@@ -151,6 +159,13 @@ export const table: Readonly<Record<FaultStep, Readonly<Record<FaultName, Cell>>
     hang: retried('UPGRADED'),
     pause: retried('UPGRADED'),
     'node reboot': retried('UPGRADED'),
+  },
+  PREPARE_CERTIFICATES: beforeCommit,
+  ISSUE_CERTIFICATES: {
+    ...beforeCommit,
+    'lost request': retried('DEFERRED'),
+    'lost reply': retried('DEFERRED'),
+    hang: retried('DEFERRED'),
   },
   CONFIGURE: {
     ...beforeCommit,

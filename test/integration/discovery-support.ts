@@ -206,6 +206,7 @@ export async function startAgent(
         generateEd25519Key: missing,
         getInventory: missing,
         generateCsr: missing,
+        prepareCertificates: missing,
         updateRelease: missing,
         configure: missing,
         restart: missing,

@@ -79,6 +79,7 @@ export function agentServing(given: Partial<NodeAgentServiceServer> = {}): NodeA
     generateEd25519Key: unimplemented('GenerateEd25519Key'),
     getInventory: unimplemented('GetInventory'),
     generateCsr: unimplemented('GenerateCsr'),
+    prepareCertificates: unimplemented('PrepareCertificates'),
     updateRelease: unimplemented('UpdateRelease'),
     configure: unimplemented('Configure'),
     restart: unimplemented('Restart'),

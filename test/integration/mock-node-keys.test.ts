@@ -259,6 +259,25 @@ test('credentials for previous keys are refused', async () => {
   expect(await readNodeState(folder)).toMatchObject({ status: 'WITHDRAWN', problems: [] });
 });
 
+test('installs the key from PrepareCertificates, and refuses any other', async () => {
+  const { node, folder, restart } = await start();
+  const run = newRun();
+  const keys = await node.callAs(run, 'PrepareCertificates', { tls: true, ssh_directory: '/etc/ssh' });
+  expect(keys.ssh_host_key).toMatch(/^ssh-ed25519 /);
+  const content = execFileSync('openssl', ['req', '-noout', '-pubkey'], { input: String(keys.csr_pem) });
+  const requestFor = (key: Buffer) => ({
+    ...configureRequest(),
+    tls_key: { path: '/tls/key.pem', content: key },
+  });
+  expect(await node.refusal(run, 'Configure', requestFor(Buffer.from('other')))).toMatchObject({
+    reason: 'KEY_CHANGED',
+  });
+  await node.callAs(run, 'Configure', requestFor(content));
+  await restart(run);
+  const path = join(folder, 'helper-files/tls/key.pem');
+  expect(execFileSync('openssl', ['pkey', '-in', path, '-pubout'])).toEqual(content);
+});
+
 test('the log contains no token, key or secret', async () => {
   const stream = new PassThrough();
   let logged = '';

@@ -46,6 +46,24 @@ const filters: readonly (readonly [NodeFilter, readonly string[]])[] = [
 
 /** Defines the suite for one implementation. */
 export function describeNodeRecordStore(name: string, createStorage: NodeRecordStorage): void {
+  it(`${name} keeps refused and deferred nodes apart`, async () => {
+    const refused = nodeRecord('a', { state: 'REFUSED', reason: 'NODE_REFUSED' });
+    const store = await (await createStorage())();
+    try {
+      const records = [refused, nodeRecord('b', { state: 'DEFERRED' })];
+      await store.write({ records, position, partitions: allPartitions });
+      expect(await store.list({ states: ['REFUSED'] }, '', 9)).toEqual([refused]);
+      expect(await store.count({ states: ['REFUSED'] })).toEqual([
+        { state: 'REFUSED', reason: 'NODE_REFUSED', count: 1 },
+      ]);
+      expect(await store.count({ states: ['DEFERRED'] })).toEqual([
+        { state: 'DEFERRED', reason: '', count: 1 },
+      ]);
+    } finally {
+      await store.close();
+    }
+  });
+
   /** Writes the records, runs `change`, and runs `check` on a newly opened store. */
   async function afterReopening(
     records: readonly NodeRecord[],

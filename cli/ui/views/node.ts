@@ -84,6 +84,7 @@ function actionsFor(record: NodeRecord | undefined): NodeAction[] {
       return ['reprovision'];
     case NodeState.WAITING:
     case NodeState.DEFERRED:
+    case NodeState.REFUSED:
       return ['retry'];
     default:
       return ['reprovision', 'retry'];

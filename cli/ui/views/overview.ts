@@ -36,7 +36,7 @@ export interface Snapshot {
 
 const doneStates = [NodeState.CONFIRMED, NodeState.SHUT_DOWN];
 const activeStates = [NodeState.AWAITING_CONFIRMATION, NodeState.RUNNING, NodeState.WAITING];
-const blockedStates = [NodeState.DEFERRED, NodeState.FAILED];
+const blockedStates = [NodeState.DEFERRED, NodeState.REFUSED, NodeState.FAILED];
 
 /** Fields of `slipway status` that another part of the overview shows. */
 const shownElsewhere = new Set([
@@ -88,11 +88,12 @@ function progressOf(snapshot: Snapshot, view: View): Progress {
   return { done: countIn(totals, doneStates), total: totals.total, estimate: estimateOf(snapshot, view) };
 }
 
-/** Failed and deferred nodes are not part of the estimate, because they may never finish. */
+/** Failed, deferred and refused nodes are not part of the estimate, because they may never finish. */
 function estimateOf({ status, totals, confirmedPerSecond, isGrowing }: Snapshot, view: View): string {
   const [active, blocked] = [countIn(totals, activeStates), countIn(totals, blockedStates)];
-  if (active === 0)
-    return blocked === 0 ? 'All nodes are done' : `${count(blocked, 'node')} failed or deferred`;
+  const why =
+    countIn(totals, [NodeState.REFUSED]) === 0 ? 'failed or deferred' : 'failed, deferred or refused';
+  if (active === 0) return blocked === 0 ? 'All nodes are done' : `${count(blocked, 'node')} ${why}`;
   if (status.pause?.paused) return `Paused with ${count(active, 'node')} remaining`;
   if (confirmedPerSecond === 0) return `${count(active, 'node')} in progress, no estimate yet`;
   const leftMs = Math.ceil(active / confirmedPerSecond) * 1000;

@@ -21,6 +21,7 @@ import { hookEnvironment } from './hook-environment.js';
 import { Hooks, type HooksOptions } from './hooks.js';
 import { readJournal, writeJournal } from './journal.js';
 import { findReasonToReprovision, isClockSet } from './self-check.js';
+import { readSshHostKey } from './ssh-host-key.js';
 import type { Directories } from './write-policy.js';
 
 export interface PlatformSettings extends Directories, FactsSettings {
@@ -83,6 +84,10 @@ export class LinuxPlatform implements Platform {
       machinesJson: '[]',
       factsJson: await readFactsJson(config, (message) => log.warn({ event: 'facts_incomplete' }, message)),
     };
+  }
+
+  readSshHostKey(directory: string): Promise<string> {
+    return readSshHostKey(directory, this.#options.config);
   }
 
   resolveSslDir(sslDir: string): SslFolder {

@@ -34,7 +34,7 @@ export interface Lease extends Expiring {
   token: Announcement['token'];
   nodeKey: Announcement['nodeKey'];
   enrolled: Announcement['enrolled'];
-  /** True once the name has been bound to the holder's key. The lease then ends with the binding. */
+  /** True once the name has been bound to the holder's key. */
   wasBound: boolean;
   reply: Reply;
   /** Unix milliseconds. */

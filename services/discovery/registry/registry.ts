@@ -6,6 +6,7 @@ import type { Identity } from '../../../shared/model/identity.js';
 import type { ProvisioningClaims } from '../../../shared/trust/provisioning-token.js';
 import type { Announcement, Outcome, Report } from '../model/announcement.js';
 import { type Boot, isSameBoot } from '../model/boot.js';
+import type { Node } from '../model/node.js';
 import type { NodeEvent } from '../model/node-event.js';
 import type { NameAccess, NameBinding } from './bindings.js';
 import { Bindings } from './bindings.js';
@@ -168,7 +169,7 @@ export class Registry {
     const retained = this.#provisioned.get(identity)?.provisionedEvent.node;
     const wasBound = retained !== undefined && this.bindings.accessOf(retained) === 'BOUND';
     this.bindings.set(binding);
-    if (retained !== undefined && !mayStay(this.bindings.accessOf(retained), wasBound))
+    if (retained !== undefined && !mayStay(this.bindings.accessOf(retained), { ...retained, wasBound }))
       this.#provisioned.delete(identity);
     const lease = this.#leases.get(identity);
     if (lease !== undefined && this.#review(lease) !== 'REMOVED' && binding.announce)
@@ -240,7 +241,7 @@ export class Registry {
   #review(lease: Lease): NameAccess | 'REMOVED' {
     const access = this.bindings.accessOf(lease);
     if (access === 'BOUND') lease.wasBound = true;
-    if (mayStay(access, lease.wasBound)) return access;
+    if (mayStay(access, lease)) return access;
     this.#remove(lease, 'EXPIRED');
     return 'REMOVED';
   }
@@ -326,9 +327,15 @@ export class Registry {
   }
 }
 
-/** A node that was admitted by its key may have no valid token, so it must report again if the name is freed. */
-function mayStay(access: NameAccess, wasBound: boolean): boolean {
-  return access === 'BOUND' || (access === 'OPEN' && !wasBound);
+/**
+ * An enrolled node may have no valid token, so it must report again if its name is freed. A node that was refused
+ * before it was enrolled stays, because its removal would end its backoff.
+ */
+function mayStay(
+  access: NameAccess,
+  { wasBound, enrolled }: Pick<Node, 'enrolled'> & { readonly wasBound: boolean },
+): boolean {
+  return access === 'BOUND' || (access === 'OPEN' && !(wasBound && enrolled));
 }
 
 /** A live boot that changes address needs a SIGHTED event, even if its report would otherwise emit none. */

@@ -9,6 +9,7 @@ export const agentAccess: AccessTable = {
   GenerateEd25519Key: 'OPEN',
   GetInventory: 'OPEN',
   GenerateCsr: 'OPEN',
+  PrepareCertificates: 'OPEN',
   UpdateRelease: 'OPEN',
   Configure: 'OPEN',
   Restart: 'OPEN',

@@ -9,6 +9,7 @@ export const rpcOfWord = {
   key: 'GenerateEd25519Key',
   inventory: 'GetInventory',
   csr: 'GenerateCsr',
+  certificates: 'PrepareCertificates',
   update: 'UpdateRelease',
   configure: 'Configure',
   restart: 'Restart',

@@ -1,5 +1,6 @@
 // Implements the agent's platform for a simulated machine whose whole disk is one folder.
 
+import { createHash } from 'node:crypto';
 import { join, posix } from 'node:path';
 import type { Facts } from '../../../shared/agent/core/inventory.js';
 import type { FilePlan, FilePlanRequest, Platform, SslFolder } from '../../../shared/agent/core/platform.js';
@@ -11,6 +12,8 @@ import { enablesProvisioning, parseSettings } from '../../../shared/agent/state/
 import { type Clock, sleep } from '../../../shared/async/clock.js';
 import type { Identity } from '../../../shared/model/identity.js';
 import { defaultFileMode } from '../../../shared/model/node-files.js';
+import { ed25519KeyFromSeed, rawPublicKey } from '../../../shared/trust/raw-keys.js';
+import { formatSshKey } from '../../../shared/trust/ssh.js';
 import { factsOf } from './facts.js';
 import { helperFilesFolder, isHelperFile } from './helper-files.js';
 import { Placement } from './placement.js';
@@ -53,6 +56,12 @@ export class MockPlatform implements Platform {
 
   async readFacts(): Promise<Facts> {
     return factsOf(this.#options.identity);
+  }
+
+  /** Derives the key from the identity, so that it is the same at every boot. */
+  async readSshHostKey(): Promise<string> {
+    const key = ed25519KeyFromSeed(createHash('sha256').update(this.#options.identity).digest());
+    return formatSshKey({ type: 'ssh-ed25519', fields: [rawPublicKey(key)] });
   }
 
   resolveSslDir(sslDir: string): SslFolder {

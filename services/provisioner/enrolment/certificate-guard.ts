@@ -17,7 +17,9 @@ import type { HelperReply } from '../model/helper.js';
 import { embeddedCertificates } from './embedded-certificates.js';
 
 /** Returns why the reply must not be delivered, or undefined if it may be. */
-export type CertificateGuard = (reply: HelperReply) => string | undefined;
+export type CertificateGuard = (reply: GuardedReply) => string | undefined;
+
+type GuardedReply = Pick<HelperReply, 'certificate' | 'ca'> & Partial<HelperReply>;
 
 export interface CertificateGuardOptions {
   /** The provisioner's own TLS files. */
@@ -103,8 +105,8 @@ function powerOf(certificate: X509Certificate, { rolesOf, serviceHosts }: Site):
   return host === undefined ? undefined : `is valid for the service at ${host}`;
 }
 
-function certificatesIn(reply: HelperReply): Delivered[] {
-  const values = (field: string, map: ReadonlyMap<string, string>) =>
+function certificatesIn(reply: GuardedReply): Delivered[] {
+  const values = (field: string, map: ReadonlyMap<string, string> = new Map()) =>
     [...map.values()].map((value) => [field, Buffer.from(value)] as const);
   const parts = [
     ['certificate', Buffer.from(reply.certificate)] as const,
@@ -112,7 +114,7 @@ function certificatesIn(reply: HelperReply): Delivered[] {
     ...values('configuration', reply.configuration),
     ...values('action_policies', reply.actionPolicies),
     ...values('opa_policies', reply.opaPolicies),
-    ...reply.files.map(({ content }, index) => [`files[${index}]`, content] as const),
+    ...(reply.files ?? []).map(({ content }, index) => [`files[${index}]`, content] as const),
   ];
   return parts.flatMap(([field, content]) => embeddedCertificates(content).map((der) => ({ field, der })));
 }
@@ -123,15 +125,24 @@ function siteOf(
   rolesOf: RolesOf,
 ): Site {
   const parseAll = (text: string) => pemCertificates(text).map((pem) => new X509Certificate(pem));
-  const [own, ...intermediates] = parseAll(chainToRootPem);
+  const [, ...intermediates] = parseAll(chainToRootPem);
+  const serviceHosts = serviceHostsOf(chainToRootPem, discoveryHosts);
+  return { authorities: parseAll(caPem), intermediates, serviceHosts, rolesOf };
+}
+
+/** Returns the hosts of discovery, and those in the provisioner's own certificate if it has one. */
+export function serviceHostsOf(
+  certificatePem: string | undefined,
+  discoveryHosts: readonly string[],
+): string[] {
+  const own = certificatePem === undefined ? undefined : new X509Certificate(certificatePem);
   const ownHosts = (own?.subjectAltName ?? '')
     .split(', ')
     .flatMap((name) => /^(?:DNS|IP Address):([\w.:-]+)$/.exec(name)?.[1] ?? []);
   // Node certificates often include loopback names, and another machine cannot answer at them.
-  const serviceHosts = [...discoveryHosts, ...ownHosts].filter(
+  return [...discoveryHosts, ...ownHosts].filter(
     (host) => host !== 'localhost' && parseIp(host)?.range() !== 'loopback',
   );
-  return { authorities: parseAll(caPem), intermediates, serviceHosts, rolesOf };
 }
 
 function parse(der: Buffer): X509Certificate | undefined {

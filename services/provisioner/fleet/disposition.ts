@@ -13,9 +13,11 @@ export function streakEffect(outcome: Outcome): 'ADDS' | 'ENDS' | 'KEEPS' {
     case 'SHUT_DOWN':
       return 'ENDS';
     case 'DEFERRED':
+      if (outcome.by === 'SIGNER') return 'KEEPS';
       // Otherwise a node that always claims to be shutting down would be run at every sighting.
       return outcome.by === 'NODE' ? 'ADDS' : 'ENDS';
     case 'FAILED':
+    case 'REFUSED':
     case 'UPGRADE_FAILED':
       return 'ADDS';
     case 'SUPERSEDED':
@@ -72,6 +74,11 @@ export function afterRun(
       const ms = Math.max(requestedMs, backoffState?.ms ?? 0);
       return ms > 0 ? { state: 'BACKING_OFF', ms } : { state: 'RELEASED' };
     }
+    case 'REFUSED':
+      return {
+        state: 'BACKING_OFF',
+        ms: outcome.retryAfterMs || backoff(history.failuresInRow, policy, random),
+      };
     case 'FAILED':
       return backoffAfterFailures(history, policy, random) ?? { state: 'RELEASED' };
     case 'UPGRADE_FAILED':

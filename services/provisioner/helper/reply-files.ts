@@ -42,7 +42,8 @@ function readFile(entry: Field): NodeFile {
   return { ...attributes, content: decode(required(entry, fields, 'content'), `${entry.path}.content`) };
 }
 
-function fieldsOf(entry: Field, keys: readonly string[], expected: string): Map<string, Field> {
+/** Reads an object that may have only these keys. @throws FieldError */
+export function fieldsOf(entry: Field, keys: readonly string[], expected: string): Map<string, Field> {
   if (entry.value.type !== 'object') throw mismatch(entry, expected);
   const fields = fixedKeys(entry.path, entry.value.members);
   // Ignoring a misspelled "mode" would install a secret as world-readable.
@@ -110,7 +111,8 @@ function readMode(field: Field | undefined): number | undefined {
   throw mismatch(field, 'an octal string such as "0644"', 'quote');
 }
 
-function readAccount(field: Field | undefined): string {
+/** Reads an owner or group; empty if absent. @throws FieldError */
+export function readAccount(field: Field | undefined): string {
   if (field === undefined) return '';
   const { value } = field;
   if (value.type === 'string') return value.value;

@@ -18,6 +18,7 @@ import {
   stringsField,
 } from './fields.js';
 import { JsonError, parseJson } from './json.js';
+import { checkCertificateFiles, readCertificateRequest } from './reply-certificates.js';
 import { readFiles } from './reply-files.js';
 
 /** The reply's `identity` differs from the identity in the input. */
@@ -50,7 +51,9 @@ export function parseReply(
     const fields = fixedKeys('', root.members);
     // Check the identity first: other errors are irrelevant in a reply for another node.
     if (expectedIdentity !== undefined) checkIdentity(fields.get('identity'), expectedIdentity);
-    return readReply(fields, filesEnabled);
+    const reply = readReply(fields, filesEnabled);
+    checkCertificateFiles(reply);
+    return reply;
   } catch (error) {
     if (error instanceof JsonError || error instanceof FieldError) {
       throw new HelperError('HELPER_INVALID', error.message, { cause: error });
@@ -83,6 +86,28 @@ function readReply(fields: ReadonlyMap<string, Field>, filesEnabled: boolean): H
     ...(!filesEnabled && (fields.has('files') || fields.has('directories')) && { filesIgnored: true }),
     retryAfterMs: readRetryAfter(fields.get('retry_after')),
     ...(serverClaims && { serverClaims }),
+    ...readOptionalKeys(fields),
+  };
+}
+
+/** A helper may use these names for data of its own, so a value of another type is ignored with a warning. */
+function readOptionalKeys(
+  fields: ReadonlyMap<string, Field>,
+): Pick<HelperReply, 'refuse' | 'issueCertificate' | 'ignored'> {
+  const ignored: string[] = [];
+  const ofType = (key: string, type: Field['value']['type'], expected: string) => {
+    const field = fields.get(key);
+    if (field === undefined || field.value.type === type) return field;
+    ignored.push(mismatch(field, expected).message);
+    return undefined;
+  };
+  const refuse = booleanField(ofType('refuse', 'boolean', 'true or false'));
+  const request = ofType('issue_certificate', 'object', 'an object with tls or ssh');
+  const issueCertificate = request && readCertificateRequest(request);
+  return {
+    ...(refuse && { refuse }),
+    ...(issueCertificate && { issueCertificate }),
+    ...(ignored.length > 0 && { ignored }),
   };
 }
 

@@ -94,8 +94,9 @@ export class Reports {
     const { identity, address, bootId } = node;
     const record = recordOf(identity);
     if (record?.confirmed?.runId !== runId) return;
-    // The host of a deferred machine counts the boot whose name it took as replaced.
-    const isDisplaced = record.state === 'DEFERRED' && record.configuredBoot === bootId && !isReplayed;
+    // The host of a deferred or refused machine counts the boot whose name it took as replaced.
+    const isDeclined = record.state === 'DEFERRED' || record.state === 'REFUSED';
+    const isDisplaced = isDeclined && record.configuredBoot === bootId && !isReplayed;
     if ((verdict === 'ACCEPTED' || isDisplaced) && isBack(record, report))
       events.publish({ type: 'NODE_RECONFIRMED', identity, runId, address, bootId });
   }

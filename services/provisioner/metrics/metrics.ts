@@ -14,6 +14,7 @@ import type {
   OutcomeKind,
   UpgradeFailureReason,
 } from '../model/outcome.js';
+import { type RefusalReason, refusalReason } from '../model/outcome.js';
 import type { AttemptObserver, NodeRpc } from '../node-client/node-client.js';
 import type { EventLogStatus } from '../status/status.js';
 
@@ -35,7 +36,7 @@ export interface GaugeSources {
   credentialExpiry(): Partial<Record<CredentialName, number>>;
 }
 
-const credentialNames = ['tls', 'signing_token'] as const;
+const credentialNames = ['tls', 'signing_token', 'node_ca'] as const;
 
 /** The `name` label of credential_expiry_seconds. */
 export type CredentialName = (typeof credentialNames)[number];
@@ -56,8 +57,11 @@ export function createMeters(metrics: Metrics): Meters {
   });
   const runs = metrics.counter({
     name: 'runs_total',
-    help: 'Finished runs by outcome. FAILED and UPGRADE_FAILED runs also have a reason.',
-    labels: { outcome: keys(outcomes), reason: ['', ...keys(reasons), ...keys(upgradeReasons)] },
+    help: 'Finished runs by outcome. FAILED, UPGRADE_FAILED and REFUSED runs also have a reason.',
+    labels: {
+      outcome: keys(outcomes),
+      reason: ['', refusalReason, ...keys(reasons), ...keys(upgradeReasons)],
+    },
     only: runSeries,
   });
   const runDuration = metrics.histogram({
@@ -214,6 +218,7 @@ const outcomes: Readonly<Record<OutcomeKind, true>> = {
   UPGRADE_FAILED: true,
   SHUT_DOWN: true,
   DEFERRED: true,
+  REFUSED: true,
   FAILED: true,
   SKIPPED_STALE: true,
   SUPERSEDED: true,
@@ -275,6 +280,7 @@ const rpcs: Readonly<Record<NodeRpc, true>> = {
   GenerateEd25519Key: true,
   GetInventory: true,
   GenerateCsr: true,
+  PrepareCertificates: true,
   UpdateRelease: true,
   Configure: true,
   Restart: true,
@@ -302,14 +308,14 @@ const codes: Readonly<Record<CallCode, true>> = {
   UNAUTHENTICATED: true,
 };
 
-/** Only FAILED and UPGRADE_FAILED runs have a reason. */
+/** Only FAILED, UPGRADE_FAILED and REFUSED runs have a reason. */
 const runSeries: readonly {
   outcome: OutcomeKind;
-  reason: FailureReason | UpgradeFailureReason | '';
+  reason: FailureReason | UpgradeFailureReason | RefusalReason | '';
 }[] = [
   ...keys(outcomes)
     .filter((outcome) => outcome !== 'FAILED' && outcome !== 'UPGRADE_FAILED')
-    .map((outcome) => ({ outcome, reason: '' as const })),
+    .map((outcome) => ({ outcome, reason: outcome === 'REFUSED' ? refusalReason : '' }) as const),
   ...keys(upgradeReasons).map((reason) => ({ outcome: 'UPGRADE_FAILED' as const, reason })),
   ...keys(reasons).map((reason) => ({ outcome: 'FAILED' as const, reason })),
 ];

@@ -20,4 +20,6 @@ export interface Configuration {
   readonly opaPolicies: ReadonlyMap<string, string>;
   readonly files: readonly NodeFile[];
   readonly directories: readonly NodeDirectory[];
+  /** Where the node installs its own TLS key. The content is the public key. */
+  readonly tlsKey?: NodeFile | undefined;
 }

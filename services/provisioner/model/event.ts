@@ -4,7 +4,13 @@
 import type { BootId, Identity, RunId } from '../../../shared/model/identity.js';
 import type { BindingChange } from './binding.js';
 import type { IncompleteState } from './incomplete-run.js';
-import type { FailureReason, HelperFailureReason, OutcomeKind, UpgradeFailureReason } from './outcome.js';
+import type {
+  FailureReason,
+  HelperFailureReason,
+  OutcomeKind,
+  RefusalReason,
+  UpgradeFailureReason,
+} from './outcome.js';
 
 /** The steps of a run. */
 export type StepName =
@@ -18,6 +24,8 @@ export type StepName =
   | 'SHUTDOWN'
   | 'CREDENTIALS'
   | 'UPDATE_RELEASE'
+  | 'PREPARE_CERTIFICATES'
+  | 'ISSUE_CERTIFICATES'
   | 'CONFIGURE'
   | 'RESTART';
 
@@ -104,7 +112,7 @@ export type ProvisioningEvent =
       readonly runId: RunId;
       readonly outcome: OutcomeKind;
       /** Empty for outcomes other than FAILED and UPGRADE_FAILED. */
-      readonly reason: FailureReason | UpgradeFailureReason | '';
+      readonly reason: FailureReason | UpgradeFailureReason | RefusalReason | '';
       readonly message: string;
       readonly durationMs: number;
       readonly nextState: NextState;

@@ -3,6 +3,7 @@
 import type { Identity } from '../../../shared/model/identity.js';
 import type { NodeDirectory, NodeFile } from '../../../shared/model/node-files.js';
 import type { Secret } from '../../../shared/trust/secret.js';
+import type { CertificateRequest } from './certificate-request.js';
 import type { Inventory } from './inventory.js';
 import type { NodeCsr, NodeKey } from './node-agent.js';
 import type { HelperFailureReason } from './outcome.js';
@@ -28,11 +29,15 @@ export interface HelperInput {
   readonly nodeSupportsFiles?: boolean;
   /** The same for Features.directories. */
   readonly nodeSupportsDirectories?: boolean | undefined;
+  /** The same for Features.certificates. */
+  readonly nodeSupportsCertificates?: boolean | undefined;
 }
 
 /** The helper's validated reply. Absent strings and maps are empty. */
 export interface HelperReply {
   readonly defer: boolean;
+  /** Set if the node must not be provisioned. `msg` is the reason. */
+  readonly refuse?: true;
   readonly shutdown: boolean;
   readonly msg: string;
   /** An unencrypted private key for the node, if the helper returned one. */
@@ -54,6 +59,10 @@ export interface HelperReply {
   readonly retryAfterMs: number | undefined;
   /** Claims for the node's server token, if the helper returned any. */
   readonly serverClaims?: ServerClaims;
+  /** The certificates that the provisioner is to issue, if any. */
+  readonly issueCertificate?: CertificateRequest;
+  /** Describes each key that was ignored because of its type. */
+  readonly ignored?: readonly string[];
 }
 
 /** Claims that the helper requests for the server token. Absent claims take their defaults. */

@@ -4,6 +4,7 @@ import type { NodeMetadata } from '../../../shared/grpc/node-metadata.js';
 import type { BootId, Identity, RunId } from '../../../shared/model/identity.js';
 import type { KeyFingerprint } from '../../../shared/trust/node-key.js';
 import type { Secret } from '../../../shared/trust/secret.js';
+import type { SshPublicKey } from '../../../shared/trust/ssh.js';
 import type { KeyRefusal } from './binding.js';
 import type { Configuration } from './configuration.js';
 import type { Inventory } from './inventory.js';
@@ -16,6 +17,7 @@ export interface NodeFeatures {
   readonly upgrades: boolean;
   readonly files: boolean;
   readonly directories?: boolean | undefined;
+  readonly certificates?: boolean | undefined;
 }
 
 /** The result of Identify, which requires no proof. */
@@ -62,6 +64,19 @@ export interface NodeCsr {
   readonly dnsNames?: readonly string[];
   /** Absolute path of the directory that contains the private key; empty if not reported. */
   readonly sslDir: string;
+}
+
+/** The keys that a node is asked for. `sshDirectory` is empty if no host key is needed. */
+export interface WantedKeys {
+  readonly tls: boolean;
+  readonly sshDirectory: string;
+}
+
+/** A node's keys for the certificates that the provisioner issues. */
+export interface CertificateKeys {
+  /** Not yet validated. Empty if the node sent none. */
+  readonly csrPem: string;
+  readonly sshHostKey: SshPublicKey | undefined;
 }
 
 /** The source of the metadata and proof that accompany every call except Identify. */
@@ -126,6 +141,7 @@ export interface NodeAgent {
   generateKey(caller: Caller, nonce: Uint8Array, limits: CallLimits): Promise<NodeKey>;
   getInventory(caller: Caller, limits: CallLimits): Promise<Inventory>;
   generateCsr(caller: Caller, commonName: string, limits: CallLimits): Promise<NodeCsr>;
+  prepareCertificates(caller: Caller, wanted: WantedKeys, limits: CallLimits): Promise<CertificateKeys>;
   updateRelease(caller: Caller, release: Release, limits: CallLimits): Promise<void>;
   /** @returns hex digest of the configuration that the node committed */
   configure(caller: Caller, configuration: Configuration, limits: CallLimits): Promise<string>;

@@ -14,6 +14,7 @@ export const nodeStates = [
   'FAILED',
   'DEFERRED',
   'SHUT_DOWN',
+  'REFUSED',
 ] as const;
 
 export type NodeState = (typeof nodeStates)[number];

@@ -3,6 +3,11 @@
 /** The longest deferral that the helper or a node can request. */
 export const maxDeferralMs = 24 * 3_600_000;
 
+/** The reason of every REFUSED run. */
+export const refusalReason = 'NODE_REFUSED';
+
+export type RefusalReason = typeof refusalReason;
+
 /** Why a run failed. Stable: operators and programs match on it. */
 export type FailureReason =
   | 'UNREACHABLE'
@@ -67,10 +72,17 @@ export type Outcome =
   | { readonly kind: 'UPGRADED'; readonly from: string; readonly to: string; readonly unsettled?: true }
   /** The helper requested an upgrade, which was refused or failed. */
   | { readonly kind: 'UPGRADE_FAILED'; readonly reason: UpgradeFailureReason; readonly message: string }
-  /** The helper or the node requested a later retry, or the node cannot be enrolled yet. */
+  /** The helper or the node requested a later retry, optionally after `retryAfterMs`, or enrolment or the signer is not ready. */
   | {
       readonly kind: 'DEFERRED';
-      readonly by: 'HELPER' | 'NODE' | 'ENROLMENT';
+      readonly by: 'HELPER' | 'NODE' | 'ENROLMENT' | 'SIGNER';
+      readonly message: string;
+      readonly retryAfterMs: number | undefined;
+    }
+  /** The helper refused the node. It is asked again after a backoff, or after `retryAfterMs` if that is set. */
+  | {
+      readonly kind: 'REFUSED';
+      readonly reason: RefusalReason;
       readonly message: string;
       readonly retryAfterMs: number | undefined;
     }

@@ -10,6 +10,7 @@ import {
   type GetJwtResponse,
   type GetRunStatusResponse,
   type IdentifyResponse,
+  type PrepareCertificatesResponse,
   type ReprovisionResponse,
   RunStage as WireStage,
 } from '../../../shared/gen/slipway/node/v1/node.js';
@@ -22,12 +23,14 @@ import { configurationDigest } from '../../../shared/trust/digest.js';
 import { isLowOrder } from '../../../shared/trust/low-order.js';
 import { verifyNodeKey } from '../../../shared/trust/node-key.js';
 import { Secret } from '../../../shared/trust/secret.js';
+import { parseSshKey } from '../../../shared/trust/ssh.js';
 import { TrustError } from '../../../shared/trust/trust-error.js';
 import type { Configuration } from '../model/configuration.js';
 import type { Inventory } from '../model/inventory.js';
 import type {
   CallCode,
   CallFailure,
+  CertificateKeys,
   NodeCsr,
   NodeDescription,
   NodeKey,
@@ -60,7 +63,8 @@ export function toNodeDescription(reply: IdentifyResponse, certificateSha256 = '
   const version = checkVersion(reply.version);
   const { challenge, provisioning } = reply;
   const { jwt = false, ed25519 = false, pki = false, upgrades = false, files = false } = reply.features ?? {};
-  const features = { jwt, ed25519, pki, upgrades, files, directories: reply.features?.directories };
+  const { directories, certificates } = reply.features ?? {};
+  const features = { jwt, ed25519, pki, upgrades, files, directories, certificates };
   const description = { identity, bootId, challenge, provisioning, version, features };
   try {
     return reply.nodeKey
@@ -93,6 +97,17 @@ export function toNodeCsr({ csrPem, publicKeyPem, sslDir }: GenerateCsrResponse)
   if (csrPem === '') throw new ReplyError('csr_pem is empty');
   if (sslDir !== '') checkPath(sslDir, 'ssl_dir');
   return { csrPem, publicKeyPem, sslDir };
+}
+
+/** @throws ReplyError */
+export function toCertificateKeys({
+  csrPem,
+  sshHostKey: line,
+}: PrepareCertificatesResponse): CertificateKeys {
+  const sshHostKey = parseSshKey(line);
+  if (line !== '' && sshHostKey === undefined)
+    throw new ReplyError('ssh_host_key is not an Ed25519, ECDSA or RSA public key');
+  return { csrPem, sshHostKey };
 }
 
 /** @throws ReplyError */
@@ -164,6 +179,7 @@ export function toConfigureRequest(configuration: Configuration): ConfigureReque
     opaPolicies: Object.fromEntries(configuration.opaPolicies),
     ...(configuration.files.length > 0 && { files: { items: [...configuration.files] } }),
     ...(configuration.directories.length > 0 && { directories: { items: [...configuration.directories] } }),
+    ...(configuration.tlsKey && { tlsKey: configuration.tlsKey }),
   };
 }
 

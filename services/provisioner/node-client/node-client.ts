@@ -12,6 +12,7 @@ import {
   GetJwtResponse,
   GetRunStatusResponse,
   IdentifyResponse,
+  PrepareCertificatesResponse,
   ReprovisionResponse,
   RestartResponse,
   ShutdownResponse,
@@ -29,6 +30,7 @@ import {
   type Caller,
   type CallFailure,
   type CallLimits,
+  type CertificateKeys,
   type NodeAgent,
   NodeCallError,
   type NodeCsr,
@@ -38,11 +40,13 @@ import {
   type Release,
   type RestartNotice,
   type RunStatus,
+  type WantedKeys,
 } from '../model/node-agent.js';
 import { CallerProof } from './caller-proof.js';
 import {
   ReplyError,
   toCallFailure,
+  toCertificateKeys,
   toConfigureRequest,
   toDigest,
   toInventory,
@@ -61,6 +65,7 @@ export type NodeRpc =
   | 'GenerateEd25519Key'
   | 'GetInventory'
   | 'GenerateCsr'
+  | 'PrepareCertificates'
   | 'UpdateRelease'
   | 'Configure'
   | 'Restart'
@@ -148,6 +153,12 @@ export class NodeClient implements NodeAgent {
     const request = GenerateCsrRequest.fromPartial({ commonName });
     const read = (reply: Buffer) => toNodeCsr(GenerateCsrResponse.decode(reply));
     return this.#call({ rpc: 'GenerateCsr', method: service.generateCsr, request, caller, read }, limits);
+  }
+
+  prepareCertificates(caller: Caller, request: WantedKeys, limits: CallLimits): Promise<CertificateKeys> {
+    const method = service.prepareCertificates;
+    const read = (reply: Buffer) => toCertificateKeys(PrepareCertificatesResponse.decode(reply));
+    return this.#call({ rpc: 'PrepareCertificates', method, request, caller, read }, limits);
   }
 
   updateRelease(caller: Caller, { repository, version }: Release, limits: CallLimits): Promise<void> {

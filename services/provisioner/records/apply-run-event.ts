@@ -96,11 +96,13 @@ function resultOf(record: NodeRecord, event: EventOf<'RUN_FINISHED'>, message: s
     case 'SHUT_DOWN':
     case 'DEFERRED':
       return { state: event.outcome, reason: '', message };
+    case 'REFUSED':
+      return { state: 'REFUSED', reason: event.reason, message };
     case 'FAILED':
     case 'UPGRADE_FAILED':
       return failed(event.reason, message);
     case 'SKIPPED_STALE':
-      return record.reason === '' ? gone : { state: 'FAILED' };
+      return record.reason === '' ? gone : { state: idleState(record) };
     case 'SUPERSEDED':
     case 'CANCELLED':
       return { state: idleState(record) };

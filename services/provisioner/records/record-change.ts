@@ -3,6 +3,7 @@
 import type { Identity, RunId } from '../../../shared/model/identity.js';
 import { isWithin, recentReturns, upgradedBootMs } from '../model/node-past.js';
 import type { NodeRecord, NodeState } from '../model/node-record.js';
+import { refusalReason } from '../model/outcome.js';
 
 /** The properties to replace, or undefined to leave the record as it is. */
 export type Change = Partial<NodeRecord> | undefined;
@@ -65,6 +66,7 @@ export function withChange(record: NodeRecord, change: Change, at: number): Node
 /** Returns the state of a node that has no run and no result of one. */
 export function idleState({ expectConfigured, reason }: NodeRecord): NodeState {
   if (expectConfigured) return 'CONFIRMED';
+  if (reason === refusalReason) return 'REFUSED';
   return reason === '' ? 'WAITING' : 'FAILED';
 }
 

@@ -1,6 +1,7 @@
 // Builds the Configure payload from the helper's reply. It is built once per pass, so retries send the same
 // bytes.
 
+import type { IssuedCertificates } from '../model/certificate-request.js';
 import type { Configuration } from '../model/configuration.js';
 import type { HelperReply } from '../model/helper.js';
 
@@ -26,6 +27,7 @@ export interface EncryptedKey {
 export interface ConfigurationInput {
   readonly reply: HelperReply;
   readonly credentials: IssuedCredentials | undefined;
+  readonly certificates?: Pick<IssuedCertificates, 'files' | 'tlsKey'> | undefined;
   /** The key directory from the node's CSR reply. Takes precedence over the helper's `ssldir`. */
   readonly csrSslDir: string;
   /**
@@ -38,7 +40,7 @@ const nothing = Buffer.alloc(0);
 
 /** Builds the Configure payload without validating it. */
 export function configurationFrom(input: ConfigurationInput): Configuration {
-  const { reply, credentials, csrSslDir, keyDirectory } = input;
+  const { reply, credentials, certificates, csrSslDir, keyDirectory } = input;
   return {
     configurationJson: encodeStrings(reply.configuration),
     keyPem: credentials?.key?.pem ?? '',
@@ -50,8 +52,9 @@ export function configurationFrom(input: ConfigurationInput): Configuration {
     serverJwt: credentials?.serverJwt ?? '',
     actionPolicies: reply.actionPolicies,
     opaPolicies: reply.opaPolicies,
-    files: reply.files,
+    files: reply.files.concat(certificates?.files ?? []),
     directories: reply.directories,
+    ...(certificates?.tlsKey && { tlsKey: certificates.tlsKey }),
   };
 }
 

@@ -7,13 +7,16 @@ import type { IssuedCredentials } from './configuration.js';
 /** The last moment that a protobuf Timestamp can hold. */
 const maxTimestampMs = Date.UTC(9999, 11, 31, 23, 59, 59);
 
-/** Returns the earlier expiry of the server token and the certificate in Unix milliseconds, if there is one. */
+/** Returns the earliest expiry of the server token and the certificates in Unix milliseconds, if there is one. */
 export function credentialExpiry(
   credentials: Pick<IssuedCredentials, 'tokenExpiresAt'> | undefined,
   reply: Pick<HelperReply, 'certificate'> | undefined,
+  issued?: { readonly expiresAt: number },
 ): number | undefined {
   const token = (credentials?.tokenExpiresAt ?? Number.NaN) * 1_000;
-  const times = [token, certificateExpiry(reply?.certificate ?? '')].filter(Number.isFinite);
+  const times = [token, certificateExpiry(reply?.certificate ?? ''), issued?.expiresAt ?? Number.NaN].filter(
+    Number.isFinite,
+  );
   return times.length === 0 ? undefined : Math.min(...times, maxTimestampMs);
 }
 

@@ -1,15 +1,17 @@
 // Pure functions that decide a run's next action from the helper's reply.
 
+import type { Identity } from '../../../shared/model/identity.js';
 import { clip } from '../../../shared/text.js';
 import type { Secret } from '../../../shared/trust/secret.js';
 import type { ServerTokenClaims } from '../../../shared/trust/server-token.js';
 import { TrustError } from '../../../shared/trust/trust-error.js';
+import type { IssueFailure, Issuer } from '../certificates/issuer.js';
 import type { CertificateGuard } from '../enrolment/certificate-guard.js';
 import { type ExpiryRule, serverClaimsOf } from '../enrolment/server-claims.js';
 import type { HelperReply } from '../model/helper.js';
 import type { NodeFeatures } from '../model/node-agent.js';
 import { maxConsecutiveUpgrades } from '../model/node-past.js';
-import type { Outcome } from '../model/outcome.js';
+import { type Outcome, refusalReason } from '../model/outcome.js';
 import { isSameRelease, maxVersionLength } from '../model/release-version.js';
 import type { EncryptedKey } from './configuration.js';
 
@@ -40,7 +42,10 @@ export interface DecisionContext extends CredentialsContext, UpgradeContext {
   readonly nodeSupportsFiles?: boolean | undefined;
   /** The same for Features.directories. */
   readonly nodeSupportsDirectories?: boolean | undefined;
+  /** The same for Features.certificates. */
+  readonly nodeSupportsCertificates?: boolean | undefined;
   readonly certificateGuard?: CertificateGuard | undefined;
+  readonly issuer?: Pick<Issuer, 'check'> | undefined;
 }
 
 /** The credentials to send with the configuration. */
@@ -57,7 +62,10 @@ interface Deferral {
   readonly retryAfterMs: number | undefined;
 }
 
+type Refusal = Extract<Outcome, { kind: 'REFUSED' }>;
+
 export type Decision =
+  | Refusal
   | ({ readonly kind: 'DEFER' } & Deferral)
   /** The message is empty if the helper gave no reason. */
   | { readonly kind: 'SHUT_DOWN'; readonly message: string }
@@ -94,10 +102,14 @@ interface ConfigurationRefusal {
 
 const maxMessageBytes = 2_048;
 
-export type DecisionFailure = CredentialsRefusal['reason'] | ConfigurationRefusal['reason'];
+export type DecisionFailure =
+  | CredentialsRefusal['reason']
+  | ConfigurationRefusal['reason']
+  | IssueFailure['reason'];
 
 /** Decides the next action. Checks run in step order, and the first failure wins. */
 export function decide(reply: HelperReply, context: DecisionContext): Decision {
+  if (reply.refuse) return refusalOf(reply);
   const deferral = deferralOf(reply);
   if (deferral !== undefined) return { kind: 'DEFER', ...deferral };
   if (reply.shutdown) return { kind: 'SHUT_DOWN', message: helperMessage(reply) };
@@ -107,7 +119,10 @@ export function decide(reply: HelperReply, context: DecisionContext): Decision {
   if (upgrade.kind === 'UPGRADE') return { ...upgrade, credentials };
   if (upgrade.kind === 'UPGRADE_FAILED' && !context.upgradesOptional) return upgrade;
   const { nodeSupportsFiles: files = true, nodeSupportsDirectories: directories = true } = context;
-  const refusal = configurationRefusal(reply, { files, directories }, context.certificateGuard);
+  const { nodeSupportsCertificates: certificates = true, issuer, identity } = context;
+  const refusal =
+    configurationRefusal(reply, { files, directories, certificates }, context.certificateGuard) ??
+    (reply.issueCertificate && issuer?.check(identity.toLowerCase() as Identity, reply.issueCertificate));
   if (refusal !== undefined) return refusal;
   return {
     kind: 'CONFIGURE',
@@ -121,7 +136,13 @@ export function helperMessage({ msg }: HelperReply): string {
   return clip(msg, maxMessageBytes);
 }
 
-/** Returns the helper's deferral, if any. A deferral takes precedence over the rest of the reply. */
+/** Returns the outcome of a reply with `refuse`, which takes precedence over the rest of the reply. */
+export function refusalOf(reply: HelperReply): Refusal {
+  const message = helperMessage(reply) || 'no reason was given';
+  return { kind: 'REFUSED', reason: refusalReason, message, retryAfterMs: reply.retryAfterMs };
+}
+
+/** Returns the helper's deferral, if any. Only a refusal takes precedence over it. */
 export function deferralOf(reply: HelperReply): Deferral | undefined {
   if (!reply.defer) return undefined;
   const message = helperMessage(reply) || 'the helper deferred the node';
@@ -131,10 +152,10 @@ export function deferralOf(reply: HelperReply): Deferral | undefined {
 /** Returns the reason why the reply cannot be sent to the node, or undefined if it can. */
 export function configurationRefusal(
   reply: HelperReply,
-  supported: Pick<NodeFeatures, 'files' | 'directories'>,
+  supported: Pick<NodeFeatures, 'files' | 'directories' | 'certificates'>,
   certificateGuard: CertificateGuard | undefined,
 ): ConfigurationRefusal | undefined {
-  const { configuration, files } = reply;
+  const { configuration, files, issueCertificate } = reply;
   const denied = certificateGuard?.(reply);
   if (denied !== undefined) return { kind: 'FAILED', reason: 'CERTIFICATE_DENIED', message: denied };
   const missing = (['files', 'directories'] as const).find((key) => reply[key].length > 0 && !supported[key]);
@@ -142,7 +163,12 @@ export function configurationRefusal(
     const message = `the helper returned ${missing}, but the node's agent does not support ${missing}; upgrade the agent, or return no ${missing} for this node`;
     return { kind: 'FAILED', reason: 'FEATURE_MISSING', message };
   }
-  if (configuration.size > 0 || files.length > 0) return undefined;
+  if (issueCertificate && !supported.certificates) {
+    const message =
+      'a certificate was requested for the node, but its agent does not support issued certificates; upgrade the agent';
+    return { kind: 'FAILED', reason: 'FEATURE_MISSING', message };
+  }
+  if (configuration.size > 0 || files.length > 0 || issueCertificate) return undefined;
   return { kind: 'FAILED', reason: 'EMPTY_CONFIGURATION', message: 'the helper returned no configuration' };
 }
 

@@ -28,6 +28,8 @@ export type RunWait =
   /** A free helper slot. */
   | { readonly kind: 'HELPER_SLOT'; readonly since: number }
   | { readonly kind: 'HELPER'; readonly since: number }
+  /** The signer of certificates. */
+  | { readonly kind: 'SIGNER'; readonly since: number }
   /** Usable signing credentials. `why` describes the problem. */
   | { readonly kind: 'CREDENTIALS'; readonly why: string; readonly since: number };
 
@@ -57,6 +59,7 @@ export const rpcOf: Readonly<Partial<Record<StepName, NodeRpc>>> = {
   GENERATE_KEY: 'GenerateEd25519Key',
   GET_INVENTORY: 'GetInventory',
   GENERATE_CSR: 'GenerateCsr',
+  PREPARE_CERTIFICATES: 'PrepareCertificates',
   SHUTDOWN: 'Shutdown',
   UPDATE_RELEASE: 'UpdateRelease',
   CONFIGURE: 'Configure',
@@ -132,6 +135,10 @@ export class Progress implements RunProgress {
 
   waitForHelper(): void {
     this.#wait = { kind: 'HELPER', since: this.#clock.monotonic() };
+  }
+
+  waitForSigner(): void {
+    this.#wait = { kind: 'SIGNER', since: this.#clock.monotonic() };
   }
 
   /** Calling this again updates the reason but keeps the start time. */

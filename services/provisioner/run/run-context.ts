@@ -5,15 +5,17 @@ import type { Random } from '../../../shared/async/random.js';
 import type { Identity, RunId } from '../../../shared/model/identity.js';
 import type { Secret } from '../../../shared/trust/secret.js';
 import type { TokenVerifier } from '../../../shared/trust/token-verifier.js';
+import type { Issuer } from '../certificates/issuer.js';
 import type { CertificateGuard } from '../enrolment/certificate-guard.js';
 import type { DenyList } from '../enrolment/deny-list.js';
 import type { SigningSource } from '../enrolment/signing.js';
 import type { RunBindings } from '../model/binding.js';
+import type { IssuedCertificates } from '../model/certificate-request.js';
 import type { EventSink, FailedAttempt, StepName } from '../model/event.js';
 import type { Helper, HelperReply } from '../model/helper.js';
 import type { IncompleteState } from '../model/incomplete-run.js';
 import type { Inventory } from '../model/inventory.js';
-import type { NodeAgent, NodeCsr, NodeDescription, NodeKey } from '../model/node-agent.js';
+import type { CertificateKeys, NodeAgent, NodeCsr, NodeDescription, NodeKey } from '../model/node-agent.js';
 import type { Outcome } from '../model/outcome.js';
 import type { Span } from '../model/trace.js';
 import type { RunCancellation } from './cancellation.js';
@@ -78,6 +80,8 @@ export interface Enrolment {
   /** Undefined without TLS, because roles then do not apply. */
   readonly certificateGuard?: CertificateGuard | undefined;
   readonly signing?: SigningSource;
+  /** Signs what `issue_certificate` requests. */
+  readonly issuer?: Issuer | undefined;
   /** Server token lifetime, unless the helper sets an expiry. */
   readonly serverJwtValidityMs: number;
 }
@@ -129,6 +133,10 @@ export interface RunContext extends RunDependencies {
   reply?: HelperReply;
   /** Issued once per pass through the steps. */
   credentials?: IssuedCredentials | undefined;
+  /** From PrepareCertificates. */
+  certificateKeys?: CertificateKeys;
+  /** Issued once per pass through the steps. */
+  certificates?: IssuedCertificates | undefined;
   /** Hex digest of the Configure payload. */
   configurationDigest?: string;
   /** Set if Configure took effect or may have. */

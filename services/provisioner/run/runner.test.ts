@@ -67,6 +67,7 @@ describe('a successful run', () => {
         inventory: harness.node.inventory,
         nodeSupportsFiles: false,
         nodeSupportsDirectories: false,
+        nodeSupportsCertificates: false,
       },
     ]);
     expect(harness.node.committed).toEqual([

@@ -123,7 +123,9 @@ async function perform(dependencies: RunnerDependencies, task: RunTask, parts: R
   const configurationDigest = run?.configurationDigest;
   const annotated = annotateIncomplete(outcome, incomplete);
   const credentialExpiresAt =
-    configurationDigest === undefined ? undefined : credentialExpiry(run?.credentials, run?.reply);
+    configurationDigest === undefined
+      ? undefined
+      : credentialExpiry(run?.credentials, run?.reply, run?.certificates);
   return {
     runId,
     outcome: annotated,
@@ -177,6 +179,7 @@ async function executeSteps(run: RunContext, runSpan: Span | undefined): Promise
   if (first.kind === 'ENDED') return first.outcome;
   // Credentials issued for the old keys are useless.
   run.credentials = undefined;
+  run.certificates = undefined;
   return (await executePass(run, runSpan)).outcome;
 }
 

@@ -10,7 +10,9 @@ import { generateKey } from './steps/generate-key.js';
 import { getInventory } from './steps/get-inventory.js';
 import { getJwt } from './steps/get-jwt.js';
 import { identify } from './steps/identify.js';
+import { issueCertificates } from './steps/issue-certificates.js';
 import { makeCredentials } from './steps/make-credentials.js';
+import { prepareCertificates } from './steps/prepare-certificates.js';
 import { restart } from './steps/restart.js';
 import { shutDown } from './steps/shut-down.js';
 import { updateRelease } from './steps/update-release.js';
@@ -35,6 +37,10 @@ function requestsUpgrade({ reply, settings }: RunContext): boolean {
   return settings.features.upgrades && reply?.upgrade !== undefined && reply.upgrade !== '';
 }
 
+function requestsCertificates({ reply }: RunContext): boolean {
+  return reply?.issueCertificate !== undefined;
+}
+
 /** Returns true if a server token must be signed or a key encrypted. */
 function needsCredentials({ reply, settings }: RunContext): boolean {
   return settings.features.ed25519 || reply?.key !== undefined;
@@ -51,6 +57,14 @@ export const sequence: readonly Step[] = [
   { name: 'SHUTDOWN', gate: (run) => run.reply?.shutdown ?? false, maxAttempts: 3, execute: shutDown },
   { name: 'CREDENTIALS', gate: needsCredentials, maxAttempts: 1, execute: makeCredentials },
   { name: 'UPDATE_RELEASE', gate: requestsUpgrade, maxAttempts: 3, execute: updateRelease, delivers: true },
+  { name: 'PREPARE_CERTIFICATES', gate: requestsCertificates, maxAttempts: 3, execute: prepareCertificates },
+  {
+    name: 'ISSUE_CERTIFICATES',
+    gate: requestsCertificates,
+    maxAttempts: 1,
+    execute: issueCertificates,
+    delivers: true,
+  },
   { name: 'CONFIGURE', gate: always, maxAttempts: 5, execute: configure, delivers: true },
   { name: 'RESTART', gate: always, maxAttempts: 3, execute: restart },
 ];

@@ -12,8 +12,10 @@ import { TokenVerifier } from '../../../shared/trust/token-verifier.js';
 import { TrustError } from '../../../shared/trust/trust-error.js';
 import type { VerificationKey } from '../../../shared/trust/verification-key.js';
 import { VerificationKeySource } from '../../../shared/trust/verification-key-source.js';
+import { type Certificates, openCertificates } from '../certificates/open.js';
+import { parseCertificates } from '../certificates/verify.js';
 import type { ProvisionerConfig } from '../config.js';
-import { createCertificateGuard } from '../enrolment/certificate-guard.js';
+import { createCertificateGuard, serviceHostsOf } from '../enrolment/certificate-guard.js';
 import { defaultDenyPatterns, parseDenyList } from '../enrolment/deny-list.js';
 import { isSameKeyText, SigningFiles } from '../enrolment/signing.js';
 import { TokenFile } from '../enrolment/token-file.js';
@@ -33,6 +35,8 @@ export interface Trust {
   readonly enrolment: Enrolment;
   /** The files for signing server tokens; undefined if features.ed25519 is off. */
   readonly signing: SigningFiles | undefined;
+  /** Returns the state of the authorities that sign certificates for nodes. */
+  readonly authorities?: Certificates['states'] | undefined;
   /** Returns the files in which a withdrawal may not have taken effect, because they are invalid. */
   readonly staleFiles: () => readonly StaleFile[];
   /** Stops watching the files. */
@@ -65,8 +69,22 @@ export async function openTrust(config: ProvisionerConfig, options: TrustOptions
     collectProblems(problems, openSigning(config, options)),
     collectProblems(problems, checkSecretFiles(config.webhooks, options.log)),
   ]);
+  const denyList = parseDenyList(config.cert_deny_list ?? defaultDenyPatterns);
+  const discoveryHosts = config.discovery.map((address) => parseHostPort(address).host);
+  const guard = tls && createCertificateGuard({ files: tls.files, roles: config.tls.roles, discoveryHosts });
+  const certificates = await collectProblems(
+    problems,
+    openCertificates(config.certificates, {
+      ...options,
+      denyList,
+      guard,
+      serviceHosts: () => serviceHostsOf(tls?.files.current.chainToRootPem, discoveryHosts),
+      trusted: () => parseCertificates(tls?.files.current.caPem ?? ''),
+    }),
+  );
   if (problems.length > 0) {
     tls?.files.close();
+    certificates?.close();
     revoked?.close();
     throw new ConfigError(source, problems);
   }
@@ -81,17 +99,13 @@ export async function openTrust(config: ProvisionerConfig, options: TrustOptions
     enrolment: {
       ...(tokens && { tokens }),
       ...(signing && { signing }),
-      denyList: parseDenyList(config.cert_deny_list ?? defaultDenyPatterns),
+      denyList,
+      issuer: certificates?.issuer,
       allowedNames: config.cert_allowed_names,
-      certificateGuard:
-        tls &&
-        createCertificateGuard({
-          files: tls.files,
-          roles: config.tls.roles,
-          discoveryHosts: config.discovery.map((address) => parseHostPort(address).host),
-        }),
+      certificateGuard: guard,
       serverJwtValidityMs: config.server_jwt_validity,
     },
+    authorities: certificates?.states,
     signing,
     staleFiles: () =>
       Object.entries({ token_file: tokenFile, revoked_tokens: revoked }).flatMap(([name, watched]) =>
@@ -101,6 +115,7 @@ export async function openTrust(config: ProvisionerConfig, options: TrustOptions
       tls?.files.close();
       revoked?.close();
       signing?.close();
+      certificates?.close();
       tokenFile?.close();
     },
   };
@@ -169,11 +184,13 @@ async function openSigning(
  * @param now Unix milliseconds
  */
 export function secondsToExpiry(
-  { tls, signing }: Pick<Trust, 'tls' | 'signing'>,
+  { tls, signing, authorities }: Pick<Trust, 'tls' | 'signing' | 'authorities'>,
   now: number,
 ): Partial<Record<CredentialName, number>> {
   const seconds = now / 1000;
+  const caExpiresAt = authorities?.()[0]?.expiresAt;
   return {
+    ...(caExpiresAt !== undefined && { node_ca: caExpiresAt / 1000 - seconds }),
     ...(tls && { tls: tls.files.current.expiresAt / 1000 - seconds }),
     ...(signing?.expiresAt !== undefined && { signing_token: signing.expiresAt - seconds }),
   };

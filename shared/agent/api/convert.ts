@@ -31,6 +31,7 @@ export function toConfiguration(request: ConfigureRequest): Configuration {
     opaPolicies: new Map(Object.entries(request.opaPolicies)),
     files: (request.files?.items ?? []).map((file) => ({ ...file, mode: file.mode })),
     directories: (request.directories?.items ?? []).map((each) => ({ ...each, mode: each.mode })),
+    tlsKey: request.tlsKey && { ...request.tlsKey, mode: request.tlsKey.mode },
   };
 }
 
@@ -54,6 +55,7 @@ export function fromAgentInfo(info: AgentInfo): IdentifyResponse {
       upgrades: info.upgradable,
       files: true,
       directories: true,
+      certificates: true,
     },
   };
 }

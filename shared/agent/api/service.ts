@@ -17,6 +17,7 @@ export const servedRpcs = [
   'GenerateEd25519Key',
   'GetInventory',
   'GenerateCsr',
+  'PrepareCertificates',
   'UpdateRelease',
   'Configure',
   'Restart',
@@ -66,6 +67,9 @@ export function createNodeAgentApi(dispatcher: Dispatcher, log: Logger): NodeAge
       const { csrPem, publicKeyPem, sslDirectory } = await agent.generateCsr(call, toSubject(request));
       return { csrPem, publicKeyPem, sslDir: sslDirectory };
     }),
+    prepareCertificates: serve('PrepareCertificates', (agent, call, request) =>
+      agent.prepareCertificates(call, request),
+    ),
     getInventory: serve('GetInventory', async (agent, call) => fromInventory(await agent.getInventory(call))),
     getRunStatus: serve('GetRunStatus', async (agent, call, request: { runId: string }) =>
       fromRunRecord(await agent.getRunStatus(call, request.runId)),

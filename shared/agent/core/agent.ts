@@ -23,6 +23,7 @@ import {
 import { Admission } from './admission.js';
 import type { AgentOptions } from './agent-options.js';
 import type { Call, StopRpc } from './call.js';
+import { CertificateKeys, type PublicKeys, type WantedKeys } from './certificate-keys.js';
 import type { Configuration } from './configuration.js';
 import { ConfigurationCommitter } from './configuration-committer.js';
 import type { Inventory } from './inventory.js';
@@ -47,6 +48,7 @@ export class Agent {
   readonly #mutations: MutationLock;
   readonly #committer: ConfigurationCommitter;
   readonly #upgrader: Upgrader;
+  readonly #certificateKeys: CertificateKeys;
   /** The version that this boot runs. */
   readonly #version: string;
   /** The key pair from the most recent GetJwt. */
@@ -64,7 +66,14 @@ export class Agent {
       }),
       ...options,
     });
-    this.#committer = new ConfigurationCommitter({ admission, mutations: this.#mutations, ...options });
+    const certificateKeys = new CertificateKeys(options);
+    this.#certificateKeys = certificateKeys;
+    this.#committer = new ConfigurationCommitter({
+      admission,
+      mutations: this.#mutations,
+      certificateKeys,
+      ...options,
+    });
     this.#upgrader = new Upgrader({
       admission,
       save: this.#mutations.save.bind(this.#mutations),
@@ -149,6 +158,15 @@ export class Agent {
       const obsoletePaths = [`${sslFolder}/${certificateName}`, csrFile, csrKeyFile];
       await store.replaceKeys(keys, obsoletePaths, this.#markKeyed(runId), guard);
       return { ...csr, sslDirectory: join(platform.configDirectory, sslFolder) };
+    });
+  }
+
+  /** Returns the keys to certify. @throws RefusedError, AgentStoppedError */
+  prepareCertificates(call: Call, wanted: WantedKeys): Promise<PublicKeys> {
+    return this.#mutations.run({ rpc: 'PrepareCertificates' }, call, async (runId, guard) => {
+      await this.#mutations.persistLockHolder();
+      guard();
+      return await this.#certificateKeys.prepare(runId, wanted, call.signal);
     });
   }
 

@@ -24,7 +24,7 @@ export function checkConfiguration(
   return [
     ...(settings.ok ? [] : settings.violations),
     ...(isEmpty ? [{ field: 'configuration_json', description: 'is empty' }] : []),
-    ...checkNodeFiles(configuration.files, configuration.directories),
+    ...checkNodeFiles(configuration.files.concat(configuration.tlsKey ?? []), configuration.directories),
     ...checkKey(configuration),
     ...checkCredentials(configuration),
     ...(ssl.ok ? [] : [{ field: 'ssl_dir', description: ssl.problem }]),

@@ -12,6 +12,7 @@ export type Rpc =
   | 'GenerateEd25519Key'
   | 'GetInventory'
   | 'GenerateCsr'
+  | 'PrepareCertificates'
   | 'UpdateRelease'
   | 'Configure'
   | 'Restart'
@@ -38,7 +39,7 @@ export type Arguments =
   | { readonly rpc: 'UpdateRelease'; readonly release: Release }
   | { readonly rpc: 'Configure'; readonly configuration: Configuration }
   | { readonly rpc: 'Restart'; readonly splayMs: number }
-  | { readonly rpc: 'GetJwt' | 'Shutdown' | 'Reprovision' };
+  | { readonly rpc: 'GetJwt' | 'PrepareCertificates' | 'Shutdown' | 'Reprovision' };
 
 /** The run that holds the site lock, which is the run whose call was admitted last. */
 export interface LockHolder {

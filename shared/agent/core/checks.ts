@@ -99,6 +99,7 @@ function checkMode(rpc: Rpc, caller: Caller, node: AdmissionContext): Refusal | 
       return { reason: 'NOT_PROVISIONING' };
     case 'GenerateEd25519Key':
     case 'GetInventory':
+    case 'PrepareCertificates':
     case 'GenerateCsr':
     case 'UpdateRelease':
     case 'Configure':
@@ -159,6 +160,7 @@ function findViolations(call: Arguments, { platform }: RequestContext): Violatio
       return checkConfiguration(call.configuration, platform);
     case 'Restart':
       return checkSplay(call.splayMs);
+    case 'PrepareCertificates':
     case 'GetJwt':
     case 'Shutdown':
     case 'Reprovision':

@@ -13,6 +13,7 @@ import { enablesProvisioning } from '../state/settings.js';
 import type { Admission } from './admission.js';
 import type { AgentOptions } from './agent-options.js';
 import { readSettings } from './arguments.js';
+import type { CertificateKeys } from './certificate-keys.js';
 import { type Configuration, filesOf, type ValidatedConfiguration } from './configuration.js';
 import { matchNodeKeys } from './key-match.js';
 import type { CommitGuard, MutationLock } from './mutation-lock.js';
@@ -25,6 +26,7 @@ export interface CommitterOptions
   > {
   readonly admission: Admission;
   readonly mutations: MutationLock;
+  readonly certificateKeys: CertificateKeys;
 }
 
 const noKeys: OwnKeys = { seed: undefined, csrKeyPem: undefined };
@@ -57,7 +59,8 @@ export class ConfigurationCommitter {
   ): Promise<void> {
     const { store, platform, admission, mutations, clock, provisioningByDefault, onCommitted } =
       this.#options;
-    const { digest } = configuration;
+    const { digest, tlsKey } = configuration;
+    const keyFile = tlsKey && this.#options.certificateKeys.resolve(tlsKey);
     const validated = await this.#checkAgainstKeys(configuration, ecdhKeyPair);
     if (isAlreadyCommitted(store.state, digest)) {
       await mutations.save((state) => adoptConfiguration(state, runId, clock.now()), guard);
@@ -66,7 +69,7 @@ export class ConfigurationCommitter {
     const { files, directories } = await platform.planFiles({
       sslFolder: validated.sslFolder,
       standardFiles: filesOf(configuration, validated),
-      helperFiles: configuration.files,
+      helperFiles: configuration.files.concat(keyFile ?? []),
       helperDirectories: configuration.directories,
       readOwnKeys: () => store.readOwnKeys(),
     });

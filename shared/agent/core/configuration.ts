@@ -26,6 +26,8 @@ export interface Configuration {
   readonly files: readonly NodeFile[];
   /** The `directories` of the helper's reply. */
   readonly directories: readonly NodeDirectory[];
+  /** Where to install the node's TLS key. The content is its public key. */
+  readonly tlsKey?: NodeFile | undefined;
 }
 
 /** The values that validation derives from a configuration. */

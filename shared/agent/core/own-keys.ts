@@ -1,4 +1,4 @@
-// Generates a node's own keys: an ed25519 key, and an RSA key with a certificate signing request.
+// Generates a node's own keys: an ed25519 key, and an RSA or ECDSA key with a certificate signing request.
 
 import {
   createPublicKey,
@@ -43,18 +43,29 @@ export interface CsrWithKey {
   /** PKCS#10, signed with SHA-256. */
   readonly csrPem: string;
   readonly publicKeyPem: string;
-  /** RSA, 2048 bits, PKCS#1. */
+  /** RSA-2048 in PKCS#1, or ECDSA P-256 in PKCS#8. */
   readonly privateKeyPem: string;
 }
 
 /** @param signal aborted when the caller no longer needs the result */
-export type NewCsr = (subject: CsrSubject, signal: AbortSignal) => Promise<CsrWithKey>;
+export type NewCsr = (subject: CsrSubject, signal: AbortSignal, type?: 'rsa' | 'ec') => Promise<CsrWithKey>;
 
-const algorithm = { name: 'RSASSA-PKCS1-v1_5', hash: 'SHA-256' };
+const algorithms = {
+  rsa: { name: 'RSASSA-PKCS1-v1_5', hash: 'SHA-256' },
+  ec: { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' },
+};
 
-/** Generates the key on the thread pool. This takes 100 ms or more, but does not block the event loop. */
-export async function newCsr(subject: CsrSubject): Promise<CsrWithKey> {
-  const { privateKey } = await promisify(generateKeyPair)('rsa', { modulusLength: 2048 });
+/** Generates the key on the thread pool. RSA takes 100 ms or more, but does not block the event loop. */
+export async function newCsr(
+  subject: CsrSubject,
+  _signal?: AbortSignal,
+  type: 'rsa' | 'ec' = 'rsa',
+): Promise<CsrWithKey> {
+  const algorithm = algorithms[type];
+  const generate = promisify(generateKeyPair);
+  const { privateKey } = await (type === 'rsa'
+    ? generate(type, { modulusLength: 2048 })
+    : generate(type, { namedCurve: 'P-256' }));
   const publicKey = createPublicKey(privateKey);
   const request = await Pkcs10CertificateRequestGenerator.create({
     name: toDistinguishedName(subject),
@@ -79,7 +90,7 @@ export async function newCsr(subject: CsrSubject): Promise<CsrWithKey> {
   return {
     csrPem: `${request.toString('pem').trimEnd()}\n`,
     publicKeyPem: publicKey.export({ format: 'pem', type: 'spki' }).toString(),
-    privateKeyPem: privateKey.export({ format: 'pem', type: 'pkcs1' }).toString(),
+    privateKeyPem: privateKey.export({ format: 'pem', type: type === 'rsa' ? 'pkcs1' : 'pkcs8' }).toString(),
   };
 }
 

@@ -14,6 +14,9 @@ export interface Platform {
   /** Returns the facts of the machine. Omits a fact that cannot be read, and never rejects. */
   readFacts(): Promise<Facts>;
 
+  /** Returns the public SSH host key in a directory. @throws RefusedError if there is none */
+  readSshHostKey(directory: string): Promise<string>;
+
   /** Maps the ssl_dir of a Configure request to a folder. An empty ssl_dir selects the default. */
   resolveSslDir(sslDir: string): SslFolder;
 

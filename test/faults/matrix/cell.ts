@@ -4,7 +4,14 @@ import type { RecordedRun } from '../simulation/event-history.js';
 import type { Fault, FaultPoint } from '../simulation/faults.js';
 import type { SimulatedNode } from '../simulation/node.js';
 import { Simulation, type SimulationOptions } from '../simulation/simulation.js';
-import { type Cell, cellName, type FaultName, type FaultStep, type FirstOutcome } from '../table.js';
+import {
+  type Cell,
+  cellName,
+  type FaultName,
+  type FaultStep,
+  type FirstOutcome,
+  localStepMeanings,
+} from '../table.js';
 
 /** The variants of a fault, which all have the same expected result. */
 export type Variant = 'DEFAULT' | 'POWER_CUT' | 'TIMEOUT';
@@ -24,6 +31,8 @@ const faultPoints: Readonly<Record<FaultStep, FaultPoint>> = {
   HELPER: 'Helper',
   CREDENTIALS: 'Signing',
   UPDATE_RELEASE: 'UpdateRelease',
+  PREPARE_CERTIFICATES: 'PrepareCertificates',
+  ISSUE_CERTIFICATES: 'Signer',
   CONFIGURE: 'Configure',
   RESTART: 'Restart',
   SHUTDOWN: 'Shutdown',
@@ -42,6 +51,9 @@ function optionsFor(step: FaultStep): SimulationOptions {
           configuration: { identity, 'plugin.choria.server.provision': 'false' },
         }),
       };
+    case 'PREPARE_CERTIFICATES':
+    case 'ISSUE_CERTIFICATES':
+      return { decide: () => ({ issue_certificate: { tls: { directory: '/etc/tls' }, ssh: true } }) };
     case 'SHUTDOWN':
       return { decide: () => ({ shutdown: true, msg: 'decommissioned' }) };
     default:
@@ -51,7 +63,7 @@ function optionsFor(step: FaultStep): SimulationOptions {
 
 export function variantsOf(step: FaultStep, fault: FaultName): readonly Variant[] {
   if (fault === 'node crash') return ['DEFAULT', 'POWER_CUT'];
-  const isCall = step !== 'HELPER' && step !== 'CREDENTIALS';
+  const isCall = !(step in localStepMeanings);
   return fault === 'lost reply' && isCall ? ['DEFAULT', 'TIMEOUT'] : ['DEFAULT'];
 }
 
@@ -97,7 +109,7 @@ function plan(
     return;
   }
   const point = faultPoints[step];
-  const identity = point === 'Signing' ? '*' : node.identity;
+  const identity = point === 'Signing' || point === 'Signer' ? '*' : node.identity;
   simulation.faults.at(identity, point, 1, toFault(simulation, node, fault, variant));
 }
 

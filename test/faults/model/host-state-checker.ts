@@ -11,6 +11,7 @@ const allowedNextStates: Readonly<Record<OutcomeKind, readonly NextState[]>> = {
   UPGRADED: ['RELEASED'],
   SHUT_DOWN: ['HELD'],
   DEFERRED: ['RELEASED', 'BACKING_OFF'],
+  REFUSED: ['BACKING_OFF'],
   UPGRADE_FAILED: ['HELD', 'BACKING_OFF', 'RELEASED'],
   FAILED: ['RELEASED', 'BACKING_OFF'],
   SKIPPED_STALE: ['RELEASED'],

@@ -141,7 +141,10 @@ export function intervalFor({ fault }: Variant): string {
 
 /** Returns the steps that the variant applies to. */
 export function stepsOf({ local }: Variant): readonly FaultStep[] {
-  return steps.filter((step) => local !== undefined || (step !== 'HELPER' && step !== 'CREDENTIALS'));
+  // The certificate steps run only in the simulation.
+  return steps
+    .filter((step) => !step.endsWith('_CERTIFICATES'))
+    .filter((step) => local !== undefined || (step !== 'HELPER' && step !== 'CREDENTIALS'));
 }
 
 /** Returns the expected result of the variant at the step. */

@@ -2,8 +2,8 @@
 
 import type { NodeRpc } from '../../../services/provisioner/node-client/node-client.js';
 
-/** A place for fault injection: a node RPC, a node's report, the helper process or the signing files. */
-export type FaultPoint = NodeRpc | 'Report' | 'Helper' | 'Signing';
+/** A place for fault injection: a node RPC, a node's report, the helper process, the signing files or the certificate signer. */
+export type FaultPoint = NodeRpc | 'Report' | 'Helper' | 'Signing' | 'Signer';
 
 export type Fault =
   /** The connection breaks before the request arrives. */

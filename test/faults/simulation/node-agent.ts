@@ -2,6 +2,7 @@
 
 import type { Caller, CallLimits, NodeAgent } from '../../../services/provisioner/model/node-agent.js';
 import {
+  toCertificateKeys,
   toConfigureRequest,
   toDigest,
   toInventory,
@@ -64,6 +65,10 @@ export function createNodeAgent(transport: Transport): NodeAgent {
         const { csrPem, publicKeyPem, sslDirectory } = await agent.generateCsr(call, subject);
         return toNodeCsr({ csrPem, publicKeyPem, sslDir: sslDirectory });
       }),
+    prepareCertificates: (caller, wanted, limits) =>
+      transport('PrepareCertificates', caller, limits, async (agent, call) =>
+        toCertificateKeys(await agent.prepareCertificates(call, wanted)),
+      ),
     updateRelease: (caller, release, limits) =>
       transport('UpdateRelease', caller, limits, (agent, call) => agent.updateRelease(call, release)),
     configure: (caller, configuration, limits) => {

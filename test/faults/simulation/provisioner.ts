@@ -21,6 +21,7 @@ import type { SimulatedDiscovery } from './discovery.js';
 import { connectDiscovery } from './discovery-connection.js';
 import type { Faults } from './faults.js';
 import { simulatedHelper } from './helper.js';
+import { simulatedIssuer } from './issuer.js';
 import type { Network } from './network.js';
 import { ProcessInstance, type RealWork } from './process-instance.js';
 import { simulatedSigning } from './signing.js';
@@ -80,6 +81,7 @@ export class SimulatedProvisioner {
         tokens: { verify: (token, now) => proc.during(() => work.track(verifier.verify(token, now))) },
         denyList: parseDenyList(defaultDenyPatterns),
         signing: simulatedSigning({ clock, proc, work, faults, issuer: site.issuer }),
+        issuer: simulatedIssuer({ clock, proc, work, faults }),
         serverJwtValidityMs: config.server_jwt_validity,
       },
       signing: undefined,

@@ -91,6 +91,7 @@ async function evaluate(vector: Vector, context: Context): Promise<Expected> {
       return { outcome: 'defer', msg: reply.msg };
     case 'SHUT_DOWN':
       return { outcome: 'shutdown', msg: decision.message };
+    case 'REFUSED':
     case 'FAILED':
     case 'UPGRADE_FAILED':
       return { outcome: 'failed', reason: decision.reason };

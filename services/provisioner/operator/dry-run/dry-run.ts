@@ -33,6 +33,7 @@ export interface DryRunOptions {
   readonly upgradesOptional: boolean;
   readonly serverJwtValidityMs: number;
   readonly certificateGuard?: DecisionContext['certificateGuard'];
+  readonly issuer?: DecisionContext['issuer'];
   /** Undefined if the site does not issue server tokens. */
   readonly signing: SigningSource | undefined;
   readonly clock: Clock;
@@ -79,6 +80,7 @@ interface ResolvedInput {
   /** Known only if the input comes from a host's last run. */
   readonly nodeSupportsFiles?: boolean | undefined;
   readonly nodeSupportsDirectories?: boolean | undefined;
+  readonly nodeSupportsCertificates?: boolean | undefined;
 }
 
 async function dryRunOn(
@@ -142,6 +144,7 @@ function inputOf(inputs: DryRunOptions['inputs'], identity: Identity): ResolvedI
       inputJson: encodeInput(last),
       nodeSupportsFiles: last.nodeSupportsFiles,
       nodeSupportsDirectories: last.nodeSupportsDirectories,
+      nodeSupportsCertificates: last.nodeSupportsCertificates,
     };
   const message = `no recent helper input is cached for ${identity}; pass one with slipway helper test --input FILE`;
   throw new ControlError('NOT_NOW', 'NOTHING_FETCHED', message);

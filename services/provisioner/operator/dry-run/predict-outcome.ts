@@ -4,14 +4,14 @@
 import { formatDuration } from '../../../../shared/config/durations.js';
 import type { ServerTokenClaims } from '../../../../shared/trust/server-token.js';
 import type { HelperReply } from '../../model/helper.js';
-import type { FailureReason, OutcomeKind, UpgradeFailureReason } from '../../model/outcome.js';
+import type { FailureReason, OutcomeKind, RefusalReason, UpgradeFailureReason } from '../../model/outcome.js';
 import { type DecisionContext, decide } from '../../run/decision.js';
 import { type AgentContext, refusedByAgents } from './refused-by-agents.js';
 
 export interface PredictedOutcome {
   readonly outcome: OutcomeKind;
-  /** Empty unless the outcome is FAILED or UPGRADE_FAILED. */
-  readonly reason: FailureReason | UpgradeFailureReason | '';
+  /** Empty unless the outcome is FAILED, UPGRADE_FAILED or REFUSED. */
+  readonly reason: FailureReason | UpgradeFailureReason | RefusalReason | '';
   /** Human-readable. */
   readonly message: string;
   /** Undefined if no server token would be issued. */
@@ -65,18 +65,22 @@ export function predictOutcome(
         upgradeRefused,
       };
     }
+    case 'REFUSED':
     case 'FAILED':
     case 'UPGRADE_FAILED':
       return { outcome: decision.kind, reason: decision.reason, message: decision.message };
   }
 }
 
-function configured({ configuration, files, msg }: HelperReply): string {
+function configured({ configuration, files, msg, issueCertificate }: HelperReply): string {
+  const { tls, ssh } = issueCertificate ?? {};
   const parts = [
     ...(configuration.size === 0
       ? []
       : [configuration.size === 1 ? '1 setting' : `${configuration.size} settings`]),
     ...(files.length === 0 ? [] : [files.length === 1 ? '1 file' : `${files.length} files`]),
+    ...(tls ? [`a TLS certificate for ${tls.names?.join(', ') ?? 'its identity'} in ${tls.directory}`] : []),
+    ...(ssh ? [`an SSH host certificate in ${ssh.directory}`] : []),
   ];
   return `the node would be configured with ${parts.join(' and ')} and restarted${msg === '' ? '' : `: ${msg}`}`;
 }

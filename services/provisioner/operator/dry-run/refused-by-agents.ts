@@ -6,6 +6,7 @@ import { checkConfiguration } from '../../../../shared/agent/core/arguments.js';
 import { matchesPrivateKey, readCertificate } from '../../../../shared/agent/state/keys.js';
 import { enablesProvisioning, provisionKey } from '../../../../shared/agent/state/settings.js';
 import { clip } from '../../../../shared/text.js';
+import { plannedFiles } from '../../model/certificate-files.js';
 import type { HelperReply } from '../../model/helper.js';
 import { configurationFrom, type EncryptedKey } from '../../run/configuration.js';
 
@@ -53,6 +54,7 @@ export function refusedByAgents(
   const credentials = { serverJwt: '', key };
   const request = configurationFrom({
     reply,
+    certificates: { files: plannedFiles(reply.issueCertificate), tlsKey: undefined },
     credentials,
     csrSslDir: node.hasCsr ? 'ssl' : '',
     keyDirectory: '',
@@ -64,7 +66,7 @@ export function refusedByAgents(
         `${replyKeys[field] ?? field}: ${clip(description, maxProblemBytes)}; agents reject this`,
     );
   const mismatched = certificateProblems(reply, node);
-  const enabled = provisioningProblems(reply, node);
+  const enabled = provisioningProblems({ ...reply, files: request.files }, node);
   const problems = [...invalid, ...mismatched, ...enabled];
   if (problems.length === 0) return undefined;
   const reason =

@@ -12,6 +12,8 @@ const maxWarnings = 50;
 const replyKeys = [
   'identity',
   'defer',
+  'refuse',
+  'issue_certificate',
   'shutdown',
   'msg',
   'key',
@@ -31,6 +33,9 @@ const replyKeys = [
 /** The known keys of each fixed-key object in the reply, by path. */
 const fixedObjects: ReadonlyMap<string, readonly string[]> = new Map([
   ['', replyKeys],
+  ['issue_certificate', ['tls', 'ssh']],
+  ['issue_certificate.tls', ['directory', 'names', 'lifetime', 'owner', 'group']],
+  ['issue_certificate.ssh', ['directory', 'lifetime']],
   ['server_claims', ['ou', 'exp', 'collectives', 'pub_subjects', 'permissions']],
   ['server_claims.permissions', ['submission', 'streams', 'governor', 'service_host']],
 ]);
@@ -64,7 +69,10 @@ function keyWarnings(path: string, shown: string, members: readonly JsonMember[]
     const shownKey = pathOf(shown, key);
     if (!known.includes(name)) return [`${shownKey}: is unknown and is ignored${suggestion(key, known)}`];
     const warnings: string[] = [];
-    const months = name === 'retry_after' && value.type === 'string' ? monthWarning(value.value) : undefined;
+    const months =
+      (name === 'retry_after' || name === 'lifetime') && value.type === 'string'
+        ? monthWarning(value.value)
+        : undefined;
     if (months !== undefined) warnings.push(`${shownKey}: ${months}`);
     if (key !== name) warnings.push(`${shownKey}: is read as ${name}`);
     if (seen.has(name)) warnings.push(`${shownKey}: is given more than once; the last value is used`);
@@ -77,10 +85,12 @@ function keyWarnings(path: string, shown: string, members: readonly JsonMember[]
 }
 
 function ineffectiveKeyWarnings(reply: HelperReply, features: RunFeatures): string[] {
-  const { defer, shutdown, msg, retryAfterMs, upgrade, serverClaims } = reply;
-  const warnings: string[] = [];
+  const { refuse, defer, shutdown, msg, retryAfterMs, upgrade, serverClaims } = reply;
+  const warnings = (reply.ignored ?? []).map((problem) => `${problem}; the key is ignored`);
+  if (refuse && (defer || shutdown)) warnings.push('refuse: takes precedence over defer and shutdown');
+  if (refuse && msg === '') warnings.push('msg: gives no reason for the refusal');
   if (defer && shutdown) warnings.push('shutdown: is ignored because defer takes precedence');
-  if (!defer && retryAfterMs !== undefined) warnings.push('retry_after: is ignored without defer');
+  if (!defer && !refuse && retryAfterMs !== undefined) warnings.push('retry_after: is ignored without defer');
   if (!defer && shutdown && msg === '') warnings.push('msg: gives no reason for the shutdown');
   if (upgrade !== '' && !features.upgrades) {
     warnings.push('upgrade: is ignored because features.upgrades is off');

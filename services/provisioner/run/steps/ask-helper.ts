@@ -1,9 +1,10 @@
 // HELPER step: calls the site's helper, which decides the node's configuration.
 
 import { HelperError, type HelperInput, type HelperReply } from '../../model/helper.js';
-import { deferralOf } from '../decision.js';
+import { deferralOf, refusalOf } from '../decision.js';
 import { cancelledByBreaker } from '../helper-breaker.js';
 import { failStep, type RunContext, required, type StepResult } from '../run-context.js';
+import { usesNodeKey } from './enrol.js';
 
 export async function askHelper(run: RunContext): Promise<StepResult> {
   const { cancellation, clock, progress, breaker } = run;
@@ -42,6 +43,11 @@ export async function askHelper(run: RunContext): Promise<StepResult> {
   }
   cancellation.markHelperDone();
   breaker.answered();
+  for (const problem of run.reply.ignored ?? []) {
+    const fields = { event: 'helper_key_ignored', identity: run.task.node.identity, run_id: runId };
+    run.log.warn(fields, `ignoring a key of the helper's reply: ${problem}`);
+  }
+  if (run.reply.refuse && usesNodeKey(run)) await run.bindings?.withdraw(required(run.node, 'the node'));
   return decided(run.reply);
 }
 
@@ -56,11 +62,13 @@ function inputOf({ task, node, csr, key, inventory, token, bindings }: RunContex
     previous: task.previous,
     nodeSupportsFiles: required(node, 'the node').features.files,
     nodeSupportsDirectories: node?.features.directories === true,
+    nodeSupportsCertificates: node?.features.certificates === true,
   };
 }
 
-/** `defer` takes precedence over `shutdown`. */
+/** `refuse` takes precedence over `defer`, and both over `shutdown`. */
 function decided(reply: HelperReply): StepResult {
+  if (reply.refuse) return { kind: 'COMPLETED', tries: 1, outcome: refusalOf(reply) };
   const deferral = deferralOf(reply);
   if (deferral === undefined) return { kind: 'COMPLETED', tries: 1 };
   return { kind: 'COMPLETED', tries: 1, outcome: { kind: 'DEFERRED', by: 'HELPER', ...deferral } };

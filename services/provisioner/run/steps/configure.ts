@@ -21,6 +21,7 @@ export async function configure(run: RunContext, maxAttempts: number): Promise<S
   const configuration = configurationFrom({
     reply,
     credentials: run.credentials,
+    certificates: run.certificates,
     csrSslDir: run.csr?.sslDir ?? '',
     keyDirectory: run.key?.directory ?? '',
   });

@@ -301,6 +301,7 @@ const outcomes: Readonly<Record<OutcomeKind, true>> = {
   UPGRADE_FAILED: true,
   SHUT_DOWN: true,
   DEFERRED: true,
+  REFUSED: true,
   FAILED: true,
   SKIPPED_STALE: true,
   SUPERSEDED: true,

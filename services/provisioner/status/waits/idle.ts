@@ -86,7 +86,8 @@ function describeBackoff(
       "Check plugin.choria.server.provision in its configuration, and check the node's log and disk";
     return joinSentences(situation, summary, next, formatAdvice(loopAdvice));
   }
-  const isStreak = failuresInRow > 1 && run !== undefined && !isHelperDeferral(run);
+  const isStreak =
+    failuresInRow > 1 && run !== undefined && run.outcome !== 'REFUSED' && !isHelperDeferral(run);
   return joinSentences(
     isStreak ? `${failuresInRow} runs in a row have failed` : '',
     summary,

@@ -56,21 +56,11 @@ const byOutcome: Readonly<Record<OutcomeKind, (run: RecordedRun) => RunDescripti
     summary: `The helper requested a shutdown${colon(message)}`,
     advice: "Nothing, unless you need the node again. Then change the helper's reply and start the node",
   }),
-  DEFERRED: (run) =>
-    run.lastStep === 'ENROL'
-      ? {
-          summary: `The node is not enrolled yet${colon(run.message)}`,
-          advice: 'Run slipway identity pending, and slipway status',
-        }
-      : deferredByHelper(run)
-        ? {
-            summary: `The helper deferred the run${colon(run.message)}`,
-            advice: 'Check why the helper defers this node. To ask it again now, run slipway provision',
-          }
-        : {
-            summary: `The node deferred the run${colon(run.message)}`,
-            advice: "If this persists, check the agent's log",
-          },
+  DEFERRED: deferred,
+  REFUSED: ({ reason, message }) => ({
+    summary: `The node was refused: ${reason}${colon(message)}`,
+    advice: adviceFor(reason),
+  }),
   FAILED: failed,
   UPGRADE_FAILED: failed,
   SKIPPED_STALE: () => ({
@@ -87,6 +77,27 @@ const byOutcome: Readonly<Record<OutcomeKind, (run: RecordedRun) => RunDescripti
   }),
 };
 
+function deferred(run: RecordedRun): RunDescription {
+  const why = colon(run.message);
+  if (run.lastStep === 'ENROL')
+    return {
+      summary: `The node is not enrolled yet${why}`,
+      advice: 'Run slipway identity pending, and slipway status',
+    };
+  if (run.lastStep === 'ISSUE_CERTIFICATES') {
+    return {
+      summary: `The run was deferred because the certificate signer is unavailable${why}`,
+      advice: 'Fix the signer. This does not count as a failure of the node, and no restart is needed',
+    };
+  }
+  return deferredByHelper(run)
+    ? {
+        summary: `The helper deferred the run${why}`,
+        advice: 'Check why the helper defers this node. To ask it again now, run slipway provision',
+      }
+    : { summary: `The node deferred the run${why}`, advice: "If this persists, check the agent's log" };
+}
+
 function failed({ outcome, lastStep, reason, message }: RecordedRun): RunDescription {
   const verb = outcome === 'UPGRADE_FAILED' ? 'failed to upgrade the node' : 'failed';
   const where = lastStep === undefined ? '' : ` at ${lastStep}`;
@@ -96,7 +107,7 @@ function failed({ outcome, lastStep, reason, message }: RecordedRun): RunDescrip
   };
 }
 
-/** The helper can only defer in the HELPER step. A deferral in any other step comes from the node. */
+/** The helper can only defer in the HELPER step. */
 export function deferredByHelper({ lastStep }: RecordedRun): boolean {
   return lastStep === 'HELPER';
 }

@@ -1,8 +1,8 @@
 // Defines the advice for each failure reason. Run "npm run docs" after a change, to update the manual.
 
-import type { FailureReason, UpgradeFailureReason } from '../../model/outcome.js';
+import type { FailureReason, RefusalReason, UpgradeFailureReason } from '../../model/outcome.js';
 
-export type Reason = FailureReason | UpgradeFailureReason;
+export type Reason = FailureReason | UpgradeFailureReason | RefusalReason;
 
 export const adviceByReason: Readonly<Record<Reason, string>> = {
   UNREACHABLE:
@@ -41,17 +41,20 @@ export const adviceByReason: Readonly<Record<Reason, string>> = {
   CSR_DENIED:
     'Nothing, if cert_deny_list and cert_allowed_names are correct: no certificate is issued for that name',
   CERTIFICATE_DENIED:
-    "Investigate why the node has that name. If it is legitimate, narrow tls.roles, or sign nodes' certificates with a CA that is not in tls.ca",
+    "Investigate why the node has that name. If it is legitimate, narrow tls.roles or cert_deny_list, request other names, or sign nodes' certificates with a CA that is not in tls.ca",
   KEY_INVALID:
     "Convert the key (openssl rsa -traditional), enable features.jwt, or omit key from the helper's reply",
   SERVER_CLAIMS_EXPIRED:
     "Fix exp in the helper's reply: a number below 1000000000 means seconds from now, and a larger one means Unix seconds",
-  SIGNING_FAILED: 'Check jwt_signing_key and jwt_signing_token',
+  SIGNING_FAILED:
+    "Check jwt_signing_key and jwt_signing_token. For a certificate, check the certificates settings and Vault's role",
   EMPTY_CONFIGURATION: 'Make the helper return a configuration, or defer to skip the node',
   FENCE_AHEAD:
     'Correct the clocks, then run slipway provision --force. Otherwise, the node rejects runs until the time of the fence has passed',
   PROVISIONING_ENABLED: 'Make the helper set "plugin.choria.server.provision": "false"',
   RESTARTED_UNCONFIGURED: "Check the node's log and disk: its configuration is being discarded",
+  NODE_REFUSED:
+    'If the node is yours, change the profiles or the helper, then run slipway provision to ask again at once. Otherwise, investigate the machine at that address',
   UPGRADE_REFUSED:
     "Set upgrades_repository, omit upgrade from the helper's reply for such nodes, or set upgrades_optional",
   UPGRADE_RPC_FAILED:

@@ -38,6 +38,14 @@ export function runWaits(progress: RunProgress, context: WaitContext): Wait[] {
       // The helper is retried once if the process that spawned it dies, so the step can outlast the timeout.
       return [{ cause: 'HELPER', until: end > context.now ? end : undefined, message }];
     }
+    case 'SIGNER':
+      return [
+        {
+          cause: 'CREDENTIALS',
+          until: undefined,
+          message: `The certificate signer has been working for ${waited}`,
+        },
+      ];
     case 'CREDENTIALS': {
       const situation = `Signing server tokens has been failing for ${waited}: ${wait.why}`;
       const consequence = 'Runs continue as soon as the file is valid, without a provisioner restart';

@@ -11,6 +11,7 @@ import type {
   RecordCount,
 } from '../node-record-store.js';
 import type { Database, Queryable } from './database.js';
+import { parseStored, stateColumn, toStored } from './record-format.js';
 
 /** Keeps each statement far below the timeout, whatever the size of the fleet. */
 export const perStatement = { records: 2_000, partitions: 16 } as const;
@@ -39,7 +40,7 @@ export class PostgresRecordStore implements NodeRecordStore {
         [group],
       );
       for (const { partition, json } of rows) {
-        if (partition === null) records.push(JSON.parse(json) as NodeRecord);
+        if (partition === null) records.push(parseStored(json));
         else positions.set(partition, JSON.parse(json) as LogPosition);
       }
     }
@@ -59,14 +60,14 @@ export class PostgresRecordStore implements NodeRecordStore {
        where identity > $1 and ${condition} order by identity limit $2`,
       values,
     );
-    return rows.map(({ record }) => JSON.parse(record) as NodeRecord);
+    return rows.map(({ record }) => parseStored(record));
   }
 
   count(filter: NodeFilter): Promise<RecordCount[]> {
     const { condition, values } = toSql(filter, []);
     return this.#database.query<RecordCount>(
-      `select state, reason, count(*) from ${this.#database.schema}.node_records
-       where ${condition} group by state, reason`,
+      `select ${stateColumn} as state, reason, count(*) from ${this.#database.schema}.node_records
+       where ${condition} group by 1, 2`,
       values,
     );
   }
@@ -95,7 +96,7 @@ export async function writeRecords(database: Queryable, instance: string, batch:
     const condition = `identity = any($2) and ${notOwnedByOthers(schema)}`;
     await database.query(`delete from ${schema}.node_records where ${condition}`, [instance, deleted]);
   }
-  const groups = records.length === 0 ? [[]] : chunks(records, perStatement.records);
+  const groups = records.length === 0 ? [[]] : chunks(records.map(toStored), perStatement.records);
   for (const group of groups) {
     await database.query(
       `with written as (
@@ -148,7 +149,7 @@ function toSql(filter: NodeFilter, leading: readonly unknown[]): { condition: st
     .replaceAll('*', '%')
     .replaceAll('?', '_');
   const terms = [
-    ['state = any($)', states],
+    [`${stateColumn} = any($)`, states],
     ['reason = any($)', reasons?.filter(storable)],
     ['identity = any($)', identities?.filter(storable)],
     ['identity like $', pattern],

@@ -167,7 +167,11 @@ export interface Features {
     | boolean
     | undefined;
   /** True if the agent applies ConfigureRequest.directories. The provisioner sends none otherwise. */
-  directories?: boolean | undefined;
+  directories?:
+    | boolean
+    | undefined;
+  /** True if the agent implements PrepareCertificates and ConfigureRequest.tls_key. Requires `files`. */
+  certificates?: boolean | undefined;
 }
 
 /** The request for GetJwt. */
@@ -256,6 +260,31 @@ export interface GenerateCsrResponse {
   sslDir: string;
 }
 
+/** The keys that the provisioner needs. */
+export interface PrepareCertificatesRequest {
+  /** True if the node is to generate a TLS key. */
+  tls: boolean;
+  /**
+   * The directory of the SSH host keys, absolute or relative to the agent's configuration directory. Empty if no
+   * host key is needed.
+   */
+  sshDirectory: string;
+}
+
+/** The public keys to certify. A key that was not requested is empty. */
+export interface PrepareCertificatesResponse {
+  /**
+   * A PKCS#10 request in PEM format for the new ECDSA P-256 key. Its only name is the common name, which is the
+   * node's identity.
+   */
+  csrPem: string;
+  /**
+   * The type and base64 key from the first of ssh_host_ed25519_key.pub, ssh_host_ecdsa_key.pub and
+   * ssh_host_rsa_key.pub that exists, separated by a space.
+   */
+  sshHostKey: string;
+}
+
 /** The release to install. */
 export interface UpdateReleaseRequest {
   /** The location of the release repository, from the provisioner's upgrades_repository setting. */
@@ -283,6 +312,9 @@ export interface UpdateReleaseResponse {
  *
  * If `directories` has at least one item, `files` is hashed even if it is empty, and `directories` follows in
  * the same form, without content.
+ *
+ * If `tls_key` is set, `files` and `directories` are hashed even if they are empty, and `tls_key` follows like a
+ * list of one file.
  */
 export interface ConfigureRequest {
   /**
@@ -316,7 +348,15 @@ export interface ConfigureRequest {
     | FileList
     | undefined;
   /** Directories to set up in the same commit. Sent only to agents that announce Features.directories. */
-  directories?: DirectoryList | undefined;
+  directories?:
+    | DirectoryList
+    | undefined;
+  /**
+   * Where to install the private key from PrepareCertificates, in the same commit. The content is the public key
+   * (SPKI in PEM format, with 64 characters per line), and the agent writes the private key instead. If it is
+   * not the agent's latest key, the call fails with KEY_CHANGED. The certificates are in `files`.
+   */
+  tlsKey?: File | undefined;
 }
 
 export interface ConfigureRequest_ActionPoliciesEntry {
@@ -689,7 +729,15 @@ export const NodeKeyProof: MessageFns<NodeKeyProof> = {
 };
 
 function createBaseFeatures(): Features {
-  return { jwt: false, ed25519: false, pki: false, upgrades: false, files: undefined, directories: undefined };
+  return {
+    jwt: false,
+    ed25519: false,
+    pki: false,
+    upgrades: false,
+    files: undefined,
+    directories: undefined,
+    certificates: undefined,
+  };
 }
 
 export const Features: MessageFns<Features> = {
@@ -711,6 +759,9 @@ export const Features: MessageFns<Features> = {
     }
     if (message.directories !== undefined) {
       writer.uint32(48).bool(message.directories);
+    }
+    if (message.certificates !== undefined) {
+      writer.uint32(56).bool(message.certificates);
     }
     return writer;
   },
@@ -776,6 +827,14 @@ export const Features: MessageFns<Features> = {
             message.directories = reader.bool();
             continue;
           }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.certificates = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -799,6 +858,7 @@ export const Features: MessageFns<Features> = {
     message.upgrades = object.upgrades ?? false;
     message.files = object.files ?? undefined;
     message.directories = object.directories ?? undefined;
+    message.certificates = object.certificates ?? undefined;
     return message;
   },
 };
@@ -1445,6 +1505,140 @@ export const GenerateCsrResponse: MessageFns<GenerateCsrResponse> = {
   },
 };
 
+function createBasePrepareCertificatesRequest(): PrepareCertificatesRequest {
+  return { tls: false, sshDirectory: "" };
+}
+
+export const PrepareCertificatesRequest: MessageFns<PrepareCertificatesRequest> = {
+  encode(message: PrepareCertificatesRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.tls !== false) {
+      writer.uint32(8).bool(message.tls);
+    }
+    if (message.sshDirectory !== "") {
+      writer.uint32(18).string(message.sshDirectory);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): PrepareCertificatesRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBasePrepareCertificatesRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.tls = reader.bool();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.sshDirectory = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<PrepareCertificatesRequest>): PrepareCertificatesRequest {
+    return PrepareCertificatesRequest.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<PrepareCertificatesRequest>): PrepareCertificatesRequest {
+    const message = createBasePrepareCertificatesRequest();
+    message.tls = object.tls ?? false;
+    message.sshDirectory = object.sshDirectory ?? "";
+    return message;
+  },
+};
+
+function createBasePrepareCertificatesResponse(): PrepareCertificatesResponse {
+  return { csrPem: "", sshHostKey: "" };
+}
+
+export const PrepareCertificatesResponse: MessageFns<PrepareCertificatesResponse> = {
+  encode(message: PrepareCertificatesResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.csrPem !== "") {
+      writer.uint32(10).string(message.csrPem);
+    }
+    if (message.sshHostKey !== "") {
+      writer.uint32(18).string(message.sshHostKey);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): PrepareCertificatesResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBasePrepareCertificatesResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.csrPem = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.sshHostKey = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<PrepareCertificatesResponse>): PrepareCertificatesResponse {
+    return PrepareCertificatesResponse.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<PrepareCertificatesResponse>): PrepareCertificatesResponse {
+    const message = createBasePrepareCertificatesResponse();
+    message.csrPem = object.csrPem ?? "";
+    message.sshHostKey = object.sshHostKey ?? "";
+    return message;
+  },
+};
+
 function createBaseUpdateReleaseRequest(): UpdateReleaseRequest {
   return { repository: "", version: "" };
 }
@@ -1581,6 +1775,7 @@ function createBaseConfigureRequest(): ConfigureRequest {
     opaPolicies: {},
     files: undefined,
     directories: undefined,
+    tlsKey: undefined,
   };
 }
 
@@ -1621,6 +1816,9 @@ export const ConfigureRequest: MessageFns<ConfigureRequest> = {
     }
     if (message.directories !== undefined) {
       DirectoryList.encode(message.directories, writer.uint32(98).fork()).join();
+    }
+    if (message.tlsKey !== undefined) {
+      File.encode(message.tlsKey, writer.uint32(106).fork()).join();
     }
     return writer;
   },
@@ -1740,6 +1938,14 @@ export const ConfigureRequest: MessageFns<ConfigureRequest> = {
             message.directories = DirectoryList.decode(reader, reader.uint32());
             continue;
           }
+          case 13: {
+            if (tag !== 106) {
+              break;
+            }
+
+            message.tlsKey = File.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1788,6 +1994,9 @@ export const ConfigureRequest: MessageFns<ConfigureRequest> = {
       : undefined;
     message.directories = (object.directories !== undefined && object.directories !== null)
       ? DirectoryList.fromPartial(object.directories)
+      : undefined;
+    message.tlsKey = (object.tlsKey !== undefined && object.tlsKey !== null)
+      ? File.fromPartial(object.tlsKey)
       : undefined;
     return message;
   },
@@ -2848,6 +3057,21 @@ export const NodeAgentServiceService = {
     responseDeserialize: (value: Buffer): GenerateCsrResponse => GenerateCsrResponse.decode(value),
   },
   /**
+   * Returns the keys that the provisioner will certify. Changes nothing on disk: the TLS key stays in memory
+   * until Configure installs it. A retry from the same run returns the same key.
+   */
+  prepareCertificates: {
+    path: "/slipway.node.v1.NodeAgentService/PrepareCertificates" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: PrepareCertificatesRequest): Buffer =>
+      Buffer.from(PrepareCertificatesRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): PrepareCertificatesRequest => PrepareCertificatesRequest.decode(value),
+    responseSerialize: (value: PrepareCertificatesResponse): Buffer =>
+      Buffer.from(PrepareCertificatesResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): PrepareCertificatesResponse => PrepareCertificatesResponse.decode(value),
+  },
+  /**
    * Installs a release and restarts in provisioning mode. A retry from the same run joins the upgrade in
    * progress. If the installation fails, returns FAILED_PRECONDITION with the reason UPGRADE_FAILED.
    */
@@ -2940,6 +3164,11 @@ export interface NodeAgentServiceServer extends UntypedServiceImplementation {
    * committed configuration, which belong to the previous key.
    */
   generateCsr: handleUnaryCall<GenerateCsrRequest, GenerateCsrResponse>;
+  /**
+   * Returns the keys that the provisioner will certify. Changes nothing on disk: the TLS key stays in memory
+   * until Configure installs it. A retry from the same run returns the same key.
+   */
+  prepareCertificates: handleUnaryCall<PrepareCertificatesRequest, PrepareCertificatesResponse>;
   /**
    * Installs a release and restarts in provisioning mode. A retry from the same run joins the upgrade in
    * progress. If the installation fails, returns FAILED_PRECONDITION with the reason UPGRADE_FAILED.
@@ -3052,6 +3281,25 @@ export interface NodeAgentServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: GenerateCsrResponse) => void,
+  ): ClientUnaryCall;
+  /**
+   * Returns the keys that the provisioner will certify. Changes nothing on disk: the TLS key stays in memory
+   * until Configure installs it. A retry from the same run returns the same key.
+   */
+  prepareCertificates(
+    request: PrepareCertificatesRequest,
+    callback: (error: ServiceError | null, response: PrepareCertificatesResponse) => void,
+  ): ClientUnaryCall;
+  prepareCertificates(
+    request: PrepareCertificatesRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: PrepareCertificatesResponse) => void,
+  ): ClientUnaryCall;
+  prepareCertificates(
+    request: PrepareCertificatesRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: PrepareCertificatesResponse) => void,
   ): ClientUnaryCall;
   /**
    * Installs a release and restarts in provisioning mode. A retry from the same run joins the upgrade in

@@ -42,6 +42,8 @@ export const NodeState = {
   DEFERRED: 6,
   /** SHUT_DOWN - The helper or an operator stopped the node's agent, or the name is retired (reason NODE_RETIRED). */
   SHUT_DOWN: 7,
+  /** REFUSED - The helper or a profile refused the node. It is asked again after a backoff. */
+  REFUSED: 8,
   UNRECOGNIZED: -1,
 } as const;
 
@@ -56,6 +58,7 @@ export namespace NodeState {
   export type FAILED = typeof NodeState.FAILED;
   export type DEFERRED = typeof NodeState.DEFERRED;
   export type SHUT_DOWN = typeof NodeState.SHUT_DOWN;
+  export type REFUSED = typeof NodeState.REFUSED;
   export type UNRECOGNIZED = typeof NodeState.UNRECOGNIZED;
 }
 
@@ -95,7 +98,8 @@ export interface NodeRecord {
   lastOutcome: Outcome;
   /**
    * Why the last attempt failed, or empty if it did not. It stays set while the node is retried. The value is
-   * a failure reason from host.proto, CONFIRMATION_MISSED, ACTIVATION_FAILED, ROLLBACK_FAILED or NODE_GONE.
+   * a failure reason from host.proto, CONFIRMATION_MISSED, ACTIVATION_FAILED, ROLLBACK_FAILED, NODE_GONE or
+   * NODE_REFUSED.
    */
   reason: string;
   /**
@@ -123,7 +127,7 @@ export interface NodeRecord {
     | undefined;
   /** The ID of the run that was last confirmed. Empty if none was. */
   confirmedRunId: string;
-  /** The number of consecutive runs that failed or whose activation failed. */
+  /** The number of consecutive runs that failed or were refused, or whose activation failed. */
   consecutiveFailures: number;
   /**
    * When the backoff or deferral ends. Not set if there is none; a failed node is then retried at its next
@@ -141,8 +145,8 @@ export interface NodeRecord {
   /** The labels that the node last reported. */
   labels: { [key: string]: string };
   /**
-   * When the first of the server token and the certificate from the last configuration expires. Not set if
-   * the node received neither.
+   * When the first of the server token and the certificates from the last configuration expires. Not set if
+   * the node received none.
    */
   credentialExpiresAt:
     | Date

@@ -84,6 +84,10 @@ export const Step = {
   SHUTDOWN: 11,
   /** ENROL - Binds the name to the node's key, or checks the existing binding. */
   ENROL: 12,
+  /** PREPARE_CERTIFICATES - Fetches the node's keys for the certificates that the helper requested. */
+  PREPARE_CERTIFICATES: 13,
+  /** ISSUE_CERTIFICATES - Signs those certificates. */
+  ISSUE_CERTIFICATES: 14,
   UNRECOGNIZED: -1,
 } as const;
 
@@ -103,6 +107,8 @@ export namespace Step {
   export type RESTART = typeof Step.RESTART;
   export type SHUTDOWN = typeof Step.SHUTDOWN;
   export type ENROL = typeof Step.ENROL;
+  export type PREPARE_CERTIFICATES = typeof Step.PREPARE_CERTIFICATES;
+  export type ISSUE_CERTIFICATES = typeof Step.ISSUE_CERTIFICATES;
   export type UNRECOGNIZED = typeof Step.UNRECOGNIZED;
 }
 
@@ -116,7 +122,10 @@ export const Outcome = {
   UPGRADED: 2,
   /** SHUT_DOWN - The node was stopped at the helper's request. */
   SHUT_DOWN: 3,
-  /** DEFERRED - The helper or the node requested a later attempt, or the node cannot be enrolled yet. */
+  /**
+   * DEFERRED - The helper or the node requested a later attempt, the node cannot be enrolled yet, or the certificate signer is
+   * unavailable.
+   */
   DEFERRED: 4,
   /** UPGRADE_FAILED - The node could not be upgraded, and the upgrade was not optional. */
   UPGRADE_FAILED: 5,
@@ -131,6 +140,8 @@ export const Outcome = {
    * failure of the host.
    */
   CANCELLED: 9,
+  /** REFUSED - The helper or a profile refused the node. The reason is NODE_REFUSED, and the message explains it. */
+  REFUSED: 10,
   UNRECOGNIZED: -1,
 } as const;
 
@@ -147,6 +158,7 @@ export namespace Outcome {
   export type SKIPPED_STALE = typeof Outcome.SKIPPED_STALE;
   export type SUPERSEDED = typeof Outcome.SUPERSEDED;
   export type CANCELLED = typeof Outcome.CANCELLED;
+  export type REFUSED = typeof Outcome.REFUSED;
   export type UNRECOGNIZED = typeof Outcome.UNRECOGNIZED;
 }
 

@@ -24,6 +24,8 @@ export const NodeState = {
   DEFERRED: "DEFERRED",
   /** SHUT_DOWN - The helper or an operator stopped the node's agent, or the name is retired (reason NODE_RETIRED). */
   SHUT_DOWN: "SHUT_DOWN",
+  /** REFUSED - The helper or a profile refused the node. It is asked again after a backoff. */
+  REFUSED: "REFUSED",
   UNRECOGNIZED: "UNRECOGNIZED",
 } as const;
 
@@ -38,6 +40,7 @@ export namespace NodeState {
   export type FAILED = typeof NodeState.FAILED;
   export type DEFERRED = typeof NodeState.DEFERRED;
   export type SHUT_DOWN = typeof NodeState.SHUT_DOWN;
+  export type REFUSED = typeof NodeState.REFUSED;
   export type UNRECOGNIZED = typeof NodeState.UNRECOGNIZED;
 }
 
@@ -77,7 +80,8 @@ export interface NodeRecord {
   lastOutcome: Outcome;
   /**
    * Why the last attempt failed, or empty if it did not. It stays set while the node is retried. The value is
-   * a failure reason from host.proto, CONFIRMATION_MISSED, ACTIVATION_FAILED, ROLLBACK_FAILED or NODE_GONE.
+   * a failure reason from host.proto, CONFIRMATION_MISSED, ACTIVATION_FAILED, ROLLBACK_FAILED, NODE_GONE or
+   * NODE_REFUSED.
    */
   reason: string;
   /**
@@ -105,7 +109,7 @@ export interface NodeRecord {
     | undefined;
   /** The ID of the run that was last confirmed. Empty if none was. */
   confirmedRunId: string;
-  /** The number of consecutive runs that failed or whose activation failed. */
+  /** The number of consecutive runs that failed or were refused, or whose activation failed. */
   consecutiveFailures: number;
   /**
    * When the backoff or deferral ends. Not set if there is none; a failed node is then retried at its next
@@ -123,8 +127,8 @@ export interface NodeRecord {
   /** The labels that the node last reported. */
   labels: { [key: string]: string };
   /**
-   * When the first of the server token and the certificate from the last configuration expires. Not set if
-   * the node received neither.
+   * When the first of the server token and the certificates from the last configuration expires. Not set if
+   * the node received none.
    */
   credentialExpiresAt?:
     | Date

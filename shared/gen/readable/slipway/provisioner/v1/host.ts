@@ -78,6 +78,10 @@ export const Step = {
   SHUTDOWN: "SHUTDOWN",
   /** ENROL - Binds the name to the node's key, or checks the existing binding. */
   ENROL: "ENROL",
+  /** PREPARE_CERTIFICATES - Fetches the node's keys for the certificates that the helper requested. */
+  PREPARE_CERTIFICATES: "PREPARE_CERTIFICATES",
+  /** ISSUE_CERTIFICATES - Signs those certificates. */
+  ISSUE_CERTIFICATES: "ISSUE_CERTIFICATES",
   UNRECOGNIZED: "UNRECOGNIZED",
 } as const;
 
@@ -97,6 +101,8 @@ export namespace Step {
   export type RESTART = typeof Step.RESTART;
   export type SHUTDOWN = typeof Step.SHUTDOWN;
   export type ENROL = typeof Step.ENROL;
+  export type PREPARE_CERTIFICATES = typeof Step.PREPARE_CERTIFICATES;
+  export type ISSUE_CERTIFICATES = typeof Step.ISSUE_CERTIFICATES;
   export type UNRECOGNIZED = typeof Step.UNRECOGNIZED;
 }
 
@@ -110,7 +116,10 @@ export const Outcome = {
   UPGRADED: "UPGRADED",
   /** SHUT_DOWN - The node was stopped at the helper's request. */
   SHUT_DOWN: "SHUT_DOWN",
-  /** DEFERRED - The helper or the node requested a later attempt, or the node cannot be enrolled yet. */
+  /**
+   * DEFERRED - The helper or the node requested a later attempt, the node cannot be enrolled yet, or the certificate signer is
+   * unavailable.
+   */
   DEFERRED: "DEFERRED",
   /** UPGRADE_FAILED - The node could not be upgraded, and the upgrade was not optional. */
   UPGRADE_FAILED: "UPGRADE_FAILED",
@@ -125,6 +134,8 @@ export const Outcome = {
    * failure of the host.
    */
   CANCELLED: "CANCELLED",
+  /** REFUSED - The helper or a profile refused the node. The reason is NODE_REFUSED, and the message explains it. */
+  REFUSED: "REFUSED",
   UNRECOGNIZED: "UNRECOGNIZED",
 } as const;
 
@@ -141,6 +152,7 @@ export namespace Outcome {
   export type SKIPPED_STALE = typeof Outcome.SKIPPED_STALE;
   export type SUPERSEDED = typeof Outcome.SUPERSEDED;
   export type CANCELLED = typeof Outcome.CANCELLED;
+  export type REFUSED = typeof Outcome.REFUSED;
   export type UNRECOGNIZED = typeof Outcome.UNRECOGNIZED;
 }
 

@@ -1,0 +1,48 @@
+// The `slipway ca show` command, which prints what clients need to trust the nodes' certificates.
+
+import type { Command } from 'commander';
+import { parseSshAuthority, sshPublicKeyOf } from '../../services/provisioner/certificates/ssh-authority.js';
+import { VaultSigner } from '../../services/provisioner/certificates/vault-signer.js';
+import { parseCertificates } from '../../services/provisioner/certificates/verify.js';
+import { loadCertificateSettings } from '../../services/provisioner/config.js';
+import type { CertificateSettings } from '../../services/provisioner/model/certificate-settings.js';
+import { messageOf } from '../../shared/errors.js';
+import { maxFileBytes, readTextFile } from '../../shared/files/text-file.js';
+import { isSelfSigned } from '../../shared/tls/certificate-chain.js';
+import { CommandError } from '../command-error.js';
+import type { Terminal } from '../terminal.js';
+
+export function defineCa(ca: Command, terminal: Terminal): void {
+  ca.command('show')
+    .description("Print the root certificate of the node CA, or the SSH host CA's line for known_hosts")
+    .option('--ssh', 'print the line for known_hosts')
+    .option(
+      '--config <FILE>',
+      "the provisioner's configuration (default: SLIPWAY_CONFIG, or /etc/slipway/provisioner.yaml)",
+    )
+    .action(async ({ ssh, config: file }: { readonly ssh?: true; readonly config?: string }) => {
+      const settings = loadCertificateSettings({ file, env: terminal.env });
+      const text = await (ssh ? knownHostsLine(settings) : rootOf(settings)).catch((cause: unknown) => {
+        throw new CommandError(`cannot show the ${ssh ? 'SSH host' : 'node'} CA: ${messageOf(cause)}`, {
+          cause,
+        });
+      });
+      terminal.out(text);
+    });
+}
+
+async function knownHostsLine({ ssh_ca_key: path }: CertificateSettings): Promise<string> {
+  if (path === undefined) throw new Error('certificates.ssh_ca_key is not set');
+  return `@cert-authority * ${sshPublicKeyOf(parseSshAuthority(readTextFile(path, maxFileBytes.tls)))}\n`;
+}
+
+async function rootOf({ ca_cert: path, vault }: CertificateSettings): Promise<string> {
+  if ((path ?? vault.url) === undefined)
+    throw new Error('neither certificates.ca_cert nor certificates.vault.url is set');
+  const chain = path
+    ? parseCertificates(readTextFile(path, maxFileBytes.tls))
+    : await new VaultSigner(vault).authorities();
+  const roots = new Set(chain.filter(isSelfSigned).map(String));
+  if (roots.size === 0) throw new Error(`${path ?? vault.url} has no root certificate`);
+  return [...roots].join('');
+}

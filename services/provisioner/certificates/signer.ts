@@ -1,0 +1,39 @@
+// Defines the interface of whatever signs TLS certificates for nodes.
+
+import type { X509Certificate } from 'node:crypto';
+
+export interface SigningRequest {
+  /** Validated. It supplies only the key. */
+  readonly csrPem: string;
+  /** The key in the CSR (SPKI). */
+  readonly publicKeyPem: string;
+  /** In the form that `canonicalName` returns. */
+  readonly names: readonly string[];
+  readonly lifetimeMs: number;
+}
+
+export interface Signer {
+  /** The setting that selects this signer, for messages. */
+  readonly setting: string;
+  /** Returns the CA's certificate, then its issuers. @throws SignerError */
+  authorities(): Promise<readonly X509Certificate[]>;
+  /** Returns the new certificate, then its issuers in any order. The caller verifies them. @throws SignerError */
+  sign(request: SigningRequest): Promise<readonly X509Certificate[]>;
+}
+
+/** UNAVAILABLE affects every node and defers the run. REJECTED concerns one request and fails the run. */
+export class SignerError extends Error {
+  override readonly name = 'SignerError';
+  readonly reason: 'UNAVAILABLE' | 'REJECTED';
+
+  constructor(reason: SignerError['reason'], message: string, options?: ErrorOptions) {
+    super(message, options);
+    this.reason = reason;
+  }
+}
+
+/** Certificates start this much earlier, and signers' clocks may differ from ours by as much. */
+export const clockSkewMs = 5 * 60_000;
+
+/** A certificate that expires sooner is not worth installing. */
+export const minRemainingMs = 60_000;

@@ -1,0 +1,50 @@
+// Simulates the signer of TLS certificates.
+
+import { generateKeyPairSync } from 'node:crypto';
+import { CertificateIssuer } from '../../../services/provisioner/certificates/issuer.js';
+import { LocalSigner, parseAuthority } from '../../../services/provisioner/certificates/local-signer.js';
+import { type Signer, SignerError } from '../../../services/provisioner/certificates/signer.js';
+import { parseDenyList } from '../../../services/provisioner/enrolment/deny-list.js';
+import { sleep } from '../../../shared/async/clock.js';
+import { issueCertificate } from '../../../shared/trust/issue-certificate.js';
+import type { SimulatedSigningOptions } from './signing.js';
+
+const timeoutMs = 10_000;
+const sshAuthority = { current: generateKeyPairSync('ed25519').privateKey };
+
+/** Returns the real issuer, with a signer that is unavailable on LOSE_REQUEST, LOSE_REPLY and HANG. */
+export function simulatedIssuer({
+  clock,
+  proc,
+  work,
+  faults,
+}: Omit<SimulatedSigningOptions, 'issuer'>): CertificateIssuer {
+  const open = async () => {
+    const validity = { notBefore: new Date(0), notAfter: new Date(clock.now() + 86_400_000) };
+    const { certificatePem, keyPem } = await issueCertificate({ commonName: 'nodes', ca: true, ...validity });
+    return new LocalSigner(
+      { current: await parseAuthority([certificatePem, keyPem], [], clock.now()) },
+      clock,
+    );
+  };
+  const signer: Signer = {
+    setting: 'certificates.vault',
+    authorities: async () => [],
+    sign: (request) =>
+      proc.during(async () => {
+        const call = faults.take('*', 'Signer');
+        await call.runActions('ARRIVES');
+        if (call.has('HANG')) await sleep(clock, timeoutMs);
+        if (call.has('HANG') || call.has('LOSE_REQUEST')) throw new SignerError('UNAVAILABLE', 'no reply');
+        const sign = () => work.track(open().then((local) => local.sign(request)));
+        if (call.has('DUPLICATE')) await sign();
+        const chain = await sign();
+        await call.runActions('DONE');
+        if (call.has('LOSE_REPLY')) throw new SignerError('UNAVAILABLE', 'no reply');
+        await call.runActions('ANSWERED');
+        return chain;
+      }),
+  };
+  const policy = { denyList: parseDenyList([]), guard: undefined, serviceHosts: () => [], trusted: () => [] };
+  return new CertificateIssuer({ signer, sshAuthority, clock, ...policy });
+}

@@ -1,0 +1,208 @@
+// Tests the signers with real files, a real Vault server and the real ssh-keygen.
+
+import { execFileSync, spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
+import { createServer, type RequestListener } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { authorityFiles, createAuthorities } from '../../cli/ca/create.js';
+import { freePorts } from '../../cli/launch/ports.js';
+import { type OpenOptions, openCertificates } from '../../services/provisioner/certificates/open.js';
+import { parseCertificates } from '../../services/provisioner/certificates/verify.js';
+import { parseDenyList } from '../../services/provisioner/enrolment/deny-list.js';
+import { certificatesFields } from '../../services/provisioner/settings/certificates.js';
+import { newCsr } from '../../shared/agent/core/own-keys.js';
+import { systemClock } from '../../shared/async/clock.js';
+import type { Identity } from '../../shared/model/identity.js';
+import { silentLogger } from '../../shared/telemetry/logger.js';
+import { parseSshKey } from '../../shared/trust/ssh.js';
+import { temporaryDirectory } from '../support/temporary-directory.js';
+
+const identity = 'web1.example.net' as Identity;
+const subject = { country: '', province: '', locality: '', organization: '', organizationalUnit: '' };
+const { csrPem } = await newCsr({ ...subject, commonName: identity }, undefined, 'ec');
+const isMissing = (program: string) => spawnSync(program, ['-?']).error !== undefined;
+const run = (program: string, ...args: string[]) => execFileSync(program, args, { encoding: 'utf8' });
+
+async function open(settings: object, trusted: OpenOptions['trusted'] = () => []) {
+  const policy = { denyList: parseDenyList([]), guard: undefined, serviceHosts: () => [], trusted };
+  const options = { ...policy, clock: systemClock, log: silentLogger() };
+  const certificates = await openCertificates(certificatesFields.parse(settings), options);
+  onTestFinished(certificates.close);
+  const issue = (names?: string[]) => {
+    const tls = { directory: '/tls', names, lifetimeMs: 3_600_000, owner: '', group: '' };
+    return certificates.issuer.issue(identity, { tls }, { csrPem, sshHostKey: undefined });
+  };
+  return { ...certificates, issue };
+}
+
+function fileWith(text: string): string {
+  const path = join(temporaryDirectory(), 'file');
+  writeFileSync(path, text, { mode: 0o600 });
+  return path;
+}
+
+const unavailable = (text: string) => ({ kind: 'UNAVAILABLE', message: expect.stringContaining(text) });
+
+test('keeps existing CAs, reloads changed files, and keeps the last good CA meanwhile', async () => {
+  const [site, next] = [temporaryDirectory(), temporaryDirectory()];
+  expect(await createAuthorities(site, new Date())).toHaveLength(3);
+  expect(await createAuthorities(site, new Date())).toEqual([]);
+  await createAuthorities(next, new Date(Date.now() - 86_400_000));
+  const { ca_cert, ca_key } = authorityFiles;
+  const { states, issue } = await open({ ca_cert: join(site, ca_cert), ca_key: join(site, ca_key) });
+  const expiresAt = states()[0]?.expiresAt ?? 0;
+  copyFileSync(join(next, ca_key), join(site, ca_key));
+  await expect.poll(() => states()[0]?.problem).toContain('the previous CA stays in use');
+  expect(await issue()).toMatchObject({ kind: 'ISSUED' });
+  copyFileSync(join(next, ca_cert), join(site, ca_cert));
+  await expect.poll(() => states()[0]?.problem).toBeUndefined();
+  expect(states()[0]?.expiresAt).toBeLessThan(expiresAt);
+});
+
+test.each([
+  [{ ca_cert: 'a' }, 'is required with certificates.ca_cert'],
+  [{ vault: { url: 'https://vault.example.net' } }, 'is required with certificates.vault.url'],
+  [{ vault: { url: 'http://vault.example.net', role: 'r', token_file: 't' } }, 'http is only for loopback'],
+  [{ vault: { mount: '../sys' } }, 'the path of a PKI engine'],
+])('rejects the settings %j', (settings, message) => {
+  expect(certificatesFields.safeParse(settings).error?.message).toContain(message);
+});
+
+test('ssh-keygen accepts a certificate for each type of host key', async ({ skip }) => {
+  skip(isMissing('ssh-keygen'), 'ssh-keygen is not on the PATH');
+  const directory = temporaryDirectory();
+  const keygen = (type: string, name: string, passphrase = '') => {
+    run('ssh-keygen', '-q', '-t', type, '-N', passphrase, '-f', join(directory, name));
+    return join(directory, name);
+  };
+  const fingerprint = (path: string) => run('ssh-keygen', '-l', '-f', `${path}.pub`).split(' ')[1];
+  const authority = keygen('ed25519', 'ca');
+  const { issuer } = await open({ ssh_ca_key: authority });
+  for (const type of ['ed25519', 'ecdsa', 'rsa']) {
+    const host = keygen(type, `ssh_host_${type}_key`);
+    const keys = { csrPem: '', sshHostKey: parseSshKey(readFileSync(`${host}.pub`, 'utf8')) };
+    const result = await issuer.issue(identity, { ssh: { directory, lifetimeMs: 120_000 } }, keys);
+    for (const { path, content } of 'files' in result ? result.files : []) writeFileSync(path, content);
+    // ssh-keygen also verifies the signature.
+    const listing = run('ssh-keygen', '-L', '-f', `${host}-cert.pub`).replace(/\s+/g, ' ');
+    for (const part of [
+      'host certificate',
+      fingerprint(host),
+      fingerprint(authority),
+      `Principals: ${identity} Critical`,
+    ])
+      expect(listing).toContain(part);
+  }
+  await expect(open({ ssh_ca_key: join(directory, 'ssh_host_rsa_key') })).rejects.toThrow('must be Ed25519');
+  await expect(open({ ssh_ca_key: keygen('ed25519', 'locked', 'secret') })).rejects.toThrow(
+    'has a passphrase',
+  );
+});
+
+test('defers if the server redirects, hangs or sends nonsense, and never reveals the token', async () => {
+  const paths: unknown[] = [];
+  let handle: RequestListener = (_, response) => response.writeHead(502).end('<html>');
+  const server = createServer((request, response) => {
+    paths.push([request.url, request.headers['x-vault-namespace'], request.headers['x-vault-token']]);
+    handle(request, response);
+  }).listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  onTestFinished(() => server.close().closeAllConnections());
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/`;
+  const vault = {
+    url,
+    role: 'r',
+    namespace: 'team/a',
+    token_file: fileWith('\ufeffs.secret\r\n'),
+    timeout: '2s',
+  };
+  const { issue, states } = await open({ vault });
+  expect(states()[0]?.problem).toBe('HTTP 502');
+  const cases: [RequestListener, string][] = [
+    [
+      (_, response) => response.writeHead(307, { location: `${url}elsewhere` }).end(),
+      'redirects are not followed',
+    ],
+    [(_, response) => response.end('x'.repeat(1 << 20)), 'too large'],
+    [(_, response) => response.end('{"data":{"certificate":7}}'), 'no valid certificate'],
+    [(_, response) => response.writeHead(500).end('{"errors":["bad s.secret"]}'), 'HTTP 500: bad [token]'],
+    [(_, response) => response.write('{'), 'timed out after 2s'],
+  ];
+  for (const [handler, message] of cases) {
+    handle = handler;
+    expect(await issue()).toEqual(unavailable(message));
+  }
+  expect(paths).toEqual([
+    ['/v1/pki/cert/ca_chain', 'team/a', undefined],
+    ...cases.map(() => ['/v1/pki/sign/r', 'team/a', 's.secret']),
+  ]);
+});
+
+test('signs through Vault, and defers while its token has expired or it is sealed', async ({ skip }) => {
+  skip(isMissing('vault'), 'vault is not on the PATH; conda-forge has it');
+  const home = temporaryDirectory();
+  const address = `127.0.0.1:${(await freePorts(['vault'])).vault}`;
+  const [url, ca_file] = [`https://${address}`, join(home, 'vault-ca.pem')];
+  const env = {
+    PATH: process.env.PATH,
+    HOME: home,
+    VAULT_ADDR: url,
+    VAULT_CACERT: ca_file,
+    VAULT_TOKEN: 'root',
+  };
+  const flags = [
+    '-dev-tls',
+    `-dev-tls-cert-dir=${home}`,
+    '-dev-root-token-id=root',
+    `-dev-listen-address=${address}`,
+  ];
+  const server = spawn('vault', ['server', ...flags], {
+    env: { PATH: env.PATH, HOME: home },
+    stdio: ['ignore', 'pipe', 'ignore'],
+  });
+  onTestFinished(() => void server.kill('SIGKILL'));
+  let output = '';
+  server.stdout.on('data', (chunk) => {
+    output += chunk;
+  });
+  await expect.poll(() => output).toContain('Root Token');
+  const vault = (line: string) => execFileSync('vault', line.split(' '), { env, encoding: 'utf8' });
+  vault('secrets enable pki');
+  const root = vault(
+    'write -field=certificate pki/root/generate/internal common_name=nodes key_type=ec ttl=48h',
+  );
+  vault(
+    'write pki/roles/nodes allowed_domains=example.net allow_subdomains=true key_type=ec use_csr_common_name=false use_csr_sans=false require_cn=false',
+  );
+  vault('write pki/roles/plain allowed_domains=example.net allow_subdomains=true key_type=ec');
+  const token_file = fileWith('root');
+  const settings = { url, role: 'nodes', token_file, ca_file };
+  const { issue, states } = await open({ vault: settings });
+  expect(states()).toEqual([{ name: 'certificates.vault', expiresAt: expect.any(Number) }]);
+
+  for (const names of [undefined, ['192.0.2.1'], ['*.example.net', 'www.example.net', '2001:db8::1']])
+    expect(await issue(names)).toMatchObject({ kind: 'ISSUED' });
+  expect(await issue(['www.example.org'])).toMatchObject({ reason: 'SIGNING_FAILED' });
+  // This role prefers the CSR's names to the requested ones.
+  const plain = await open({ vault: { ...settings, role: 'plain' } });
+  expect(await plain.issue(['www.example.net'])).toMatchObject({ reason: 'SIGNING_FAILED' });
+  expect(await (await open({ vault: { ...settings, role: 'none' } })).issue()).toEqual(
+    unavailable('unknown role'),
+  );
+  expect(await (await open({ vault: { ...settings, ca_file: undefined } })).issue()).toEqual(
+    unavailable('set ca_file'),
+  );
+  await expect(open({ vault: settings }, () => parseCertificates(root))).rejects.toThrow('chains to, tls.ca');
+
+  writeFileSync(token_file, vault('token create -ttl=1s -field=token'));
+  await expect.poll(issue, { interval: 500 }).toEqual(unavailable('token_file has expired'));
+  expect(states()[0]?.problem).toContain('HTTP 403');
+  writeFileSync(token_file, 'root\n');
+  expect(await issue()).toMatchObject({ kind: 'ISSUED' });
+  expect(states()[0]?.problem).toBeUndefined();
+  vault('operator seal');
+  expect(await issue()).toEqual(unavailable('sealed'));
+});
