@@ -143,6 +143,11 @@ export const commandTable: readonly CommandGroup[] = [
         'Save and select connection settings',
         async () => (await import('./context/commands.js')).defineContext,
       ),
+      entry(
+        'profiles',
+        'Check profiles and show what they give a node',
+        async () => (await import('./profiles/commands.js')).defineProfiles,
+      ),
       entry('helper', 'Test the helper', async () => (await import('./helper/commands.js')).defineHelper),
       entry(
         'config',

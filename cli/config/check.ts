@@ -1,6 +1,7 @@
 // Validates a configuration by loading it, and the certificates, keys, tokens and secrets that it names, with the
 // service's own startup code.
 
+import type { SiteFeatures } from '../../services/provisioner/profiles/warnings.js';
 import { systemClock } from '../../shared/async/clock.js';
 import type { ConfigSource } from '../../shared/config/load.js';
 import { ConfigError, type Problem } from '../../shared/config-error.js';
@@ -49,13 +50,31 @@ export async function checkService(
       const { findDataDirProblem } = await import('../../services/provisioner/store/local/data-dir.js');
       const message = findDataDirProblem(config.data_dir, { isEmbedded: config.member === undefined });
       const problems = message === undefined ? [] : [{ path: 'data_dir', message }];
+      if (config.profiles !== undefined)
+        problems.push(...(await checkProfiles(config.profiles, config.features, warn)));
       await finishCheck(service, openTrust(config, dependencies), config, problems, warn);
       const { tracingEndpoint } = await import('../../services/provisioner/tracing/open-tracer.js');
       tracingEndpoint(source.env, dependencies.log);
       const { findCommandProblem } = await import('../../services/provisioner/helper/command.js');
-      const problem = await findCommandProblem(config.helper, source.env.PATH);
+      const problem = config.helper && (await findCommandProblem(config.helper, source.env.PATH));
       if (problem !== undefined) warn(`${problem}; runs will fail until it can be started`);
     }
+  }
+}
+
+async function checkProfiles(
+  path: string,
+  features: SiteFeatures,
+  warn: (warning: string) => void,
+): Promise<Problem[]> {
+  const { ProfileFiles } = await import('../../services/provisioner/profiles/files.js');
+  const { loadProfiles } = await import('../../services/provisioner/profiles/load.js');
+  try {
+    for (const warning of (await loadProfiles(new ProfileFiles(path), features)).warnings) warn(warning);
+    return [];
+  } catch (error) {
+    if (!(error instanceof ConfigError)) throw error;
+    return error.problems.map(({ message }) => ({ path: 'profiles', message }));
   }
 }
 

@@ -32,6 +32,7 @@ export const reasonMeanings: Readonly<Record<FailureReason | UpgradeFailureReaso
     CSR_INVALID: "the node's certificate request is invalid",
     CSR_DENIED: 'a name in the certificate request is denied',
     CERTIFICATE_DENIED: 'a certificate would hold a role in this site, or has a denied name',
+    PROFILE_FAILED: "the node's profile could not be rendered",
     EMPTY_CONFIGURATION: 'the helper returned no configuration',
     KEY_INVALID: 'the helper returned an unusable private key',
     SERVER_CLAIMS_EXPIRED: 'the helper returned an expiry time that has passed or is too close',

@@ -27,7 +27,10 @@ export function helperLines(response: TestHelperResponse, view: View): string[] 
     ...formatFields(
       [
         ['cause', summariseLines(response.message)],
-        ['helper', `took ${formatWireDuration(response.duration)}${exitCodeSuffix(response.exitCode)}`],
+        [
+          response.profile === undefined ? 'helper' : 'profile',
+          `${response.profile === undefined ? '' : `${printable(response.profile)}, `}took ${formatWireDuration(response.duration)}${exitCodeSuffix(response.exitCode)}`,
+        ],
         ['release', printable(response.currentVersion)],
         ...(response.reply === undefined ? [] : replyFields(response.reply)),
         ['token', response.serverClaimsJson === '' ? '' : printable(response.serverClaimsJson)],

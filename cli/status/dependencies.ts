@@ -1,10 +1,11 @@
-// Formats the lines of `slipway status` for the helper, discovery, the event log and credentials.
+// Formats the lines of `slipway status` for the profiles, the helper, discovery, the event log and credentials.
 
 import type {
   BreakerStatus,
   CredentialStatus,
   DiscoveryStatus,
   LogStatus,
+  ProfilesStatus,
 } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { printable } from '../../shared/telemetry/printable.js';
 import { count } from '../text/count.js';
@@ -12,6 +13,15 @@ import { summariseLines } from '../text/multiline.js';
 import type { StyledText } from '../text/style.js';
 import { formatSince, formatTime, formatWireDuration } from '../text/time.js';
 import type { View } from '../text/view.js';
+
+export function profilesLines(status: ProfilesStatus | undefined, view: View): StyledText[] {
+  if (status === undefined) return [];
+  const { profiles, dataRows, revision, loadedAt, problem } = status;
+  const counts = `${count(profiles, 'profile')}, ${count(dataRows, 'data row')}`;
+  const inUse = `${counts}; revision ${printable(revision)}, in use ${formatSince(loadedAt, view)}`;
+  if (problem === '') return [inUse];
+  return [inUse, { text: `the changed files are invalid and are not in use${colon(problem)}`, style: 'bad' }];
+}
 
 export function breakerLine(breaker: BreakerStatus | undefined, view: View): StyledText {
   if (breaker === undefined) return '';

@@ -21,7 +21,7 @@ import { colourise, type StyledText } from '../text/style.js';
 import { formatDistance, formatSince, formatWireDuration } from '../text/time.js';
 import type { View } from '../text/view.js';
 import { nonBreakingSpace } from '../text/wrap.js';
-import { breakerLine, credentialLine, discoveryLines, logLines } from './dependencies.js';
+import { breakerLine, credentialLine, discoveryLines, logLines, profilesLines } from './dependencies.js';
 import { type Extra, nodesLines, webhookStatusLines } from './extras.js';
 
 export interface StatusExtras {
@@ -55,7 +55,8 @@ export function statusFields(status: GetStatusResponse, view: View, extras: Stat
     ['failed', failedLine(status.outcomes)],
     ['refused', refusalSummaryLines(status.refusals, view)],
     ['confirmed', confirmationsLine(status)],
-    ['helper', breakerLine(status.breaker, view)],
+    ['profiles', profilesLines(status.profiles, view)],
+    ['helper', status.profiles?.hasHelper === false ? 'none' : breakerLine(status.breaker, view)],
     ['discovery', status.discoveries.flatMap((each) => discoveryLines(each, view))],
     ['events', logLines(status.log)],
     ['webhooks', webhookStatusLines(extras.webhooks)],

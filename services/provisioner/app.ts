@@ -19,6 +19,7 @@ import { webhookService } from './api/webhook-service.js';
 import { checkNodeKeysMode } from './bindings/node-keys.js';
 import type { ProvisionerConfig } from './config.js';
 import { allPartitions } from './model/partition.js';
+import { ProfileSource } from './profiles/profile-source.js';
 import { withoutDatabasePassword } from './settings/cluster.js';
 import { openCluster } from './startup/open-cluster.js';
 import { openStores } from './startup/open-stores.js';
@@ -41,7 +42,7 @@ const runsShare = 0.9;
  *
  * @param options the environment that helpers inherit, and overrides for tests
  * @throws StartError, ListenError
- * @throws ConfigError if a configured key, token or certificate is unusable
+ * @throws ConfigError if a configured key, token, certificate or profile is unusable
  */
 export async function createApp(
   config: ProvisionerConfig,
@@ -50,6 +51,9 @@ export async function createApp(
 ): Promise<ProvisionerApp> {
   const { clock = systemClock, random = systemRandom } = overrides;
   await prepareDataDir(config.data_dir);
+  const { features, profiles: profilesFile } = config;
+  const profiles =
+    profilesFile === undefined ? undefined : await ProfileSource.open(profilesFile, { features, clock, log });
   const trust = await openTrust(config, { clock, log });
   const instance = randomUUID();
   const tracer = await openTracer(env, { site: config.site, instance, clock, log });
@@ -58,7 +62,15 @@ export async function createApp(
   const eventLog = stores.events;
   const events = provisioningEventService({ events: eventLog, clock, log });
   const metrics = new Metrics({ site: config.site, service: 'provisioner' });
-  const cluster = openCluster(config, { store: stores.ownership, instance, trust, metrics, clock, log });
+  const cluster = openCluster(config, {
+    store: stores.ownership,
+    instance,
+    trust,
+    profiles,
+    metrics,
+    clock,
+    log,
+  });
   const { membership } = cluster;
   const webhooks = new Webhooks({
     settings: config.webhooks,
@@ -83,6 +95,7 @@ export async function createApp(
       log,
       metrics,
       trust,
+      profiles,
       tracer,
       eventLog,
       pauseStore: stores.pause,
@@ -109,6 +122,7 @@ export async function createApp(
     .add('cluster', () => cluster.close())
     .add('subscribers', () => events.close())
     .add('monitor', () => monitor?.close())
+    .add('profiles', () => profiles?.close())
     .add('credentials', () => trust.close())
     .add('node records', () => provisioner.records.close())
     .add('event log', () => stores.close())
@@ -118,6 +132,7 @@ export async function createApp(
   };
 
   try {
+    profiles?.watch();
     // This comes before any other I/O, so that it reads the events that retention is about to remove.
     // In a cluster, each partition is restored when this member takes it over.
     if (!membership.isShared) await provisioner.restore(allPartitions);

@@ -72,16 +72,20 @@ const fields = {
   max_inventory: wholeNumber(1024).default(4_194_304),
   /** The networks in which nodes may be dialled. Empty allows everything except loopback. */
   node_networks: listOf(network()).default([]),
+  /** The file of profiles, which are tried before the helper. Reloaded when it changes. */
+  profiles: path().optional(),
   /** The helper program and its arguments. */
-  helper: text('a command').transform((command, context) => {
-    try {
-      return parseHelperCommand(command);
-    } catch (error) {
-      if (!(error instanceof CommandError)) throw error;
-      context.addIssue({ code: 'custom', message: `expected a command: ${error.message}` });
-      return z.NEVER;
-    }
-  }),
+  helper: text('a command')
+    .transform((command, context) => {
+      try {
+        return parseHelperCommand(command);
+      } catch (error) {
+        if (!(error instanceof CommandError)) throw error;
+        context.addIssue({ code: 'custom', message: `expected a command: ${error.message}` });
+        return z.NEVER;
+      }
+    })
+    .optional(),
   /** `exec` starts a process per node. `persistent` keeps helper_concurrency processes that answer line by line. */
   helper_mode: enumOf(['exec', 'persistent']).default('exec'),
   helper_timeout: duration({ min: '10ms' }).prefault('10s'),
@@ -175,6 +179,11 @@ export const provisionerSchema = z.object(fields).check(
   rule<Readonly<{ token?: unknown; token_file?: unknown }>>(['token', 'token_file'], (config) =>
     config.token !== undefined && config.token_file !== undefined
       ? 'expected one of token and token_file, got both'
+      : undefined,
+  ),
+  rule<Readonly<{ helper?: unknown; profiles?: unknown }>>(['helper', 'profiles'], (config) =>
+    (config.helper ?? config.profiles) === undefined
+      ? 'is required: expected a command, unless profiles is set'
       : undefined,
   ),
   oneClusterUrl,

@@ -48,6 +48,8 @@ import { createDialer, createFirstContact, type DialerOptions } from './node-cli
 import { ByteBudget } from './operator/dry-run/byte-budget.js';
 import { LastInputs } from './operator/dry-run/last-inputs.js';
 import { OperatorControl } from './operator/operator-control.js';
+import { ProfileHelper } from './profiles/profile-helper.js';
+import type { ProfileSource } from './profiles/profile-source.js';
 import { leftFleet } from './records/changes.js';
 import { markReturns } from './records/mark-returns.js';
 import { NodeRecords, type RecordedEventSource } from './records/node-records.js';
@@ -77,6 +79,7 @@ export interface Dependencies {
   readonly log: Logger;
   readonly metrics: Metrics;
   readonly trust: Trust;
+  readonly profiles?: ProfileSource | undefined;
   readonly tracer?: Tracer | undefined;
   readonly eventLog: Pick<EventStore, 'publish' | 'status'>;
   readonly pauseStore: PauseStore;
@@ -218,7 +221,7 @@ export function createProvisioner(
         network.tunnels,
       ])
         each.close();
-      await Promise.all([network.sightings.stop(), runs.helper.close()]);
+      await Promise.all([network.sightings.stop(), runs.siteHelper?.close()]);
     },
   };
 }
@@ -331,7 +334,7 @@ function createRuns(base: Base, { dial, timeouts, nodeKeys }: Network, later: La
     timeoutMs: () => config.confirm_timeout ?? confirmTimeoutMs(staleness.intervalMs, config.restart_splay),
     owns,
   });
-  const helperOptions: SiteHelperOptions = {
+  const helperOptions: SiteHelperOptions | undefined = config.helper && {
     command: config.helper,
     mode: config.helper_mode,
     timeoutMs: config.helper_timeout,
@@ -342,9 +345,13 @@ function createRuns(base: Base, { dial, timeouts, nodeKeys }: Network, later: La
     log,
     observe: (observation) => meters.helperRan(observation),
   };
-  const helper = overrides.helperRunner
-    ? new SiteHelper(helperOptions, {}, overrides.helperRunner)
-    : createHelper(helperOptions);
+  const siteHelper =
+    helperOptions &&
+    (overrides.helperRunner
+      ? new SiteHelper(helperOptions, {}, overrides.helperRunner)
+      : createHelper(helperOptions));
+  const labelsOf = (identity: Identity) => base.records.get(identity)?.labels ?? {};
+  const helper = new ProfileHelper({ profiles: base.profiles, helper: siteHelper, labelsOf, clock });
   const inputs = new LastInputs();
   const breaker = new Breaker({ limit: config.helper_breaker, clock, random, sink: events });
   const startRun = createRunner({
@@ -377,7 +384,7 @@ function createRuns(base: Base, { dial, timeouts, nodeKeys }: Network, later: La
     random,
     log,
   });
-  return { fences, owns, confirmations, helper, inputs, breaker, startRun };
+  return { fences, owns, confirmations, helper, siteHelper, inputs, breaker, startRun };
 }
 
 function createFleet(base: Base, { idleStreams }: Network, { breaker, startRun }: Runs, later: Later): Fleet {
@@ -511,7 +518,7 @@ function createControl(
 function createStatus(
   base: Base,
   { sightings }: Network,
-  { confirmations, helper, breaker }: Runs,
+  { confirmations, siteHelper, breaker }: Runs,
   fleet: Fleet,
   pause: OperatorPause,
   isStopping: () => boolean,
@@ -531,6 +538,7 @@ function createStatus(
       database,
       membership,
       breaker,
+      profiles: base.profiles,
     });
   const logStatus = () => ({ ...eventLog.status, subscribers: subscribers() });
   const hasSigningToken = config.jwt_signing_token !== undefined;
@@ -547,7 +555,8 @@ function createStatus(
     records,
     freshness: staleness,
     confirmations,
-    helper,
+    helper: siteHelper,
+    profiles: base.profiles,
     breaker,
     sightings,
     pause,

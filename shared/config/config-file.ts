@@ -1,7 +1,19 @@
 // Parses a YAML configuration file and records the line number of each setting.
 
 import { dirname, resolve } from 'node:path';
-import { type Document, isNode, LineCounter, parseDocument, visit, type YAMLError } from 'yaml';
+import {
+  type Document,
+  isNode,
+  isScalar,
+  LineCounter,
+  parseDocument,
+  type Scalar,
+  type SchemaOptions,
+  visit,
+  type YAMLError,
+  YAMLMap,
+  YAMLParseError,
+} from 'yaml';
 import { ConfigError, type Problem } from '../config-error.js';
 import { messageOf } from '../errors.js';
 import { maxFileBytes, readTextFile, TextFileError } from '../files/text-file.js';
@@ -20,6 +32,8 @@ export interface ConfigFile {
   readonly whitespaceHints: readonly string[];
   /** Returns the 1-based line number of a setting. */
   lineOf(path: readonly (string | number)[]): number | undefined;
+  /** The same for the setting's name, which is above the value of a list or a map. */
+  keyLineOf(path: readonly (string | number)[]): number | undefined;
 }
 
 /** The file to read and how it was selected. */
@@ -45,15 +59,21 @@ export function readConfigFile({ path, namedBy }: FileChoice): ConfigFile {
   return parseConfig(text, absolute);
 }
 
-/** Parses a configuration file and reports every syntax error with its line and column. */
-function parseConfig(text: string, absolute: string): ConfigFile {
+/**
+ * Parses a configuration file.
+ *
+ * @throws ConfigError with the line and column of every syntax error
+ */
+export function parseConfig(text: string, absolute: string, schema: SchemaOptions = {}): ConfigFile {
   const lines = new LineCounter();
-  const document = parseDocument(text, { lineCounter: lines, prettyErrors: false, stringKeys: true });
+  const options = { lineCounter: lines, prettyErrors: false, stringKeys: true, uniqueKeys: false };
+  const document = parseDocument(text, { ...schema, ...options });
+  const errors = [...document.errors, ...duplicateKeys(document)].sort((a, b) => a.pos[0] - b.pos[0]);
   const positionOf = (offset: number) => {
     const { line, col } = lines.linePos(offset);
     return `line ${line}, column ${col}`;
   };
-  const problems = document.errors.map(
+  const problems = errors.map(
     (error): Problem => ({
       path: '',
       message: `${positionOf(error.pos[0])}: ${describeYamlError(error, text)}`,
@@ -78,7 +98,32 @@ function parseConfig(text: string, absolute: string): ConfigFile {
       ...whitespaceWarnings(text),
     ].map((warning) => `${absolute}, ${warning}`),
     lineOf: (path) => lineOf(document, lines, path),
+    keyLineOf: (path) => {
+      const parent = document.getIn(path.slice(0, -1), true);
+      const key = keysOf(parent).find(({ value }) => value === path.at(-1));
+      return key?.range ? lines.linePos(key.range[0]).line : lineOf(document, lines, path);
+    },
   };
+}
+
+function keysOf(node: unknown): Scalar[] {
+  return node instanceof YAMLMap ? node.items.map(({ key }) => key).filter(isScalar) : [];
+}
+
+/** The parser's own check takes quadratic time, which is seconds for 10,000 keys. */
+function duplicateKeys(document: Document): YAMLError[] {
+  const errors: YAMLError[] = [];
+  visit(document, {
+    Map: (_key, map) => {
+      const seen = new Set<unknown>();
+      for (const { value, range } of keysOf(map)) {
+        if (seen.has(value) && range)
+          errors.push(new YAMLParseError([range[0], range[1]], 'DUPLICATE_KEY', ''));
+        seen.add(value);
+      }
+    },
+  });
+  return errors;
 }
 
 function missingFile(absolute: string): ConfigFile {
@@ -89,6 +134,7 @@ function missingFile(absolute: string): ConfigFile {
     warnings: [],
     whitespaceHints: [],
     lineOf: () => undefined,
+    keyLineOf: () => undefined,
   };
 }
 
@@ -123,6 +169,8 @@ function describeYamlError(error: YAMLError, text: string): string {
   switch (error.code) {
     case 'DUPLICATE_KEY':
       return 'duplicate key';
+    case 'NON_STRING_KEY':
+      return 'invalid YAML: a key must be a string; quote a value that starts with {{';
     case 'TAB_AS_INDENT':
       return 'tabs cannot indent YAML; use spaces';
     case 'MULTIPLE_DOCS':

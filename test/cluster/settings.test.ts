@@ -42,13 +42,19 @@ it('names the settings that differ, by their content and without their values', 
     features: { jwt: true },
     jwt_verify_cert: 'd75a980182b10ab7d54bfed3c964073a0ee172f3daa62325af021a68f707511a',
   };
-  const a = await start('a', { ...jwt, token: 'first-secret', node_networks: ['10.0.0.0/8', '127.0.0.0/8'] });
+  const a = await start('a', {
+    ...jwt,
+    profiles: fileWith('profiles: []'),
+    token: 'first-secret',
+    node_networks: ['10.0.0.0/8', '127.0.0.0/8'],
+  });
   const b = await start('b', {
     ...jwt,
     jwt_verify_cert: fileWith(jwt.jwt_verify_cert),
     token_file: fileWith('first-secret\n'),
     node_networks: ['127.0.0.0/8', '10.0.0.0/8'],
     workers: 2,
+    profiles: fileWith('profiles: []'),
     events: { max_count: 1_000 },
   });
   const c = await start('c', {
@@ -56,11 +62,14 @@ it('names the settings that differ, by their content and without their values', 
     token: 'other-secret',
     node_networks: ['10.0.0.0/8', '127.0.0.0/8'],
     revoked_tokens: fileWith('jti:one\n'),
+    profiles: fileWith('profiles: [] # edited'),
   });
-  await expect.poll(() => differences(a)).toEqual([[], ['events.max_count'], ['revoked_tokens', 'token']]);
+  await expect
+    .poll(() => differences(a))
+    .toEqual([[], ['events.max_count'], ['profiles', 'revoked_tokens', 'token']]);
   expect(await metric(a.app, 'cluster_members_differing')).toBe(2);
   const line = await c.site.line(({ event, member }) => event === 'member_settings_differ' && member === 'a');
-  expect(line).toMatchObject({ level: 'warn', settings: ['revoked_tokens', 'token'] });
+  expect(line).toMatchObject({ level: 'warn', settings: ['profiles', 'revoked_tokens', 'token'] });
   expect(
     JSON.stringify([await a.run('status', '--json'), a.site.lines, b.site.lines, c.site.lines]),
   ).not.toMatch(/(first|other)-secret/);

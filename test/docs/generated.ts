@@ -1,10 +1,12 @@
 // Renders the tables in the manual whose text is defined in the code. A page marks each one with
-// <!-- generated: NAME --> and <!-- end generated -->.
+// <!-- generated: NAME --> and <!-- end generated -->. Also renders the JSON Schema of a profiles file.
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { z } from 'zod';
 import { reasonMeanings } from '../../cli/describe/reasons.js';
 import { projectRoot } from '../../cli/launch/project.js';
+import { profilesSchema } from '../../services/provisioner/profiles/schema.js';
 import { adviceByReason, type Reason } from '../../services/provisioner/status/waits/remediation.js';
 import { processCellText, variants } from '../faults/processes/variants.js';
 import { cellText, faults, localStepMeanings, meanings, steps, table } from '../faults/table.js';
@@ -56,6 +58,17 @@ export interface GeneratedPage {
 
 /** @throws Error if a page lacks the markers for one of its tables */
 export function generatedPages(): GeneratedPage[] {
+  return [...markdownPages(), schemaPage()];
+}
+
+function schemaPage(): GeneratedPage {
+  const path = 'docs/reference/profiles.schema.json';
+  const schema = z.toJSONSchema(profilesSchema, { io: 'input', target: 'draft-7' });
+  const current = readFileSync(join(projectRoot(), path), 'utf8');
+  return { path, current, expected: `${JSON.stringify(schema, undefined, 2)}\n` };
+}
+
+function markdownPages(): GeneratedPage[] {
   return Object.entries(pages).map(([path, regions]) => {
     const current = readFileSync(join(projectRoot(), path), 'utf8');
     let expected = current;

@@ -8,7 +8,13 @@ import type { ListWebhooksResponse } from '../../../shared/gen/slipway/provision
 import { printable } from '../../../shared/telemetry/printable.js';
 import { unownedNote } from '../../cluster/lines.js';
 import { sentence } from '../../hosts/why.js';
-import { breakerLine, credentialLine, discoveryLines, logLines } from '../../status/dependencies.js';
+import {
+  breakerLine,
+  credentialLine,
+  discoveryLines,
+  logLines,
+  profilesLines,
+} from '../../status/dependencies.js';
 import { type Extra, webhookStatusLines } from '../../status/extras.js';
 import type { StyledText } from '../../text/style.js';
 import { formatSince } from '../../text/time.js';
@@ -40,6 +46,9 @@ function statusBanners(status: GetStatusResponse, view: View): Banner[] {
       (note): Banner => ({ title: 'The cluster is incomplete.', text: sentence(note), tone: 'bad' }),
     ),
     ...ifHighlighted("The helper's circuit breaker is open.", breakerLine(breaker, view)),
+    ...profilesLines(status.profiles, view).flatMap((line) =>
+      ifHighlighted('The profiles are invalid.', line),
+    ),
     ...credentials.flatMap((credential) => {
       const line = credentialLine(credential, view);
       if (credential.usable && credential.message !== '')

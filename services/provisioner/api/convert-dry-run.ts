@@ -29,6 +29,7 @@ export function toTestHelperResponse(run: DryRun): TestHelperResponse {
     serverClaimsJson: run.serverClaimsJson,
     currentVersion: run.currentVersion,
     warnings: [...run.warnings],
+    ...(reply?.profile?.name && { profile: reply.profile.name }),
   };
 }
 

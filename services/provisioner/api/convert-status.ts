@@ -19,7 +19,7 @@ import { toPauseStatus } from './convert-pause.js';
  * Builds the GetStatus response. Fields that do not apply, such as a missing event log or expiry, are unset.
  */
 export function toStatus(status: ProvisionerStatus): GetStatusResponse {
-  const { readiness, fleet, bounds, confirmations } = status;
+  const { readiness, fleet, bounds, confirmations, profiles } = status;
   return {
     site: status.site,
     provisioner: status.provisioner,
@@ -51,6 +51,7 @@ export function toStatus(status: ProvisionerStatus): GetStatusResponse {
     discoveries: status.discoveries.map(toDiscoveryStatus),
     log: status.log && toLogStatus(status.log),
     credentials: status.credentials.map(toCredentialStatus),
+    ...(profiles && { profiles: { ...profiles, loadedAt: toTimestamp(profiles.loadedAt) } }),
   };
 }
 

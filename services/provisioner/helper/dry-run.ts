@@ -8,7 +8,11 @@ import type { HelperFailureReason } from '../model/outcome.js';
 export interface HelperDryRun {
   readonly verdict: /** `text` is the raw output. */
     | { readonly kind: 'REPLY'; readonly reply: HelperReply; readonly text: string }
-    | { readonly kind: 'FAILED'; readonly reason: HelperFailureReason; readonly message: string };
+    | {
+        readonly kind: 'FAILED';
+        readonly reason: HelperFailureReason | 'PROFILE_FAILED';
+        readonly message: string;
+      };
   /** Undefined if the helper was killed, did not start, or is persistent. */
   readonly exitCode: number | undefined;
   /** The last 2 KiB. */

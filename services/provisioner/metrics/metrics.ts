@@ -258,6 +258,7 @@ const reasons: Readonly<Record<FailureReason, true>> = {
   CSR_INVALID: true,
   CSR_DENIED: true,
   CERTIFICATE_DENIED: true,
+  PROFILE_FAILED: true,
   EMPTY_CONFIGURATION: true,
   KEY_INVALID: true,
   SERVER_CLAIMS_EXPIRED: true,

@@ -55,6 +55,8 @@ export interface HelperReply {
   readonly directories: readonly NodeDirectory[];
   /** Set if the reply has `files` or `directories` although features.files is off. */
   readonly filesIgnored?: true;
+  /** Set if the helper was not called. See ProfileReply. */
+  readonly profile?: { readonly name: string; readonly revision: string };
   /** At most 24 h; undefined if the helper did not set it. */
   readonly retryAfterMs: number | undefined;
   /** Claims for the node's server token, if the helper returned any. */

@@ -17,6 +17,7 @@ import { PeerSettings } from '../cluster/peer-settings.js';
 import { WebhookOwners } from '../cluster/webhook-owners.js';
 import type { ProvisionerConfig } from '../config.js';
 import type { OperatorPause } from '../fleet/pause.js';
+import type { ProfileSource } from '../profiles/profile-source.js';
 import type { OwnershipStore } from '../store/ownership-store.js';
 import { digestSettings } from './shared-settings.js';
 import type { Trust } from './trust.js';
@@ -25,6 +26,7 @@ export interface ClusterContext {
   readonly store: OwnershipStore;
   readonly instance: string;
   readonly trust: Trust;
+  readonly profiles: ProfileSource | undefined;
   readonly metrics: Metrics;
   readonly clock: Clock;
   readonly log: Logger;
@@ -47,7 +49,8 @@ export function openCluster(config: ProvisionerConfig, context: ClusterContext):
   const { trust, metrics, clock, log } = context;
   const name = config.member?.name ?? hostname();
   const membership = new Membership({ ...context, name, leaseMs: config.cluster.lease });
-  const digest = (peerToken: string) => digestSettings(config, trust, peerToken);
+  const digest = (peerToken: string) =>
+    digestSettings(config, trust, peerToken, context.profiles?.current.revision);
   const peerSettings = new PeerSettings({
     membership,
     digest,

@@ -38,6 +38,7 @@ export async function digestSettings(
   config: ProvisionerConfig,
   trust: Pick<Trust, 'tokens' | 'verificationKey' | 'revoked'>,
   key: string,
+  profilesRevision: string | undefined,
 ): Promise<SettingDigests> {
   const webhooks = config.webhooks.map(async ({ name, url, types, outcomes, secret_file: file }) => {
     const keys = (await readKeys(file).catch(() => [])).map((each) => each.toString('hex'));
@@ -52,6 +53,7 @@ export async function digestSettings(
     ...(['features', 'events', 'records'] as const).flatMap((group) =>
       Object.entries(config[group]).map(([name, value]) => [`${group}.${name}`, value] as const),
     ),
+    ['profiles', profilesRevision],
     ['cluster.synchronous_failover', config.cluster.synchronous_failover],
     [
       'token',

@@ -10,6 +10,7 @@ import type { StalenessPolicy } from '../fleet/staleness.js';
 import type { SiteHelper } from '../helper/site-helper.js';
 import type { EventSink, ProvisioningEvent } from '../model/event.js';
 import type { NodeEvent } from '../model/node-event.js';
+import type { ProfileSource } from '../profiles/profile-source.js';
 import type { NodeRecords } from '../records/node-records.js';
 import type { Confirmations } from '../run/confirmations.js';
 import type { Sightings } from '../sightings/sightings.js';
@@ -31,7 +32,9 @@ export interface OverviewOptions {
   readonly records: Pick<NodeRecords, 'get'>;
   readonly freshness: Pick<StalenessPolicy, 'intervalMs'>;
   readonly confirmations: Pick<Confirmations, 'pending' | 'waitsFor'>;
-  readonly helper: Pick<SiteHelper, 'waiting'>;
+  /** Undefined if the site has only profiles. */
+  readonly helper: Pick<SiteHelper, 'waiting'> | undefined;
+  readonly profiles?: Pick<ProfileSource, 'status'> | undefined;
   readonly breaker: Pick<Breaker, 'status'>;
   readonly sightings: Pick<Sightings, 'statuses' | 'disconnectedReason'>;
   readonly pause: Pick<OperatorPause, 'record'>;
@@ -68,6 +71,7 @@ export class Overview implements EventSink {
   status(): ProvisionerStatus {
     const { about, bounds, readiness, pause, fleet, confirmations, breaker, sightings, log, credentials } =
       this.#options;
+    const { profiles, helper } = this.#options;
     const { dropped, perSecond, outcomes, confirmed, missed } = this.#counters;
     return {
       ...about,
@@ -83,6 +87,7 @@ export class Overview implements EventSink {
       discoveries: sightings.statuses,
       log: log(),
       credentials: credentials(),
+      ...(profiles && { profiles: { ...profiles.status, hasHelper: helper !== undefined } }),
     };
   }
 
@@ -110,7 +115,7 @@ export class Overview implements EventSink {
       queueIsFull: fleet.status.queued >= bounds.queueLimit,
       helper: {
         slots: bounds.helperSlots,
-        waiting: helper.waiting,
+        waiting: helper?.waiting ?? 0,
         timeoutMs: bounds.helperTimeoutMs,
       },
     };

@@ -4,6 +4,7 @@ import type { Readiness } from '../../../shared/telemetry/monitor.js';
 import type { Membership } from '../cluster/membership.js';
 import type { EventStore } from '../events/log/event-store.js';
 import type { Breaker } from '../fleet/breaker.js';
+import type { ProfileSource } from '../profiles/profile-source.js';
 import type { Sightings } from '../sightings/sightings.js';
 import type { DatabaseHealth } from '../store/database-health.js';
 import type { CredentialSources } from './credentials.js';
@@ -15,6 +16,7 @@ export interface ReadinessSources extends Pick<CredentialSources, 'certificate' 
   readonly database?: Pick<DatabaseHealth, 'outage'> | undefined;
   readonly membership?: Pick<Membership, 'suspendedReason'> | undefined;
   readonly breaker: Pick<Breaker, 'status'>;
+  readonly profiles?: Pick<ProfileSource, 'status'> | undefined;
 }
 
 /** A failing event log, helper or credential file leaves the provisioner ready, with a warning in `but`. */
@@ -32,7 +34,9 @@ export function readinessOf(sources: ReadinessSources): Readiness {
   const { failing, error } = eventLog.status;
   const { open, reason } = breaker.status;
   const signing = signer?.lastSeen;
+  const profilesProblem = sources.profiles?.status.problem;
   const warnings = [
+    ...(profilesProblem ? [`the previous profiles stay in use: ${profilesProblem}`] : []),
     ...(failing ? [`the event log is not written: ${error}`] : []),
     ...(open === undefined ? [] : [`the helper fails for every node: ${reason}`]),
     ...(signing?.kind === 'UNUSABLE'

@@ -3,6 +3,7 @@
 import type { Readiness } from '../../../shared/telemetry/monitor.js';
 import type { BreakerStatus } from '../fleet/breaker.js';
 import type { FleetStatus } from '../fleet/fleet.js';
+import type { ProfilesStatus } from '../profiles/profile-source.js';
 import type { WatchStatus } from '../sightings/watch.js';
 import type { PauseRecord } from '../store/pause-store.js';
 import type { CredentialState } from './credentials.js';
@@ -61,4 +62,6 @@ export interface ProvisionerStatus extends ProvisionerInfo {
   /** Undefined if there is no event log. */
   readonly log: EventLogStatus | undefined;
   readonly credentials: readonly CredentialState[];
+  /** Absent if the site has no profiles. */
+  readonly profiles?: ProfilesStatus & { readonly hasHelper: boolean };
 }

@@ -80,6 +80,7 @@ function addStatus(total: GetStatusResponse, other: GetStatusResponse): GetStatu
     outcomes: addOutcomes([...total.outcomes, ...other.outcomes]),
     confirmations: add(total.confirmations, other.confirmations, ['pending', 'confirmed', 'missed']),
     breaker: other.breaker?.open && !total.breaker?.open ? other.breaker : total.breaker,
+    ...(other.profiles?.problem && !total.profiles?.problem && { profiles: other.profiles }),
     log: add(total.log, other.log, ['uncommittedBytes', 'lost', 'subscribers']),
   };
 }

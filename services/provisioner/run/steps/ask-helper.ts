@@ -1,6 +1,7 @@
 // HELPER step: calls the site's helper, which decides the node's configuration.
 
 import { HelperError, type HelperInput, type HelperReply } from '../../model/helper.js';
+import { ProfileError } from '../../model/profile.js';
 import { deferralOf, refusalOf } from '../decision.js';
 import { cancelledByBreaker } from '../helper-breaker.js';
 import { failStep, type RunContext, required, type StepResult } from '../run-context.js';
@@ -28,6 +29,10 @@ export async function askHelper(run: RunContext): Promise<StepResult> {
       },
     });
   } catch (error) {
+    if (error instanceof ProfileError) {
+      const { reason, message } = error;
+      return failStep(run, 'HELPER', { kind: 'FAILED', reason, message }, clock.monotonic() - startedAt);
+    }
     if (error instanceof HelperError) {
       const { reason, message } = error;
       const failure = { kind: 'FAILED', reason, message } as const;
@@ -42,7 +47,8 @@ export async function askHelper(run: RunContext): Promise<StepResult> {
     off();
   }
   cancellation.markHelperDone();
-  breaker.answered();
+  // A profile's reply does not show that the helper works.
+  if (run.reply.profile === undefined) breaker.answered();
   for (const problem of run.reply.ignored ?? []) {
     const fields = { event: 'helper_key_ignored', identity: run.task.node.identity, run_id: runId };
     run.log.warn(fields, `ignoring a key of the helper's reply: ${problem}`);

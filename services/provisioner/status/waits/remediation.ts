@@ -48,6 +48,8 @@ export const adviceByReason: Readonly<Record<Reason, string>> = {
     "Fix exp in the helper's reply: a number below 1000000000 means seconds from now, and a larger one means Unix seconds",
   SIGNING_FAILED:
     "Check jwt_signing_key and jwt_signing_token. For a certificate, check the certificates settings and Vault's role",
+  PROFILE_FAILED:
+    "Fix the template at the file and line in the message, or the node's data. slipway helper test shows the result",
   EMPTY_CONFIGURATION: 'Make the helper return a configuration, or defer to skip the node',
   FENCE_AHEAD:
     'Correct the clocks, then run slipway provision --force. Otherwise, the node rejects runs until the time of the fence has passed',

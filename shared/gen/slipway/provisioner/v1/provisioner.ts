@@ -188,7 +188,32 @@ export interface GetStatusResponse {
     | RefusalSummary
     | undefined;
   /** Set unless the setting node_keys is off. */
-  nodeKeys?: NodeKeysStatus | undefined;
+  nodeKeys?:
+    | NodeKeysStatus
+    | undefined;
+  /**
+   * The profiles in use. Not set if the site has none. In a cluster, those of a member whose files are
+   * invalid, if there is one.
+   */
+  profiles?: ProfilesStatus | undefined;
+}
+
+/** The state of the provisioner's profiles. */
+export interface ProfilesStatus {
+  /** A digest of the profiles file, its data file, templates and sources. */
+  revision: string;
+  /** The number of profiles. */
+  profiles: number;
+  /** The number of nodes in the data file. */
+  dataRows: number;
+  /** When this revision was loaded. */
+  loadedAt:
+    | Date
+    | undefined;
+  /** Why the current files are invalid, so that this earlier revision stays in use. Empty if they are valid. */
+  problem: string;
+  /** True if a node that matches no profile goes to a helper. Otherwise it is deferred. */
+  hasHelper: boolean;
 }
 
 /** A caller, as the provisioner sees it. */
@@ -691,6 +716,8 @@ export interface TestHelperResponse {
   currentVersion: string;
   /** Problems in the reply that would not fail the run, such as unknown keys. */
   warnings: string[];
+  /** The profile that produced the reply. Not set if the helper did, or if there is no reply. */
+  profile?: string | undefined;
 }
 
 /** The helper's parsed reply. The private key is omitted. */
@@ -830,6 +857,7 @@ function createBaseGetStatusResponse(): GetStatusResponse {
     caller: undefined,
     refusals: undefined,
     nodeKeys: undefined,
+    profiles: undefined,
   };
 }
 
@@ -897,6 +925,9 @@ export const GetStatusResponse: MessageFns<GetStatusResponse> = {
     }
     if (message.nodeKeys !== undefined) {
       NodeKeysStatus.encode(message.nodeKeys, writer.uint32(298).fork()).join();
+    }
+    if (message.profiles !== undefined) {
+      ProfilesStatus.encode(message.profiles, writer.uint32(306).fork()).join();
     }
     return writer;
   },
@@ -1082,6 +1113,14 @@ export const GetStatusResponse: MessageFns<GetStatusResponse> = {
             message.nodeKeys = NodeKeysStatus.decode(reader, reader.uint32());
             continue;
           }
+          case 38: {
+            if (tag !== 306) {
+              break;
+            }
+
+            message.profiles = ProfilesStatus.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1140,6 +1179,124 @@ export const GetStatusResponse: MessageFns<GetStatusResponse> = {
     message.nodeKeys = (object.nodeKeys !== undefined && object.nodeKeys !== null)
       ? NodeKeysStatus.fromPartial(object.nodeKeys)
       : undefined;
+    message.profiles = (object.profiles !== undefined && object.profiles !== null)
+      ? ProfilesStatus.fromPartial(object.profiles)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseProfilesStatus(): ProfilesStatus {
+  return { revision: "", profiles: 0, dataRows: 0, loadedAt: undefined, problem: "", hasHelper: false };
+}
+
+export const ProfilesStatus: MessageFns<ProfilesStatus> = {
+  encode(message: ProfilesStatus, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.revision !== "") {
+      writer.uint32(10).string(message.revision);
+    }
+    if (message.profiles !== 0) {
+      writer.uint32(16).int32(message.profiles);
+    }
+    if (message.dataRows !== 0) {
+      writer.uint32(24).int32(message.dataRows);
+    }
+    if (message.loadedAt !== undefined) {
+      Timestamp.encode(toTimestamp(message.loadedAt), writer.uint32(34).fork()).join();
+    }
+    if (message.problem !== "") {
+      writer.uint32(42).string(message.problem);
+    }
+    if (message.hasHelper !== false) {
+      writer.uint32(48).bool(message.hasHelper);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ProfilesStatus {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseProfilesStatus();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.revision = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.profiles = reader.int32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.dataRows = reader.int32();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.loadedAt = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.problem = reader.string();
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.hasHelper = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<ProfilesStatus>): ProfilesStatus {
+    return ProfilesStatus.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<ProfilesStatus>): ProfilesStatus {
+    const message = createBaseProfilesStatus();
+    message.revision = object.revision ?? "";
+    message.profiles = object.profiles ?? 0;
+    message.dataRows = object.dataRows ?? 0;
+    message.loadedAt = object.loadedAt ?? undefined;
+    message.problem = object.problem ?? "";
+    message.hasHelper = object.hasHelper ?? false;
     return message;
   },
 };
@@ -4119,6 +4276,7 @@ function createBaseTestHelperResponse(): TestHelperResponse {
     serverClaimsJson: "",
     currentVersion: "",
     warnings: [],
+    profile: undefined,
   };
 }
 
@@ -4156,6 +4314,9 @@ export const TestHelperResponse: MessageFns<TestHelperResponse> = {
     }
     for (const v of message.warnings) {
       writer.uint32(90).string(v!);
+    }
+    if (message.profile !== undefined) {
+      writer.uint32(98).string(message.profile);
     }
     return writer;
   },
@@ -4261,6 +4422,14 @@ export const TestHelperResponse: MessageFns<TestHelperResponse> = {
             message.warnings.push(reader.string());
             continue;
           }
+          case 12: {
+            if (tag !== 98) {
+              break;
+            }
+
+            message.profile = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -4293,6 +4462,7 @@ export const TestHelperResponse: MessageFns<TestHelperResponse> = {
     message.serverClaimsJson = object.serverClaimsJson ?? "";
     message.currentVersion = object.currentVersion ?? "";
     message.warnings = object.warnings?.map((e) => e) || [];
+    message.profile = object.profile ?? undefined;
     return message;
   },
 };

@@ -170,7 +170,32 @@ export interface GetStatusResponse {
     | RefusalSummary
     | undefined;
   /** Set unless the setting node_keys is off. */
-  nodeKeys?: NodeKeysStatus | undefined;
+  nodeKeys?:
+    | NodeKeysStatus
+    | undefined;
+  /**
+   * The profiles in use. Not set if the site has none. In a cluster, those of a member whose files are
+   * invalid, if there is one.
+   */
+  profiles?: ProfilesStatus | undefined;
+}
+
+/** The state of the provisioner's profiles. */
+export interface ProfilesStatus {
+  /** A digest of the profiles file, its data file, templates and sources. */
+  revision: string;
+  /** The number of profiles. */
+  profiles: number;
+  /** The number of nodes in the data file. */
+  dataRows: number;
+  /** When this revision was loaded. */
+  loadedAt?:
+    | Date
+    | undefined;
+  /** Why the current files are invalid, so that this earlier revision stays in use. Empty if they are valid. */
+  problem: string;
+  /** True if a node that matches no profile goes to a helper. Otherwise it is deferred. */
+  hasHelper: boolean;
 }
 
 /** A caller, as the provisioner sees it. */
@@ -670,6 +695,8 @@ export interface TestHelperResponse {
   currentVersion: string;
   /** Problems in the reply that would not fail the run, such as unknown keys. */
   warnings: string[];
+  /** The profile that produced the reply. Not set if the helper did, or if there is no reply. */
+  profile?: string | undefined;
 }
 
 /** The helper's parsed reply. The private key is omitted. */

@@ -1,0 +1,15 @@
+// Defines the error and the reply of a profile, which answers in place of the helper.
+
+import type { HelperReply } from './helper.js';
+
+/** A profile cannot produce a reply for one node. The message starts with a file and line, if there is one. */
+export class ProfileError extends Error {
+  override readonly name = 'ProfileError';
+  readonly reason = 'PROFILE_FAILED';
+}
+
+/** A reply that was produced without the helper. */
+export interface ProfileReply extends HelperReply {
+  /** `name` is empty if no profile matched. `revision` is that of the profile set. */
+  readonly profile: { readonly name: string; readonly revision: string };
+}
