@@ -8,7 +8,8 @@ import { prepareStack, testHelper } from '../support/e2e/workspace.js';
 import { size } from './sizes.js';
 import { wholeLog } from './subscribers/whole-log.js';
 
-const nodes = size('FLEET_NODES', 1_000);
+/** The events of a smaller fleet may all fit into the stream's buffers. */
+const nodes = Math.max(1_000, size('FLEET_NODES', 1_000));
 const timeoutMs = 240_000;
 
 test('a stalled subscriber receives a gap for the events that retention removed, and then continues', {
