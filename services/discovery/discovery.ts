@@ -183,7 +183,10 @@ export class Discovery {
     });
     this.#ticker = new Ticker(clock, secondMs, 1, () => {
       this.#estimator.tick();
-      this.registry.removeWithdrawn((token) => tokens?.isWithdrawn(token, clock.now() / 1000) ?? false);
+      this.registry.removeWithdrawn(
+        (token) =>
+          tokens !== undefined && (token === undefined || tokens.isWithdrawn(token, clock.now() / 1000)),
+      );
       this.registry.tick(this.#estimator.overloaded);
       this.#abandoned.tick(this.#estimator.overloaded);
       this.switchboard.tick();

@@ -13,6 +13,8 @@ export interface RefusedNode {
   readonly message: string;
   /** The fingerprint of the machine's node key, if it has proved one. */
   readonly nodeKey?: string | undefined;
+  /** True if this process has verified the machine's token and secret. It is not sent to other processes. */
+  readonly hasValidToken?: boolean | undefined;
 }
 
 /** The reasons that an operator's approval overcomes. */
@@ -72,7 +74,7 @@ export class RecentRefusals {
   }
 
   /** The reason must come from a fixed set. */
-  record({ reason, identity, source, message, nodeKey }: RefusedNode): void {
+  record({ reason, identity, source, message, nodeKey, hasValidToken }: RefusedNode): void {
     const nodes =
       this.#byReason.get(reason) ??
       new TtlCache<string, Refusal>(this.#clock, { maxEntries: maxNodesPerReason, ttlMs: retentionMs });
@@ -86,6 +88,7 @@ export class RecentRefusals {
       source,
       message: clip(message, maxMessageBytes),
       ...(nodeKey !== undefined && { nodeKey }),
+      ...(hasValidToken && { hasValidToken }),
       count: count + 1,
       firstAt,
       lastAt,

@@ -30,7 +30,7 @@ export interface Lease extends Expiring {
   /** The sequence of the last accepted report, or 0 if there was none. */
   sequence: bigint;
   digest: string;
-  /** The token of the last accepted report. */
+  /** The last token that was verified. The reports for a bound name need none. */
   token: Announcement['token'];
   nodeKey: Announcement['nodeKey'];
   enrolled: Announcement['enrolled'];
@@ -114,7 +114,7 @@ export function refresh(lease: Lease, from: Announcement, now: number): void {
   lease.activationFailure = activationFailure;
   lease.sequence = from.sequence;
   lease.digest = from.digest;
-  lease.token = from.token;
+  lease.token = from.token ?? lease.token;
   lease.enrolled = from.enrolled;
   lease.reply = from.reply;
 }

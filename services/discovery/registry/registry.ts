@@ -180,12 +180,14 @@ export class Registry {
    * Removes the leases whose binding or token is no longer valid. Otherwise their holders could keep them by
    * answering probes. Takes O(n) time.
    */
-  removeWithdrawn(isWithdrawn: (token: ProvisioningClaims) => boolean): void {
+  removeWithdrawn(isWithdrawn: (token: ProvisioningClaims | undefined) => boolean): void {
     // Most leases share a token with the one before them.
     let valid: ProvisioningClaims | undefined;
     for (const lease of this.#leases.all()) {
       const { token } = lease;
-      if (this.#review(lease) !== 'OPEN' || token === undefined || token === valid) continue;
+      if (this.#review(lease) !== 'OPEN') continue;
+      // Without a token, the lease rested on a binding that is now gone, or belongs to a static target.
+      if (token === undefined ? !lease.wasBound || lease.source === 'PROBED' : token === valid) continue;
       if (isWithdrawn(token)) this.#remove(lease, 'EXPIRED');
       else valid = token;
     }

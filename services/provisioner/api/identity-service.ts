@@ -142,9 +142,12 @@ async function listIdentities(
 export function mergePending(lists: readonly ListPendingMachinesResponse[]): ListPendingMachinesResponse {
   const machines = lists.flatMap((list) => list.machines);
   const nameOf = ({ refusal }: (typeof machines)[number]) => refusal?.identity ?? '';
-  machines.sort((a, b) => Number(nameOf(a) > nameOf(b)) - Number(nameOf(a) < nameOf(b)));
+  // If the list is too long, keep the machines that the name alone approves.
+  machines.sort((a, b) => Number(a.needsFingerprint !== '') - Number(b.needsFingerprint !== ''));
   return {
-    machines: machines.slice(0, maxPendingMachines),
+    machines: machines
+      .slice(0, maxPendingMachines)
+      .sort((a, b) => Number(nameOf(a) > nameOf(b)) - Number(nameOf(a) < nameOf(b))),
     unavailable: [...new Set(lists.flatMap((list) => list.unavailable))],
   };
 }

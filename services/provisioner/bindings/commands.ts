@@ -53,13 +53,17 @@ export class BindingCommands {
     const { identity } = approval;
     this.#requireNodeKeys();
     const { machines } = await keyRefusals.pending(identity);
+    // Ties the store to the event log, so that a restore is noticed on a site that enrols only by approval.
+    await this.#options.enrolmentSwitch.allows();
     const updated = await bindings.update(identity, (current) => {
       refuseIfRetired(identity, current);
       const nodeKey = keyToApprove(approval, current, machines);
       if (current === undefined && bindings.isFull)
         throw new ControlError('NOT_NOW', 'BINDINGS_LIMIT', bindingsLimitMessage);
       if (current?.nodeKey === nodeKey && !current.provisional) return current;
-      const kept = current?.nodeKey === nodeKey ? current : { claims: current?.claims };
+      // A replacement inherits the node's claims, but not those of a machine that was never configured.
+      const claims = current?.provisional ? undefined : current?.claims;
+      const kept = current?.nodeKey === nodeKey ? current : { claims };
       return { ...kept, nodeKey, boundAt: clock.now(), approvedBy: by, provisional: undefined };
     });
     const { before, after } = updated;

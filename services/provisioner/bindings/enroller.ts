@@ -78,7 +78,10 @@ export class Enroller implements RunBindings {
       }
       return { kind: 'BOUND', claimsJson: after?.claims ?? emptyHelperClaimsJson() };
     } catch (error) {
-      if (error instanceof RejectedError) refusals.record(node, error);
+      if (error instanceof RejectedError) {
+        const { reason, message } = error;
+        refusals.record(node, { reason, message, hasValidToken: waitsForOperator(reason) });
+      }
       return toRejection(error);
     }
   }
@@ -167,6 +170,11 @@ function fromToken({ fingerprint, forHelperJson, isRebindable }: ProvisioningCla
   return { token: fingerprint, claims: forHelperJson, rebindable: isRebindable || undefined };
 }
 
+/** These reasons are given only after the token has been checked. */
+function waitsForOperator(reason: string): reason is 'APPROVAL_REQUIRED' | 'ENROLMENT_CLOSED' {
+  return reason === 'APPROVAL_REQUIRED' || reason === 'ENROLMENT_CLOSED';
+}
+
 /** Neither waiting for an operator nor a failing store counts against the node. */
 function toRejection(error: unknown): Rejection {
   if (!(error instanceof RejectedError)) {
@@ -174,7 +182,7 @@ function toRejection(error: unknown): Rejection {
     return { kind: 'DEFERRED', by: 'ENROLMENT', message, retryAfterMs: storeRetryMs };
   }
   const { reason, message } = error;
-  return reason === 'APPROVAL_REQUIRED' || reason === 'ENROLMENT_CLOSED'
+  return waitsForOperator(reason)
     ? { kind: 'DEFERRED', by: 'ENROLMENT', message, retryAfterMs: undefined }
     : { kind: 'FAILED', reason, message };
 }

@@ -7,7 +7,7 @@ import type { Bindings } from './bindings.js';
 
 export interface GuardOptions {
   readonly mode: NodeKeysMode;
-  readonly bindings: Pick<Bindings, 'get'>;
+  readonly bindings: Pick<Bindings, 'get' | 'holds'>;
   readonly clock: Clock;
 }
 
@@ -20,6 +20,7 @@ export function guarded(agent: NodeAgent, options: GuardOptions): NodeAgent {
 
 /** @throws NodeCallError */
 function withAccess(node: NodeDescription, { mode, bindings, clock }: GuardOptions): NodeDescription {
+  if (!bindings.holds(node.identity)) return { ...node, isOwnedElsewhere: true };
   const binding = bindings.get(node.identity);
   const access = accessOf(binding, node, mode, clock.now());
   if (typeof access === 'object') throw new NodeCallError({ kind: 'KEY_REFUSED', ...access });

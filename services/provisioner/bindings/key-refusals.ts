@@ -59,7 +59,7 @@ export class KeyRefusals {
 
   record(
     { identity, nodeKey, address }: Machine & { readonly address: string },
-    { reason: given, message }: { readonly reason: string; readonly message: string },
+    { reason: given, message, hasValidToken }: Pick<Refusal, 'reason' | 'message' | 'hasValidToken'>,
   ): void {
     const reason = reasons.find((each) => each === given);
     if (reason === undefined) return;
@@ -70,15 +70,19 @@ export class KeyRefusals {
       source: parseHostPort(address).host,
       message,
       nodeKey,
+      hasValidToken,
     });
   }
 
   /** Lists the pending machines of the names that this member owns, or of one name. Never rejects. */
   async pending(identity: Identity | '' = ''): Promise<PendingMachines> {
     const { refusals, bindings } = this.#options;
-    const list = await refusals.list({ identity, limit: maxPendingMachines, pending: true });
+    const query = { identity, limit: maxPendingMachines, pending: true };
+    const list = await refusals.list(query);
+    // Machines without a token must not push these off the list.
+    const withToken = refusals.own.list(query).refusals.filter(({ hasValidToken }) => hasValidToken);
     const byName = new Map<Identity, Map<string, Refusal>>();
-    for (const refusal of list.refusals) {
+    for (const refusal of [...withToken, ...list.refusals]) {
       const name = refusal.identity as Identity;
       const binding = bindings.get(name);
       // A machine that a later decision has left out is listed again when it next reports.
@@ -100,10 +104,13 @@ export class KeyRefusals {
   }
 }
 
-function whyFingerprint({ reason, nodeKey }: Refusal, boundKey: string, claimants: number): string {
+function whyFingerprint(
+  { reason, nodeKey, hasValidToken }: Refusal,
+  boundKey: string,
+  claimants: number,
+): string {
   if (nodeKey === undefined) return 'the machine has no node key';
   if (boundKey !== '') return 'the name is bound to another key';
   if (claimants > 1 || reason === 'NAME_CONTESTED') return 'several machines claim the name';
-  // Discovery lists these without checking a token.
-  return reason === 'KEY_UNKNOWN' || reason === 'KEY_MISMATCH' ? 'the machine may have no valid token' : '';
+  return hasValidToken ? '' : "the machine's token has not been checked";
 }

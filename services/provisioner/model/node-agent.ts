@@ -36,6 +36,8 @@ export interface NodeDescription {
   readonly enrolment?: Caller['enrolment'];
   /** True if the name is bound to another key, which this node's may replace. */
   readonly isRebinding?: boolean;
+  /** True if another member of the cluster owns the name, so that its binding could not be checked. */
+  readonly isOwnedElsewhere?: boolean;
 }
 
 /** A node's provisioning token, not yet verified. */

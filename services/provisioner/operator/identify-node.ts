@@ -67,6 +67,12 @@ export async function withIdentifiedNode<T>(
       const message = `${address} answers as ${found.identity}, not as ${identity}`;
       throw new ControlError('NOT_NOW', 'IDENTITY_MISMATCH', message);
     }
+    if (found.isOwnedElsewhere)
+      throw new ControlError(
+        'UNREACHABLE',
+        'NO_OWNER',
+        `${identity} has just moved to another member; try again`,
+      );
     return await act({ agent, found, address, certificateSha256: certificateSha256() });
   } catch (error) {
     if (!(error instanceof NodeCallError)) throw error;

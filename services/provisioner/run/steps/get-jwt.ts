@@ -11,7 +11,9 @@ import { usesNodeKey } from './enrol.js';
 export async function getJwt(run: RunContext, maxAttempts: number): Promise<StepResult> {
   const cached = run.fetched?.token;
   if (cached !== undefined) {
-    if (usesNodeKey(run) || (await recheckToken(run, cached.jwt)) === undefined) {
+    // A run that used the node's key has cached the token without checking it.
+    const wasChecked = cached.claimsJson !== undefined;
+    if (usesNodeKey(run) || (wasChecked && (await recheckToken(run, cached.jwt)) === undefined)) {
       run.token = cached;
       return { kind: 'SKIPPED' };
     }

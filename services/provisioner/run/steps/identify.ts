@@ -36,6 +36,8 @@ function check(run: RunContext, node: NodeDescription): Extract<Outcome, { kind:
     const message = `${run.task.node.address} answers as ${node.identity}, not as ${identity}`;
     return { kind: 'FAILED', reason: 'IDENTITY_MISMATCH', message };
   }
+  if (node.isOwnedElsewhere)
+    return { kind: 'FAILED', reason: 'UNREACHABLE', message: 'the node has moved to another member' };
   if (!node.provisioning) {
     const message = 'the node is not in provisioning mode';
     return { kind: 'FAILED', reason: 'NOT_PROVISIONING', message };
