@@ -1,7 +1,7 @@
 // Validates a configuration by loading it, and the certificates, keys, tokens and secrets that it names, with the
 // service's own startup code.
 
-import type { SiteFeatures } from '../../services/provisioner/profiles/warnings.js';
+import { type SiteFeatures, siteFeatures } from '../../services/provisioner/profiles/warnings.js';
 import { systemClock } from '../../shared/async/clock.js';
 import type { ConfigSource } from '../../shared/config/load.js';
 import { ConfigError, type Problem } from '../../shared/config-error.js';
@@ -51,7 +51,7 @@ export async function checkService(
       const message = findDataDirProblem(config.data_dir, { isEmbedded: config.member === undefined });
       const problems = message === undefined ? [] : [{ path: 'data_dir', message }];
       if (config.profiles !== undefined)
-        problems.push(...(await checkProfiles(config.profiles, config.features, warn)));
+        problems.push(...(await checkProfiles(config.profiles, siteFeatures(config), warn)));
       await finishCheck(service, openTrust(config, dependencies), config, problems, warn);
       const { tracingEndpoint } = await import('../../services/provisioner/tracing/open-tracer.js');
       tracingEndpoint(source.env, dependencies.log);

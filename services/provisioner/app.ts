@@ -4,6 +4,7 @@ import { randomUUID } from 'node:crypto';
 import { systemClock } from '../../shared/async/clock.js';
 import { systemRandom } from '../../shared/async/random.js';
 import { type RunningServer, startServer } from '../../shared/grpc/server/server.js';
+import { parseHostPort } from '../../shared/net/addresses.js';
 import type { App } from '../../shared/process/run-process.js';
 import { ShutdownPhases } from '../../shared/process/shutdown.js';
 import { refusalService } from '../../shared/refusals/refusal-service.js';
@@ -20,6 +21,7 @@ import { checkNodeKeysMode } from './bindings/node-keys.js';
 import type { ProvisionerConfig } from './config.js';
 import { allPartitions } from './model/partition.js';
 import { ProfileSource } from './profiles/profile-source.js';
+import { siteFeatures } from './profiles/warnings.js';
 import { withoutDatabasePassword } from './settings/cluster.js';
 import { openCluster } from './startup/open-cluster.js';
 import { openStores } from './startup/open-stores.js';
@@ -51,7 +53,7 @@ export async function createApp(
 ): Promise<ProvisionerApp> {
   const { clock = systemClock, random = systemRandom } = overrides;
   await prepareDataDir(config.data_dir);
-  const { features, profiles: profilesFile } = config;
+  const [features, profilesFile] = [siteFeatures(config), config.profiles];
   const profiles =
     profilesFile === undefined ? undefined : await ProfileSource.open(profilesFile, { features, clock, log });
   const trust = await openTrust(config, { clock, log });
@@ -72,6 +74,10 @@ export async function createApp(
     log,
   });
   const { membership } = cluster;
+  if (config.member !== undefined)
+    trust.enrolment.issuer?.denyHosts(() =>
+      membership.view.members.map(({ address }) => parseHostPort(address).host),
+    );
   const webhooks = new Webhooks({
     settings: config.webhooks,
     site: config.site,

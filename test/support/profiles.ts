@@ -5,6 +5,7 @@ import { dirname, join } from 'node:path';
 import { ProfileFiles } from '../../services/provisioner/profiles/files.js';
 import { type LoadedProfiles, loadProfiles } from '../../services/provisioner/profiles/load.js';
 import { evaluateProfiles, type ProfileSet } from '../../services/provisioner/profiles/profile-set.js';
+import type { SiteFeatures } from '../../services/provisioner/profiles/warnings.js';
 import type { Identity } from '../../shared/model/identity.js';
 import { temporaryDirectory } from './temporary-directory.js';
 
@@ -23,8 +24,12 @@ export function writeProfiles(
   return join(folder, 'profiles.yaml');
 }
 
-export function loaded(yaml: string | Buffer, others: Files = {}): Promise<LoadedProfiles> {
-  return loadProfiles(new ProfileFiles(writeProfiles(yaml, others)));
+export function loaded(
+  yaml: string | Buffer,
+  others: Files = {},
+  features?: SiteFeatures,
+): Promise<LoadedProfiles> {
+  return loadProfiles(new ProfileFiles(writeProfiles(yaml, others)), features);
 }
 
 /** Returns a file with one profile that matches every node. Its keys start on line 4. */

@@ -38,7 +38,7 @@ function issuerWith(options: Partial<IssuerOptions> = {}) {
     sshAuthority: { current: generateKeyPairSync('ed25519').privateKey },
     denyList: parseDenyList(defaultDenyPatterns),
     guard: undefined,
-    serviceHosts: () => ['Slipway.ops.example.net.', '2001:db8:0::7'],
+    serviceHosts: () => ['Slipway.ops.example.net.', '2001:db8:0::7', '*.members.example.net'],
     trusted: () => [],
     clock,
     ...options,
@@ -117,10 +117,19 @@ test.each([
   'slipway.ops.example.net',
   '*.ops.example.net',
   '2001:db8::7',
+  'p1.members.example.net',
+  '*.members.example.net',
   'admin.choria',
   '*.privileged.choria',
 ])('denies the name %s', async (name) => {
   expect(await issuerWith().issue([identity, name])).toMatchObject({ reason: 'CERTIFICATE_DENIED' });
+});
+
+test('denies the hosts of cluster members, except loopback', async () => {
+  const { issuer, issue } = issuerWith();
+  issuer.denyHosts(() => ['prov-2.example.net', '127.0.0.1']);
+  expect(await issue(['prov-2.example.net'])).toMatchObject({ reason: 'CERTIFICATE_DENIED' });
+  expect(await issue(['127.0.0.1'])).toMatchObject({ kind: 'ISSUED' });
 });
 
 test('applies the same rules to the identity in an SSH certificate, and applies the guard', async () => {

@@ -7,6 +7,7 @@ import type { Identity } from '../../../shared/model/identity.js';
 import type { NodeFile } from '../../../shared/model/node-files.js';
 import { clip } from '../../../shared/text.js';
 import type { CertificateGuard } from '../enrolment/certificate-guard.js';
+import { isRemoteHost } from '../enrolment/certificate-guard.js';
 import { checkCsr } from '../enrolment/csr.js';
 import type { DenyList } from '../enrolment/deny-list.js';
 import { CsrError } from '../enrolment/request/csr-error.js';
@@ -49,7 +50,7 @@ export type IssueResult =
   | IssueFailure;
 
 /** The part of the issuer that runs and dry runs use. */
-export type Issuer = Pick<CertificateIssuer, 'check' | 'issue'>;
+export type Issuer = Pick<CertificateIssuer, 'check' | 'issue' | 'denyHosts'>;
 
 const maxMessageBytes = 1_000;
 
@@ -59,9 +60,15 @@ export class CertificateIssuer {
   /** When the chain of the last TLS certificate expires, in Unix milliseconds. */
   authorityExpiresAt: number | undefined;
   readonly #options: IssuerOptions;
+  #memberHosts: () => readonly string[] = () => [];
 
   constructor(options: IssuerOptions) {
     this.#options = options;
+  }
+
+  /** Adds the hosts of a cluster's members to the services' own names. */
+  denyHosts(hosts: () => readonly string[]): void {
+    this.#memberHosts = hosts;
   }
 
   /** Returns why the request would not be signed, whatever the node's keys. Calls no signer. */
@@ -152,9 +159,11 @@ export class CertificateIssuer {
     if (canonicalName(name) !== name) return 'it is not a valid DNS name';
     const pattern = denyList.match(name);
     if (pattern !== undefined) return `it matches ${JSON.stringify(pattern)} of cert_deny_list`;
-    const host = serviceHosts()
+    const covers = (wildcard: string, host: string) =>
+      isIP(host) === 0 && host.replace(/^[^.]+/, '*') === wildcard;
+    const host = [...serviceHosts(), ...this.#memberHosts().filter(isRemoteHost)]
       .map((each) => canonicalName(each) ?? each)
-      .find((each) => each === name || (isIP(each) === 0 && each.replace(/^[^.]+/, '*') === name));
+      .find((each) => each === name || covers(name, each) || covers(each, name));
     return host && `it would be valid for this site's service at ${host}`;
   }
 }

@@ -1,4 +1,4 @@
-// Defines the interface of whatever signs TLS certificates for nodes.
+// Defines the interface for signers of node TLS certificates.
 
 import type { X509Certificate } from 'node:crypto';
 

@@ -126,7 +126,7 @@ function siteOf(
 ): Site {
   const parseAll = (text: string) => pemCertificates(text).map((pem) => new X509Certificate(pem));
   const [, ...intermediates] = parseAll(chainToRootPem);
-  const serviceHosts = serviceHostsOf(chainToRootPem, discoveryHosts);
+  const serviceHosts = serviceHostsOf(chainToRootPem, discoveryHosts).filter((host) => !host.includes('*'));
   return { authorities: parseAll(caPem), intermediates, serviceHosts, rolesOf };
 }
 
@@ -138,11 +138,13 @@ export function serviceHostsOf(
   const own = certificatePem === undefined ? undefined : new X509Certificate(certificatePem);
   const ownHosts = (own?.subjectAltName ?? '')
     .split(', ')
-    .flatMap((name) => /^(?:DNS|IP Address):([\w.:-]+)$/.exec(name)?.[1] ?? []);
-  // Node certificates often include loopback names, and another machine cannot answer at them.
-  return [...discoveryHosts, ...ownHosts].filter(
-    (host) => host !== 'localhost' && parseIp(host)?.range() !== 'loopback',
-  );
+    .flatMap((name) => /^(?:DNS|IP Address):([\w.:*-]+)$/.exec(name)?.[1] ?? []);
+  return [...discoveryHosts, ...ownHosts].filter(isRemoteHost);
+}
+
+/** Node certificates often include loopback names, and another machine cannot answer at them. */
+export function isRemoteHost(host: string): boolean {
+  return host !== 'localhost' && parseIp(host)?.range() !== 'loopback';
 }
 
 function parse(der: Buffer): X509Certificate | undefined {

@@ -1,6 +1,7 @@
 // Converts a profile's settings to a helper reply whose strings are templates, and reads the files that it names.
 
 import { isUtf8 } from 'node:buffer';
+import { findSettingProblem } from '../../../shared/agent/core/arguments.js';
 import { ProfileError } from '../model/profile.js';
 import { columnName } from './data-table.js';
 import type { ProfileFiles } from './files.js';
@@ -60,6 +61,10 @@ export async function compileProfile(settings: ProfileSettings, context: Compile
     (template) => template.literal ?? compiler.samples.get(template) ?? '',
   ).reply;
   const { files, configuration, issueCertificate, upgrade } = sample;
+  for (const key of configuration.keys()) {
+    const problem = findSettingProblem(key, '');
+    if (problem !== undefined) throw fail(['configuration', key], `configuration: ${problem}`);
+  }
   const isEmpty =
     files.length + configuration.size === 0 && !issueCertificate && !upgrade && !settings.upgrade;
   if (action === undefined && isEmpty)

@@ -22,6 +22,9 @@ test.each<[string, string | Buffer]>([
   ['tabs', separatedBy('\t')],
   ['a sep= line', `sep=^\n${separatedBy('^')}`],
   ['spaces', separatedBy(' , ')],
+  ['spaces after a quote', clean.replace('007', '"007" ')],
+  ['a wrapped heading', clean.replace('rack_unit', '"Rack\nUnit"')],
+  ['a title with a quote', `19" racks\n${clean}`],
   ['a title, blank rows and comments', `Nodes\n\n${clean}\n,,\n# end\n`],
   ['other spellings', clean.replace('identity,rack_unit', '" Identity ",Rack Unit').replace('n2', 'N2.')],
   ['a formula for leading zeros', clean.replace('007', '="007"')],
@@ -29,6 +32,13 @@ test.each<[string, string | Buffer]>([
   ['the same export twice', clean + clean],
 ])('reads %s', async (_, content) => {
   expect(await read(content)).toEqual({ rows, warnings: [] });
+});
+
+test('finds the identity after a wrapped heading, and warns about a row that looks like a comment', async () => {
+  expect(await read('"Rack\nUnit",identity\n#1,n1\n')).toEqual({
+    rows: [{ rack_unit: '#1', identity: 'n1' }],
+    warnings: [expect.stringContaining('line 3: the row starts with "#"')],
+  });
 });
 
 test('keeps an empty cell between tabs', async () => {

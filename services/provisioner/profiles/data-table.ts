@@ -93,10 +93,14 @@ function decode(name: string, bytes: Buffer, warn: (warning: string) => void): s
 }
 
 function findHeader(name: string, text: string): { offset: number; linesAbove: number; delimiter: string } {
-  const lines = text.split('\n', maxLinesBeforeHeader + 1);
+  // A quoted heading may be wrapped over several lines.
+  const records = text
+    .slice(0, maxRowCharacters)
+    .matchAll(/(?:(?<![^,;\t|\n])"[^"]*(?:""[^"]*)*"|[^\n])*\n?/gy);
   const declared = /^"?sep=(.)/i.exec(text)?.[1];
-  let offset = 0;
-  for (const [linesAbove, line] of lines.entries()) {
+  for (const { 0: line, index: offset } of records) {
+    const linesAbove = text.slice(0, offset).split('\n').length - 1;
+    if (linesAbove > maxLinesBeforeHeader) break;
     const headings = (delimiter: string) =>
       line
         .replaceAll('"', '')
@@ -106,7 +110,6 @@ function findHeader(name: string, text: string): { offset: number; linesAbove: n
       headings(each).includes('identity'),
     );
     if (delimiter !== undefined) return { offset, linesAbove, delimiter };
-    offset += line.length + 1;
   }
   throw new ProfileError(
     `${name} has no header with a column "identity"; separate columns by commas, semicolons, tabs or "|"`,
@@ -132,7 +135,9 @@ class TableBuilder implements DataTable {
     return new ProfileError(`${this.name}, line ${this.#line}: ${message}`, { cause });
   }
 
-  add(record: readonly string[]): void {
+  add(parsed: readonly string[]): void {
+    // The parser keeps the quotes of a cell that has spaces before the next separator.
+    const record = parsed.map((cell) => (cell.endsWith(' ') ? cell.replace(/^"(.*)" +$/s, '$1') : cell));
     const multiline = record.filter((cell) => cell.includes('\n'));
     // The parser keeps the opening quote of a cell that ends at a later row's quote.
     if (multiline.some((cell) => cell.startsWith('"'))) throw this.error(unclosedQuote);
@@ -170,6 +175,8 @@ class TableBuilder implements DataTable {
     }
     if (identity === undefined)
       throw this.error(`${JSON.stringify(typed.slice(0, 80))} is not a valid identity`);
+    if (cells[0]?.startsWith('#'))
+      this.#warning('the row starts with "#", but is used, because it has a valid identity');
     if (cells.length < columns.length) this.#warning(`${counts}; the last cells are taken as empty`);
     if (cells.some((cell) => /[^\P{Cc}\t\n]/u.test(cell)))
       this.#warning('a cell contains a control character');

@@ -137,6 +137,7 @@ test.each<[string | Buffer, string]>([
     oneProfile('files:', '  - path: a', '    content: |', '      a', '      {{ b }}'),
     'line 8: undefined variable',
   ],
+  [oneProfile('configuration: { "a=b": c }'), 'line 4: configuration: "a=b": is not a valid setting key'],
   [oneProfile('files: [{ path: ../a, content: a }]'), 'must not contain ".."'],
   [oneProfile('files: [{ path: a, source: "{{ identity }}" }]'), 'the path in source is never rendered'],
   [oneProfile('files: [{ path: a, source: . }]'), 'not a regular file'],
@@ -162,6 +163,7 @@ describe('warnings', () => {
     ['identity: "web-*"', tls, 'a name that the node chooses'],
     ['identity: ["*.example.net", "*.net"]', tls, 'a name that the node chooses'],
     ['identity: "*example.net"', 'ssh_host_certificate: true', 'a name that the node chooses'],
+    ['identity: "*.co.uk"', tls, 'a name that the node chooses'],
     ['identity: "web-*.example.net"', tls, undefined],
     ['data: { identity: "*" }', tls, undefined],
     ['extensions: { a: b }', tls, undefined],
@@ -172,6 +174,15 @@ describe('warnings', () => {
       csv,
     );
     expect(warnings).toEqual(warning === undefined ? [] : [expect.stringContaining(warning)]);
+  });
+
+  test('name the authorities that the site lacks', async () => {
+    const yaml = oneProfile(tls, 'ssh_host_certificate: true').replace('"*"', 'n1');
+    const features = { jwt: true, ed25519: true, upgrades: true, nodeCa: false, sshCa: false };
+    expect((await loaded(yaml, {}, features)).warnings).toEqual([
+      expect.stringContaining('there is no node CA'),
+      expect.stringContaining('ssh_ca_key is not set'),
+    ]);
   });
 
   test('name a profile that is never reached', async () => {

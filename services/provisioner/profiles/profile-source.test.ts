@@ -10,7 +10,7 @@ import { ProfileSource } from './profile-source.js';
 const using = (template: string) => oneProfile(`files: [{ path: f, template: ${template} }]`);
 
 async function open(path: string) {
-  const features = { jwt: true, ed25519: true, upgrades: true };
+  const features = { jwt: true, ed25519: true, upgrades: true, nodeCa: true, sshCa: true };
   const source = await ProfileSource.open(path, { features, clock: systemClock, log: silentLogger() });
   const contentAfter = async (polls: number) => {
     for (let poll = 0; poll < polls; poll++) await source.poll();

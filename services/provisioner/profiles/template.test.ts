@@ -98,11 +98,19 @@ test.each([
   ['{{ facts.none }}', 'the value is null'],
   ['{{ facts }}', 'the value is a list or a map'],
   ['{% for a in (1..9000) %}{% for b in facts.list %}{% endfor %}{% endfor %}', 'rendering took more than'],
-  ['{% for a in (1..999999999) %}{% endfor %}', 'the template builds too much'],
+  ['{% for a in (1..30000000) %}{% endfor %}', 'the template builds too much'],
   ['{% assign c = "x" %}{% for a in (1..40) %}{% capture c %}{{ c }}{{ c }}{% endcapture %}{% endfor %}', ''],
 ])('fails for one node on %s', async (template, message) => {
   const facts = { none: null, list: Array(9000).fill(1) };
   await expect(render(`\n\n${template}`, { facts })).rejects.toThrow(`t, line 3: ${message}`);
+});
+
+test('does not parse the facts for a template that does not use them', async () => {
+  expect(await render('{{ identity }}', { facts: '{ not JSON' })).toBe('n1');
+});
+
+test.each(['password={{hunter2 x', 'password={%hunter2 x'])('does not quote the text of %s', async (text) => {
+  await expect(render(text)).rejects.toThrow(/t, line 1: the \w+ that starts here is not closed/);
 });
 
 test('limits the output', async () => {

@@ -42,7 +42,11 @@ const rules = {
   },
   line: { forbidden: controlCharacter, problem: 'contains a line break or another control character' },
   path: { forbidden: /[/\p{Cc}\u2028\u2029]|^\.{0,2}$/u, problem: 'is not a single file name' },
-  name: { forbidden: /[^\w.:-]/, problem: 'may have only letters, digits, ".", ":", "-" and "_"' },
+  name: {
+    forbidden: /[^\w.:-]/,
+    problem:
+      'may have only letters, digits, ".", ":", "-" and "_", unless it is a data cell without a filter',
+  },
 } as const;
 
 export type Use = keyof typeof rules;
@@ -50,16 +54,22 @@ export type Use = keyof typeof rules;
 /** The limits for all templates of one node together. */
 export class RenderBudget {
   static readonly maxMs = 500;
-  readonly #deadline = performance.now() + RenderBudget.maxMs;
+  leftMs = RenderBudget.maxMs;
   characters = 2 * maxFilesBytes;
-
-  get leftMs(): number {
-    return this.#deadline - performance.now();
-  }
 }
 
-/** The characters and list items that one template's filters and ranges may allocate. */
-const maxAllocation = 2 * maxFilesBytes;
+/**
+ * The characters and list items that one template's filters and ranges may allocate. A node's facts can set their
+ * size, and the time limit cannot interrupt them.
+ */
+const maxAllocation = 5_000_000;
+
+/** Counts inserted and captured text, which may be larger. */
+function countText(context: Context, text: string): void {
+  const total = context.getRegister<number>('characters') + text.length;
+  if (total > 2 * maxFilesBytes) throw new Error('the template builds too much text');
+  context.setRegister('characters', total);
+}
 
 /** Text that is exempt from the rules: a cell of the data file, or a capture whose values were already checked. */
 class TrustedText extends Drop {
@@ -92,7 +102,7 @@ function checkOutput(this: { context: Context }, output: unknown): string {
   if (value === null || value === undefined) throw new Error('the value is null; use the filter default');
   if (typeof value === 'object') throw new Error('the value is a list or a map; use the filter join or json');
   const text = String(value);
-  this.context.memoryLimit.use(text.length);
+  countText(this.context, text);
   const { forbidden, problem } = rules[this.context.getRegister<Use>('use')];
   if (!(output instanceof TrustedText) && forbidden.test(text)) throw new Error(`the value ${problem}`);
   return text;
@@ -125,7 +135,7 @@ liquid.registerTag(
       yield* super.render(context);
       const scope = context.bottom() as Record<string, unknown>;
       const text = String(scope[this.variable]);
-      context.memoryLimit.use(text.length);
+      countText(context, text);
       scope[this.variable] = trusted(text, context.getRegister<Use>('use'));
     }
   },
@@ -193,16 +203,23 @@ export class Template {
       column,
       trusted(cell, this.use),
     ]);
-    const scope = { ...variables, data: Object.fromEntries(cells) };
+    const { identity, extensions, labels } = variables;
+    // The first use of the facts parses them, which can take longer than the rendering.
+    const facts = this.variables.includes('facts') ? variables.facts : undefined;
+    const scope = { identity, extensions, labels, facts, data: Object.fromEntries(cells) };
+    const startedAt = performance.now();
     const limits = { sync: true, renderLimit: budget.leftMs, memoryLimit: maxAllocation };
     const context = new Context(scope, liquid.options, limits, { liquid });
     context.setRegister('use', this.use);
+    context.setRegister('characters', 0);
     try {
       return liquid.renderSync(this.#nodes, context);
     } catch (error) {
       const lacksRow =
         variables.data === undefined && messageOf(error).startsWith('undefined variable: data');
       throw this.#located(error, lacksRow ? `; the data file has no row for ${variables.identity}` : '');
+    } finally {
+      budget.leftMs -= performance.now() - startedAt;
     }
   }
 
@@ -210,6 +227,8 @@ export class Template {
     const [row = 1] = cause instanceof LiquidError ? cause.token.getPosition() : [];
     const message = messageOf(cause)
       .replace(/, line:\d+, col:\d+$/, '')
+      // The library quotes the text after an unclosed delimiter, which may be secret.
+      .replace(/^(output|tag|raw) ".*" not closed$/s, 'the $1 that starts here is not closed')
       .replace('template render limit exceeded', `rendering took more than ${RenderBudget.maxMs} ms`)
       .replace('memory alloc limit exceeded', 'the template builds too much text, or too long a list');
     // A variable's name can come from a node.

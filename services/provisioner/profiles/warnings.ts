@@ -1,5 +1,6 @@
 // Finds profiles that are valid, but that trust a node too much or have no effect.
 
+import type { CertificateSettings } from '../model/certificate-settings.js';
 import type { Profile } from './profile-set.js';
 import type { Match, ProfileSettings } from './schema.js';
 
@@ -8,6 +9,20 @@ export interface SiteFeatures {
   readonly jwt: boolean;
   readonly ed25519: boolean;
   readonly upgrades: boolean;
+  readonly nodeCa: boolean;
+  readonly sshCa: boolean;
+}
+
+export function siteFeatures(config: {
+  readonly features: Omit<SiteFeatures, 'nodeCa' | 'sshCa'>;
+  readonly certificates: CertificateSettings;
+}): SiteFeatures {
+  const { ca_cert, vault, ssh_ca_key } = config.certificates;
+  return {
+    ...config.features,
+    nodeCa: (ca_cert ?? vault.url) !== undefined,
+    sshCa: ssh_ca_key !== undefined,
+  };
 }
 
 /** The keys that are used together with refuse, defer or shutdown. */
@@ -50,6 +65,14 @@ function warningsOf({ settings, hasReportedNames }: Profile, features: SiteFeatu
     features?.jwt === false &&
       match.extensions !== undefined &&
       'never matches, because extensions need features.jwt',
+    features?.nodeCa === false &&
+      certificate !== undefined &&
+      !hasAction &&
+      'fails for every node, because there is no node CA; set certificates.ca_cert and ca_key, or certificates.vault',
+    features?.sshCa === false &&
+      Boolean(ssh) &&
+      !hasAction &&
+      'fails for every node, because certificates.ssh_ca_key is not set',
     lacks('upgrades', 'upgrade'),
     lacks('ed25519', 'server_claims'),
   ].filter((warning) => warning !== false);
@@ -63,9 +86,12 @@ function matchesEveryNode({ identity = [], ...others }: Match): boolean {
   return Object.keys(others).length === 0 && identity.some((glob) => /^\*+$/.test(glob));
 }
 
-/** A public top-level domain alone does not count. */
+/** The commonest public suffixes alone do not count. */
 function hasFixedDomain(glob: string): boolean {
   const literalEnd = /[^*?\]]*$/.exec(glob)?.[0] ?? '';
   const domain = /\.(.+)/.exec(literalEnd)?.[1];
-  return literalEnd === glob || (domain !== undefined && !/^(?:com|net|org|[a-z]{2})$/i.test(domain));
+  return (
+    literalEnd === glob ||
+    (domain !== undefined && !/^(?:com|net|org|(?:(?:com?|org|net|ac)\.)?[a-z]{2})$/i.test(domain))
+  );
 }

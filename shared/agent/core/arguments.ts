@@ -102,7 +102,7 @@ function parseJson(json: string): unknown {
   }
 }
 
-function findSettingProblem(key: string, value: unknown): string | undefined {
+export function findSettingProblem(key: string, value: unknown): string | undefined {
   const name = JSON.stringify(key);
   if (typeof value !== 'string') return `${name}: expected a string`;
   if (/[\r\n]/.test(key) || /[\r\n]/.test(value)) return `${name}: contains a line break`;

@@ -47,8 +47,8 @@ export async function askHelper(run: RunContext): Promise<StepResult> {
     off();
   }
   cancellation.markHelperDone();
-  // A profile's reply does not show that the helper works.
-  if (run.reply.profile === undefined) breaker.answered();
+  // A profile's reply counts too, so that a failing fallback helper does not hold up the nodes that do not need it.
+  breaker.answered();
   for (const problem of run.reply.ignored ?? []) {
     const fields = { event: 'helper_key_ignored', identity: run.task.node.identity, run_id: runId };
     run.log.warn(fields, `ignoring a key of the helper's reply: ${problem}`);
