@@ -118,7 +118,7 @@ export function readFlags(args: readonly string[]): RawFlags {
 }
 
 function isSwitch(name: string): boolean {
-  return ['help', 'share-certificate', 'call-home', 'call-home-keep-open'].includes(name);
+  return Object.entries(options).some(([each, { type }]) => each === name && type === 'boolean');
 }
 
 function suggestFlag(name: string): string {
