@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import {
+  BindingChange,
   Event,
   EventType,
   Gap,
@@ -138,6 +139,15 @@ const events: readonly (readonly [keyof typeof EventType, Details, string])[] = 
     { $case: 'webhookSkipped', value: { by: 'eve', webhook: 'cmdb', eventId: 'e1' } },
     'event e1 of webhook cmdb skipped by eve',
   ],
+  [
+    'BINDING_CHANGED',
+    {
+      $case: 'bindingChanged',
+      value: { change: BindingChange.APPROVED, nodeKey: 'SHA256:b', previousNodeKey: 'SHA256:a', by: 'eve' },
+    },
+    'approved by eve: SHA256:b, was SHA256:a',
+  ],
+  ['ENROLMENT_OPENED', { $case: 'enrolmentOpened', value: { by: 'eve' } }, 'by eve'],
 ];
 
 describe('an event line', () => {

@@ -79,7 +79,10 @@ test('a cloned disk returns to provisioning mode and discards the keys of the or
   await harness.provision({ files: [harness.file('a')] });
   harness.identity = 'web-2.example.net' as Identity;
   expect(await harness.boot()).toBe(true);
-  expect(harness.logged).toEqual([expect.stringContaining('belongs to web-1.example.net')]);
+  expect(harness.logged).toEqual([
+    expect.stringContaining('belongs to web-1.example.net'),
+    expect.stringContaining('removed the credentials'),
+  ]);
   expect(await harness.provision({ files: [harness.file('a')] })).toBe(true);
   expect(readdirSync(harness.configDir)).toEqual([]);
 });

@@ -37,9 +37,11 @@ describe('the certificate of a boot', () => {
     expect(parsed.verify(parsed.publicKey)).toBe(true);
     expect(parsed.fingerprint256.replaceAll(':', '').toLowerCase()).toBe(certificate.sha256);
     verifyReport({ report, certificate: certificate.der, signature: signReport(report, certificate.key) });
+    const served = first.serverCredentials?.();
+    expect(served).toBeDefined();
+    expect(first.serverCredentials?.()).toBe(served);
     first.release();
-    expect(first.serverCredentials).toBeDefined();
-    expect(released).toEqual([first.serverCredentials]);
+    expect(released).toEqual([served]);
   });
 
   test('can be shared by all boots, and is then never released', async () => {
@@ -47,6 +49,7 @@ describe('the certificate of a boot', () => {
     const boots = await Promise.all([newCredentials(identity), newCredentials(identity)]);
     expect(boots[0]?.certificate).toBeDefined();
     expect(boots[0]?.certificate).toBe(boots[1]?.certificate);
+    expect(boots[0]?.serverCredentials?.()).toBeDefined();
     for (const boot of boots) boot.release();
     expect(released).toEqual([]);
   });
