@@ -9,7 +9,20 @@ import { projectRoot } from '../../cli/launch/project.js';
 import { profilesSchema } from '../../services/provisioner/profiles/schema.js';
 import { adviceByReason, type Reason } from '../../services/provisioner/status/waits/remediation.js';
 import { processCellText, variants } from '../faults/processes/variants.js';
-import { cellText, faults, localStepMeanings, meanings, steps, table } from '../faults/table.js';
+import {
+  cellText,
+  faults,
+  keyFaults,
+  keyTable,
+  keyWrites,
+  localStepMeanings,
+  meanings,
+  steps,
+  storeFaults,
+  storeTable,
+  storeWrites,
+  table,
+} from '../faults/table.js';
 
 /** A header row followed by the body rows. */
 type Table = readonly (readonly string[])[];
@@ -37,6 +50,20 @@ const pages: Readonly<Record<string, Readonly<Record<string, Table>>>> = {
       ...Object.entries(localStepMeanings).flatMap(([step, byFault]) =>
         Object.entries(byFault).map((cells) => [step, ...cells].map(capitalise)),
       ),
+    ],
+    'store-writes': [
+      ["Provisioner's write", ...storeFaults.map(capitalise)],
+      ...storeWrites.map((write) => [
+        capitalise(write),
+        ...storeFaults.map((fault) => cellText(storeTable[fault])),
+      ]),
+    ],
+    'key-writes': [
+      ["Node's write", ...keyFaults.map(capitalise)],
+      ...keyWrites.map((write) => [
+        capitalise(write),
+        ...keyFaults.map((fault) => cellText(keyTable[write][fault])),
+      ]),
     ],
     variants: [
       ['Fault', 'Variant', 'Cells'],

@@ -196,6 +196,50 @@ export const table: Readonly<Record<FaultStep, Readonly<Record<FaultName, Cell>>
   },
 };
 
+/** The provisioner's writes to the keyed store in a first enrolment, in order. */
+export const storeWrites = [
+  'opening the empty store',
+  "spending the token's use",
+  'storing the binding',
+  'making the binding permanent',
+] as const;
+
+export const storeFaults = [
+  'provisioner crash before',
+  'provisioner crash after',
+  'error before',
+  'error after',
+  'node crash',
+  'discovery crash',
+] as const;
+
+export type StoreWrite = (typeof storeWrites)[number];
+export type StoreFault = (typeof storeFaults)[number];
+
+/** The result is the same at each of {@link storeWrites}. */
+export const storeTable: Readonly<Record<StoreFault, Cell>> = {
+  'provisioner crash before': retried('LOST'),
+  'provisioner crash after': retried('LOST'),
+  'error before': retried('DEFERRED'),
+  'error after': retried('DEFERRED'),
+  'node crash': retried('SUPERSEDED'),
+  'discovery crash': unaffected,
+};
+
+/** The node's writes of node-key.json in a first enrolment, in order. */
+export const keyWrites = ['creating the key', 'recording the site', 'recording the binding'] as const;
+
+export const keyFaults = ['node crash', 'full disk'] as const;
+
+export type KeyWrite = (typeof keyWrites)[number];
+export type KeyFault = (typeof keyFaults)[number];
+
+export const keyTable: Readonly<Record<KeyWrite, Readonly<Record<KeyFault, Cell>>>> = {
+  'creating the key': { 'node crash': unaffected, 'full disk': unaffected },
+  'recording the site': { 'node crash': retried('SUPERSEDED'), 'full disk': retried('FAILED RPC_FAILED') },
+  'recording the binding': { 'node crash': retried('SUPERSEDED'), 'full disk': retried('FAILED RPC_FAILED') },
+};
+
 /** Formats a cell. Omits the usual counts: one run, and one commit for a confirmed node. */
 export function cellText({ first, end, runs, commits }: Cell): string {
   const usualCommits = end === 'CONFIRMED' ? 1 : 0;

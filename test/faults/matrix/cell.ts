@@ -72,23 +72,28 @@ export async function runCell(
   step: FaultStep,
   fault: FaultName,
   variant: Variant,
+  options: SimulationOptions = {},
 ): Promise<{ readonly simulation: Simulation; readonly actual: Cell }> {
-  const simulation = await Simulation.open(optionsFor(step));
+  const simulation = await Simulation.open({ ...optionsFor(step), ...options });
   const node = simulation.addNode('n1.example.net');
   plan(simulation, node, step, fault, variant);
+  return { simulation, actual: await runNode(simulation, node, cellName(step, fault)) };
+}
+
+/** Starts the node, and returns its result after a quiet period. */
+export async function runNode(simulation: Simulation, node: SimulatedNode, name: string): Promise<Cell> {
   node.start();
   const isShutDown = () => node.phase === 'STOPPED';
   const isDone = () => isShutDown() || simulation.confirmed(node);
-  await simulation.until(isDone, timeoutMs, `${cellName(step, fault)}: node confirmed or shut down`);
+  await simulation.until(isDone, timeoutMs, `${name}: node confirmed or shut down`);
   await simulation.advance(quietPeriodMs);
   const { runs } = simulation.history.of(node.identity);
-  const actual = {
+  return {
     first: firstOutcomeOf(runs[0]),
     end: isShutDown() ? 'SHUT_DOWN' : 'CONFIRMED',
     runs: runs.length,
     commits: node.commits.length,
-  } as const;
-  return { simulation, actual };
+  };
 }
 
 function firstOutcomeOf(run: RecordedRun | undefined): FirstOutcome {

@@ -6,6 +6,8 @@ import type { WatchItem } from '../../../services/discovery/watch/watch.js';
 import type { ConnectDiscovery } from '../../../services/provisioner/sightings/watch.js';
 import { WatchNodesResponse } from '../../../shared/gen/slipway/discovery/v1/discovery.js';
 import { RpcError } from '../../../shared/grpc/errors.js';
+import type { Identity } from '../../../shared/model/identity.js';
+import { parseFingerprint } from '../../../shared/trust/node-key.js';
 import type { SimulatedDiscovery } from './discovery.js';
 import type { ProcessInstance } from './process-instance.js';
 
@@ -38,6 +40,17 @@ export function connectDiscovery(
         return () => cancel.abort();
       },
       discover: async () => void service?.cycles.discover(),
+      setBindings: (bindings) =>
+        proc.during(async () => {
+          if (service === undefined || service.proc.hasExited)
+            throw new RpcError(status.UNAVAILABLE, 'discovery is down');
+          for (const { identity, nodeKey, ...rest } of bindings)
+            service.registry.bind({
+              ...rest,
+              identity: identity as Identity,
+              nodeKey: parseFingerprint(nodeKey),
+            });
+        }),
       close: () => {},
     };
   };

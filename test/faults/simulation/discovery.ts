@@ -21,6 +21,7 @@ import type { Report as NodeReport } from '../../../shared/agent/reports/report.
 import type { Clock } from '../../../shared/async/clock.js';
 import { Semaphore } from '../../../shared/async/semaphore.js';
 import { RpcError } from '../../../shared/grpc/errors.js';
+import { verifyNodeKey } from '../../../shared/trust/node-key.js';
 import { ProcessInstance } from './process-instance.js';
 
 export interface SimulatedDiscoveryOptions {
@@ -167,6 +168,8 @@ function reportOf(nodeReport: NodeReport, certificateSha256: string): Report {
     labels: {},
     sequence: BigInt(sequence),
     digest: JSON.stringify(nodeReport),
+    nodeKey: nodeReport.nodeKey && verifyNodeKey(nodeReport.nodeKey, { identity, certificateSha256 }),
+    enrolled: nodeReport.enrolled,
     runId: provisioned?.runId,
     configurationDigest: provisioned?.configurationDigest ?? '',
   };

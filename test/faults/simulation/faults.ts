@@ -2,8 +2,11 @@
 
 import type { NodeRpc } from '../../../services/provisioner/node-client/node-client.js';
 
-/** A place for fault injection: a node RPC, a node's report, the helper process, the signing files or the certificate signer. */
-export type FaultPoint = NodeRpc | 'Report' | 'Helper' | 'Signing' | 'Signer';
+/**
+ * A place for fault injection: a node RPC, a node's report, the helper process, the signing files, the certificate
+ * signer, or a write to a space of the keyed store.
+ */
+export type FaultPoint = NodeRpc | 'Report' | 'Helper' | 'Signing' | 'Signer' | `Store ${string}`;
 
 export type Fault =
   /** The connection breaks before the request arrives. */
@@ -26,7 +29,7 @@ export type Fault =
 
 /** One call at a fault point. */
 export interface InterceptedCall {
-  /** The node's identity, or `*` for the signing files, which all nodes share. */
+  /** The node's identity, or `*` for the signers and the store, which all nodes share. */
   readonly identity: string;
   readonly point: FaultPoint;
   /** The call's number for this node and fault point, from 1. */

@@ -131,7 +131,7 @@ export class Network {
     if (faults.delayMs > 0) await sleep(this.#options.clock, faults.delayMs);
     if (faults.has('HANG')) return await never();
     if (faults.has('LOSE_REQUEST')) throw dropped();
-    const answer = () => invoke(boot.agent, call).then(succeeded, failed);
+    const answer = () => invoke(boot.agent, call, boot.certificateSha256).then(succeeded, failed);
     faults.offerReplay(async () => {
       await answer();
     });
@@ -170,7 +170,7 @@ function metadataOf(
   if (caller === undefined) {
     return { proof: '', identity: '', boot: '', site: '', provisioner: '', run: '', fence: undefined };
   }
-  const { identity, bootId, challenge, runId, fence, secret } = caller;
+  const { identity, bootId, challenge, runId, fence, secret, enrolment } = caller;
   const callerProof = proof({
     secret: secret?.reveal() ?? '',
     identity,
@@ -178,7 +178,7 @@ function metadataOf(
     challenge,
     certificateSha256,
   });
-  return { proof: callerProof, identity, boot: bootId, site, provisioner, run: runId, fence };
+  return { proof: callerProof, identity, boot: bootId, site, provisioner, run: runId, fence, enrolment };
 }
 
 /** Converts an error from the agent into the error that the real node client would throw. */

@@ -29,7 +29,7 @@ import {
 } from '../../../shared/gen/slipway/node/v1/node.js';
 
 /** Calls the agent and converts its reply to the provisioner's types. */
-export type Invoke<T> = (agent: Agent, call: Call) => Promise<T>;
+export type Invoke<T> = (agent: Agent, call: Call, certificateSha256: string) => Promise<T>;
 
 /** Delivers one call to the node and returns its reply. */
 export type Transport = <T>(
@@ -42,14 +42,14 @@ export type Transport = <T>(
 export function createNodeAgent(transport: Transport): NodeAgent {
   return {
     identify: (limits) =>
-      transport('Identify', undefined, limits, async (agent) => {
+      transport('Identify', undefined, limits, async (agent, _call, certificateSha256) => {
         const sent = IdentifyResponse.encode(fromAgentInfo(agent.identify())).finish();
-        return toNodeDescription(IdentifyResponse.decode(sent));
+        return toNodeDescription(IdentifyResponse.decode(sent), certificateSha256);
       }),
     getJwt: (caller, limits) =>
       transport('GetJwt', caller, limits, async (agent, call) => {
         const { token, ecdhPublic } = await agent.getJwt(call);
-        return toNodeToken({ jwt: token?.reveal() ?? '', ecdhPublic });
+        return toNodeToken({ jwt: token?.reveal() ?? '', ecdhPublic }, caller.enrolment !== undefined);
       }),
     generateKey: (caller, nonce, limits) =>
       transport('GenerateEd25519Key', caller, limits, async (agent, call) =>

@@ -5,6 +5,7 @@ import { MockPlatform } from '../../../services/mock-node/platform/mock-platform
 import { Node, type Phase } from '../../../services/mock-node/swarm/node.js';
 import type { Agent } from '../../../shared/agent/core/agent.js';
 import type { Report } from '../../../shared/agent/reports/report.js';
+import { NodeKey } from '../../../shared/agent/state/node-key.js';
 import { NodeStore } from '../../../shared/agent/state/node-store.js';
 import type { Random } from '../../../shared/async/random.js';
 import { Semaphore } from '../../../shared/async/semaphore.js';
@@ -26,6 +27,7 @@ export interface SimulatedNodeOptions {
   readonly random: Random;
   readonly token: Secret | undefined;
   readonly secret: Secret;
+  readonly hasNodeKey: boolean;
   readonly version: string;
   /** Makes one attempt to report to discovery, and returns the milliseconds until the next report. */
   readonly report: (report: Report, certificateSha256: string, ip: string) => Promise<number>;
@@ -206,6 +208,9 @@ export class SimulatedNode {
         });
         return this.#store;
       },
+      openNodeKey: this.#options.hasNodeKey
+        ? () => NodeKey.open(proc.files(disk), this.directory, identity)
+        : undefined,
       randomBytes,
       newEventId: randomUUID,
       clock: proc.clock(clock),

@@ -1,6 +1,7 @@
 // Lets discovery probe the simulated nodes.
 
 import type { Prober } from '../../../services/discovery/model/prober.js';
+import { verifyNodeKey } from '../../../shared/trust/node-key.js';
 import type { SimulatedNode } from './node.js';
 
 /** @param nodeAt returns the machine at an address, even if it is down */
@@ -12,9 +13,10 @@ export function simulatedProber(nodeAt: (address: string) => SimulatedNode | und
       if (certificateSha256 !== undefined && certificateSha256 !== boot.certificateSha256) {
         return { kind: 'SILENT', why: 'another certificate' };
       }
-      const { identity, bootId, provisioning, version } = boot.agent.identify();
+      const { identity, bootId, provisioning, version, nodeKey: proof } = boot.agent.identify();
       const shown = boot.certificateSha256;
-      return { kind: 'ANSWERED', identity, bootId, provisioning, version, certificateSha256: shown };
+      const nodeKey = proof && verifyNodeKey(proof, { identity, certificateSha256: shown });
+      return { kind: 'ANSWERED', identity, bootId, provisioning, version, certificateSha256: shown, nodeKey };
     },
   };
 }

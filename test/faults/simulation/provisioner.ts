@@ -8,7 +8,7 @@ import type { EventSink } from '../../../services/provisioner/model/event.js';
 import { allPartitions } from '../../../services/provisioner/model/partition.js';
 import type { Trust } from '../../../services/provisioner/startup/trust.js';
 import type { Overview } from '../../../services/provisioner/status/overview.js';
-import { MemoryKeyedStore } from '../../../services/provisioner/store/local/memory-keyed-store.js';
+import type { KeyedStore } from '../../../services/provisioner/store/keyed-store.js';
 import { MemoryRecordStore } from '../../../services/provisioner/store/local/memory-record-store.js';
 import type { PauseStore } from '../../../services/provisioner/store/pause-store.js';
 import { createProvisioner, type Provisioner } from '../../../services/provisioner/wiring.js';
@@ -22,6 +22,7 @@ import { connectDiscovery } from './discovery-connection.js';
 import type { Faults } from './faults.js';
 import { simulatedHelper } from './helper.js';
 import { simulatedIssuer } from './issuer.js';
+import { simulatedKeyedStore } from './keyed-store.js';
 import type { Network } from './network.js';
 import { ProcessInstance, type RealWork } from './process-instance.js';
 import { simulatedSigning } from './signing.js';
@@ -49,6 +50,7 @@ export interface SimulatedProvisionerOptions {
   readonly work: RealWork;
   readonly discovery: () => SimulatedDiscovery | undefined;
   readonly pauseStore: PauseStore;
+  readonly keyedStore: KeyedStore;
   /** Without it, a restarted provisioner knows no earlier run. */
   readonly storage: SimulatedStorage | undefined;
   readonly events: EventSink;
@@ -106,7 +108,7 @@ export class SimulatedProvisioner {
         },
         pauseStore,
         recordStore: storage?.records ?? new MemoryRecordStore(),
-        keyedStore: new MemoryKeyedStore(),
+        keyedStore: simulatedKeyedStore(options.keyedStore, proc, faults),
         recordedEvents: storage?.events ?? noRecordedEvents,
         subscribers: () => 0,
         onReadinessChange: () => {},

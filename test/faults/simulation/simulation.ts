@@ -3,6 +3,7 @@
 
 import type { ProvisionerConfig } from '../../../services/provisioner/config.js';
 import type { RunFeatures } from '../../../services/provisioner/run/run-context.js';
+import { MemoryKeyedStore } from '../../../services/provisioner/store/local/memory-keyed-store.js';
 import type { PauseStore } from '../../../services/provisioner/store/pause-store.js';
 import { parseIdentity } from '../../../shared/model/identity.js';
 import { loggerTo } from '../../../shared/telemetry/logger.js';
@@ -30,6 +31,8 @@ export interface SimulationOptions {
   readonly decide?: Decide;
   /** Keeps events and records across restarts. A second provisioner does not share it. */
   readonly storage?: SimulatedStorage | undefined;
+  /** Requires node keys, and gives the nodes a token with one use. */
+  readonly nodeKeys?: boolean;
 }
 
 /** The default downtime of a crashed service. */
@@ -57,6 +60,8 @@ export class Simulation {
   readonly faults = new Faults();
   readonly history = new EventHistory(this.clock);
   readonly nodes: SimulatedNode[] = [];
+  /** Outlasts every provisioner. */
+  readonly keyedStore = new MemoryKeyedStore();
   /** Every provisioner instance, including those that have exited. Instance number 1 is at index 0. */
   readonly provisioners: SimulatedProvisioner[] = [];
   /** The provisioners' warning log lines, and their log lines for internal errors. */
@@ -123,7 +128,8 @@ export class Simulation {
       ip: `10.0.${number >> 8}.${number & 255}`,
       clock: this.clock,
       random: noJitter,
-      token: this.#site.token,
+      token: this.#options.nodeKeys ? this.#site.oneUseToken : this.#site.token,
+      hasNodeKey: this.#options.nodeKeys === true,
       secret: this.#site.secret,
       version: '1.0.0',
       report: (...args) => sendReport(reporting, identity, ...args),
@@ -176,6 +182,7 @@ export class Simulation {
       work: this.#work,
       discovery: () => this.#discovery,
       pauseStore,
+      keyedStore: this.keyedStore,
       storage,
       events: this.history.sink(instance),
       log: loggerTo(
@@ -269,11 +276,12 @@ export class Simulation {
   }
 
   get #config(): ProvisionerConfig {
-    const { features, settings } = this.#options;
+    const { features, settings, nodeKeys } = this.#options;
     return {
       ...defaultSettings,
       tokens: [this.#site.secret],
       features: { ...defaultSettings.features, jwt: true, ed25519: true, ...features },
+      node_keys: nodeKeys ? 'required' : 'off',
       ...settings,
     };
   }

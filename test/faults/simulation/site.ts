@@ -23,13 +23,21 @@ export class Site {
   readonly secret: Secret;
   /** The provisioning token that all nodes share. */
   readonly token: Secret;
+  /** Takes its place in a site with node keys. */
+  readonly oneUseToken: Secret;
   readonly issuer: ServerTokenIssuer;
   readonly #authority: TestCertificate;
 
-  private constructor(keys: SiteKeys, token: string, authority: TestCertificate, now: number) {
+  private constructor(
+    keys: SiteKeys,
+    [token, oneUseToken]: readonly [string, string],
+    authority: TestCertificate,
+    now: number,
+  ) {
     this.keys = keys;
     this.secret = new Secret('s3cret');
     this.token = new Secret(token);
+    this.oneUseToken = new Secret(oneUseToken);
     this.issuer = createServerTokenIssuer(keys.seed, undefined, now);
     this.#authority = authority;
   }
@@ -37,8 +45,8 @@ export class Site {
   /** @param now Unix seconds */
   static async open(now: number): Promise<Site> {
     const keys = new SiteKeys();
-    const [token, authority] = await Promise.all([keys.token(now), makeAuthority()]);
-    return new Site(keys, token, authority, now);
+    const tokens = await Promise.all([keys.token(now), keys.token(now, { maxUses: 1 })]);
+    return new Site(keys, tokens, await makeAuthority(), now);
   }
 
   /** Configures the node, and issues a certificate if it sent a CSR. */
