@@ -98,6 +98,8 @@ describe.skipIf(isMissing('dpkg-deb'))('the .deb (needs dpkg-deb)', () => {
     const names = [
       'server.seed',
       'ssl/private.pem',
+      'node-key.json',
+      'node-key.json.new',
       'activate.log',
       'state/staging-1/0',
       `state/backup-${configuration.run_id}/0`,

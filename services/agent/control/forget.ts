@@ -40,7 +40,10 @@ export async function forgetCommand(settings: Settings, notify: (line: string) =
     // A damaged manifest must not keep the keys on the disk. The journal lists the files too.
     const state = await readState(stateDir).catch(() => undefined);
     const removed = removeDeliveredCredentials(
-      withInstalled(journal, state?.configuration?.files ?? []),
+      withInstalled(
+        { ...journal, created: journal.created.filter((path) => existsSync(path)) },
+        state?.configuration?.files ?? [],
+      ),
       configDir,
     );
     for (const path of stateEntries(stateDir)) {

@@ -14,7 +14,7 @@ const certificateName = /^(?:cert|certificate|csr)\.pem$|-cert\.pub$/;
  * Removes the server token and seed, each file with a private key, and each file that Slipway created and that is a
  * certificate or is not world-readable. Other files that Slipway only replaced stay, because the machine may need them.
  *
- * @returns the removed paths
+ * @returns the removed paths, and those that were already missing: a crash may have interrupted an earlier call
  * @throws file system errors
  */
 export function removeDeliveredCredentials(journal: Journal, configDir: string): string[] {
@@ -27,7 +27,8 @@ export function removeDeliveredCredentials(journal: Journal, configDir: string):
       return size <= maxFileBytes.tls && readFileSync(descriptor).includes('PRIVATE KEY-----');
     });
   return [...new Set([...created, ...(journal.replaced ?? [])])].filter((path) => {
-    if (lstatIfExists(path)?.isFile() !== true) return false;
+    const stats = lstatIfExists(path);
+    if (stats?.isFile() !== true) return stats === undefined;
     const isRemoved = withPinnedParent(path, (pinned) => {
       if (!isCredential(path, pinned)) return false;
       unlinkSync(pinned);

@@ -1,0 +1,115 @@
+import { generateKeyPairSync } from 'node:crypto';
+import { cpSync, existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { join, relative } from 'node:path';
+import { expect, test } from 'vitest';
+import { authorityFiles, createAuthorities } from '../../../cli/ca/create.js';
+import { until } from '../../../cli/launch/until.js';
+import { temporaryDirectory } from '../../support/temporary-directory.js';
+import { Site, timeoutMs } from './site.js';
+
+const privateKey = generateKeyPairSync('ed25519')
+  .privateKey.export({ format: 'pem', type: 'pkcs8' })
+  .toString();
+
+function filesBelow(directories: readonly string[]): string[] {
+  return directories
+    .flatMap((root) =>
+      readdirSync(root, { recursive: true, encoding: 'utf8' }).map((name) => join(root, name)),
+    )
+    .filter((path) => statSync(path).isFile());
+}
+
+test("neither a forgotten disk nor a renamed clone keeps the original's credentials", async () => {
+  const authorities = temporaryDirectory();
+  await createAuthorities(authorities, new Date());
+  const site = await Site.start(
+    Object.fromEntries(
+      Object.entries(authorityFiles).map(([key, name]) => [
+        `SLIPWAY_CERTIFICATES_${key.toUpperCase()}`,
+        join(authorities, name),
+      ]),
+    ),
+  );
+  const etc = site.newDirectory('etc');
+  const [state, config] = [join(site.directory, 'agent-state'), join(site.directory, 'node')];
+  const disk = [state, config, etc];
+  for (const name of ['replaced.conf', 'replaced.key'])
+    writeFileSync(join(etc, name), 'old', { mode: 0o600 });
+  site.reply({
+    issue_certificate: { tls: { directory: join(etc, 'tls') } },
+    files: [
+      { path: join(etc, 'created.conf'), content: 'ordinary' },
+      { path: join(etc, 'replaced.conf'), content: 'ordinary' },
+      { path: join(etc, 'created.key'), content: privateKey, mode: '0644' },
+      { path: join(etc, 'replaced.key'), content: privateKey },
+    ],
+  });
+  const stopped = join(site.root, 'stopped');
+  const start = (name: string, env = {}) =>
+    site.agent({
+      SLIPWAY_IDENTITY: name,
+      SLIPWAY_ALLOWED_PATHS: etc,
+      SLIPWAY_HOOKS_DEACTIVATE: `touch '${stopped}'`,
+      ...env,
+    });
+  const original = start('web1');
+  await site.confirmed();
+  const fingerprint =
+    /^Node key: +(SHA256:\S{43}) \(enrolled\)$/m.exec((await site.local('status')).stdout)?.[1] ??
+    expect.fail();
+  expect((await site.operator('identity', 'list')).stdout).toContain(fingerprint);
+
+  const read = (path: string) => readFileSync(path, 'utf8').trim();
+  const secrets = [
+    'PRIVATE KEY',
+    JSON.parse(read(join(state, 'node-key.json'))).seed,
+    ...['server.jwt', 'server.seed'].map((name) => read(join(config, name))),
+  ];
+  const withSecrets = () =>
+    filesBelow(disk).filter((path) => secrets.some((secret) => read(path).includes(secret)));
+  expect(withSecrets()).toContain(join(etc, 'tls/key.pem'));
+  const expectNoCredentials = () => {
+    expect(withSecrets()).toEqual([]);
+    expect(
+      filesBelow([etc])
+        .map((path) => relative(etc, path))
+        .sort(),
+    ).toEqual(['created.conf', 'replaced.conf', 'tls/ca.pem']);
+  };
+  const image = temporaryDirectory();
+  for (const [index, path] of disk.entries())
+    cpSync(path, join(image, String(index)), { recursive: true, filter: (from) => !from.endsWith('.sock') });
+  const restoreImage = () => {
+    for (const [index, path] of disk.entries()) {
+      for (const name of readdirSync(path)) rmSync(join(path, name), { recursive: true });
+      cpSync(join(image, String(index)), path, { recursive: true });
+    }
+  };
+
+  for (const outcome of ['was stopped', 'is not running']) {
+    expect(await site.local('reset', '--forget')).toMatchObject({
+      code: 0,
+      stdout: expect.stringContaining(outcome),
+    });
+    expect(await original.exited).toBe(0);
+    expectNoCredentials();
+    expect(readdirSync(state)).toEqual([]);
+    restoreImage();
+  }
+
+  // The clone has no token, so it cannot be provisioned and get credentials of its own.
+  const clone = start('web2', { SLIPWAY_JWT_FILE: join(site.root, 'deleted.jwt') });
+  await until(() => read(join(state, 'node-key.json')).includes('web2'), { what: 'a new key', timeoutMs });
+  expect(existsSync(stopped)).toBe(true);
+  expectNoCredentials();
+  const status = JSON.parse((await site.local('status', '--json')).stdout);
+  expect(status).toMatchObject({ identity: 'web2', mode: 'provisioning', enrolled: false });
+  expect(status.nodeKey).not.toBe(fingerprint);
+  await clone.stop();
+
+  restoreImage();
+  start('web3');
+  await site.confirmed(2);
+  expect(secrets).not.toContain(read(join(config, 'server.seed')));
+  expect(read(join(etc, 'tls/key.pem'))).not.toBe(read(join(image, '2/tls/key.pem')));
+});
