@@ -3,6 +3,7 @@
 #   docker compose up --build        (or docker-compose up --build)
 #
 # All gRPC traffic uses TLS. Development certificates, keys and the provisioning token are generated on first start.
+# Each node's name is bound to its node key, and the "identities" service prints the bindings.
 # To extract the operator's certificate for the slipway command (docs/reference/cli.md):
 #
 #   docker compose run -T --rm --no-deps --entrypoint sh certs -c 'cd certs && tar c ca.pem operator*' | tar x
@@ -89,6 +90,8 @@ services:
       SLIPWAY_JWT_SIGNING_KEY: /etc/slipway/trust/site.seed
       # The secret from the provisioning token.
       SLIPWAY_TOKEN_FILE: /etc/slipway/trust/provisioning.jwt.secret
+      # "optional" also serves older agents, which have no node key.
+      SLIPWAY_NODE_KEYS: optional
       SLIPWAY_HELPER: sh /etc/slipway/helpers/org-issuer.sh
       ORG_ISSUER_FILE: /etc/slipway/trust/site.public
     volumes:
@@ -105,7 +108,7 @@ services:
     sysctls: *network
 
   # Five nodes in one container, each on its own port. Their state is stored in the container, so
-  # "up --force-recreate nodes" resets them.
+  # "up --force-recreate nodes" resets them. Their token is rebindable, so their new node keys replace the old ones.
   nodes:
     build:
       context: .
@@ -124,12 +127,30 @@ services:
       - --discovery=discovery:7410
       - --dir=/var/lib/slipway
       - --jwt-file=/etc/slipway/trust/provisioning.jwt
+      - --node-key
       - --monitor-port=7440
     ports:
       - "127.0.0.1:${NODES_MONITOR_PORT:-7440}:7440"
     stop_grace_period: 30s
     restart: unless-stopped
     ulimits: *limits
+
+  # Runs on each start, and prints the bindings once the five nodes have enrolled.
+  identities:
+    image: slipway-cli
+    init: true
+    cap_drop: [ALL]
+    security_opt: ["no-new-privileges:true"]
+    depends_on: [provisioner, nodes]
+    entrypoint: [sh, /show-identities.sh, "5"]
+    environment:
+      SLIPWAY_PROVISIONER: provisioner:7420
+      SLIPWAY_TLS_CA: /trust/authority/certs/ca.pem
+      SLIPWAY_TLS_CERT: /trust/authority/certs/operator.pem
+      SLIPWAY_TLS_KEY: /trust/authority/certs/operator-key.pem
+    volumes:
+      - ./deploy/compose/show-identities.sh:/show-identities.sh:ro
+      - authority:/trust/authority:ro
 
   prometheus:
     image: prom/prometheus:v3.5.1

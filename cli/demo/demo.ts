@@ -23,6 +23,7 @@ export function prepareDemo({ nodes, helper, insecure, ui }: DemoOptions, direct
     directory,
     nodes,
     tls: insecure ? 'insecure' : 'required',
+    nodeKeys: !insecure,
     helper: helper ?? `sh ${quoteWord(`${projectRoot()}/examples/helpers/minimal.sh`)}`,
     discovery: { interval, max_reports_per_second: Math.max(500, nodes) },
     // Effectively disables the circuit breaker, so that a failing helper is reported instead of stalling the demo.

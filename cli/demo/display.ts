@@ -53,7 +53,7 @@ export class ProgressDisplay {
       this.#screen.write(`\r${line.slice(0, width)}\u001b[K${last ? '\n' : ''}`);
       return;
     }
-    const state = JSON.stringify({ ...progress, reasons: [...progress.reasons] });
+    const state = JSON.stringify({ ...progress, bound: undefined, reasons: [...progress.reasons] });
     if (state === this.#shown || (!last && elapsedMs - this.#shownAtMs < plainIntervalMs)) return;
     this.#screen.write(`${line}\n`);
     this.#shown = state;

@@ -33,8 +33,8 @@ export const usage = `usage: slipway demo [--nodes N] [--helper COMMAND] [--keep
        npm run demo -- [the same flags]
 
 Starts discovery, the provisioner and simulated nodes on loopback, and shows progress until every node is
-confirmed. Uses TLS and tokens, with certificates and keys generated for this demo. Exits with 0 if every
-node was confirmed, and with 1 otherwise.
+confirmed. Uses TLS, node keys and a token with one use for each node, all generated for this demo. Exits
+with 0 if every node was confirmed, and with 1 otherwise.
 
   --nodes N           number of nodes, 1 to 20000 (default: 25, or 400 with --ui)
   --helper COMMAND    helper to run, such as "python3 /path/to/helper.py" (default: the minimal example)

@@ -7,6 +7,7 @@ const scraped = new Samples(`
 slipway_provisioner_hosts{state="QUEUED",site="demo"} 7
 slipway_provisioner_hosts{state="RUNNING",site="demo"} 3
 slipway_provisioner_confirmed_total{site="demo"} 15
+slipway_provisioner_bindings{site="demo"} 21
 slipway_provisioner_confirmations_missed_total{site="demo"} 1
 slipway_provisioner_runs_total{outcome="FAILED",reason="UNREACHABLE",site="demo"} 1
 slipway_provisioner_runs_total{outcome="FAILED",reason="HELPER_EXIT",site="demo"} 4
@@ -22,6 +23,7 @@ test("reads progress from the provisioner's metrics", () => {
     running: 3,
     restarting: 2,
     confirmed: 15,
+    bound: 21,
     missed: 1,
     shutDown: 8,
     deferredRuns: 6,

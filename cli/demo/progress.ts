@@ -8,6 +8,8 @@ export interface Progress {
   /** Nodes that were provisioned and have not confirmed yet. */
   readonly restarting: number;
   readonly confirmed: number;
+  /** Names that are bound to a node key. */
+  readonly bound: number;
   /** Nodes that were provisioned and did not confirm in time. */
   readonly missed: number;
   /** Nodes that were shut down at the helper's request. */
@@ -23,6 +25,7 @@ export const initialProgress: Progress = {
   running: 0,
   restarting: 0,
   confirmed: 0,
+  bound: 0,
   missed: 0,
   shutDown: 0,
   deferredRuns: 0,
@@ -42,6 +45,7 @@ export function readProgress(samples: Samples): Progress {
     running: hosts('RUNNING'),
     restarting: Math.max(0, outcome('PROVISIONED') - confirmed - missed),
     confirmed,
+    bound: samples.sum('slipway_provisioner_bindings'),
     missed,
     shutDown: outcome('SHUT_DOWN'),
     deferredRuns: outcome('DEFERRED'),

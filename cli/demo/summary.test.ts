@@ -9,6 +9,13 @@ test('prints one line if every node was confirmed', () => {
   ]);
 });
 
+test('counts the names that are bound', () => {
+  const progress = { ...initialProgress, confirmed: 24, bound: 24 };
+  expect(summaryLines({ nodes: 25, progress, seconds: 2, endedEarly: undefined }, '').slice(1)).toEqual([
+    '24 of 25 names bound to node keys, with one use of the token each',
+  ]);
+});
+
 test('lists failure reasons, most common first, each with its latest example', () => {
   const log = [
     {

@@ -16,10 +16,11 @@ const maxReasons = 5;
 
 /** @param log the provisioner's log, as JSON lines */
 export function summaryLines({ nodes, progress, seconds, endedEarly }: DemoResult, log: string): string[] {
-  const { confirmed, failedRuns, missed, shutDown, deferredRuns, reasons } = progress;
+  const { confirmed, bound, failedRuns, missed, shutDown, deferredRuns, reasons } = progress;
   const lines = [`${confirmed} of ${nodes} nodes confirmed in ${seconds.toFixed(1)} s`];
   if (endedEarly === 'INTERRUPTED') lines.push('interrupted');
   if (endedEarly === 'STUCK') lines.push('stopped: no progress for a minute');
+  if (bound > 0) lines.push(`${bound} of ${nodes} names bound to node keys, with one use of the token each`);
   if (missed > 0) lines.push(`${missed} were provisioned but did not confirm in time`);
   if (shutDown > 0) lines.push(`${shutDown} were shut down by the helper`);
   if (deferredRuns > 0) lines.push(`${deferredRuns} runs were deferred by the helper or the node`);

@@ -15,6 +15,8 @@ export interface StackOptions {
   readonly groups?: readonly string[];
   /** The provisioner's features. Default: `jwt` and `ed25519` if TLS is required, otherwise none. */
   readonly features?: StackFeatures;
+  /** Requires node keys, and limits the token to one use for each node. Needs TLS. */
+  readonly nodeKeys?: boolean;
   /** Settings that override the stack's defaults, here and in `provisioner`. */
   readonly discovery?: Readonly<Record<string, unknown>>;
   readonly provisioner?: Readonly<Record<string, unknown>>;
@@ -90,6 +92,7 @@ export function provisionerConfig({ options, ports, trust }: Layout): Record<str
     ...(trust && features.ed25519 && { jwt_signing_key: trust.signingKey }),
     discovery: [`127.0.0.1:${ports.consumers}`],
     node_networks: ['127.0.0.0/8'],
+    ...(options.nodeKeys && { node_keys: 'required' }),
     helper: options.helper,
     data_dir: join(options.directory, 'provisioner-data'),
     ...options.provisioner,
@@ -106,6 +109,7 @@ export function swarmFlags({ options, ports, trust }: Layout): string[] {
     ...['--dir', nodesDirectory(options.directory)],
     ...(isEncrypted(options) ? [] : ['--tls-mode', 'insecure']),
     ...(trust ? ['--jwt-file', trust.provisioningToken] : []),
+    ...(options.nodeKeys ? ['--node-key'] : []),
     ...(sharesCertificate ? ['--share-certificate'] : []),
     ...['--monitor-host', '127.0.0.1'],
     ...['--monitor-port', String(ports.swarmMonitor)],

@@ -49,7 +49,10 @@ export class Stack {
   /** Reserves ports, creates credentials and writes the configuration, without starting any service. */
   static async prepare(options: StackOptions): Promise<Stack> {
     mkdirSync(options.directory, { recursive: true });
-    const trust = needsTrust(options) ? await makeTrust(join(options.directory, 'trust')) : undefined;
+    const maxUses = options.nodeKeys ? options.nodes : undefined;
+    const trust = needsTrust(options)
+      ? await makeTrust(join(options.directory, 'trust'), maxUses)
+      : undefined;
     const stack = new Stack({ options, ports: await freePorts(portNames), trust });
     stack.#write('discovery', discoveryConfig(stack.#layout));
     stack.#write('provisioner', provisionerConfig(stack.#layout));

@@ -29,8 +29,12 @@ export interface Trust {
 /** Validity of the certificates and the token, which limits how long a stack can run. */
 const days = 30;
 
-/** Creates the credentials, replacing existing ones except for the CA. */
-export async function makeTrust(folder: string): Promise<Trust> {
+/**
+ * Creates the credentials, replacing existing ones except for the CA.
+ *
+ * @param maxUses makes the token a limited one
+ */
+export async function makeTrust(folder: string, maxUses?: number): Promise<Trust> {
   const trust = {
     certificates: join(folder, 'certs'),
     signingKey: join(folder, 'site.seed'),
@@ -54,6 +58,7 @@ export async function makeTrust(folder: string): Promise<Trust> {
     {
       secret,
       provisioningByDefault: true,
+      ...(maxUses !== undefined && { maxUses }),
       ...pinOf(new X509Certificate(authority.certificatePem)),
       expiresAt: nowSeconds + days * 86_400,
     },

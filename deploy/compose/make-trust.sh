@@ -11,6 +11,11 @@ slipway certs dev certs
 [ -e site.public ] || slipway keys new site.seed --public site.public --force
 [ -e provisioning.jwt ] ||
   slipway token provisioning provisioning.jwt --signing-key site.seed --ca certs/ca.pem --default --force
+# Recreated mock nodes have new node keys, so their token may replace the keys that are bound to their names.
+mkdir -p mock
+[ -e mock/provisioning.jwt ] ||
+  slipway token provisioning mock/provisioning.jwt --signing-key site.seed --ca certs/ca.pem --default --force \
+    --secret-file provisioning.jwt.secret --identity 'node-*.swarm.local' --rebindable
 
 # distribute VOLUME FILE...: replaces each file atomically, because a running service may be reading it.
 distribute() {
@@ -24,4 +29,4 @@ distribute() {
 distribute discovery certs/ca.pem certs/discovery.pem certs/discovery-key.pem site.public
 distribute provisioner certs/ca.pem certs/provisioner.pem certs/provisioner-key.pem site.public site.seed \
   provisioning.jwt.secret
-distribute nodes provisioning.jwt
+distribute nodes mock/provisioning.jwt

@@ -34,6 +34,7 @@ describe.skipIf(command === undefined)('docker-compose.yml', () => {
     await untilHealthy('provisioner');
     await untilHealthy('nodes');
     await untilConfirmed(nodes);
+    expect((await project.metrics('provisioner'))?.sum('slipway_provisioner_bindings')).toBe(nodes);
   });
 
   test('runs every service as a non-root user', async () => {

@@ -13,5 +13,6 @@ test('npm run demo confirms all 25 nodes and leaves no process behind', async ({
   });
   expect(error, output).toBeNull();
   expect(output).toContain('25 of 25 nodes confirmed');
+  expect(output).toContain('25 of 25 names bound to node keys');
   expect(processesWith(/\/\S*slipway-demo-\w+/.exec(output)?.[0] ?? 'slipway-demo-')).toEqual([]);
 });
