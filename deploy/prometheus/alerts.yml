@@ -294,9 +294,45 @@ groups:
             the disk that holds "data_dir" is full.
           manual: docs/guides/subscribe-to-events.md#gaps
 
+      - alert: SlipwayEnrolmentClosed
+        expr: max by (site) (slipway_provisioner_enrolment_closed) == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "No new node can enrol in site {{ $labels.site }}"
+          description: >-
+            The store was restored or failed over, and may have lost bindings and spent uses. Bound nodes still work.
+            Revoke limited tokens, repeat recent retirements and approvals, then run "slipway identity open".
+          manual: docs/reference/metrics-and-alerts.md#lost-bindings
+
+      - alert: SlipwayNodeKeysUnknown
+        expr: sum by (site) (increase(slipway_provisioner_unknown_node_keys_total[15m])) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "Enrolled nodes in site {{ $labels.site }} report keys that the store does not know"
+          description: >-
+            Unless the names were forgotten, the store has lost bindings, and any holder of a token can take the names.
+            "slipway identity pending" lists the machines. Restore the store, or verify and approve them.
+          manual: docs/reference/metrics-and-alerts.md#lost-bindings
+
+      # A restarted discovery service refuses such nodes until the provisioner has sent it the bindings.
+      - alert: SlipwayNodeKeysRefused
+        expr: sum by (site) (increase(slipway_discovery_reports_refused_total{reason="KEY_UNKNOWN"}[3m])) > 0
+        for: 6m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Discovery in site {{ $labels.site }} keeps refusing enrolled nodes whose keys it does not know"
+          description: >-
+            The nodes have no valid token, and no provisioner has sent their bindings. If a provisioner is connected, the
+            names were forgotten or the store has lost them. "slipway identity pending" lists the machines.
+          manual: docs/reference/metrics-and-alerts.md#lost-bindings
+
       - alert: SlipwayReportsRefused
         expr: >-
-          sum by (site, reason) (increase(slipway_discovery_reports_refused_total{reason!~"RATE_LIMITED|SOURCE_RATE_LIMITED|OVERLOADED|SEQUENCE_STALE|SEQUENCE_REUSED"}[15m])) > 0
+          sum by (site, reason) (increase(slipway_discovery_reports_refused_total{reason!~"RATE_LIMITED|SOURCE_RATE_LIMITED|OVERLOADED|SEQUENCE_STALE|SEQUENCE_REUSED|KEY_UNKNOWN"}[15m])) > 0
         for: 10m
         labels:
           severity: warning

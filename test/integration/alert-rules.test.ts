@@ -44,6 +44,8 @@ const healthy: Readonly<Record<string, Values>> = {
   [provisionerSeries('activation_failures_total')]: '0x300',
   [provisionerSeries('rollback_failures_total')]: '0x300',
   [provisionerSeries('events_lost_total')]: '0x300',
+  [provisionerSeries('enrolment_closed')]: '0x300',
+  [provisionerSeries('unknown_node_keys_total')]: '0x300',
   [provisionerSeries('webhook_delivering', 'webhook="cmdb"')]: '1x300',
   [provisionerSeries('webhook_lag_seconds', 'webhook="cmdb"')]: '2x300',
   [provisionerSeries('webhook_events_total', 'webhook="cmdb",result="DELIVERED"')]: '0+9x300',
@@ -240,6 +242,26 @@ const cases: readonly Case[] = [
     title: 'a node with a wrong token reports every ten seconds',
     overrides: { [discoverySeries('reports_refused_total', 'reason="TOKEN_INVALID"')]: '0+6x300' },
     fires: ['ReportsRefused'],
+  },
+  {
+    title: 'enrolment is closed',
+    overrides: { [provisionerSeries('enrolment_closed')]: '0x295 1x5' },
+    fires: ['EnrolmentClosed'],
+  },
+  {
+    title: 'an enrolled node reports a key that the store does not know',
+    overrides: { [provisionerSeries('unknown_node_keys_total')]: '0x295 1x5' },
+    fires: ['NodeKeysUnknown'],
+  },
+  {
+    title: 'a restarted discovery service refused enrolled nodes for two minutes',
+    overrides: { [discoverySeries('reports_refused_total', 'reason="KEY_UNKNOWN"')]: '0x286 500 900x13' },
+    fires: [],
+  },
+  {
+    title: 'discovery has refused an enrolled node for ten minutes',
+    overrides: { [discoverySeries('reports_refused_total', 'reason="KEY_UNKNOWN"')]: '0x289 1+1x10' },
+    fires: ['NodeKeysRefused'],
   },
   {
     title: 'reports are rate limited for ten minutes',
