@@ -191,3 +191,11 @@ describe('an error names its flag', () => {
     expect(problemsOf('--nodes', 'x', '--loglevel', 'y', '--tls-mode', 'z')).toHaveLength(3);
   });
 });
+
+test('--node-key takes no value, and needs TLS and a source for the CA', () => {
+  expect(parseFlags(['--node-key', '--ca', 'ca.pem'], 'web-1')).toMatchObject({ nodeKey: true });
+  expect(problemsOf('--node-key', '--ca', 'ca.pem', ...insecure)).toEqual([
+    expect.stringContaining('needs TLS'),
+  ]);
+  expect(problemsOf('--node-key')).toEqual([expect.stringContaining('needs --ca or --discovery')]);
+});

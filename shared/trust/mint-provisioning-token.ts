@@ -56,7 +56,9 @@ export function mintProvisioningToken(
   key: SigningKey,
   now: number,
 ): Promise<string> {
-  const isLimited = token.maxUses !== undefined || token.requiresApproval === true;
+  const extensions = extensionsOf(token);
+  // A limit that the caller wrote into `extensions` counts too, or a released service would ignore it.
+  const isLimited = Boolean(extensions?.slipway_max_uses || extensions?.slipway_require_approval);
   const purpose = isLimited ? enrolmentPurpose : provisioningPurpose;
   const claims = {
     cht: token.secret.reveal(),
@@ -68,7 +70,7 @@ export function mintProvisioningToken(
     chf: token.factsFile || undefined,
     chusr: token.username || undefined,
     chpwd: token.password?.reveal() || undefined,
-    extensions: extensionsOf(token),
+    extensions,
     ou: token.organization || 'choria',
     v2: token.protocolV2 || undefined,
     update: token.allowUpdate || undefined,
@@ -92,7 +94,7 @@ function extensionsOf({
   maxUses,
   requiresApproval,
   isRebindable,
-}: NewProvisioningToken): object | null {
+}: NewProvisioningToken): Readonly<Record<string, unknown>> | null {
   const own = {
     ...(caSha256 !== undefined && { slipway_ca_sha256: caSha256 }),
     ...(caKeySha256 !== undefined && { slipway_ca_key_sha256: caKeySha256 }),

@@ -5,7 +5,7 @@ import type { NodeFilter, NodeRecord } from '../../services/provisioner/model/no
 import { allPartitions, partitionOf } from '../../services/provisioner/model/partition.js';
 import type { NodeRecordStore } from '../../services/provisioner/store/node-record-store.js';
 import { newRunId } from '../../shared/model/identity.js';
-import { boot } from './node-events.js';
+import { boot, identity } from './node-events.js';
 import { nodeRecord } from './node-records.js';
 
 /** Creates empty storage for one test, and returns a function that opens a store on it. The suite closes the stores. */
@@ -102,6 +102,23 @@ export function describeNodeRecordStore(name: string, createStorage: NodeRecordS
         expect((await store.load(allPartitions)).records).toEqual([record]);
         expect(await store.list({}, '', 1)).toEqual([record]);
       });
+    });
+
+    it('deletes records, ignores an absent one, and takes a deleted name again', () => {
+      const again = nodeRecord('web');
+      return afterReopening(
+        fleet,
+        async (store) => {
+          expect(await store.list({}, '', 10)).toEqual([...fleet.slice(1, -1), again]);
+          expect((await store.load(allPartitions)).records).toHaveLength(fleet.length - 1);
+        },
+        async (store) => {
+          const deleted = ['db-1', 'web', 'absent'].map(identity);
+          await store.write({ records: [], deleted, position, partitions: allPartitions });
+          expect(await store.count({ states: ['CONFIRMED'] })).toEqual([]);
+          await store.write({ records: [again], position, partitions: allPartitions });
+        },
+      );
     });
 
     it('replaces a record, and moves the position of the given partitions only', () => {

@@ -210,3 +210,42 @@ test('keeps the stream of a configured node that reconnects just before its leas
   await clock.advance(5000);
   expect(node.isHeld()).toBe(true);
 });
+
+test('a binding that contradicts a lease ends its stream', async () => {
+  const { registry, boot, pass } = await start({});
+  const node = boot('n1');
+  await node.report('PROVISIONED', { keepOpen: true });
+  expect(node.isHeld()).toBe(true);
+  registry.bind({
+    identity: node.identity,
+    nodeKey: undefined,
+    retired: true,
+    rebindableForMs: 0,
+    announce: false,
+  });
+  await pass(10);
+  expect(node.isHeld()).toBe(false);
+  expect(node.tunnel()).toBeTypeOf('string');
+});
+
+test('a configured node that a provisioner wanted gets a spare stream for a while', async () => {
+  const { boot, pass } = await start({});
+  const node = boot('n1');
+  await node.report('PROVISIONED');
+  expect(node.tunnel()).toBe('NODE_CLOSED');
+  await node.report('PROVISIONED');
+  await pass(20);
+  expect(node.isHeld()).toBe(true);
+  await pass(40);
+  expect(node.isHeld()).toBe(false);
+});
+
+test('a wanted node does not take the place of a node that waits to be provisioned', async () => {
+  const { boot } = await start({ max_streams: 1 });
+  const [wanted, waiting] = [boot('n1'), boot('n2')];
+  await wanted.report('PROVISIONED');
+  await waiting.report();
+  wanted.tunnel();
+  await wanted.report('PROVISIONED');
+  expect([wanted.isHeld(), waiting.isHeld()]).toEqual([false, true]);
+});

@@ -65,7 +65,7 @@ export class NodeKey {
     const path = join(directory, nodeKeyFile);
     const content = await files.read(path);
     if (content === undefined) return undefined;
-    const stored = fileSchema.safeParse(parseJson(content.toString())).data;
+    const stored = fileSchema.safeParse(parseJson(content.toString().trim())).data;
     // A new key would lock the node out, so the operator must decide. The parser's message could quote the seed.
     if (stored === undefined) {
       throw new StartError(

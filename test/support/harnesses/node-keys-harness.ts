@@ -1,0 +1,67 @@
+// A test fixture that builds the provisioner's node key components on a keyed store in memory and a fake clock.
+
+import { credentials } from '@grpc/grpc-js';
+import { NodeKeys, type NodeKeysOptions } from '../../../services/provisioner/bindings/node-keys.js';
+import type { Applicant } from '../../../services/provisioner/model/binding.js';
+import type { ProvisioningEvent } from '../../../services/provisioner/model/event.js';
+import { allPartitions } from '../../../services/provisioner/model/partition.js';
+import { SiteRefusals } from '../../../services/provisioner/sightings/site-refusals.js';
+import { MemoryKeyedStore } from '../../../services/provisioner/store/local/memory-keyed-store.js';
+import { silentLogger } from '../../../shared/telemetry/logger.js';
+import { Metrics } from '../../../shared/telemetry/metrics.js';
+import type { NewProvisioningToken } from '../../../shared/trust/mint-provisioning-token.js';
+import { keyFingerprint } from '../../../shared/trust/node-key.js';
+import { Secret } from '../../../shared/trust/secret.js';
+import { FakeClock } from '../fakes/fake-clock.js';
+import { identity } from '../node-events.js';
+import { noRecordedEvents } from '../node-records.js';
+import { SiteKeys } from '../site-keys.js';
+
+const site = new SiteKeys();
+
+/** Returns a machine whose key depends only on the number. */
+export function machine(name: string, key: number): Applicant {
+  return {
+    identity: identity(name),
+    nodeKey: keyFingerprint(Buffer.of(key)),
+    address: `192.0.2.${key}:7430`,
+  };
+}
+
+/** Returns the components, which own every partition. `node_keys` is optional by default. */
+export async function openNodeKeys(over: Partial<NodeKeysOptions> = {}) {
+  const clock = new FakeClock();
+  const { store = new MemoryKeyedStore() } = over;
+  const metrics = new Metrics({ site: 'test', service: 'provisioner', processMetrics: false });
+  const refusals = new SiteRefusals({
+    clock,
+    metrics,
+    credentials: credentials.createInsecure(),
+    watches: () => [],
+  });
+  const events: ProvisioningEvent[] = [];
+  const eventLog = { logId: 'first' };
+  const keys = new NodeKeys({
+    ...{ store, refusals, metrics, clock, log: silentLogger() },
+    mode: 'optional',
+    maxCount: 1_000,
+    membership: undefined,
+    eventLog: { ...noRecordedEvents, position: () => ({ ...eventLog, sequence: 0 }) },
+    trust: { enrolment: { tokens: site.verifier() }, tokens: () => [new Secret('s3cret')], clock },
+    recordOf: () => undefined,
+    events: { publish: (event) => void events.push(event) },
+    ...over,
+  });
+  await keys.bindings.restore(allPartitions);
+  return {
+    ...keys,
+    ...{ store, clock, metrics, eventLog },
+    token: async (options: Partial<NewProvisioningToken> = {}) =>
+      new Secret(await site.token(clock.now() / 1000, options)),
+    bind: ({ identity, nodeKey }: Applicant, more: object = {}) =>
+      keys.bindings.update(identity, () => ({ nodeKey, ...more })),
+    changes: () => events.flatMap((event) => (event.type === 'BINDING_CHANGED' ? [event.change] : [])),
+    refused: async () =>
+      (await refusals.list({ identity: '', limit: 100 })).refusals.map(({ reason }) => reason),
+  };
+}
