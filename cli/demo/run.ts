@@ -29,7 +29,10 @@ export async function runDemo(args: readonly string[]): Promise<0 | 1 | 2> {
       await (await import('./dashboard.js')).showDashboard(stack, options.ui, stop);
       succeeded = true;
     } else {
-      await stack.startAll(stop);
+      await stack.start('discovery', { signal: stop });
+      await stack.start('provisioner', { signal: stop });
+      // Each node syncs its new key to disk, so the last node of a large swarm can take minutes to boot.
+      await stack.start('mock-node', { signal: stop, untilReady: false });
       const result = await followDemo(stack, options.nodes, process.stdout, stop);
       for (const line of summaryLines(result, readFileSync(stack.logFile('provisioner'), 'utf8')))
         printLine(line);
