@@ -12,7 +12,7 @@ const ownArguments: Readonly<Record<string, readonly string[]>> = {
   demo: [...new Set(demoUsage.match(/--[a-z][a-z-]*/g))],
   discovery: ['--config', '--version', '--help'],
   provisioner: ['--config', '--version', '--help'],
-  agent: ['status', 'reset', 'check', '--config', '--version', '--help'],
+  agent: ['status', 'reset', 'check', '--forget', '--json', '--config', '--version', '--help'],
   'mock-node': ['--help'],
 } satisfies Record<'demo' | ServiceName, string[]>;
 

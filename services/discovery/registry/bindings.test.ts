@@ -68,6 +68,19 @@ test('a withdrawn token ends a lease only if the name is not bound', () => {
   expect([...registry.live()].map((lease) => lease.identity)).toEqual(['n1']);
 });
 
+test.each([
+  ['ends if it has shown no token', undefined, 0],
+  ['stays if its first report had a valid token', {} as never, 1],
+])('the lease of a freed name %s', (_, token, left) => {
+  const { harness, registry, bind, node } = start();
+  harness.report(node, 'STARTUP', { ...own, token });
+  bind();
+  harness.report(node, 'ALIVE', own);
+  bind({ nodeKey: undefined });
+  registry.removeWithdrawn((each) => each === undefined);
+  expect(registry.liveCount).toBe(left);
+});
+
 test('announces the holder again on request', () => {
   const { harness, bind, node } = start();
   harness.report(node, 'PROVISIONED', own);

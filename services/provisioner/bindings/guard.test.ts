@@ -2,6 +2,8 @@ import { expect, test } from 'vitest';
 import { machine, openNodeKeys } from '../../../test/support/harnesses/node-keys-harness.js';
 import type { Machine, NodeKeysMode } from '../model/binding.js';
 import { type NodeAgent, NodeCallError } from '../model/node-agent.js';
+import { allPartitions } from '../model/partition.js';
+import { type IdentifyOptions, withIdentifiedNode } from '../operator/identify-node.js';
 import { guarded } from './guard.js';
 
 const [node, stranger] = [machine('n1', 1), machine('n1', 2)];
@@ -28,4 +30,19 @@ test.each<[NodeKeysMode, object | undefined, string, Machine, string | undefined
       error instanceof NodeCallError && error.failure.kind === 'KEY_REFUSED' ? error.failure.reason : error,
   );
   expect(result).toBe(expected);
+});
+
+test('no command reaches a machine after its name has moved to another member', async () => {
+  const keys = await openNodeKeys();
+  await keys.bind(node);
+  keys.bindings.forget(allPartitions);
+  const agent = guarded({ identify: async () => stranger, close: () => {} } as unknown as NodeAgent, keys);
+  const command = withIdentifiedNode(
+    { dial: () => agent } as unknown as IdentifyOptions,
+    node.identity,
+    { kind: 'KNOWN', node: { ...stranger, certificateSha256: '' } as never },
+    new AbortController().signal,
+    () => 'sent',
+  );
+  await expect(command).rejects.toMatchObject({ reason: 'NO_OWNER' });
 });

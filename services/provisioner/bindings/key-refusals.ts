@@ -80,7 +80,9 @@ export class KeyRefusals {
     const query = { identity, limit: maxPendingMachines, pending: true };
     const list = await refusals.list(query);
     // Machines without a token must not push these off the list.
-    const withToken = refusals.own.list(query).refusals.filter(({ hasValidToken }) => hasValidToken);
+    const withToken = refusals.own
+      .list({ ...query, limit: Number.POSITIVE_INFINITY })
+      .refusals.filter(({ hasValidToken }) => hasValidToken);
     const byName = new Map<Identity, Map<string, Refusal>>();
     for (const refusal of [...withToken, ...list.refusals]) {
       const name = refusal.identity as Identity;

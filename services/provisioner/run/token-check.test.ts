@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { Secret } from '../../../shared/trust/secret.js';
 import { TokenVerifier } from '../../../shared/trust/token-verifier.js';
 import { helperReply } from '../../../test/support/fakes/fake-helper.js';
 import { RunHarness } from '../../../test/support/harnesses/run-harness.js';
@@ -44,6 +45,21 @@ describe.each<[string, string, (state: State) => void]>([
     expect((await harness.run()).outcome).toMatchObject({ kind: 'FAILED', reason });
     expect(harness.node.count('configure')).toBe(0);
   });
+});
+
+it('refuses a limited token that an earlier run with a node key has cached', async () => {
+  const { harness } = await setUp();
+  harness.helper.replies({ defer: true });
+  const { fetched } = await harness.run();
+  harness.node.keys.jwt = await site.token(harness.clock.now() / 1000, { maxUses: 1 });
+  const token = {
+    jwt: new Secret(harness.node.keys.jwt),
+    claimsJson: undefined,
+    ecdhPublic: new Uint8Array(32),
+  };
+  const { outcome } = await harness.run({ fetched: fetched && { ...fetched, token } });
+  expect(outcome).toMatchObject({ kind: 'FAILED', reason: 'TOKEN_INVALID' });
+  expect(harness.node.count('configure')).toBe(0);
 });
 
 describe('a token with identity patterns', () => {
