@@ -1,5 +1,5 @@
 import { writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
 import { temporaryDirectory } from '../../test/support/temporary-directory.js';
 import { loadAgentConfig } from './config.js';
@@ -33,4 +33,26 @@ test.each([
   expect(loadAgentConfig({ file, env: { HTTPS_PROXY: 'http://proxy:3128', ...env } }).warnings).toEqual(
     warns ? [expect.stringMatching(/^HTTPS_PROXY is ignored/)] : [],
   );
+});
+
+function loadServices(services: unknown) {
+  const file = join(temporaryDirectory(), 'agent.yaml');
+  writeFileSync(file, JSON.stringify({ discovery: 'site:7410', services }));
+  return { folder: dirname(file), ...loadAgentConfig({ file, env: {} }) };
+}
+
+test("resolves a service's paths, and warns about its hooks", () => {
+  const { folder, config, warnings } = loadServices({ web: { paths: 'web/', activate: 'test\nreload' } });
+  expect(config.services.web?.paths).toEqual([join(folder, 'web')]);
+  expect(warnings).toEqual([expect.stringMatching(/^services.web.activate .*set -e/)]);
+});
+
+test.each([
+  [{ web: { activate: 'reload' } }, /services.web.paths: is required: expected a list$/m],
+  [{ web: { paths: ['/etc/*'] } }, /services.web.paths\[0\]: expected a directory/],
+  [{ web: { paths: ['/a'], activte: 'reload' } }, /services.web.activte: unknown setting/],
+  [{ '../web': { paths: ['/a'] } }, /services: expected a name/],
+  [[{ name: 'web' }], /services: expected a map/],
+])('rejects the services %j', (services, message) => {
+  expect(() => loadServices(services)).toThrow(message);
 });

@@ -3,6 +3,7 @@
 import { z } from 'zod';
 import { parseProxyUrl } from '../../shared/agent/call-home/connect-proxy.js';
 import { logFields } from '../../shared/config/common.js';
+import type { ConfigFile } from '../../shared/config/config-file.js';
 import { expectedButGot } from '../../shared/config/describe.js';
 import {
   duration,
@@ -10,6 +11,7 @@ import {
   hostPorts,
   listenAddress,
   listOf,
+  oneOrList,
   path,
   secret,
   text,
@@ -72,6 +74,29 @@ const proxy = secret().transform((url, context) => {
 
 const hook = text('a shell command (put true and false in quotes)').meta({ format: 'shell' }).optional();
 
+const maxServices = 64;
+
+const service = z.object({
+  /** The directories that hold the service's files. A configuration may write to them. */
+  paths: oneOrList(allowedDirectory),
+  activate: hook,
+  check: hook,
+  rollback: hook,
+  deactivate: hook,
+});
+
+// A name becomes part of file names. It starts with a letter, because JavaScript reorders numeric keys.
+const services = z
+  .record(z.string(), service, { error: ({ input }) => expectedButGot('a map of services by name', input) })
+  .superRefine((map, context) => {
+    const names = Object.keys(map);
+    if (names.length > maxServices) context.addIssue(`expected at most ${maxServices} services`);
+    for (const name of names.filter((each) => !/^[a-z][\w-]{0,62}$/i.test(each)))
+      context.addIssue(
+        expectedButGot('a name of 1 to 63 letters, digits, "_" or "-", starting with a letter', name),
+      );
+  });
+
 export const agentSchema = z
   .object({
     /** Discovery's listeners for nodes, tried in turn. */
@@ -118,6 +143,8 @@ export const agentSchema = z
         timeout: duration({ min: '100ms', max: '1d' }).prefault('90s'),
       })
       .prefault({}),
+    /** Hooks that run only if a file below their paths has changed, in this order. */
+    services: services.default({}),
     /** How long the start waits for cloud-init to finish. 0s turns the wait off. */
     cloud_init_timeout: duration({ min: '0s', max: '1d' }).prefault('15m'),
     /** Exit with code 75 after an upgrade, so that the service manager starts the new program. */
@@ -139,10 +166,13 @@ export const agentSchema = z
 
 export type AgentConfig = DeepReadonly<z.output<typeof agentSchema>>;
 
-/** @throws ConfigError with every problem */
-export function loadAgentConfig(source: ConfigSource): Loaded<AgentConfig> {
+/**
+ * @param file replaces the file that `source` names
+ * @throws ConfigError with every problem
+ */
+export function loadAgentConfig(source: ConfigSource, file?: ConfigFile): Loaded<AgentConfig> {
   const warn = (config: AgentConfig) => [...hookWarnings(config), ...proxyWarnings(config, source.env)];
-  return loadConfig({ schema: agentSchema, service: 'agent', source, warn });
+  return loadConfig({ schema: agentSchema, service: 'agent', source, file, warn });
 }
 
 function proxyWarnings({ discovery, proxy }: AgentConfig, env: NodeJS.ProcessEnv): string[] {
@@ -153,12 +183,16 @@ function proxyWarnings({ discovery, proxy }: AgentConfig, env: NodeJS.ProcessEnv
   return [`${name} is ignored; set proxy and call_home to use a proxy, or list discovery's host in NO_PROXY`];
 }
 
-function hookWarnings({ hooks }: AgentConfig): string[] {
-  return Object.entries(hooks)
+function hookWarnings({ hooks, services }: AgentConfig): string[] {
+  const within = (parent: string, commands: object) =>
+    Object.entries(commands).map(([name, command]) => [`${parent}.${name}`, command]);
+  return Object.entries(services)
+    .flatMap(([name, commands]) => within(`services.${name}`, commands))
+    .concat(within('hooks', hooks))
     .filter(([, command]) => typeof command === 'string' && ignoresFailures(command))
     .map(
       ([name]) =>
-        `hooks.${name} has several lines, and only a failure of the last one counts; start it with "set -e", or join the commands with &&`,
+        `${name} has several lines, and only a failure of the last one counts; start it with "set -e", or join the commands with &&`,
     );
 }
 

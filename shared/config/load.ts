@@ -10,7 +10,7 @@ import { exposedSecretWarnings } from './exposed-secrets.js';
 import { type DeepReadonly, deepFreeze } from './freeze.js';
 import { defaultIssueMessage, problemsOf } from './issues.js';
 import { resolvePaths } from './paths.js';
-import { settingsOf } from './schema.js';
+import { type Setting, settingsOf } from './schema.js';
 import { typingWarnings } from './typing-warnings.js';
 import { unknownKeyProblem, unknownKeys } from './unknown-keys.js';
 
@@ -26,6 +26,8 @@ export interface LoadOptions<S extends z.ZodObject> {
   /** The service's name: `discovery`. */
   readonly service: string;
   readonly source: ConfigSource;
+  /** A file that has already been read. It replaces the one that `source` names. */
+  readonly file?: ConfigFile | undefined;
   /** Dotted paths of Choria Provisioner settings that are ignored with a warning. */
   readonly ignoredChoriaKeys?: readonly string[];
   /** Returns additional warnings for a valid configuration. */
@@ -47,7 +49,7 @@ export function loadConfig<S extends z.ZodObject>(
   options: LoadOptions<S>,
 ): Loaded<DeepReadonly<z.output<S>>> {
   const { schema, service, source } = options;
-  const file = readConfigFile(chooseFile(source, service));
+  const file = options.file ?? readConfigFile(chooseFile(source, service));
   const settings = settingsOf(schema);
   const overlaid = overlayEnvironment(file.settings, settings, source.env, service);
   const keys = checkUnknownKeys(file, schema, options.ignoredChoriaKeys ?? []);
@@ -61,7 +63,7 @@ export function loadConfig<S extends z.ZodObject>(
   const problems = [
     ...keys.problems,
     ...(parsed.error?.issues ?? []).flatMap((issue) => problemsOf(issue)),
-  ].map((problem) => withOrigin(problem, file, overlaid));
+  ].map((problem) => withOrigin(problem, file, overlaid, settings));
   if (!parsed.success || problems.length > 0) {
     throw new ConfigError(`the configuration of ${service} (${file.source} and the environment)`, problems, {
       notes: [...file.whitespaceHints, ...overlaid.warnings, ...valueWarnings],
@@ -111,12 +113,19 @@ function knownPaths(schema: z.ZodObject): string[] {
 }
 
 /** Appends the setting's line number or environment variable to a problem. */
-function withOrigin(problem: Problem, file: ConfigFile, overlaid: Overlaid): Problem {
+function withOrigin(
+  problem: Problem,
+  file: ConfigFile,
+  overlaid: Overlaid,
+  settings: readonly Setting[],
+): Problem {
   const { path, message } = problem;
   const setting = path.replace(/\[.*$/s, '');
   const variable = overlaid.variables.get(setting);
   if (variable !== undefined) return { path, message: `${message} (from ${variable})` };
-  if (message.startsWith('is required'))
+  // No variable sets a field within a map such as `services`.
+  const isInMap = settings.some((each) => setting.startsWith(`${each.path}.`));
+  if (message.startsWith('is required') && !isInMap)
     return { path, message: `${message} (or set ${variableOf(setting)})` };
   const line = file.lineOf(pathParts(path)) ?? file.lineOf(pathParts(setting));
   if (line !== undefined) return { path, message: `${message} (line ${line})` };

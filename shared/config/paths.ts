@@ -6,7 +6,7 @@ import { resolve } from 'node:path';
 import { z } from 'zod';
 import { expandHome } from '../files/home.js';
 import { isMap } from './freeze.js';
-import { coreOf } from './schema.js';
+import { coreOf, fieldOf } from './schema.js';
 
 /** A field's function for making its value absolute. Called by {@link resolvePaths}. */
 export type ResolveIn = (folder: string, value: string, warn: (warning: string) => void) => string;
@@ -30,9 +30,9 @@ export function resolvePaths(
   setting = '',
 ): unknown {
   const core = coreOf(schema);
-  if (core instanceof z.ZodObject && isMap(value)) {
+  if (isMap(value)) {
     const entries = Object.entries(value).map(([key, inner]) => {
-      const field = Object.hasOwn(core.shape, key) ? core.shape[key] : undefined;
+      const field = fieldOf(core, key);
       const path = setting === '' ? key : `${setting}.${key}`;
       return [key, field === undefined ? inner : resolvePaths(inner, field, context, path)];
     });

@@ -20,6 +20,12 @@ export function settingsOf(schema: z.ZodObject, prefix = ''): Setting[] {
   });
 }
 
+/** Returns the schema of a map's entry, or undefined if `map` allows no such key. */
+export function fieldOf(map: z.core.$ZodType, key: string): z.core.$ZodType | undefined {
+  if (map instanceof z.ZodRecord) return map.valueType;
+  return map instanceof z.ZodObject && Object.hasOwn(map.shape, key) ? map.shape[key] : undefined;
+}
+
 /** Returns the input schema, without wrappers such as optional, default and transform. */
 export function coreOf(schema: z.core.$ZodType): z.core.$ZodType {
   if (

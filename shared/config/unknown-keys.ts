@@ -4,7 +4,7 @@ import { z } from 'zod';
 import type { Problem } from '../config-error.js';
 import { isMap } from './freeze.js';
 import { nearest } from './nearest.js';
-import { coreOf } from './schema.js';
+import { coreOf, fieldOf } from './schema.js';
 
 /** Returns the dotted paths of all keys that are not in the schema, in file order. */
 export function unknownKeys(value: unknown, schema: z.core.$ZodType, path = ''): string[] {
@@ -12,10 +12,10 @@ export function unknownKeys(value: unknown, schema: z.core.$ZodType, path = ''):
   if (core instanceof z.ZodArray && Array.isArray(value)) {
     return value.flatMap((element, index) => unknownKeys(element, core.element, `${path}[${index}]`));
   }
-  if (!(core instanceof z.ZodObject) || !isMap(value)) return [];
+  if (!(core instanceof z.ZodObject || core instanceof z.ZodRecord) || !isMap(value)) return [];
   return Object.entries(value).flatMap(([key, inner]) => {
     const innerPath = path === '' ? key : `${path}.${key}`;
-    const field = Object.hasOwn(core.shape, key) ? core.shape[key] : undefined;
+    const field = fieldOf(core, key);
     return field === undefined ? [innerPath] : unknownKeys(inner, field, innerPath);
   });
 }

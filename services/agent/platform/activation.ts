@@ -18,6 +18,7 @@ import { clip } from '../../../shared/text.js';
 import { removeDeliveredCredentials, withInstalled } from './delivered-credentials.js';
 import {
   backupDirectory,
+  changesAny,
   discardDisplaced,
   installFiles,
   keepNeededBackups,
@@ -27,18 +28,21 @@ import {
   type WarnAbout,
 } from './file-transaction.js';
 import { lastBytes } from './hook-output.js';
-import type { HookResult, Hooks } from './hooks.js';
+import type { HookName, HookResult, Hooks } from './hooks.js';
 import { type Journal, readJournal, type Transaction, writeJournal } from './journal.js';
 import { readMachineId } from './machine-id.js';
 import { lstatIfExists } from './paths.js';
 import { killGroup } from './process-group.js';
 import { ProgressFile, recordProgress } from './progress-file.js';
+import type { Service, Workload } from './service.js';
 import { Targets } from './targets.js';
 import { type Directories, WritePolicy } from './write-policy.js';
 
 export interface ActivationOptions {
   readonly directories: Directories;
   readonly hooks: Hooks;
+  /** In the order in which their hooks run. */
+  readonly services: readonly Service[];
   /** Resolves to true if the machine has begun to shut down or reboot. */
   readonly isShuttingDown: () => Promise<boolean>;
   /** How long to wait for a shutdown to stop the agent. */
@@ -93,29 +97,50 @@ export class Activation {
       else if (status !== 'COMMITTED' || !this.#progress.exists) await this.#rollBack(transaction);
     }
     if (this.#journal.renamed) await this.#retireFormerNode();
+    await this.#deactivateServices();
     const next = this.#store.state.configuration;
     if (next?.status === 'COMMITTED') await this.#activate(next);
     rmSync(this.#progress.path, { force: true });
+    this.#clearServiceProgress();
     rmSync(backupDirectory(this.#stateDir), { recursive: true, force: true });
   }
 
   /** A service keeps a key in memory after its file is removed, so a hook must stop or restart it. */
   async #retireFormerNode(): Promise<void> {
-    const { directories, hooks, signal, log } = this.#options;
+    const { directories, hooks, services, log } = this.#options;
     const paths = removeDeliveredCredentials(this.#journal, directories.config_dir);
     const wasServing = this.#journal.has_activated;
-    // The journal is written first, so that the hook runs at most once, even if it reboots the machine.
-    this.#journal = { ...this.#journal, renamed: undefined, has_activated: false };
+    const affected = services.filter((service) => paths.some((path) => service.owns(path)));
+    // The journal is written first, so that each hook runs at most once, even if it reboots the machine.
+    this.#journal = {
+      ...this.#journal,
+      renamed: undefined,
+      has_activated: false,
+      services_to_deactivate: namesOf([...this.#named(this.#journal.services_to_deactivate), ...affected]),
+    };
     this.#save(undefined);
     if (!wasServing && paths.length === 0) return;
     log.warn({ event: 'credentials_removed', paths }, "removed the credentials of this disk's former node");
+    if (paths.length > 0 || hooks.has('deactivate')) await this.#deactivate(hooks);
+  }
+
+  async #deactivateServices(): Promise<void> {
+    const due = this.#named(this.#journal.services_to_deactivate);
+    for (const [index, { hooks }] of due.entries()) {
+      this.#journal = { ...this.#journal, services_to_deactivate: namesOf(due.slice(index + 1)) };
+      this.#save(this.#journal.transaction);
+      await this.#deactivate(hooks);
+    }
+  }
+
+  async #deactivate(hooks: Hooks): Promise<void> {
+    const { signal, log } = this.#options;
     const hook = (['deactivate', 'rollback'] as const).find((name) => hooks.has(name)) ?? 'activate';
-    if (hook !== 'deactivate' && paths.length === 0) return;
     const result = await hooks.run(hook, {}, signal);
     if (result.failure === undefined) return;
     log.error(
-      { event: 'deactivation_failed', why: describeFailure(hook, result) },
-      "a service may still be using the former node's key; stop it, and set hooks.deactivate",
+      { event: 'deactivation_failed', why: describeFailure(hooks, hook, result) },
+      `a service may still be using the former node's key; stop it, and set ${hooks.settingOf('deactivate')}`,
     );
   }
 
@@ -151,6 +176,7 @@ export class Activation {
     try {
       const policy = new WritePolicy(this.#options.directories);
       const targets = new Targets(policy, this.#journal, configuration.directories ?? []);
+      this.#clearServiceProgress();
       this.#progress.begin();
       let transaction = this.#journal.transaction ?? this.#save(planTransaction(configuration, targets));
       if (transaction.phase === 'PREPARING') {
@@ -159,7 +185,10 @@ export class Activation {
           targets,
           warnAbout: this.#warnAbout,
         });
-        transaction = this.#save({ ...transaction, phase: 'INSTALLING' });
+        const changed = this.#options.services.filter((each) =>
+          changesAny(transaction, (path) => each.owns(path)),
+        );
+        transaction = this.#save({ ...transaction, phase: 'INSTALLING', services: namesOf(changed) });
       }
       installFiles(transaction);
       this.#save({ ...transaction, phase: 'ACTIVATED' });
@@ -169,38 +198,75 @@ export class Activation {
     }
   }
 
-  /** @returns a description of the failure, or undefined if the workload is healthy */
+  /**
+   * Runs hooks.activate, then the activate and check hooks of each changed service, then hooks.check.
+   *
+   * @returns a description of the first failure, or undefined if everything is healthy
+   */
   async #runHooks(runId: string): Promise<string | undefined> {
-    const { hooks, signal } = this.#options;
-    const activated = await this.#runActivateOnce(runId);
-    if (activated.failure !== undefined) return describeFailure('activate', activated);
-    const checked = await hooks.check({ SLIPWAY_RUN_ID: runId }, signal);
+    const node = { hooks: this.#options.hooks, progress: this.#progress };
+    const services = this.#named(this.#journal.transaction?.services);
+    const activated = await this.#runActivateOnce(node, runId);
+    let failure = activated.failure && describeFailure(node.hooks, 'activate', activated);
+    for (const service of services) failure ??= await this.#activateService(service, runId);
+    failure ??= await this.#check(node, runId, activated);
+    if (failure === undefined) return undefined;
+    for (const { progress } of [node, ...services]) {
+      const hook = progress.read(runId);
+      if (hook.state === 'RUNNING') killGroup(hook.pid, 'SIGKILL');
+    }
+    return failure;
+  }
+
+  async #activateService(service: Service, runId: string): Promise<string | undefined> {
+    try {
+      if (!service.progress.exists) service.progress.begin();
+    } catch (error) {
+      return clip(
+        `cannot record the start of services.${service.name}: ${messageOf(error)}`,
+        maxSummaryBytes,
+      );
+    }
+    const activated = await this.#runActivateOnce(service, runId);
+    if (activated.failure !== undefined) return describeFailure(service.hooks, 'activate', activated);
+    return await this.#check(service, runId, activated);
+  }
+
+  async #check({ hooks }: Workload, runId: string, activated: HookResult): Promise<string | undefined> {
+    const checked = await hooks.check({ SLIPWAY_RUN_ID: runId }, this.#options.signal);
     if (checked.failure === undefined) return undefined;
     await this.#waitIfShuttingDown();
-    const progress = this.#progress.read(runId);
-    if (progress.state === 'RUNNING') killGroup(progress.pid, 'SIGKILL');
     // Many reload commands print an error and still exit with 0, so their output often holds the cause.
-    return describeFailure('check', checked, activated.output);
+    return describeFailure(hooks, 'check', checked, activated.output);
   }
 
   /** Never repeats the hook: if it reboots the machine, that would be a reboot loop. */
-  async #runActivateOnce(runId: string): Promise<HookResult> {
-    const { hooks, signal, clock } = this.#options;
+  async #runActivateOnce({ hooks, progress }: Workload, runId: string): Promise<HookResult> {
+    const { signal, clock } = this.#options;
     if (!hooks.has('activate')) return { failure: undefined, timedOut: false, output: '' };
-    if (this.#progress.read(runId).state === 'NOT_STARTED') {
-      const variables = { SLIPWAY_RUN_ID: runId, SLIPWAY_PROGRESS_FILE: this.#progress.path };
+    if (progress.read(runId).state === 'NOT_STARTED') {
+      const variables = { SLIPWAY_RUN_ID: runId, SLIPWAY_PROGRESS_FILE: progress.path };
       const result = await hooks.run('activate', variables, signal, recordProgress);
       if (result.failure !== undefined) await sleep(clock, rebootSignalWaitMs, signal);
       await this.#waitIfShuttingDown();
       return result;
     }
     const deadline = clock.monotonic() + orphanWaitMs;
-    while (this.#progress.read(runId).state === 'RUNNING' && clock.monotonic() < deadline) {
+    while (progress.read(runId).state === 'RUNNING' && clock.monotonic() < deadline) {
       await sleep(clock, orphanPollMs, signal);
     }
-    const progress = this.#progress.read(runId);
-    const failure = progress.state === 'FAILED' ? `exited with code ${progress.exitCode}` : undefined;
+    const hook = progress.read(runId);
+    const failure = hook.state === 'FAILED' ? `exited with code ${hook.exitCode}` : undefined;
     return { failure, timedOut: false, output: hooks.lastOutput('activate') };
+  }
+
+  /** A name in the journal is skipped if the service has since been removed from the settings. */
+  #named(names: readonly string[] = []): Service[] {
+    return this.#options.services.filter(({ name }) => names.includes(name));
+  }
+
+  #clearServiceProgress(): void {
+    for (const { progress } of this.#options.services) rmSync(progress.path, { force: true });
   }
 
   /** `systemctl reboot` returns before the reboot. The check belongs after it. */
@@ -260,7 +326,10 @@ export class Activation {
           : `${rollbackIncompletePrefix}${clip(problems.join('; '), maxSummaryBytes)}\n`;
       await this.#recordFailure(configuration, note + failure, problems.length > 0);
     }
-    if (phase === 'ACTIVATED') this.#journal = { ...this.#journal, restoring: runId };
+    if (phase === 'ACTIVATED') {
+      const started = this.#named(transaction.services).filter(({ progress }) => progress.exists);
+      this.#journal = { ...this.#journal, restoring: runId, services_to_restore: namesOf(started) };
+    }
     this.#save(undefined);
     // A backup can be a hard link to the restored file, so the hook must not find it still there.
     const backups = keepNeededBackups(this.#stateDir, runId, unrestored);
@@ -276,32 +345,51 @@ export class Activation {
   }
 
   /**
-   * Runs hooks.rollback. Without one, a configuration that worked before is activated again.
+   * Runs the rollback hook of a service, or of the node. Without one, a configuration that worked before is activated again.
    *
    * @returns a description of the failure, or undefined
    */
-  async #restoreWorkload(runId: string): Promise<string | undefined> {
-    const { hooks, signal, clock } = this.#options;
-    const hook = hooks.has('rollback') || !this.#journal.has_activated ? 'rollback' : 'activate';
+  async #restoreWorkload(runId: string, service?: Service): Promise<string | undefined> {
+    const { signal, clock } = this.#options;
+    const { hooks } = service ?? this.#options;
+    const hook = hooks.has('rollback') || !this.#hasWorkedBefore(service) ? 'rollback' : 'activate';
     const result = await hooks.run(hook, { SLIPWAY_RUN_ID: runId }, signal);
     if (result.failure === undefined) return undefined;
     await sleep(clock, rebootSignalWaitMs, signal);
     await this.#waitIfShuttingDown();
-    return describeFailure(hook, result);
+    return describeFailure(hooks, hook, result);
   }
 
-  /** The result of an interrupted rollback hook is unknown, so hooks.check decides, if it has passed before. */
+  /** A service counts if an earlier configuration had a file for it. */
+  #hasWorkedBefore(service: Service | undefined): boolean {
+    const { has_activated: hasActivated, created, replaced = [] } = this.#journal;
+    return (
+      hasActivated && (service === undefined || [...created, ...replaced].some((path) => service.owns(path)))
+    );
+  }
+
+  /** The result of an interrupted rollback hook is unknown, so the check decides, if it has passed before. */
   async #checkRestoredWorkload(runId: string): Promise<string | undefined> {
-    const { hooks, signal } = this.#options;
-    if (!this.#journal.has_activated) return undefined;
-    const result = await hooks.check({ SLIPWAY_RUN_ID: runId }, signal);
-    return result.failure && describeFailure('check', result);
+    const { restoring_service: name } = this.#journal;
+    const service = this.#options.services.find((each) => each.name === name);
+    if (!this.#hasWorkedBefore(service)) return undefined;
+    const { hooks } = service ?? this.#options;
+    const result = await hooks.check({ SLIPWAY_RUN_ID: runId }, this.#options.signal);
+    return result.failure && describeFailure(hooks, 'check', result);
   }
 
+  /** Records the result of one rollback hook, and continues with the next service even if it has failed. */
   async #finishRestoring(runId: string, failure: string | undefined): Promise<void> {
     if (failure !== undefined) await this.#recordRollbackFailure(runId, failure);
-    this.#journal = { ...this.#journal, restoring: undefined };
+    const [next, ...later] = this.#named(this.#journal.services_to_restore);
+    this.#journal = {
+      ...this.#journal,
+      restoring: next && runId,
+      restoring_service: next?.name,
+      services_to_restore: namesOf(later),
+    };
     this.#save(undefined);
+    if (next !== undefined) await this.#finishRestoring(runId, await this.#restoreWorkload(runId, next));
   }
 
   async #recordRollbackFailure(runId: string, failure: string): Promise<void> {
@@ -347,6 +435,11 @@ export class Activation {
   }
 }
 
+/** Returns undefined for no services, so that the journal omits the field. */
+function namesOf(services: readonly Service[]): string[] | undefined {
+  return services.length === 0 ? undefined : services.map(({ name }) => name);
+}
+
 /** Shortens a failure to half of a message, keeping its first line and the end of the output. */
 function halve(failure: string): string {
   const [firstLine = '', ...output] = failure.split('\n');
@@ -355,14 +448,19 @@ function halve(failure: string): string {
   return `${summary}\n${lastBytes(output.join('\n'), room)}`.trim();
 }
 
-function describeFailure(hook: string, { failure, output }: HookResult, activateOutput = ''): string {
-  const summary = clip(`hooks.${hook} ${failure}`, maxSummaryBytes);
+function describeFailure(
+  hooks: Hooks,
+  hook: HookName,
+  { failure, output }: HookResult,
+  activateOutput = '',
+): string {
+  const summary = clip(`${hooks.settingOf(hook)} ${failure}`, maxSummaryBytes);
   if (activateOutput === '') return `${summary}\n${output}`.trim();
   const share = Math.floor((maxMessageBytes - maxSummaryBytes) / 2);
   const lines = [
     summary,
     lastBytes(output, share),
-    'hooks.activate printed:',
+    `${hooks.settingOf('activate')} printed:`,
     lastBytes(activateOutput, share),
   ];
   return lines.filter((line) => line !== '').join('\n');

@@ -146,6 +146,30 @@ function prepareFile(file: ManifestFile, index: number, content: Buffer, targets
   });
 }
 
+/**
+ * Returns true if the transaction creates or removes a selected file, or changes its content, mode or owner.
+ * Call it after {@link prepareFiles} and before {@link installFiles}.
+ */
+export function changesAny(
+  { changes, displaced }: Transaction,
+  isSelected: (path: string) => boolean,
+): boolean {
+  const differs = (path: string, index: number) => {
+    try {
+      return !withPinnedParent(path, (target) => isSameFile(temporaryPath(target, index), target));
+    } catch {
+      // An agent that is not root may be unable to read a file that it can replace.
+      return true;
+    }
+  };
+  return (
+    displaced.some(isSelected) ||
+    changes.some(
+      ({ path, action }, index) => isSelected(path) && (action !== 'REPLACE' || differs(path, index)),
+    )
+  );
+}
+
 /** Renames the prepared files over their targets and removes the obsolete ones. */
 export function installFiles(transaction: Transaction): void {
   for (const [index, { path, action }] of transaction.changes.entries()) {

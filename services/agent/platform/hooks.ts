@@ -15,8 +15,10 @@ export type HookName = 'activate' | 'check' | 'rollback' | 'deactivate' | 'upgra
 
 export interface HooksOptions {
   readonly commands: { readonly [Name in HookName]?: string | undefined };
+  /** The service that the commands belong to. Undefined for the `hooks` setting. */
+  readonly service?: string;
   readonly timeoutMs: number;
-  /** Receives the output of each hook's last run, as NAME.log. */
+  /** Receives the output of each hook's last run, as NAME.log or service-SERVICE.NAME.log. */
   readonly logDirectory: string;
   readonly env: NodeJS.ProcessEnv;
   readonly clock: Clock;
@@ -45,6 +47,12 @@ export class Hooks {
     return this.#options.commands[name] !== undefined;
   }
 
+  /** Returns the hook's setting, such as `hooks.check` or `services.nginx.check`. */
+  settingOf(name: HookName): string {
+    const { service } = this.#options;
+    return service === undefined ? `hooks.${name}` : `services.${service}.${name}`;
+  }
+
   /**
    * Runs a hook once.
    *
@@ -59,14 +67,14 @@ export class Hooks {
     signal: AbortSignal,
     prologue?: string,
   ): Promise<HookResult> {
-    if (this.has(name)) this.#options.log.info({ event: 'hook_started' }, `running hooks.${name}`);
+    if (this.has(name)) this.#options.log.info({ event: 'hook_started' }, `running ${this.settingOf(name)}`);
     return await this.#execute(name, variables, this.#options.timeoutMs, signal, prologue);
   }
 
   /** Retries the check hook until it passes or the timeout ends. Otherwise like {@link run}. */
   async check(variables: NodeJS.ProcessEnv, signal: AbortSignal): Promise<HookResult> {
     const { clock, timeoutMs, log } = this.#options;
-    if (this.has('check')) log.info({ event: 'hook_started' }, 'running hooks.check');
+    if (this.has('check')) log.info({ event: 'hook_started' }, `running ${this.settingOf('check')}`);
     const deadline = clock.monotonic() + timeoutMs;
     let result = await this.#execute('check', variables, timeoutMs, signal);
     while (result.failure !== undefined && deadline - clock.monotonic() > checkIntervalMs) {
@@ -91,7 +99,8 @@ export class Hooks {
   }
 
   #logPath(name: HookName): string {
-    return join(this.#options.logDirectory, `${name}.log`);
+    const { logDirectory, service } = this.#options;
+    return join(logDirectory, service === undefined ? `${name}.log` : `service-${service}.${name}.log`);
   }
 
   async #execute(

@@ -25,6 +25,8 @@ const transactionSchema = z.object({
   adjusted: z.array(z.object({ path: z.string(), mode: z.int(), uid: z.int(), gid: z.int() })).default([]),
   /** Slipway's own files that become directories, and the reverse. They are renamed until the transaction ends. */
   displaced: z.array(z.string()).default([]),
+  /** The services that have a changed file. Known from INSTALLING on. */
+  services: z.array(z.string()).optional(),
 });
 
 const journalSchema = z.object({
@@ -43,6 +45,12 @@ const journalSchema = z.object({
   has_activated: z.boolean().default(false),
   /** The run whose rollback hook is due or running. */
   restoring: z.string().optional(),
+  /** The service whose rollback hook is running. If unset, `restoring` refers to hooks.rollback. */
+  restoring_service: z.string().optional(),
+  /** The services whose rollback hook has not been started yet. */
+  services_to_restore: z.array(z.string()).optional(),
+  /** The services that have lost a former node's credential, and whose hook has not been started yet. */
+  services_to_deactivate: z.array(z.string()).optional(),
   transaction: transactionSchema.optional(),
 });
 

@@ -21,11 +21,13 @@ import { hookEnvironment } from './hook-environment.js';
 import { Hooks, type HooksOptions } from './hooks.js';
 import { readJournal, writeJournal } from './journal.js';
 import { findReasonToReprovision, isClockSet } from './self-check.js';
+import { Service, type ServiceSettings } from './service.js';
 import { readSshHostKey } from './ssh-host-key.js';
 import type { Directories } from './write-policy.js';
 
 export interface PlatformSettings extends Directories, FactsSettings {
   readonly hooks: HooksOptions['commands'] & { readonly timeout: number };
+  readonly services: Readonly<Record<string, ServiceSettings>>;
 }
 
 export interface LinuxPlatformOptions {
@@ -44,19 +46,21 @@ const systemctlTimeoutMs = 5_000;
 
 export class LinuxPlatform implements Platform {
   readonly #options: LinuxPlatformOptions;
+  readonly #hookOptions: HooksOptions;
   readonly #hooks: Hooks;
 
   constructor(options: LinuxPlatformOptions) {
     const { config, identity, env, clock, log } = options;
     this.#options = options;
-    this.#hooks = new Hooks({
+    this.#hookOptions = {
       commands: config.hooks,
       timeoutMs: config.hooks.timeout,
       logDirectory: config.state_dir,
       env: { ...hookEnvironment(env), SLIPWAY_IDENTITY: identity, SLIPWAY_CONFIG_DIR: config.config_dir },
       clock,
       log,
-    });
+    };
+    this.#hooks = new Hooks(this.#hookOptions);
   }
 
   get configDirectory(): string {
@@ -119,6 +123,9 @@ export class LinuxPlatform implements Platform {
     const options = {
       directories: config,
       hooks: this.#hooks,
+      services: Object.entries(config.services).map(
+        ([name, each]) => new Service(name, each, this.#hookOptions),
+      ),
       isShuttingDown,
       shutdownWaitMs,
       signal,

@@ -2,6 +2,7 @@
 //
 // The agent creates the file with the kernel's boot ID. The shell that runs hooks.activate appends its process ID
 // and its exit code. Deleting the file marks the activation as failed, which needs no free space.
+// Each service has a file of its own for its activate hook.
 
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -22,9 +23,9 @@ export class ProgressFile {
   readonly path: string;
   readonly #stateDir: string;
 
-  constructor(stateDir: string) {
+  constructor(stateDir: string, name = 'activation') {
     this.#stateDir = stateDir;
-    this.path = join(stateDir, 'activation.progress');
+    this.path = join(stateDir, `${name}.progress`);
   }
 
   get exists(): boolean {

@@ -6,6 +6,18 @@ export interface Directories {
   readonly config_dir: string;
   readonly state_dir: string;
   readonly allowed_paths: readonly string[];
+  readonly services?: Readonly<Record<string, { readonly paths: readonly string[] }>>;
+}
+
+/** Resolves symbolic links. An entry that cannot be resolved is left out, and does not affect the others. */
+export function resolvableDirectories(directories: readonly string[]): string[] {
+  return directories.flatMap((directory) => {
+    try {
+      return [canonicalPath(directory)];
+    } catch {
+      return [];
+    }
+  });
 }
 
 /** Resolves the directories when it is constructed, so an instance should serve one operation. */
@@ -15,14 +27,12 @@ export class WritePolicy {
 
   constructor(directories: Directories) {
     this.#stateDir = canonicalPath(directories.state_dir);
-    this.#allowed = [directories.config_dir, ...directories.allowed_paths].flatMap((directory) => {
-      try {
-        return [canonicalPath(directory)];
-      } catch {
-        // An entry that cannot be resolved allows nothing, and does not affect the others.
-        return [];
-      }
-    });
+    const ofServices = Object.values(directories.services ?? {}).flatMap(({ paths }) => paths);
+    this.#allowed = resolvableDirectories([
+      directories.config_dir,
+      ...directories.allowed_paths,
+      ...ofServices,
+    ]);
   }
 
   /**
@@ -35,7 +45,9 @@ export class WritePolicy {
     const subject = target === path ? path : `${path} resolves to ${target}, which`;
     if (isWithin(target, this.#stateDir)) throw new Error(`${subject} is inside the agent's state_dir`);
     if (!this.#allowed.some((directory) => isWithin(target, directory))) {
-      throw new Error(`${subject} is outside config_dir and allowed_paths in the agent's configuration`);
+      throw new Error(
+        `${subject} is outside config_dir and allowed_paths in the agent's configuration, and belongs to no service`,
+      );
     }
     return target;
   }

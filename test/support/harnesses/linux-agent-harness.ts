@@ -28,6 +28,7 @@ export class LinuxAgentHarness {
   readonly logged: string[] = [];
   identity = 'web-1.example.net' as Identity;
   hooks: Partial<PlatformSettings['hooks']> = {};
+  services: PlatformSettings['services'] = {};
   now = Date.now;
   stopping = new AbortController();
   #boot: Boot | undefined;
@@ -56,6 +57,7 @@ export class LinuxAgentHarness {
       config_dir: this.configDir,
       state_dir: stateDir,
       allowed_paths: [this.allowed],
+      services: this.services,
       labels: {},
       hooks: { timeout: 30_000, ...this.hooks },
     };

@@ -1,0 +1,182 @@
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import { describe, expect, test } from 'vitest';
+import type { Identity } from '../../../shared/model/identity.js';
+import { LinuxAgentHarness } from '../../../test/support/harnesses/linux-agent-harness.js';
+import { resetState } from '../control/state-dir.js';
+import { stateEntries } from '../control/state-entries.js';
+
+const wait = { timeout: 30_000 };
+type Endings = Readonly<Record<string, string | undefined>>;
+
+/** Has the services a, b and c, each with a directory of its name, and hooks that append to a trace. */
+class Node extends LinuxAgentHarness {
+  readonly #trace = join(this.root, 'trace');
+
+  /** @param endings shell code to run after a hook such as `b.check` is traced, or undefined to omit the hook */
+  constructor(endings: Endings = {}) {
+    super();
+    this.setHooks(endings);
+  }
+
+  setHooks(endings: Endings): void {
+    const hooksOf = (owner: string) =>
+      Object.fromEntries(
+        ['activate', 'check', 'rollback', 'deactivate'].flatMap((hook) => {
+          const name = `${owner}.${hook}`;
+          const isOmitted = name in endings && endings[name] === undefined;
+          return isOmitted ? [] : [[hook, `echo ${name} >>"$ROOT/trace"; ${endings[name] ?? ''}`]];
+        }),
+      );
+    this.hooks = hooksOf('node');
+    this.services = Object.fromEntries(
+      ['a', 'b', 'c'].map((name) => [name, { paths: [join(this.allowed, name)], ...hooksOf(name) }]),
+    );
+  }
+
+  files(content = 'new') {
+    return { files: ['c/f', 'b/f', 'a/f'].map((path) => this.file(path, content)) };
+  }
+
+  /** Returns the hooks that ran since the last call. */
+  takeTrace(): string {
+    const text = this.#read();
+    rmSync(this.#trace, { force: true });
+    return text.trim().replaceAll('\n', ' ');
+  }
+
+  /** Boots, and stops the agent as soon as the hook has started. */
+  async interruptAt(hook: string): Promise<void> {
+    const booting = this.boot();
+    await expect.poll(() => this.#read(), { interval: 5, ...wait }).toContain(hook);
+    this.stopping.abort(new Error('stopping'));
+    await expect(booting).rejects.toThrow('stopping');
+  }
+
+  #read(): string {
+    return existsSync(this.#trace) ? readFileSync(this.#trace, 'utf8') : '';
+  }
+}
+
+const allHooks = 'node.activate a.activate a.check b.activate b.check c.activate c.check node.check';
+
+test('services run in the order of the settings, between hooks.activate and hooks.check', async () => {
+  const node = new Node();
+  expect(await node.provision(node.files())).toBe(true);
+  expect(node.takeTrace()).toBe(allHooks);
+  const own = stateEntries(node.stateDir).map((path) => basename(path));
+  expect(own).toEqual(expect.arrayContaining([...readdirSync(node.stateDir), 'service-b.check.log']));
+});
+
+test.each<[string, (node: Node) => ReturnType<Node['file']>[], boolean]>([
+  ['nothing', (node) => [node.file('b/f')], false],
+  ['a directory with a longer name', (node) => [node.file('b/f'), node.file('bb/f')], false],
+  ['the content', (node) => [node.file('b/f', 'newer')], true],
+  ['the mode', (node) => [node.file('b/f', 'new', { mode: 0o600 })], true],
+  ['a new file', (node) => [node.file('b/f'), node.file('b/sub/g')], true],
+  ['a removed file', () => [], true],
+])('a change of %s decides whether a service runs', async (_name, files, runs) => {
+  const node = new Node();
+  await node.provision({ files: [node.file('a/f'), node.file('b/f')] });
+  node.takeTrace();
+  expect(await node.provision({ files: [node.file('a/f'), ...files(node)] })).toBe(true);
+  expect(node.takeTrace()).toBe(`node.activate ${runs ? 'b.activate b.check ' : ''}node.check`);
+});
+
+test.runIf(process.geteuid?.() === 0)('a new owner is a change', async () => {
+  const node = new Node();
+  node.write('b/f', 'new');
+  await node.provision({ files: [node.file('b/f', 'new', { owner: 'nobody' })] });
+  expect(node.takeTrace()).toContain('b.activate');
+});
+
+test('paths are allowed, may be links, and may overlap', async () => {
+  const node = new Node();
+  const outside = join(node.etc, 'outside');
+  mkdirSync(outside);
+  symlinkSync(outside, join(node.etc, 'link'));
+  node.services = {
+    a: { ...node.services.a, paths: [join(node.etc, 'link')] },
+    b: { ...node.services.b, paths: [join(outside, 'inner')] },
+  };
+  expect(await node.provision({ files: [node.file('../outside/inner/f')] })).toBe(true);
+  expect(node.takeTrace()).toBe('node.activate a.activate a.check b.activate b.check node.check');
+});
+
+describe('a failure', wait, () => {
+  test.each([
+    ['node.activate', 'hooks.activate', 'node.rollback'],
+    ['b.activate', 'services.b.activate', 'node.rollback a.rollback b.rollback'],
+    ['a.check', 'services.a.check', 'node.rollback a.rollback'],
+    ['node.check', 'hooks.check', 'node.rollback a.rollback b.rollback c.rollback'],
+  ])('of %s rolls back the services that had started', async (hook, setting, rollbacks) => {
+    const node = new Node({ [hook]: 'echo cause; exit 3' });
+    node.hooks = { ...node.hooks, timeout: 1_000 };
+    expect(await node.provision(node.files())).toBe(false);
+    expect(node.takeTrace()).toBe(`${allHooks.split(hook)[0]}${hook} ${rollbacks}`);
+    expect(await node.failure()).toMatch(new RegExp(`^${setting} .*code 3\ncause`));
+    expect(readdirSync(node.allowed)).toEqual([]);
+  });
+
+  test('of one rollback hook is reported, and does not stop the others', async () => {
+    const node = new Node({ 'b.activate': 'false', 'a.rollback': 'false' });
+    await node.provision(node.files());
+    expect(node.takeTrace()).toMatch(/a.rollback b.rollback$/);
+    expect(await node.failure()).toMatch(/^rollback failed: services.a.rollback .*services.b.activate/s);
+  });
+
+  test('activates a service without a rollback hook again only if it had files before', async () => {
+    const node = new Node();
+    await node.provision({ files: [node.file('a/f', 'old')] });
+    node.setHooks({ 'a.rollback': undefined, 'b.rollback': undefined, 'b.activate': 'false' });
+    await node.provision(node.files());
+    expect(node.takeTrace()).toMatch(/b.activate node.rollback a.activate$/);
+  });
+});
+
+describe('after a restart', wait, () => {
+  test('the activation resumes, and repeats only checks', async () => {
+    const node = new Node({ 'b.activate': 'sleep 1' });
+    await node.configure(node.files());
+    await node.interruptAt('b.activate');
+    node.takeTrace();
+    expect(await node.boot()).toBe(false);
+    expect(node.takeTrace()).toBe('a.check b.check c.activate c.check node.check');
+  });
+
+  test.each([
+    ['a hook that failed meanwhile', 'exit 3', async () => {}],
+    ['a reset', 'true', resetState],
+  ])('%s rolls back the services that had started', async (_name, ending, act) => {
+    const node = new Node({ 'b.activate': `sleep 1; ${ending}` });
+    await node.configure(node.files());
+    await node.interruptAt('b.activate');
+    node.takeTrace();
+    await act(node.stateDir);
+    expect(await node.boot()).toBe(true);
+    expect(node.takeTrace()).toMatch(/^(a.check )?node.rollback a.rollback b.rollback$/);
+  });
+
+  test('the rollback resumes, and a check judges the interrupted hook', async () => {
+    const node = new Node();
+    await node.provision(node.files('old'));
+    node.setHooks({ 'c.activate': 'false', 'b.rollback': 'sleep 1' });
+    await node.configure(node.files());
+    await node.interruptAt('b.rollback');
+    node.takeTrace();
+    expect(await node.boot()).toBe(true);
+    expect([node.takeTrace(), await node.rollbackFailed()]).toEqual(['b.check c.rollback', false]);
+  });
+
+  test('under another name, each service that lost a credential is stopped once', async () => {
+    const node = new Node({ 'a.deactivate': 'sleep 1', 'c.deactivate': undefined });
+    const key = (path: string) => node.file(path, 'secret', { mode: 0o600 });
+    await node.provision({ files: [key('a/key'), node.file('b/f'), key('c/key')] });
+    node.takeTrace();
+    node.identity = 'web-2.example.net' as Identity;
+    await node.interruptAt('a.deactivate');
+    await node.boot();
+    await node.boot();
+    expect(node.takeTrace()).toBe('node.deactivate a.deactivate c.rollback');
+  });
+});
