@@ -139,6 +139,11 @@ export const commandTable: readonly CommandGroup[] = [
         async () => (await import('./init/command.js')).defineInit,
       ),
       entry(
+        'user-data',
+        'Print user data with a limited token for new machines',
+        async () => (await import('./user-data/command.js')).defineUserData,
+      ),
+      entry(
         'context',
         'Save and select connection settings',
         async () => (await import('./context/commands.js')).defineContext,

@@ -19,6 +19,12 @@ export const sitePaths = {
   userData: 'cloud-init.yaml',
 } as const;
 
+/** Never replaced, so unlike the {@link sitePaths} it may exist before `init` runs. */
+export const profilesFile = 'profiles.yaml';
+
+/** The directory from which the systemd units read their settings. */
+export const systemDirectory = '/etc/slipway';
+
 /** The default ports of the services. */
 export const ports = { reports: 7410, discovery: 7412, provisioner: 7420, agent: 7430 } as const;
 

@@ -100,7 +100,7 @@ interface Options {
 }
 
 /** Whole seconds, or undefined for a token that never expires. */
-type Validity = { readonly seconds: number | undefined };
+export type Validity = { readonly seconds: number | undefined };
 
 async function makeToken(file: string, options: Options, terminal: Terminal): Promise<void> {
   const inputs = [options.signingKey, options.secretFile, options.passwordFile, options.ca];
@@ -180,7 +180,7 @@ async function makeToken(file: string, options: Options, terminal: Terminal): Pr
 }
 
 /** Applies the services' rules for claims, which `--identity` and `--extensions` can break. */
-function assertReadable(token: string): void {
+export function assertReadable(token: string): void {
   try {
     readProvisioningToken(token);
   } catch (error) {
@@ -189,13 +189,15 @@ function assertReadable(token: string): void {
   }
 }
 
-function addPattern(pattern: string, before: readonly string[] = []): string[] {
+/** Parses a repeated `--identity`. */
+export function addPattern(pattern: string, before: readonly string[] = []): string[] {
   const problem = namePatternProblem(pattern);
   if (problem !== undefined) throw new InvalidArgumentError(`Expected a glob, but ${problem}.`);
   return [...before, pattern.toLowerCase()];
 }
 
-async function readSigningKey(path: string, terminal: Terminal): Promise<SigningKey> {
+/** @throws UsageError if the file is unreadable or not a key */
+export async function readSigningKey(path: string, terminal: Terminal): Promise<SigningKey> {
   const text = await readText(path, 'the signing key', terminal);
   try {
     return parseSigningKey(text);
@@ -221,7 +223,8 @@ function publicKeyLines(privateKey: KeyObject): string[] {
   return [`verification key (jwt_verify_cert, in a file):\n${String(pem).trimEnd()}`];
 }
 
-function parseValidity(text: string): Validity {
+/** Parses `--validity`. */
+export function parseValidity(text: string): Validity {
   if (text === 'never') return { seconds: undefined };
   try {
     const seconds = Math.floor(durationMs(text) / 1000);

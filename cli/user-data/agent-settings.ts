@@ -1,0 +1,38 @@
+// Builds and validates the agent.yaml that user data installs.
+
+import { stringify } from 'yaml';
+import { type AgentConfig, loadAgentConfig } from '../../services/agent/config.js';
+import { parseConfig, readConfigFile } from '../../shared/config/config-file.js';
+import { UsageError } from '../command-error.js';
+import { systemDirectory } from '../init/layout.js';
+import { readReportAddress } from './site.js';
+
+export interface AgentSettings {
+  readonly text: string;
+  /** The settings as the node will read them. */
+  readonly config: AgentConfig;
+  readonly warnings: readonly string[];
+}
+
+/**
+ * Adds the site's defaults to the settings in the file at `path`.
+ *
+ * @throws ConfigError with the file's line numbers; UsageError
+ */
+export function agentSettings(site: string, path: string | undefined): AgentSettings {
+  const file =
+    path === undefined
+      ? parseConfig('', 'the defaults')
+      : readConfigFile({ path, namedBy: '--agent-config' });
+  const discovery = file.settings.discovery ?? readReportAddress(site);
+  const settings = { discovery, call_home: true, call_home_keep_open: true, ...file.settings };
+  // Relative paths start at the file's directory on the node.
+  const loaded = loadAgentConfig(
+    { file: undefined, env: {} },
+    { ...file, settings, folder: systemDirectory },
+  );
+  const text = stringify(settings, { lineWidth: 0 });
+  if (text.includes('\ufffd'))
+    throw new UsageError(`${file.source} is not valid UTF-8 or UTF-16; save it as UTF-8`);
+  return { ...loaded, text };
+}
