@@ -1,6 +1,15 @@
 import { execFileSync } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
-import { mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import {
+  chownSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { decodeJwt } from 'jose';
 import { describe, expect, test } from 'vitest';
@@ -97,9 +106,11 @@ describe('slipway init', () => {
     expect(privateFiles.toSorted()).toEqual([
       ...['ca', 'discovery', 'operator', 'provisioner', 'viewer'].map((name) => `certs/${name}-key.pem`),
       'cloud-init.yaml',
+      'node-ca-key.pem',
       'provisioning.jwt',
       'provisioning.secret',
       'site.seed',
+      'ssh-ca-key.pem',
     ]);
   });
 
@@ -114,6 +125,28 @@ describe('slipway init', () => {
     expect(JSON.parse(reply)).toEqual({
       files: [{ path: 'hello.txt', mode: '0644', content: 'n1.example.net was provisioned by Slipway.\n' }],
     });
+  });
+
+  test('writes valid example profiles, and CAs that need no further setting', async () => {
+    const site = await createdSite();
+    const profiles = site.path('profiles.yaml');
+    const render = async (name: string) =>
+      (await slipway(['profiles', 'render', name, '--profiles', profiles])).code;
+    expect(await slipway(['profiles', 'check', '--strict', profiles])).toMatchObject({ code: 0 });
+    expect([await render('web-1.example.invalid'), await render('web-1.example.net')]).toEqual([0, 3]);
+    const config = site.path('provisioner.yaml');
+    expect(loadProvisionerConfig({ file: config, env: {} }).config.profiles).toBe(profiles);
+    expect((await slipway(['ca', 'show', '--config', config])).out).toBe(
+      `${site.read('node-ca.pem').trimEnd()}\n`,
+    );
+    expect((await slipway(['ca', 'show', '--ssh', '--config', config])).out).toMatch(/^@cert-authority /);
+  });
+
+  test('writes nothing with --systemd outside /etc/slipway', async () => {
+    const directory = testFolder();
+    const result = await slipway(['init', directory, '--host', 'localhost', '--systemd']);
+    expect(result).toMatchObject({ code: 2, err: expect.stringContaining('/etc/slipway') });
+    expect(readdirSync(directory)).toEqual([]);
   });
 
   test('writes user data with the token and system paths', async () => {
@@ -168,9 +201,10 @@ describe('slipway init', () => {
 });
 
 describe('slipway init --force', () => {
-  test('keeps the CA, the signing key, the secret and the revocation list, and replaces the rest', async () => {
+  test('keeps the CAs, the profiles, the signing key, the secret and the revocation list, and replaces the rest', async () => {
     const site = await createdSite();
     writeFileSync(site.path('helper.sh'), 'edited');
+    writeFileSync(site.path('profiles.yaml'), 'edited');
     writeFileSync(site.path('revoked-tokens.txt'), 'jti:leaked\n');
     const before = snapshot(site.directory);
     expect(await slipway(['init', site.directory, '--host', '192.0.2.1', '--force'])).toMatchObject({
@@ -181,14 +215,38 @@ describe('slipway init --force', () => {
     expect(unchanged.toSorted()).toEqual([
       'certs/ca-key.pem',
       'certs/ca.pem',
+      'node-ca-key.pem',
+      'node-ca.pem',
+      'profiles.yaml',
       'provisioning.secret',
       'revoked-tokens.txt',
       'site.public',
       'site.seed',
+      'ssh-ca-key.pem',
     ]);
   });
 
+  test.each([undefined, 'data', '/srv/a b'])(
+    'adds CAs and profiles to an older site with data_dir %s',
+    async (dataDir) => {
+      const site = await createdSite();
+      const added = ['node-ca.pem', 'node-ca-key.pem', 'ssh-ca-key.pem', 'profiles.yaml'];
+      for (const name of added) rmSync(site.path(name));
+      writeFileSync(site.path('provisioner.yaml'), JSON.stringify({ helper: 'true', data_dir: dataDir }));
+      if (process.geteuid?.() === 0) chownSync(site.path('site.seed'), 65_534, 0);
+      expect(await slipway(['init', site.directory, '--host', '192.0.2.1', '--force'])).toMatchObject({
+        code: 0,
+      });
+
+      expect(added.filter((name) => existsSync(site.path(name)))).toEqual(added);
+      expect(statSync(site.path('node-ca-key.pem')).uid).toBe(statSync(site.path('site.seed')).uid);
+      const { node_keys, data_dir } = parse(site.read('provisioner.yaml'));
+      expect([node_keys, data_dir]).toEqual(['off', dataDir]);
+    },
+  );
+
   test.each([
+    { name: 'node-ca-key.pem', damage: () => {} },
     { name: 'site.seed', damage: (path: string) => writeFileSync(path, 'not a key') },
     { name: 'provisioning.secret', damage: (path: string) => writeFileSync(path, '\n') },
     { name: 'certs/ca-key.pem', damage: () => {} },

@@ -10,17 +10,20 @@ import { quoteWord } from '../launch/quote.js';
 import type { Terminal } from '../terminal.js';
 import { operatorContext, type SavedContext, type SiteContext, saveSiteContext } from './context.js';
 import { createSite, tokenValidityDays, validityDays } from './create-site.js';
-import { type SiteNetwork, siteNetwork, sitePaths } from './layout.js';
+import { profilesFile, type SiteNetwork, siteNetwork, sitePaths } from './layout.js';
+import { assertSystemdSite, startUnderSystemd } from './systemd.js';
 
 interface Options {
   readonly host: Host;
   readonly force?: true;
+  readonly systemd?: true;
   readonly context?: string | false;
 }
 
 const forceHelp = `
---force overwrites the configuration files and the helper, and renews the certificates and the token. It keeps the CA,
-the signing key and the provisioning secret, so tokens that were issued earlier stay valid. It also keeps node_keys.
+--force overwrites the configuration files and the helper, and renews the certificates and the token. It keeps the CAs,
+the signing key and the provisioning secret, so tokens that were issued earlier stay valid. It also keeps profiles.yaml,
+node_keys and data_dir.
 `;
 
 /** Adds the options and the action of `slipway init DIR`. */
@@ -32,19 +35,31 @@ export function defineInit(init: Command, terminal: Terminal): void {
       parseHostOption,
     )
     .option('--force', 'replace existing files')
+    .option(
+      '--systemd',
+      'also install and start the services as systemd units; needs root, and /etc/slipway as DIR',
+    )
     .option('--context <NAME>', "name of the operator's context (default: the name of DIR)", parseContextName)
     .option('--no-context', 'do not save a context')
     .addHelpText('after', forceHelp)
-    .action(async (directory: string, { host, force, context: wanted }: Options) => {
+    .action(async (directory: string, { host, force, systemd, context: wanted }: Options) => {
       if (directory === '') throw new UsageError('DIR is empty. Pass "." for the current directory.');
-      await createSite({ directory, host, force: force === true, now: terminal.now() });
+      if (systemd) assertSystemdSite(directory);
+      await createSite({
+        directory,
+        host,
+        force: force === true,
+        systemd: systemd === true,
+        now: terminal.now(),
+      });
+      if (systemd) await startUnderSystemd();
       const [site, network] = [resolve(directory), siteNetwork(host)];
       const context = operatorContext(site, network);
       const saved =
         wanted === false
           ? undefined
           : await saveSiteContext(context, { directory: site, wanted, env: terminal.env });
-      terminal.out(nextSteps(site, network, connectionSteps(context, saved)));
+      terminal.out(nextSteps(site, network, connectionSteps(context, saved), systemd === true));
     });
 }
 
@@ -82,31 +97,32 @@ function connectionSteps(context: SiteContext, saved: SavedContext | undefined):
   export SLIPWAY_PROVISIONER=${shellWord(context.provisioner)} SLIPWAY_DISCOVERY=${shellWord(context.discovery)}`;
 }
 
-function nextSteps(directory: string, network: SiteNetwork, connection: string): string {
+function nextSteps(directory: string, network: SiteNetwork, connection: string, isStarted: boolean): string {
   const path = (...names: string[]) => shellWord(join(directory, ...names));
   const otherMachines = network.isLoopback
     ? 'This site listens on loopback only. To provision other machines, create a site with a --host that they can reach.'
-    : `To provision another machine, boot an image that contains the agent package with ${path(sitePaths.userData)} as its user data.
-That file has the site's unlimited token. For other machines, put a limited one in its place:
+    : `To provision another machine, boot it with user data that has a limited token. Add --package-url if its image lacks the agent:
 
-  slipway token provisioning node.jwt --uses 1 --signing-key ${path(sitePaths.signingKey)} \\
-    --secret-file ${path(sitePaths.secret)} --ca ${path(sitePaths.certificates, 'ca.pem')}
+  slipway user-data --site ${shellWord(directory)}
 
-Once every agent has a node key, set node_keys to required in ${path(sitePaths.provisioner)}.`;
-  return `Created a site in ${directory}. Its certificates are valid for ${validityDays} days, and its token for ${tokenValidityDays} days.
-
-Start the services, and an agent for this machine, each in its own terminal:
+Once every agent has a node key, set "node_keys: required" in ${path(sitePaths.provisioner)}.`;
+  const services = isStarted
+    ? 'The units slipway-discovery and slipway-provisioner are enabled and starting. Their logs are in the journal.'
+    : `Start the services, and an agent for this machine, each in its own terminal:
 
   slipway discovery --config ${path(sitePaths.discovery)}
   slipway provisioner --config ${path(sitePaths.provisioner)}
-  slipway agent --config ${path(sitePaths.agent)}
+  slipway agent --config ${path(sitePaths.agent)}`;
+  return `Created a site in ${directory}. Its certificates are valid for ${validityDays} days, and its token for ${tokenValidityDays} days.
+
+${services}
 
 ${connection}
   slipway status
   slipway events
   slipway why IDENTITY
 
-Edit ${path(sitePaths.helper)} to choose what nodes receive.
+Edit ${path(profilesFile)} to choose what nodes receive. A node that matches no profile goes to ${sitePaths.helper}.
 ${otherMachines}
 `;
 }

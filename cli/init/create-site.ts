@@ -1,7 +1,7 @@
 // Creates the credentials and configuration files of a site.
 
 import { randomBytes, X509Certificate } from 'node:crypto';
-import { existsSync, lstatSync } from 'node:fs';
+import { chownSync, existsSync, lstatSync, statSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { readConfigFile } from '../../shared/config/config-file.js';
 import { maxFileBytes, readTextFileAsync } from '../../shared/files/text-file.js';
@@ -11,19 +11,30 @@ import { rawPublicKey } from '../../shared/trust/raw-keys.js';
 import { emptyRevocationList } from '../../shared/trust/revoked-tokens.js';
 import { Secret } from '../../shared/trust/secret.js';
 import { parseSigningKey, type SigningKey } from '../../shared/trust/signing-key.js';
+import { createAuthorities } from '../ca/create.js';
 import { certificateFiles, makeDevelopmentCertificates } from '../certs/development.js';
 import type { Host } from '../certs/hosts.js';
 import { CommandError } from '../command-error.js';
 import { writeAtomically } from '../files/write.js';
 import { newKeyPair } from '../keys/key-pair.js';
-import { siteNetwork, sitePaths } from './layout.js';
-import { agentYaml, discoveryYaml, helperScript, provisionerYaml, userData } from './templates.js';
+import { profilesFile, siteNetwork, sitePaths } from './layout.js';
+import {
+  agentYaml,
+  discoveryYaml,
+  helperScript,
+  type KeptSettings,
+  profilesYaml,
+  provisionerYaml,
+  userData,
+} from './templates.js';
 
 export interface SiteOptions {
   readonly directory: string;
   readonly host: Host;
-  /** Replaces existing files, except the CA, the signing key, the provisioning secret and the revocation list. */
+  /** Replaces existing files, except the CAs, the signing key, the secret, the profiles and the revocation list. */
   readonly force: boolean;
+  /** Prepares the site for the systemd units, which keep the provisioner's data in its default directory. */
+  readonly systemd: boolean;
   readonly now: Date;
 }
 
@@ -34,11 +45,11 @@ export const validityDays = 365;
 export const tokenValidityDays = 3_650;
 
 /**
- * Writes a site. An existing CA, signing key and secret are reused, because deployed nodes depend on them.
+ * Writes a site. Existing CAs, the signing key and the secret are reused, because deployed nodes depend on them.
  *
  * @throws CommandError before anything is written, if a file is in the way or an existing key is unusable
  */
-export async function createSite({ directory, host, force, now }: SiteOptions): Promise<void> {
+export async function createSite({ directory, host, force, systemd, now }: SiteOptions): Promise<void> {
   const path = (name: keyof typeof sitePaths) => join(directory, sitePaths[name]);
   refuseConflicts(directory, force);
   const seed = (await readIfExists(path('signingKey'))) ?? newKeyPair().seed.reveal();
@@ -46,6 +57,7 @@ export async function createSite({ directory, host, force, now }: SiteOptions): 
   const secrets = (await readIfExists(path('secret'))) ?? `${randomBytes(32).toString('base64url')}\n`;
   const secret = newestSecret(secrets, path('secret'));
 
+  for (const file of await createAuthorities(directory, now)) copyOwner(path('signingKey'), file);
   const { authority } = await makeDevelopmentCertificates({
     directory: path('certificates'),
     days: validityDays,
@@ -69,6 +81,7 @@ export async function createSite({ directory, host, force, now }: SiteOptions): 
     { path: path('signingKey'), text: seed, isPrivate: true },
     { path: path('secret'), text: secrets, isPrivate: true },
     { path: path('revokedTokens'), text: emptyRevocationList, isPrivate: false },
+    { path: join(directory, profilesFile), text: profilesYaml, isPrivate: false },
   ].filter((file) => !existsSync(file.path));
   const files = [
     ...keptIfPresent,
@@ -78,7 +91,7 @@ export async function createSite({ directory, host, force, now }: SiteOptions): 
     { path: path('discovery'), text: discoveryYaml(network), isPrivate: false },
     {
       path: path('provisioner'),
-      text: provisionerYaml(network, resolve(directory), nodeKeysOf(path('provisioner'))),
+      text: provisionerYaml(network, resolve(directory), keptSettings(path('provisioner'), systemd)),
       isPrivate: false,
     },
     { path: path('agent'), text: agentYaml(network), isPrivate: false },
@@ -104,19 +117,32 @@ function refuseConflicts(directory: string, force: boolean): void {
       : `and ${existing.length - 1} more of the site's files already exist`;
   throw new CommandError(
     `${existing[0]} ${subject}. Nothing was changed. Choose another directory, or pass --force to replace ` +
-      'everything except the CA, the signing key and the provisioning secret. Revoked tokens stay revoked.',
+      'everything except the CAs, the profiles, the signing key and the provisioning secret. Revoked tokens stay revoked.',
   );
 }
 
-/** An existing site keeps its setting: a change could lock its nodes out, or give their names away. */
-function nodeKeysOf(path: string): string {
+/** An existing site keeps these settings: a change could lock its nodes out, or give their names away. */
+function keptSettings(path: string, systemd: boolean): KeptSettings {
+  const fresh = { nodeKeys: 'optional', dataDir: systemd ? undefined : 'data' };
   try {
-    if (!existsSync(path)) return 'optional';
-    const { node_keys: mode = 'off' } = readConfigFile({ path, namedBy: undefined }).settings;
-    return mode === 'off' || mode === false ? 'off' : mode === 'required' ? mode : 'optional';
+    if (!existsSync(path)) return fresh;
+    const { node_keys: mode = 'off', data_dir: dataDir } = readConfigFile({
+      path,
+      namedBy: undefined,
+    }).settings;
+    return {
+      nodeKeys: mode === 'off' || mode === false ? 'off' : mode === 'required' ? mode : 'optional',
+      dataDir: dataDir === 'data' ? fresh.dataDir : typeof dataDir === 'string' ? dataDir : undefined,
+    };
   } catch {
-    return 'optional';
+    return fresh;
   }
+}
+
+/** If root adds a key to an existing site, the provisioner's user must be able to read it, as it can the signing key. */
+function copyOwner(from: string, to: string): void {
+  const stats = statSync(from, { throwIfNoEntry: false });
+  if (stats !== undefined && process.geteuid?.() === 0) chownSync(to, stats.uid, stats.gid);
 }
 
 async function readIfExists(path: string): Promise<string | undefined> {

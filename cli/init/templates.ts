@@ -2,8 +2,9 @@
 
 import { join } from 'node:path';
 import { formatHostPort } from '../../shared/net/addresses.js';
+import { authorityFiles } from '../ca/create.js';
 import { quoteWord } from '../launch/quote.js';
-import { ports, type SiteNetwork, sitePaths } from './layout.js';
+import { ports, profilesFile, type SiteNetwork, sitePaths } from './layout.js';
 
 /** Returns discovery.yaml. */
 export function discoveryYaml(network: SiteNetwork): string {
@@ -15,29 +16,49 @@ listen: ${address(network.listenHost, ports.discovery)}
 ${commonSettings('discovery', network)}`;
 }
 
+/** The provisioner's settings that `--force` keeps. */
+export interface KeptSettings {
+  readonly nodeKeys: string;
+  /** Undefined for the default directory. */
+  readonly dataDir: string | undefined;
+}
+
 /**
  * Returns provisioner.yaml.
  *
  * @param directory the absolute path of the site
  */
-export function provisionerYaml(network: SiteNetwork, directory: string, nodeKeys: string): string {
-  return `# The provisioner runs the helper for each new node and applies the result.
+export function provisionerYaml(
+  network: SiteNetwork,
+  directory: string,
+  { nodeKeys, dataDir }: KeptSettings,
+): string {
+  const data =
+    dataDir === undefined ? '' : `data_dir: ${dataDir === 'data' ? dataDir : yamlValue(dataDir)}\n`;
+  return `# The provisioner gives each new node its profile, or else the helper's reply.
 # Relative paths are resolved from this file's directory.
 
 listen: ${address(network.listenHost, ports.provisioner)}
 ${commonSettings('provisioner', network)}
 discovery: ${address(network.localHost, ports.discovery)}
-data_dir: data
-# Long enough for slow activation hooks and for a reboot.
+${data}# Long enough for slow activation hooks and for a reboot.
 confirm_timeout: 10m
 
+profiles: ${profilesFile}
+# Runs for nodes that match no profile.
 # This is a command line, so the path is absolute. Update it if you move the directory.
 helper: ${yamlValue(quoteWord(join(directory, sitePaths.helper)))}
+
+# The CAs that sign the nodes' TLS and SSH host certificates. "slipway ca show" prints what clients need.
+certificates:
+  ca_cert: ${authorityFiles.ca_cert}
+  ca_key: ${authorityFiles.ca_key}
+  ssh_ca_key: ${authorityFiles.ssh_ca_key}
 
 features:
   # Give each node its own key and a signed server token.
   ed25519: true
-  # Let the helper deliver files.
+  # Let profiles and the helper deliver files.
   files: true
 jwt_signing_key: ${sitePaths.signingKey}
 token_file: ${sitePaths.secret}
@@ -57,7 +78,7 @@ export function agentYaml(network: SiteNetwork): string {
     ? `# Used only without call_home.\nlisten: ${address(source, ports.agent)}\n`
     : '';
   return `# An agent for trying the site on this machine. It needs no root and writes only below this directory.
-# The configuration for other machines is in ${sitePaths.userData}.
+# For other machines, run "slipway user-data", which takes the discovery address from this file.
 
 discovery: ${yamlValue(network.reportAddress)}
 jwt_file: ${sitePaths.token}
@@ -72,7 +93,8 @@ state_dir: agent-state
 /** Returns cloud-init user data that configures and starts the agent. It contains the token. */
 export function userData(network: SiteNetwork, token: string): string {
   return `#cloud-config
-# User data for nodes. Keep it private: it contains the provisioning token.
+# User data for nodes. Keep it private: it contains the site's unlimited provisioning token.
+# "slipway user-data" prints user data with a limited token, and can install the agent.
 #
 # The image must contain the slipway-agent package. Build it with "npm run package" in a Slipway checkout, and
 # install it when you build the image: apt-get install ./slipway-agent_*.deb
@@ -101,10 +123,38 @@ runcmd:
 `;
 }
 
+/** The starter profiles. The domain .invalid is reserved, so they match no real machine. */
+export const profilesYaml = `# Profiles decide what each node receives. The first match wins, and a node without one goes to ${sitePaths.helper}.
+# Changes apply without a restart. Try them with: slipway profiles render web-1.example.invalid
+# See docs/guides/write-profiles.md in the Slipway package.
+
+profiles:
+  # These examples match no real machine. Replace example.invalid with your domain.
+  - name: web
+    match: { identity: "web-*.example.invalid" }
+    # An absolute path must be within the paths of one of the agent's services, or its allowed_paths.
+    certificate: { directory: /etc/nginx/tls }
+    files:
+      - path: /etc/nginx/conf.d/site.conf
+        content: |
+          server {
+            listen 443 ssl;
+            ssl_certificate /etc/nginx/tls/cert.pem;
+            ssl_certificate_key /etc/nginx/tls/key.pem;
+            return 200 "This is {{ identity }}.";
+          }
+  - name: db
+    match: { identity: "db-*.example.invalid" }
+    # A relative path is resolved from the agent's config_dir.
+    files: [{ path: role, content: "database\\n" }]
+  # To refuse all other nodes instead of running the helper:
+  # - { name: others, match: { identity: "*" }, refuse: not in the inventory }
+`;
+
 /** The starter helper. */
 export const helperScript = String.raw`#!/bin/sh
-# The provisioner runs this helper for each node. It reads one line of JSON (identity, inventory and token claims)
-# from standard input and prints a JSON reply. Any language works.
+# The provisioner runs this helper for each node that matches no profile. It reads one line of JSON (identity,
+# inventory and token claims) from standard input and prints a JSON reply. Any language works.
 # See docs/guides/write-a-helper.md in the Slipway package.
 set -eu
 

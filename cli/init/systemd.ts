@@ -1,0 +1,68 @@
+// Runs a site's discovery and provisioner under systemd, each as a user of its own.
+
+import { execFile } from 'node:child_process';
+import { chmodSync, existsSync, readFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { promisify } from 'node:util';
+import { messageOf } from '../../shared/errors.js';
+import { authorityFiles } from '../ca/create.js';
+import { CommandError, UsageError } from '../command-error.js';
+import { writeAtomically } from '../files/write.js';
+import { projectRoot } from '../launch/project.js';
+import { sitePaths, systemDirectory } from './layout.js';
+
+/** The private files of each service, by the name of its unit and user. */
+const privateFiles = {
+  'slipway-discovery': [`${sitePaths.certificates}/discovery-key.pem`],
+  'slipway-provisioner': [
+    `${sitePaths.certificates}/provisioner-key.pem`,
+    sitePaths.signingKey,
+    sitePaths.secret,
+    authorityFiles.ca_key,
+    authorityFiles.ssh_ca_key,
+  ],
+};
+
+/** @throws UsageError if the units could not run a site in this directory */
+export function assertSystemdSite(directory: string): void {
+  const refuse = (why: string) => new UsageError(`--systemd ${why}. Nothing was changed.`);
+  if (resolve(directory) !== systemDirectory)
+    throw refuse(`needs ${systemDirectory} as DIR, because the units read it`);
+  if (process.geteuid?.() !== 0) throw refuse('needs root');
+  if (!existsSync('/run/systemd/system')) throw refuse('needs a machine on which systemd is running');
+  for (const program of ['slipway', 'node']) {
+    if (!['/usr/local/bin', '/usr/bin'].some((bin) => existsSync(join(bin, program))))
+      throw refuse(`needs ${program} in /usr/local/bin or /usr/bin`);
+  }
+  if (existsSync(join(directory, 'data')))
+    throw refuse(
+      `keeps the data in /var/lib/slipway: stop the provisioner, and move ${systemDirectory}/data there`,
+    );
+}
+
+/**
+ * Creates the users, gives them their keys, installs the units and starts or restarts them.
+ *
+ * @throws CommandError with the output of the step that failed
+ */
+export async function startUnderSystemd(): Promise<void> {
+  // The services must be able to enter the directories, whatever root's umask is.
+  for (const directory of ['.', sitePaths.certificates]) chmodSync(join(systemDirectory, directory), 0o755);
+  for (const [name, files] of Object.entries(privateFiles)) {
+    await run('id', name).catch(() => run('useradd', '--system', '--shell', '/usr/sbin/nologin', name));
+    await run('chown', name, ...files);
+    const text = readFileSync(join(projectRoot(), `deploy/systemd/${name}.service`), 'utf8');
+    await writeAtomically({ path: `/etc/systemd/system/${name}.service`, text, isPrivate: false }, true);
+  }
+  await run('systemctl', 'daemon-reload');
+  for (const action of ['enable', 'restart']) await run('systemctl', action, ...Object.keys(privateFiles));
+}
+
+async function run(program: string, ...args: readonly string[]): Promise<void> {
+  // After `su`, the PATH may lack the directories of useradd.
+  const env = { ...process.env, PATH: `${process.env.PATH ?? '/usr/bin'}:/usr/sbin:/sbin` };
+  await promisify(execFile)(program, args, { cwd: systemDirectory, env }).catch((cause: unknown) => {
+    const advice = 'The site is written. Fix the cause, and repeat the command with --force.';
+    throw new CommandError(`cannot set up the services: ${messageOf(cause).trim()}\n${advice}`, { cause });
+  });
+}
