@@ -4,7 +4,7 @@
 FROM node:24-bookworm-slim AS base
 RUN apt-get update -qq \
  && DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends \
-      systemd curl openssl libatomic1 >/dev/null \
+      systemd curl openssl libatomic1 openssh-client >/dev/null \
  && rm -f /usr/sbin/policy-rc.d \
  && systemctl mask getty.target console-getty.service systemd-binfmt.service systemd-sysctl.service \
       proc-sys-fs-binfmt_misc.automount systemd-modules-load.service systemd-pstore.service
@@ -22,3 +22,11 @@ RUN printf '#!/bin/sh\nexec node /opt/slipway/dist/cli/main.js "$@"\n' >/usr/loc
 FROM base AS node
 RUN DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends nginx >/dev/null \
  && rm -rf /usr/local/bin/* /usr/local/lib/node_modules /usr/local/include/node /opt/yarn*
+
+# A stock cloud image: it has cloud-init and sshd, and neither the agent nor Node.js.
+# NoCloud is the only data source, so cloud-init contacts no metadata address. The test mounts the seed directory.
+FROM node AS cloud
+RUN DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends cloud-init openssh-server >/dev/null \
+ && rm -f /etc/ssh/ssh_host_* \
+ && printf '%s\n' 'datasource_list: [NoCloud]' 'network: {config: disabled}' 'preserve_hostname: true' \
+      'growpart: {mode: "off"}' 'resize_rootfs: false' 'locale: false' >/etc/cloud/cloud.cfg.d/99-container.cfg

@@ -14,12 +14,12 @@ export async function docker(...args: readonly string[]): Promise<string> {
 
 export interface ContainerOptions {
   /** The stage of test/machine/Dockerfile. */
-  readonly target: 'site' | 'node';
+  readonly target: 'site' | 'node' | 'cloud';
   /** The Docker network, which also prefixes the container's name. */
   readonly network: string;
   readonly hostname: string;
-  /** A read-only bind mount, as `source:destination`. */
-  readonly mount: string;
+  /** Read-only bind mounts, as `source:destination`. */
+  readonly mounts: readonly string[];
 }
 
 export class Container {
@@ -28,16 +28,16 @@ export class Container {
 
   constructor(options: ContainerOptions) {
     this.#options = options;
-    this.#name = `${options.network}-${options.target}`;
+    this.#name = `${options.network}-${options.hostname}`;
   }
 
   /** Builds the image, starts the container and waits until systemd has booted. */
   async start(): Promise<void> {
-    const { target, network, hostname, mount } = this.#options;
+    const { target, network, hostname, mounts } = this.#options;
     const image = `slipway-test-machine-${target}`;
     await docker('build', '--target', target, '--tag', image, join(projectRoot(), 'test/machine'));
     await docker(
-      ...['run', '--detach', '--name', this.#name, '--volume', `${mount}:ro`],
+      ...['run', '--detach', '--name', this.#name, ...mounts.flatMap((mount) => ['--volume', `${mount}:ro`])],
       ...['--network', network, '--hostname', hostname, '--network-alias', hostname],
       // systemd mounts file systems and manages the container's cgroup. It does not need --privileged.
       ...['--cap-add', 'SYS_ADMIN', '--security-opt', 'apparmor=unconfined', '--cgroupns', 'private'],

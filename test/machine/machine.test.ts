@@ -26,9 +26,14 @@ const site = new Container({
   target: 'site',
   network,
   hostname: 'site.slipway.test',
-  mount: `${projectRoot()}:/opt/slipway`,
+  mounts: [`${projectRoot()}:/opt/slipway`],
 });
-const node = new Container({ target: 'node', network, hostname: identity, mount: `${packages}:/packages` });
+const node = new Container({
+  target: 'node',
+  network,
+  hostname: identity,
+  mounts: [`${packages}:/packages`],
+});
 
 beforeAll(async () => {
   await docker('network', 'create', '--internal', network);
@@ -199,19 +204,11 @@ test('the agent from the .tar.gz provisions the node', async () => {
   expect(await site.run(fetchSite)).toBe('fourth');
 });
 
-/** Follows "Run under systemd" in docs/guides/deploy.md, but issues X.509 certificates to nodes. */
+/** Follows "Run under systemd" in docs/guides/deploy.md, but lets a helper issue X.509 certificates to nodes. */
 async function startServices(): Promise<void> {
-  await site.run(`
-    slipway init /etc/slipway --host site.slipway.test
-    cd /etc/slipway
-    sed -i '/^data_dir:/d' provisioner.yaml
-    useradd --system slipway-discovery
-    useradd --system slipway-provisioner
-    chown slipway-discovery certs/discovery-key.pem
-    chown slipway-provisioner certs/provisioner-key.pem site.seed provisioning.secret
-    cp /opt/slipway/deploy/systemd/slipway-discovery.service /opt/slipway/deploy/systemd/slipway-provisioner.service \\
-      /etc/systemd/system/`);
-
+  await site.run('slipway init /etc/slipway --host site.slipway.test --systemd');
+  // It can be repeated.
+  await site.run('slipway init /etc/slipway --host site.slipway.test --systemd --force');
   const config = parseDocument(await site.run('cat /etc/slipway/provisioner.yaml'));
   config.set('features', { jwt: true, pki: true, files: true, upgrades: true });
   config.set('upgrades_repository', '/packages');
@@ -219,7 +216,7 @@ async function startServices(): Promise<void> {
   config.delete('jwt_signing_key');
   await site.writeFile('/etc/slipway/provisioner.yaml', String(config));
   await site.run(`chown slipway-provisioner /etc/slipway/certs/ca-key.pem
-    systemctl enable --now slipway-discovery slipway-provisioner`);
+    systemctl restart slipway-provisioner`);
   await site.waitFor(`curl --noproxy '*' -fs http://127.0.0.1:7421/readyz`);
 }
 

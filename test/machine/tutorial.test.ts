@@ -1,0 +1,136 @@
+// Follows docs/tutorial.md, with its own commands and YAML, on Debian machines that have cloud-init and no agent.
+
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
+import { projectRoot } from '../../cli/launch/project.js';
+import { buildPackages } from '../../packaging/agent/archives.js';
+import { inspectRuntime } from '../../packaging/agent/runtime.js';
+import { productVersion } from '../../shared/telemetry/version.js';
+import { Container, docker } from './container.js';
+
+const runtime = inspectRuntime(process.execPath);
+const tutorial = readFileSync(join(projectRoot(), 'docs/tutorial.md'), 'utf8')
+  .replaceAll('example.net', 'slipway.test')
+  .replace(/slipway-agent_.*\.deb/, `slipway-agent_${productVersion()}_${runtime.architecture}.deb`);
+
+/** Returns the tutorial's code block that starts with this text. */
+function block(start: string): string {
+  const found = [...tutorial.matchAll(/^```\w+\n(.*?)^```/gms)].find(([, code]) => code?.startsWith(start));
+  return found?.[1] ?? expect.fail(`the tutorial has no block that starts with ${start}`);
+}
+
+const network = `slipway-tutorial-${process.pid}`;
+const shared = mkdtempSync(join(tmpdir(), 'slipway-tutorial-'));
+const seed = join(shared, 'seed');
+const site = new Container({
+  target: 'site',
+  network,
+  hostname: 'site.slipway.test',
+  mounts: [`${projectRoot()}:/opt/slipway`, `${shared}/release:/release`],
+});
+const machine = (name: string) =>
+  new Container({
+    target: 'cloud',
+    network,
+    hostname: `${name}.slipway.test`,
+    mounts: [`${seed}:/var/lib/cloud/seed/nocloud`],
+  });
+const [web, db, other] = [machine('web-1'), machine('db-1'), machine('mail-1')];
+const machines = [web, db, other];
+
+const packageServer = `require("http").createServer((request, response) =>
+  require("fs").createReadStream("/release" + request.url).on("error", () => response.writeHead(404).end()).pipe(response),
+).listen(8000)`;
+
+beforeAll(async () => {
+  await docker('network', 'create', '--internal', network);
+  await buildPackages({ runtime, version: productVersion(), outputDirectory: join(shared, 'release') });
+  await site.start();
+  await site.run(`systemd-run node -e '${packageServer}'; mkdir -p ~/.ssh`);
+  await site.waitFor(`curl --noproxy '*' -s http://127.0.0.1:8000/missing`);
+
+  await site.run(`umask 077; ${block('slipway init')}`);
+  await site.waitFor(`curl --noproxy '*' -fs http://127.0.0.1:7421/readyz`);
+  await site.writeFile('/etc/slipway/profiles.yaml', block('profiles:'));
+  await site.writeFile('services.yaml', block('services:'));
+  await site.run(block('slipway user-data'));
+  mkdirSync(seed);
+  writeFileSync(join(seed, 'user-data'), `${await site.run('cat user-data.yaml')}\n`);
+  writeFileSync(join(seed, 'meta-data'), 'instance-id: tutorial\n');
+  // The first start builds the image.
+  await web.start();
+  await Promise.all([db.start(), other.start()]);
+  for (const each of machines) await each.waitFor('test -e /run/cloud-init/result.json');
+});
+
+afterEach(async ({ task }) => {
+  if (task.result?.state !== 'fail') return;
+  const logs = 'journalctl --no-pager --lines 30; tail -n 30 /var/log/cloud-init-output.log || true';
+  for (const container of [site, ...machines]) process.stderr.write(`${await container.run(logs)}\n`);
+});
+
+afterAll(async () => {
+  await Promise.all([site, ...machines].map((each) => each.remove()));
+  rmSync(shared, { recursive: true, force: true });
+  await docker('network', 'rm', network);
+});
+
+const confirmed = (name: string) =>
+  site.waitFor(`slipway events --earliest --json --type node-confirmed | grep -q ${name}.slipway.test`);
+
+test('cloud-init accepts the user data, and the token is private and in no log', async () => {
+  expect(JSON.parse(await web.run('cat /run/cloud-init/result.json')).v1.errors).toEqual([]);
+  await web.run('cloud-init schema --config-file /var/lib/cloud/seed/nocloud/user-data');
+  const token = '/etc/slipway/provisioning.jwt';
+  expect(
+    await web.run(`find /etc /var /run /tmp -xdev -type f -perm -o=r -exec grep -lsFf ${token} {} + || true`),
+  ).toBe('');
+  expect(await web.succeeds(`{ journalctl; cat /var/log/cloud-init*.log; } | grep -Ff ${token}`)).toBe(false);
+});
+
+test('curl and ssh verify the web machine by its certificates', async () => {
+  await confirmed('web-1');
+  const [curl, ssh] = block('curl').split('\n');
+  const strictSsh = `${ssh} -o BatchMode=yes -o StrictHostKeyChecking=yes 2>&1 || true`;
+  expect(await site.run(strictSsh)).toContain('Host key verification failed');
+  await site.run(block('slipway ca show'));
+  expect(await site.run(`${curl} --noproxy '*'`)).toBe('This is web-1.slipway.test.');
+  // The site has no account on the machine. Authentication starts only after the host is verified.
+  expect(await site.run(strictSsh)).toContain('Permission denied');
+});
+
+test('the db machine gets its file and runs no hook', async () => {
+  await confirmed('db-1');
+  expect(await db.run('cat /etc/slipway/node/role')).toBe('database');
+  const hooks = `journalctl --unit slipway-agent | grep -o 'running services[a-z.]*' || true`;
+  expect(await web.run(hooks)).toBe('running services.nginx.activate\nrunning services.ssh.activate');
+  expect(await db.run(hooks)).toBe('');
+});
+
+test('another name is refused', async () => {
+  await site.waitFor('slipway why mail-1.slipway.test | grep -q "not in the inventory"');
+  expect(await site.run(block('slipway fleet'))).toMatch(/refused/i);
+  expect(await other.run('find /etc -path "/etc/slipway/node/*"')).toBe('');
+});
+
+test('a broken profile is rolled back, and slipway why names the service', async () => {
+  const revision = `slipway status | grep -o 'revision [0-9a-f]*, in use'`;
+  await site.run(`${revision} >/run/revision; sed -i s/return/retrun/ /etc/slipway/profiles.yaml`);
+  await site.waitFor(`${revision} | grep -qvFf /run/revision`);
+  await site.run('slipway reprovision web-1.slipway.test');
+  await site.waitFor('slipway why web-1.slipway.test | grep -q services.nginx.activate');
+  await site.run('slipway pause');
+  await site.waitFor(`${block('curl').split('\n')[0]} --noproxy '*' | grep -q 'This is web-1'`);
+});
+
+test('the shell script installs the .tar.gz', async () => {
+  const url = `http://site.slipway.test:8000/slipway-agent-${productVersion()}-linux-${runtime.architecture}.tar.gz`;
+  await other.writeFile(
+    '/root/user-data.sh',
+    await site.run(`slipway user-data --format shell --package-url ${url}`),
+  );
+  await other.run('dpkg --purge slipway-agent; sh /root/user-data.sh');
+  await other.waitFor(`/usr/local/bin/slipway-agent status | grep -q 'Agent: *running'`);
+});
