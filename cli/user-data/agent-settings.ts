@@ -34,5 +34,7 @@ export function agentSettings(site: string, path: string | undefined): AgentSett
   const text = stringify(settings, { lineWidth: 0 });
   if (text.includes('\ufffd'))
     throw new UsageError(`${file.source} is not valid UTF-8 or UTF-16; save it as UTF-8`);
-  return { ...loaded, text };
+  const isEmpty = path !== undefined && Object.keys(file.settings).length === 0;
+  const warnings = [...loaded.warnings, ...(isEmpty ? [`${file.source} has no settings`] : [])];
+  return { config: loaded.config, text, warnings };
 }

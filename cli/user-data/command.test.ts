@@ -124,6 +124,12 @@ describe('slipway user-data', () => {
     expect(result).toEqual({ code: 2, out: '', err: expect.stringMatching(message) });
   });
 
+  test('warns about an empty file of agent settings', async () => {
+    const site = await newSite();
+    const result = await site.run('--agent-config', site.write('a.yaml', ''));
+    expect(result).toMatchObject({ code: 0, err: expect.stringContaining('a.yaml has no settings') });
+  });
+
   test.each([
     ['--site', '/nonexistent'],
     ['--uses', '0'],
