@@ -195,6 +195,8 @@ test('reinstalling starts a configured agent, and purging deletes only its token
 
 test('the agent from the .tar.gz provisions the node', async () => {
   await setPlan({ location: 'return 200 "fourth";' });
+  // Purging deleted the node key, so the machine enrols with a new one.
+  await operator(`identity allow-rebind ${identity} --for 1h`);
   await node.run(`tar -xzf /packages/slipway-agent-${version}-linux-*.tar.gz -C /usr/local
     cp -p /root/provisioning.jwt /etc/slipway/
     systemctl enable --now slipway-agent`);
