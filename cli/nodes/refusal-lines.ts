@@ -22,6 +22,15 @@ const columns: readonly Column[] = [
   { title: 'MESSAGE' },
 ];
 
+/** Discovery goes on sighting the name during these refusals, so only a binding to the machine's key ends them. */
+const lastingReasons: ReadonlySet<string> = new Set([
+  'APPROVAL_REQUIRED',
+  'ENROLMENT_CLOSED',
+  'KEY_MISMATCH',
+  'NAME_CONTESTED',
+  'TOKEN_EXHAUSTED',
+]);
+
 /** Returns a table, then the latest message in full and the advice for each reason. */
 export function refusalLines({ refusals }: ListRefusalsResponse, view: View): string[] {
   const rows = refusals.map((each) =>
@@ -72,10 +81,10 @@ export function describeHostRefusals(
   view: View,
 ): { readonly heading: string; readonly details: readonly string[] }[] {
   const sightedAt = host?.lastSightedAt?.getTime() ?? 0;
-  const isAnotherMachine = ({ reason, nodeKey }: Refusal) =>
-    reason === 'KEY_MISMATCH' && nodeKey !== binding?.nodeKey;
+  const isUnresolved = ({ reason, nodeKey }: Refusal) =>
+    lastingReasons.has(reason) && nodeKey !== binding?.nodeKey;
   return (refusals?.refusals ?? [])
-    .filter((each) => (each.lastAt?.getTime() ?? 0) >= sightedAt || isAnotherMachine(each))
+    .filter((each) => (each.lastAt?.getTime() ?? 0) >= sightedAt || isUnresolved(each))
     .map((each) => {
       const when = `${count(each.count, 'time')}, last ${formatTime(each.lastAt, view)}`;
       const key = each.nodeKey === undefined ? '' : ` with the node key ${each.nodeKey}`;
