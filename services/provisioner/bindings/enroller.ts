@@ -151,7 +151,7 @@ export class Enroller implements RunBindings {
     const { bindings, store, enrolmentSwitch, verifyStore } = this.#options;
     const reject = (reason: RejectedError['reason'], message: string) =>
       new RejectedError({ reason, message });
-    const exhausted = () => reject('TOKEN_EXHAUSTED', `the token has no use left, of ${claims.maxUses}`);
+    const exhausted = () => reject('TOKEN_EXHAUSTED', `the token's limit of ${claims.maxUses} is reached`);
     if (isNewName && bindings.isFull) throw reject('BINDINGS_LIMIT', bindingsLimitMessage);
     if (!(await hasUse(store, claims, node))) throw exhausted();
     if (claims.requiresApproval)
