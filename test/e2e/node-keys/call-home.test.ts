@@ -1,0 +1,4 @@
+import { describeNodeKeys } from '../../support/e2e/node-keys/scenarios.js';
+import { embeddedStore } from './embedded-store.js';
+
+describeNodeKeys('call-home', async () => embeddedStore);

@@ -1,0 +1,56 @@
+// The scenarios of node keys, for one store and one route. They share a site, which starts with node_keys off.
+
+import { afterAll, assert, beforeAll, describe } from 'vitest';
+import { freePorts } from '../../../../cli/launch/ports.js';
+import { createApp } from '../../../../services/mock-node/app.js';
+import { parseFlags } from '../../../../services/mock-node/config.js';
+import { Machine, type Route, routes } from './machine.js';
+import { nameScenarios } from './name-scenarios.js';
+import type { Scene, Store } from './scene.js';
+import { KeySite } from './site.js';
+import { migrationScenarios, outageScenarios } from './site-scenarios.js';
+
+export function describeNodeKeys(route: Route, openStore: () => Promise<Store>): void {
+  let site: KeySite;
+  let store: Store;
+  const prepare: Scene['prepare'] = (identity, settings = {}) =>
+    Machine.prepare(site, identity, { ...routes[route], ...settings });
+  const boot: Scene['boot'] = async (identity, settings) => (await prepare(identity, settings)).start();
+  const scene: Scene = {
+    get site() {
+      return site;
+    },
+    get store() {
+      return store;
+    },
+    route,
+    prepare,
+    boot,
+    async provisioned(identity, settings) {
+      const machine = await boot(identity, settings);
+      await site.confirmed(identity);
+      return machine;
+    },
+    async keyless(identity, token = site.path('provisioning.jwt')) {
+      const { port } = await freePorts(['port']);
+      const link = route === 'dialled' ? ['--listen', `127.0.0.1:${port}`] : ['--call-home-keep-open'];
+      const flags = ['--identity', identity, '--jwt-file', token, '--start-within', '0s', ...link];
+      const config = parseFlags([...flags, '--discovery', `127.0.0.1:${site.ports.nodes}`], identity);
+      assert(config);
+      return await site.embed(`${identity}-keyless`, (log) => createApp(config, log));
+    },
+  };
+
+  beforeAll(async () => {
+    store = await openStore();
+    site = await KeySite.prepare({ node_keys: 'off', ...store.settings });
+    await site.startDiscovery();
+    await site.startProvisioner();
+  });
+  // biome-ignore lint/correctness/noEmptyPattern: vitest requires the first argument to be destructured.
+  afterAll(({}, suite) => site?.close(suite.tasks.some(({ result }) => result?.state === 'fail')));
+
+  describe('a site that turns node keys on', () => migrationScenarios(scene));
+  describe('a name', { concurrent: true }, () => nameScenarios(scene));
+  describe('a site with node keys', () => outageScenarios(scene));
+}
