@@ -3,6 +3,7 @@
 import { Command, CommanderError } from 'commander';
 import { SettingsError } from '../client/settings-error.js';
 import { monthWarning } from '../shared/config/durations.js';
+import { ConfigError } from '../shared/config-error.js';
 import { printable } from '../shared/telemetry/printable.js';
 import { productVersion } from '../shared/telemetry/version.js';
 import { TrustError } from '../shared/trust/trust-error.js';
@@ -31,7 +32,7 @@ export async function runSlipway(args: readonly string[], terminal: Terminal): P
     if (message === undefined) throw error;
     // The message may contain untrusted text from a service, a node or a file.
     terminal.err(`slipway: ${message.split('\n').map(printable).join('\n')}\n`);
-    if (error instanceof SettingsError) return exitCodes.usage;
+    if (error instanceof SettingsError || error instanceof ConfigError) return exitCodes.usage;
     return error instanceof CommandError ? error.exitCode : exitCodes.failed;
   }
 }
@@ -111,6 +112,7 @@ Exit codes: 0 success, 1 failure, 2 invalid arguments or configuration,
 function expectedErrorMessage(error: unknown): string | undefined {
   if (error instanceof CommandError || error instanceof TrustError || error instanceof SettingsError)
     return error.message;
+  if (error instanceof ConfigError) return error.message;
   // System errors, such as "ENOENT: no such file or directory, open '/x'".
   if (error instanceof Error && 'syscall' in error) return error.message;
   return undefined;

@@ -1,6 +1,7 @@
 // The `slipway ca show` command, which prints what clients need to trust the nodes' certificates.
 
-import type { Command } from 'commander';
+import { join } from 'node:path';
+import { type Command, Option } from 'commander';
 import { parseSshAuthority, sshPublicKeyOf } from '../../services/provisioner/certificates/ssh-authority.js';
 import { VaultSigner } from '../../services/provisioner/certificates/vault-signer.js';
 import { parseCertificates } from '../../services/provisioner/certificates/verify.js';
@@ -10,18 +11,35 @@ import { messageOf } from '../../shared/errors.js';
 import { maxFileBytes, readTextFile } from '../../shared/files/text-file.js';
 import { isSelfSigned } from '../../shared/tls/certificate-chain.js';
 import { CommandError } from '../command-error.js';
+import { sitePaths, systemDirectory } from '../init/layout.js';
 import type { Terminal } from '../terminal.js';
+import { findSite, type SiteChoice } from '../user-data/site.js';
+
+interface Options extends SiteChoice {
+  readonly ssh?: true;
+  readonly config?: string;
+}
 
 export function defineCa(ca: Command, terminal: Terminal): void {
   ca.command('show')
     .description("Print the root certificate of the node CA, or the SSH host CA's line for known_hosts")
     .option('--ssh', 'print the line for known_hosts')
     .option(
-      '--config <FILE>',
-      "the provisioner's configuration (default: SLIPWAY_CONFIG, or /etc/slipway/provisioner.yaml)",
+      '--site <DIR>',
+      `the site (default: the current directory, the current context's, or ${systemDirectory})`,
     )
-    .action(async ({ ssh, config: file }: { readonly ssh?: true; readonly config?: string }) => {
-      const settings = loadCertificateSettings({ file, env: terminal.env });
+    .addOption(new Option('--context <NAME>', 'use the site that saved this context').conflicts('site'))
+    .addOption(
+      new Option(
+        '--config <FILE>',
+        "the provisioner's configuration (default: SLIPWAY_CONFIG, or the site's)",
+      ).conflicts(['site', 'context']),
+    )
+    .action(async ({ ssh, ...options }: Options) => {
+      const settings = loadCertificateSettings({
+        file: configFileOf(options, terminal.env),
+        env: terminal.env,
+      });
       const text = await (ssh ? knownHostsLine(settings) : rootOf(settings)).catch((cause: unknown) => {
         throw new CommandError(`cannot show the ${ssh ? 'SSH host' : 'node'} CA: ${messageOf(cause)}`, {
           cause,
@@ -29,6 +47,14 @@ export function defineCa(ca: Command, terminal: Terminal): void {
       });
       terminal.out(text);
     });
+}
+
+/** Returns undefined if the environment has the settings or names their file, as in a container. */
+function configFileOf({ config, ...choice }: Options, env: Terminal['env']): string | undefined {
+  const isInEnvironment = Object.keys(env).some((name) => /^SLIPWAY_(?:CONFIG$|CERTIFICATES_)/.test(name));
+  if (config !== undefined || (isInEnvironment && (choice.site ?? choice.context) === undefined))
+    return config;
+  return join(findSite(choice, env), sitePaths.provisioner);
 }
 
 async function knownHostsLine({ ssh_ca_key: path }: CertificateSettings): Promise<string> {

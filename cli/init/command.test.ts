@@ -140,6 +140,12 @@ describe('slipway init', () => {
       `${site.read('node-ca.pem').trimEnd()}\n`,
     );
     expect((await slipway(['ca', 'show', '--ssh', '--config', config])).out).toMatch(/^@cert-authority /);
+    expect((await slipway(['ca', 'show', '--site', site.path('.')])).out).toContain('BEGIN CERTIFICATE');
+    for (const flag of ['--config', '--site'])
+      expect(await slipway(['ca', 'show', flag, site.path('missing')])).toMatchObject({
+        code: 2,
+        err: expect.stringContaining('missing'),
+      });
   });
 
   test('writes nothing with --systemd outside /etc/slipway', async () => {

@@ -1,5 +1,6 @@
 // The `slipway init` command.
 
+import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { type Command, InvalidArgumentError } from 'commander';
 import { contextNameRule, isContextName } from '../../client/contexts.js';
@@ -45,6 +46,7 @@ export function defineInit(init: Command, terminal: Terminal): void {
     .action(async (directory: string, { host, force, systemd, context: wanted }: Options) => {
       if (directory === '') throw new UsageError('DIR is empty. Pass "." for the current directory.');
       if (systemd) assertSystemdSite(directory);
+      const isReplaced = existsSync(join(directory, sitePaths.provisioner));
       await createSite({
         directory,
         host,
@@ -60,6 +62,10 @@ export function defineInit(init: Command, terminal: Terminal): void {
           ? undefined
           : await saveSiteContext(context, { directory: site, wanted, env: terminal.env });
       terminal.out(nextSteps(site, network, connectionSteps(context, saved), systemd === true));
+      if (isReplaced)
+        terminal.out(
+          '\nThe settings files and the helper were replaced. Repeat your edits, then restart the services.\n',
+        );
     });
 }
 

@@ -160,7 +160,7 @@ async function readObject(
   throw new UsageError(`expected a JSON object for ${description}`);
 }
 
-/** Sets each value at its dotted path, such as `os.family`. */
+/** Sets each value at its dotted path, such as `os.name`. */
 function nest(base: object, pairs: Pairs = {}): unknown {
   const set = (target: unknown, [key, ...rest]: readonly string[], value: string): unknown => {
     if (key === undefined) return value;

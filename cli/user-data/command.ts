@@ -2,7 +2,6 @@
 
 import { join } from 'node:path';
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import { ConfigError } from '../../shared/config-error.js';
 import { expandHome } from '../../shared/files/home.js';
 import { printable } from '../../shared/telemetry/printable.js';
 import { formatUnixTime } from '../../shared/trust/claims.js';
@@ -84,12 +83,7 @@ export function defineUserData(command: Command, terminal: Terminal): void {
     )
     .option('--ca <FILE>', "the CA certificate to pin (default: the provisioner's tls.ca)")
     .addHelpText('after', notes)
-    .action((options: Options) =>
-      printUserData(options, terminal).catch((cause: unknown) => {
-        if (!(cause instanceof ConfigError)) throw cause;
-        throw new UsageError(cause.message, { cause });
-      }),
-    );
+    .action((options: Options) => printUserData(options, terminal));
 }
 
 async function printUserData(options: Options, terminal: Terminal): Promise<void> {

@@ -26,8 +26,6 @@ export async function packageHash(source: URL | string): Promise<string> {
       if (start.length < 8) start += Buffer.from(chunk).toString('latin1', 0, 8);
       hash.update(chunk);
     }
-    if (!signatures.some((each) => start.startsWith(each))) throw new Error('it is not a .deb or a .tar.gz');
-    return hash.digest('hex');
   } catch (cause) {
     const why = messageOf(cause instanceof Error ? (cause.cause ?? cause) : cause);
     const message =
@@ -36,6 +34,9 @@ export async function packageHash(source: URL | string): Promise<string> {
         : `cannot read the package ${source}: ${why}`;
     throw new CommandError(message, { cause });
   }
+  if (signatures.some((each) => start.startsWith(each))) return hash.digest('hex');
+  const name = source instanceof URL ? `${source.origin}${source.pathname}` : source;
+  throw new CommandError(`cannot use the package ${name}: it is not a .deb or a .tar.gz`);
 }
 
 async function download(url: URL): Promise<AsyncIterable<Uint8Array>> {

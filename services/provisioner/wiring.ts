@@ -392,6 +392,7 @@ function createFleet(base: Base, { idleStreams }: Network, { breaker, startRun }
   database?.onOutageChange(() => {
     if (database.outage === undefined) later().fleet.leaseChanged();
   });
+  base.profiles?.onChange(() => later().fleet.profilesChanged());
   return new Fleet({
     workers: config.workers,
     queueLimit: config.queue_limit,

@@ -181,6 +181,8 @@ function describeYamlError(error: YAMLError, text: string): string {
     case 'TAG_RESOLVE_FAILED':
     case 'BAD_COLLECTION_TYPE':
       return `unknown YAML tag (a value that starts with !); ${quotingHint}`;
+    case 'BAD_ALIAS':
+      return `invalid YAML alias (a value that starts with * or &); ${quotingHint}`;
     case 'BAD_DIRECTIVE':
       return 'unknown YAML directive (a line that starts with %)';
     case 'BAD_DQ_ESCAPE':

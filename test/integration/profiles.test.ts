@@ -65,6 +65,20 @@ it('defers an unmatched node without a helper, and shows a broken edit in the st
   expect(await run('helper', 'test', 'other')).toContain('not yet');
 });
 
+it('asks again for a refused node as soon as the profiles change', async () => {
+  const { site, run, finished } = await start({ other: { zone: 'eu' } }, { helper: undefined });
+  await finished('other');
+  site.write(
+    'profiles.yaml',
+    'profiles: [{ name: all, match: { identity: "*" }, refuse: never, retry_after: 20m }]',
+  );
+  await site.line(({ event }) => event === 'profiles_reloaded');
+  await run('provision', 'other');
+  await site.line(({ outcome }) => outcome === 'REFUSED');
+  site.write('profiles.yaml', profiles.replace('web-*', '*'));
+  await site.line(({ outcome }) => outcome === 'PROVISIONED');
+});
+
 it('fails only the node whose template fails, without opening the breaker', async () => {
   const { run, finished } = await start(
     { 'web-1': {}, 'web-2': { zone: 'eu' } },

@@ -69,10 +69,10 @@ export class Enqueuer {
       const { inventory: _, ...kept } = host.fetched;
       host.fetched = kept;
     }
-    hosts.backOff(host, ms, () => this.#onBackoffEnded(host));
+    hosts.backOff(host, ms, () => this.endBackoff(host));
   }
 
-  #onBackoffEnded(host: Host): void {
+  endBackoff(host: Host): void {
     const { hosts, staleness, queued } = this.#options;
     if (staleness.isStale(host.lastSightedAt)) hosts.release(host, 'NOT_SIGHTED');
     else hosts.requeue(host, 'RETRIED');

@@ -146,6 +146,15 @@ export class Fleet {
     else this.#workers.interrupt('NO_LEASE');
   }
 
+  /** Ends the backoff of the hosts that were refused or whose profile failed, because the result may now differ. */
+  profilesChanged(): void {
+    for (const host of [...this.#hosts.from('')]) {
+      const reason = this.#recordOf(host.identity)?.reason;
+      if (host.state.kind === 'BACKING_OFF' && (reason === 'NODE_REFUSED' || reason === 'PROFILE_FAILED'))
+        this.#enqueuer.endBackoff(host);
+    }
+  }
+
   /** Drops the hosts that move to another member. A running host is dropped when its run ends. */
   dropUnassigned(matches: (identity: Identity) => boolean): void {
     for (const host of [...this.#hosts.from('')].filter(({ identity }) => matches(identity))) {

@@ -70,7 +70,7 @@ export async function compileProfile(settings: ProfileSettings, context: Compile
   if (action === undefined && isEmpty)
     throw fail(
       [],
-      `the profile ${settings.name} needs one of files, configuration, certificate, upgrade, ${actions.join(', ')}`,
+      `the profile ${settings.name} needs one of files, configuration, certificate, ssh_host_certificate, upgrade, ${actions.join(', ')}; a value of "no" or "false" turns a key off`,
     );
   return profile;
 }

@@ -123,7 +123,7 @@ test.each<[string | Buffer, string]>([
   [oneProfile('defer: a', 'refuse: b'), 'expected one of refuse and defer'],
   [oneProfile('defer: a').replace('    defer', '\tdefer'), 'line 4, column 1: tabs cannot indent'],
   [oneProfile('msg: {{ identity }}'), 'quote a value that starts with {{'],
-  [oneProfile('defer: a').replace('"*"', '*'), 'line 3'],
+  [oneProfile('defer: a').replace('"*"', '*'), 'quote values that contain'],
   [oneProfile('defer: a').replace('"*"', '"^web.*$"'), 'line 3: profiles[0].match.identity: expected a glob'],
   [oneProfile('defer: a').replace('identity: "*"', ''), 'has no condition'],
   [oneProfile('defer: a').replace('identity: "*"', 'data: { a: b }'), 'names no data file'],

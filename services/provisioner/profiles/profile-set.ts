@@ -162,7 +162,7 @@ function matchesAny(globs: readonly string[], value: unknown): boolean {
   });
 }
 
-/** Finds a key such as `os.family`, either as it is or in nested maps. */
+/** Finds a key such as `os.name`, either as it is or in nested maps. */
 function lookUp(value: unknown, key: string): unknown {
   if (!isMap(value)) return undefined;
   if (Object.hasOwn(value, key)) return value[key];

@@ -42,6 +42,7 @@ export class ProfileSource {
   #dueAt = 0;
   #timer: Timer | undefined;
   #closed = false;
+  #listener: (() => void) | undefined;
 
   /** Loads the profiles and logs their warnings. @throws ConfigError */
   static async open(path: string, options: ProfileSourceOptions): Promise<ProfileSource> {
@@ -66,6 +67,11 @@ export class ProfileSource {
     const { revision, profiles, data } = this.#set;
     const counts = { profiles: profiles.length, dataRows: data?.rows.size ?? 0 };
     return { revision, ...counts, loadedAt: this.#loadedAt, problem: this.#problem };
+  }
+
+  /** Sets the only listener, which is called when another revision comes into use. */
+  onChange(listener: () => void): void {
+    this.#listener = listener;
   }
 
   /** Polls the files until the source is closed. */
@@ -113,6 +119,7 @@ export class ProfileSource {
       `the profiles have changed; revision ${revision} is in use`,
     );
     this.#warn(warnings);
+    this.#listener?.();
   }
 
   #reject(problem: string): void {

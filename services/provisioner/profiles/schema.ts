@@ -51,7 +51,7 @@ const match = map({
   data: conditions.describe("Globs for columns of the node's row in the data file."),
   extensions: conditions.describe("Globs for extensions of the node's provisioning token."),
   labels: conditions.describe('Globs for labels. A node can report any label.'),
-  facts: conditions.describe('Globs for facts, such as os.family. A node can report any fact.'),
+  facts: conditions.describe('Globs for facts, such as os.codename. A node can report any fact.'),
 }).refine(isFilled, 'has no condition; write identity: "*" to match every node');
 
 const contentFields = {

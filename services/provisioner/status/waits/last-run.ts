@@ -24,7 +24,8 @@ const confirmed: RunDescription = { summary: 'The last run was confirmed' };
 
 const activationFailed: RunDescription = {
   summary: 'The node rolled back its last configuration because activation failed',
-  advice: "Fix the helper's reply or the node's hooks, then run slipway provision to retry at once",
+  advice:
+    "Fix the profile, the helper's reply or the node's hooks, then run slipway provision to retry at once",
 };
 
 const rollbackFailed: RunDescription = {

@@ -16,7 +16,7 @@ export const adviceByReason: Readonly<Record<Reason, string>> = {
   SECRET_MISMATCH:
     'Check how the node was built: its token and its agent use different secrets. If the token setting is empty, set it',
   RPC_FAILED:
-    "Check the preceding STEP_FAILED events and the agent's log. If Configure failed with INVALID_ARGUMENT, check the helper's reply",
+    "Check the preceding STEP_FAILED events and the agent's log. If Configure failed with INVALID_ARGUMENT, check the profile or the helper's reply",
   MESSAGE_TOO_LARGE: 'Increase max_inventory, or reduce the size of the facts or the configuration',
   REPLY_INVALID: "Check the agent's version and report the bug",
   RUN_TIMEOUT: 'Find the slow step, or increase run_timeout',
@@ -56,7 +56,7 @@ export const adviceByReason: Readonly<Record<Reason, string>> = {
   PROVISIONING_ENABLED: 'Make the helper set "plugin.choria.server.provision": "false"',
   RESTARTED_UNCONFIGURED: "Check the node's log and disk: its configuration is being discarded",
   NODE_REFUSED:
-    'If the node is yours, change the profiles or the helper, then run slipway provision to ask again at once. Otherwise, investigate the machine at that address',
+    'If the node is yours, change the profiles, or change the helper and run slipway provision. Otherwise, investigate the machine at that address',
   UPGRADE_REFUSED:
     "Set upgrades_repository, omit upgrade from the helper's reply for such nodes, or set upgrades_optional",
   UPGRADE_RPC_FAILED:
