@@ -95,8 +95,9 @@ function describe(
 ): string {
   if (previousNodeKey === binding?.nodeKey) return `${identity} is already bound to ${previousNodeKey}.`;
   const replaced = previousNodeKey === '' ? '' : `, in place of ${previousNodeKey}`;
+  const undo = previousNodeKey === '' ? `forget ${identity}` : `approve ${identity} ${previousNodeKey}`;
   const unseen = wasPending
     ? ''
-    : ' No machine with this key is pending; if one should be, check the name and the fingerprint.';
+    : ` This key was not pending under this name. If either is mistyped, run "slipway identity ${undo}".`;
   return `Approved ${identity} with the node key ${binding?.nodeKey}${replaced}.${unseen}`;
 }

@@ -75,7 +75,7 @@ export function forget(
         codec: ForgetIdentityResponse,
         send: (request) => call(client.forgetIdentity, request),
         describe: (_, { identity }) =>
-          `Forgot ${identity}. Any machine with a valid token can take the name.`,
+          `Forgot ${identity}. Any machine in provisioning mode with a valid token can take the name.`,
       },
       options,
       terminal,

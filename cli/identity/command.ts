@@ -9,8 +9,8 @@ import { allowRebind, forget, open, retire } from './change.js';
 import { list, pending } from './list.js';
 
 const approveHelp = `
-Compare each fingerprint with the one that "slipway agent status" shows on the machine: anyone with a token can appear
-as pending. A name alone is enough only if it is unbound and exactly one machine claims it.
+Compare each fingerprint with the one that "slipway agent status" shows on the machine: any machine can appear as
+pending. A name alone is enough only if it is free, and the one machine that claims it has shown a valid token.
 
 Examples:
   slipway identity approve db1.example.net SHA256:nThbg6kXUpJWGl7E1IGOCspRomTxdCARLviKw6E5SY8

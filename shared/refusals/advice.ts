@@ -18,11 +18,11 @@ const adviceByReason = new Map(
       "Check the node's clock, that its token or ca file has this site's CA, and that it supports TLS 1.3. The agent's log has the exact cause",
     IDENTITY_NOT_ALLOWED:
       "Correct the node's identity, or give it a token whose --identity patterns match it",
-    KEY_MISMATCH: `Another machine has this name. If this one replaces it: ${approve}`,
+    KEY_MISMATCH: `The name is bound to another machine. Approve the refused one only if it is the replacement. ${approve}`,
     KEY_REQUIRED: "Upgrade the node's agent, or set node_keys to optional",
-    KEY_UNKNOWN: `This passes within a minute after a restart of discovery, if a provisioner is running. Otherwise the name was forgotten, or the store was lost. ${approve}`,
+    KEY_UNKNOWN: `If discovery has just restarted, wait a minute. Otherwise the name was forgotten, or the store was lost. ${approve}`,
     NAME_CONTESTED: `Several machines claim this name. ${approve}`,
-    NODE_RETIRED: 'Switch the machine off. To use the name again, run "slipway identity forget NAME"',
+    NODE_RETIRED: 'Switch the machine off. To use the name again, run "slipway identity forget NAME", then reset or approve the machine',
     NODES_LIMIT: 'Increase max_nodes',
     PROTOCOL_MISMATCH: "Compare tls.mode of discovery with the node's TLS setting, and check the port",
     PROXY_HEADER:
@@ -30,7 +30,7 @@ const adviceByReason = new Map(
     SIGNATURE_INVALID: 'Compare the TLS modes of the node and discovery. If they match, identify the sender',
     SOURCE_NODES_LIMIT: 'Increase max_nodes_per_source if many nodes share this address',
     SOURCE_RATE_LIMITED: 'Increase max_reports_per_source if many nodes share this address',
-    TOKEN_EXHAUSTED: `Give the node a new token. To admit it without one: ${approve}`,
+    TOKEN_EXHAUSTED: `Give the node a new token, or approve it. ${approve}`,
     TOKEN_INVALID:
       "Check the node's token with slipway token verify. jwt_verify_cert must be the signer's public key",
     TOKEN_REVOKED: 'Give the node a new token, unless it is meant to be locked out',

@@ -8,14 +8,10 @@ import { printable } from '../../../shared/telemetry/printable.js';
 import { removeDeliveredCredentials, withInstalled } from '../platform/delivered-credentials.js';
 import { readJournal } from '../platform/journal.js';
 import { syncDirectory } from '../platform/safe-fs.js';
+import { type Directories, WritePolicy } from '../platform/write-policy.js';
 import { ControlSocket, send } from './socket.js';
 import { readState } from './state-dir.js';
 import { stateEntries } from './state-entries.js';
-
-interface Settings {
-  readonly state_dir: string;
-  readonly config_dir: string;
-}
 
 const exitPollMs = 100;
 const maxExitPolls = 300;
@@ -26,8 +22,8 @@ const maxExitPolls = 300;
  *
  * @throws StartError; file system errors, after which the command can be repeated
  */
-export async function forgetCommand(settings: Settings, notify: (line: string) => void): Promise<string> {
-  const { state_dir: stateDir, config_dir: configDir } = settings;
+export async function forgetCommand(settings: Directories, notify: (line: string) => void): Promise<string> {
+  const { state_dir: stateDir } = settings;
   if (!existsSync(stateDir)) return 'This machine has no node key and no state.\n';
   const wasRunning = await stopAgent(stateDir, notify);
   const lock = await ControlSocket.lock(stateDir);
@@ -44,8 +40,11 @@ export async function forgetCommand(settings: Settings, notify: (line: string) =
         { ...journal, created: journal.created.filter((path) => existsSync(path)) },
         state?.configuration?.files ?? [],
       ),
-      configDir,
+      settings,
     );
+    const policy = new WritePolicy(settings);
+    for (const path of journal.created.filter((each) => existsSync(each) && !policy.allows(each)))
+      notify(`Left ${printable(path)}, because it is outside the directories that the agent may write.`);
     for (const path of stateEntries(stateDir)) {
       if (basename(path) !== 'agent.sock') rmSync(path, { recursive: statSync(path).isDirectory() });
     }

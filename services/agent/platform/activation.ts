@@ -108,7 +108,7 @@ export class Activation {
   /** A service keeps a key in memory after its file is removed, so a hook must stop or restart it. */
   async #retireFormerNode(): Promise<void> {
     const { directories, hooks, services, log } = this.#options;
-    const paths = removeDeliveredCredentials(this.#journal, directories.config_dir);
+    const paths = removeDeliveredCredentials(this.#journal, directories);
     const wasServing = this.#journal.has_activated;
     const affected = services.filter((service) => paths.some((path) => service.owns(path)));
     // The journal is written first, so that each hook runs at most once, even if it reboots the machine.

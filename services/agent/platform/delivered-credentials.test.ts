@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { manifestPath } from '../../../shared/agent/state/layout.js';
@@ -15,8 +15,8 @@ async function provisioned(): Promise<LinuxAgentHarness> {
   return harness;
 }
 
-function forget({ stateDir, configDir }: LinuxAgentHarness): Promise<string> {
-  return forgetCommand({ state_dir: stateDir, config_dir: configDir }, () => {});
+function forget({ stateDir, configDir, allowed }: LinuxAgentHarness): Promise<string> {
+  return forgetCommand({ state_dir: stateDir, config_dir: configDir, allowed_paths: [allowed] }, () => {});
 }
 
 /** What a clone's first start writes, in order, before it runs the hook. */
@@ -70,4 +70,17 @@ test('forgetting does not follow a link that has replaced a delivered key', asyn
   symlinkSync('own.pem', join(harness.allowed, 'key.pem'));
   await forget(harness);
   expect(harness.read('own.pem')).toBe(privateKey);
+});
+
+test("forgetting a copy in other directories removes the copy's seed, and none of the original's files", async () => {
+  const { root, stateDir, allowed } = await provisioned();
+  const copy = { state_dir: join(root, 'state2'), config_dir: join(root, 'config2'), allowed_paths: [] };
+  cpSync(stateDir, copy.state_dir, { recursive: true });
+  mkdirSync(copy.config_dir);
+  writeFileSync(join(copy.config_dir, 'server.seed'), 'seed');
+  const notes: string[] = [];
+  await forgetCommand(copy, (line) => notes.push(line));
+  expect(readdirSync(copy.config_dir)).toEqual([]);
+  expect(existsSync(join(allowed, 'key.pem'))).toBe(true);
+  expect(notes).toContainEqual(expect.stringContaining(`Left ${join(allowed, 'key.pem')}`));
 });

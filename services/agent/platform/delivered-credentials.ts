@@ -7,18 +7,21 @@ import { maxFileBytes } from '../../../shared/files/text-file.js';
 import type { Journal } from './journal.js';
 import { canonicalPath, lstatIfExists } from './paths.js';
 import { syncDirectory, withPinnedParent, withRegularFile } from './safe-fs.js';
+import { type Directories, WritePolicy } from './write-policy.js';
 
 const certificateName = /^(?:cert|certificate|csr)\.pem$|-cert\.pub$/;
 
 /**
  * Removes the server token and seed, each file with a private key, and each file that Slipway created and that is a
  * certificate or is not world-readable. Other files that Slipway only replaced stay, because the machine may need them.
+ * Paths that the agent may not write stay too: after a copy to other directories, they are the original's.
  *
  * @returns the removed paths, and those that were already missing: a crash may have interrupted an earlier call
  * @throws file system errors
  */
-export function removeDeliveredCredentials(journal: Journal, configDir: string): string[] {
-  const standard = [serverTokenFile, seedFile].map((name) => join(canonicalPath(configDir), name));
+export function removeDeliveredCredentials(journal: Journal, directories: Directories): string[] {
+  const policy = new WritePolicy(directories);
+  const standard = [serverTokenFile, seedFile].map((name) => join(canonicalPath(directories.config_dir), name));
   const created = new Set(journal.created);
   const isCredential = (path: string, pinned: string) =>
     standard.includes(path) ||
@@ -26,7 +29,9 @@ export function removeDeliveredCredentials(journal: Journal, configDir: string):
       if (created.has(path) && ((mode & 0o004) === 0 || certificateName.test(basename(path)))) return true;
       return size <= maxFileBytes.tls && readFileSync(descriptor).includes('PRIVATE KEY-----');
     });
-  return [...new Set([...created, ...(journal.replaced ?? [])])].filter((path) => {
+  const present = standard.filter((path) => lstatIfExists(path) !== undefined);
+  return [...new Set([...created, ...(journal.replaced ?? []), ...present])].filter((path) => {
+    if (!policy.allows(path)) return false;
     const stats = lstatIfExists(path);
     if (stats?.isFile() !== true) return stats === undefined;
     const isRemoved = withPinnedParent(path, (pinned) => {
