@@ -3,6 +3,7 @@
 import { Command, CommanderError } from 'commander';
 import { SettingsError } from '../client/settings-error.js';
 import { monthWarning } from '../shared/config/durations.js';
+import { suggestion } from '../shared/config/nearest.js';
 import { ConfigError } from '../shared/config-error.js';
 import { printable } from '../shared/telemetry/printable.js';
 import { productVersion } from '../shared/telemetry/version.js';
@@ -85,10 +86,19 @@ export async function slipwayCommand(args: readonly string[], terminal: Terminal
     for (const { signature, summary, load } of commands) {
       const command = slipway.command(signature).description(summary).helpCommand(false);
       if (command.name() === invoked) (await load())(command, terminal, args);
+      command.hook('preSubcommand', rejectUnknownSubcommand);
     }
   }
   warnAboutMonths(slipway, terminal);
   return slipway;
+}
+
+/** Commander would pass a mistyped subcommand to the default one, as an excess argument. */
+function rejectUnknownSubcommand(parent: Command, chosen: Command): void {
+  const [word = '-'] = parent.args;
+  const names = parent.commands.flatMap((each) => [each.name(), ...each.aliases()]);
+  if (word.startsWith('-') || names.includes(word) || chosen.registeredArguments.length > 0) return;
+  parent.error(`error: unknown command '${printable(word)}'${suggestion(word, names)}`);
 }
 
 /** Warns if an option's duration uses `M`, which means months but is often typed for minutes. */

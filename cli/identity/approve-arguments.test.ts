@@ -20,3 +20,10 @@ test.each([
   expect(err).toContain(message);
   expect(err).not.toContain('\u001b');
 });
+
+test('suggests the subcommand that was mistyped', async () => {
+  expect(await slipway(['identity', 'retrie', 'n1'])).toMatchObject({
+    code: 2,
+    err: expect.stringContaining("unknown command 'retrie'; did you mean retire?"),
+  });
+});

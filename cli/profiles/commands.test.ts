@@ -41,7 +41,7 @@ test('config check needs profiles or a helper, and checks the profiles against t
   };
   const { code, err } = await check(risky, 'profiles: profiles.yaml');
   expect(code).toBe(0);
-  expect(err).toMatch(/a name that the node chooses.*\n.*features.upgrades is off/);
+  expect(err).toMatch(/a name that the node chooses.*\n.*ssh_ca_key is not set\n.*features.upgrades is off/);
   expect(await check(oneProfile(), 'profiles: profiles.yaml')).toMatchObject({
     code: 2,
     err: expect.stringContaining('profiles: profiles.yaml, line 2'),
