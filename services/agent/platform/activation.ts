@@ -10,12 +10,11 @@ import {
 } from '../../../shared/agent/state/node-state.js';
 import type { NodeStore } from '../../../shared/agent/state/node-store.js';
 import { completeStart } from '../../../shared/agent/state/start.js';
-import { type Clock, sleep } from '../../../shared/async/clock.js';
 import { messageOf } from '../../../shared/errors.js';
 import { rollbackFailedPrefix, rollbackIncompletePrefix } from '../../../shared/model/activation-failure.js';
-import type { Logger } from '../../../shared/telemetry/logger.js';
 import { clip } from '../../../shared/text.js';
 import { removeDeliveredCredentials, withInstalled } from './delivered-credentials.js';
+import { describeFailure, halve, maxMessageBytes, maxSummaryBytes } from './failure-text.js';
 import {
   backupDirectory,
   changesAny,
@@ -27,48 +26,29 @@ import {
   restoreFiles,
   type WarnAbout,
 } from './file-transaction.js';
-import { lastBytes } from './hook-output.js';
-import type { HookName, HookResult, Hooks } from './hooks.js';
+import { HookRunner, type HookRunnerOptions } from './hook-runner.js';
+import type { Hooks } from './hooks.js';
 import { type Journal, readJournal, type Transaction, writeJournal } from './journal.js';
 import { readMachineId } from './machine-id.js';
 import { lstatIfExists } from './paths.js';
-import { killGroup } from './process-group.js';
-import { ProgressFile, recordProgress } from './progress-file.js';
-import type { Service, Workload } from './service.js';
+import { ProgressFile } from './progress-file.js';
+import type { Service } from './service.js';
 import { Targets } from './targets.js';
 import { type Directories, WritePolicy } from './write-policy.js';
 
-export interface ActivationOptions {
+export interface ActivationOptions extends HookRunnerOptions {
   readonly directories: Directories;
   readonly hooks: Hooks;
   /** In the order in which their hooks run. */
   readonly services: readonly Service[];
-  /** Resolves to true if the machine has begun to shut down or reboot. */
-  readonly isShuttingDown: () => Promise<boolean>;
-  /** How long to wait for a shutdown to stop the agent. */
-  readonly shutdownWaitMs: number;
-  /** Aborted when the agent is stopping. */
-  readonly signal: AbortSignal;
-  readonly clock: Clock;
-  readonly log: Logger;
 }
-
-/** The limit of ActivationFailure.message in registry.proto. */
-const maxMessageBytes = 2_048;
-const maxSummaryBytes = 512;
-
-/** A reboot may kill the hook just before it signals the agent. That must not count as a failure. */
-const rebootSignalWaitMs = 500;
-
-/** How long an agent that was restarted waits for the activate hook of its predecessor, before the check decides. */
-const orphanWaitMs = 10_000;
-const orphanPollMs = 100;
 
 export class Activation {
   readonly #options: ActivationOptions;
   readonly #store: NodeStore;
   readonly #stateDir: string;
   readonly #progress: ProgressFile;
+  readonly #runner: HookRunner;
   #journal: Journal;
 
   /** @throws StartError if the journal is damaged */
@@ -77,6 +57,7 @@ export class Activation {
     this.#store = store;
     this.#stateDir = options.directories.state_dir;
     this.#progress = new ProgressFile(this.#stateDir);
+    this.#runner = new HookRunner(options);
     this.#journal = readJournal(this.#stateDir);
   }
 
@@ -121,7 +102,7 @@ export class Activation {
     this.#save(undefined);
     if (!wasServing && paths.length === 0) return;
     log.warn({ event: 'credentials_removed', paths }, "removed the credentials of this disk's former node");
-    if (paths.length > 0 || hooks.has('deactivate')) await this.#deactivate(hooks);
+    if (paths.length > 0 || hooks.has('deactivate')) await this.#runner.deactivate(hooks);
   }
 
   async #deactivateServices(): Promise<void> {
@@ -129,19 +110,8 @@ export class Activation {
     for (const [index, { hooks }] of due.entries()) {
       this.#journal = { ...this.#journal, services_to_deactivate: namesOf(due.slice(index + 1)) };
       this.#save(this.#journal.transaction);
-      await this.#deactivate(hooks);
+      await this.#runner.deactivate(hooks);
     }
-  }
-
-  async #deactivate(hooks: Hooks): Promise<void> {
-    const { signal, log } = this.#options;
-    const hook = (['deactivate', 'rollback'] as const).find((name) => hooks.has(name)) ?? 'activate';
-    const result = await hooks.run(hook, {}, signal);
-    if (result.failure === undefined) return;
-    log.error(
-      { event: 'deactivation_failed', why: describeFailure(hooks, hook, result) },
-      `a service may still be using the former node's key; stop it, and set ${hooks.settingOf('deactivate')}`,
-    );
   }
 
   async #activate(configuration: CommittedConfiguration): Promise<void> {
@@ -152,7 +122,10 @@ export class Activation {
       { event: isInstalled ? 'activation_resumed' : 'activation_started', run_id: runId },
       isInstalled ? 'resuming activation' : 'activating the configuration',
     );
-    const failure = (isInstalled ? undefined : this.#install(configuration)) ?? (await this.#runHooks(runId));
+    const node = { hooks: this.#options.hooks, progress: this.#progress };
+    const failure =
+      (isInstalled ? undefined : this.#install(configuration)) ??
+      (await this.#runner.activate(node, this.#named(this.#journal.transaction?.services), runId));
     const { transaction } = this.#journal;
     if (transaction === undefined) {
       await this.#recordFailure(configuration, failure ?? '');
@@ -198,68 +171,6 @@ export class Activation {
     }
   }
 
-  /**
-   * Runs hooks.activate, then the activate and check hooks of each changed service, then hooks.check.
-   *
-   * @returns a description of the first failure, or undefined if everything is healthy
-   */
-  async #runHooks(runId: string): Promise<string | undefined> {
-    const node = { hooks: this.#options.hooks, progress: this.#progress };
-    const services = this.#named(this.#journal.transaction?.services);
-    const activated = await this.#runActivateOnce(node, runId);
-    let failure = activated.failure && describeFailure(node.hooks, 'activate', activated);
-    for (const service of services) failure ??= await this.#activateService(service, runId);
-    failure ??= await this.#check(node, runId, activated);
-    if (failure === undefined) return undefined;
-    for (const { progress } of [node, ...services]) {
-      const hook = progress.read(runId);
-      if (hook.state === 'RUNNING') killGroup(hook.pid, 'SIGKILL');
-    }
-    return failure;
-  }
-
-  async #activateService(service: Service, runId: string): Promise<string | undefined> {
-    try {
-      if (!service.progress.exists) service.progress.begin();
-    } catch (error) {
-      return clip(
-        `cannot record the start of services.${service.name}: ${messageOf(error)}`,
-        maxSummaryBytes,
-      );
-    }
-    const activated = await this.#runActivateOnce(service, runId);
-    if (activated.failure !== undefined) return describeFailure(service.hooks, 'activate', activated);
-    return await this.#check(service, runId, activated);
-  }
-
-  async #check({ hooks }: Workload, runId: string, activated: HookResult): Promise<string | undefined> {
-    const checked = await hooks.check({ SLIPWAY_RUN_ID: runId }, this.#options.signal);
-    if (checked.failure === undefined) return undefined;
-    await this.#waitIfShuttingDown();
-    // Many reload commands print an error and still exit with 0, so their output often holds the cause.
-    return describeFailure(hooks, 'check', checked, activated.output);
-  }
-
-  /** Never repeats the hook: if it reboots the machine, that would be a reboot loop. */
-  async #runActivateOnce({ hooks, progress }: Workload, runId: string): Promise<HookResult> {
-    const { signal, clock } = this.#options;
-    if (!hooks.has('activate')) return { failure: undefined, timedOut: false, output: '' };
-    if (progress.read(runId).state === 'NOT_STARTED') {
-      const variables = { SLIPWAY_RUN_ID: runId, SLIPWAY_PROGRESS_FILE: progress.path };
-      const result = await hooks.run('activate', variables, signal, recordProgress);
-      if (result.failure !== undefined) await sleep(clock, rebootSignalWaitMs, signal);
-      await this.#waitIfShuttingDown();
-      return result;
-    }
-    const deadline = clock.monotonic() + orphanWaitMs;
-    while (progress.read(runId).state === 'RUNNING' && clock.monotonic() < deadline) {
-      await sleep(clock, orphanPollMs, signal);
-    }
-    const hook = progress.read(runId);
-    const failure = hook.state === 'FAILED' ? `exited with code ${hook.exitCode}` : undefined;
-    return { failure, timedOut: false, output: hooks.lastOutput('activate') };
-  }
-
   /** A name in the journal is skipped if the service has since been removed from the settings. */
   #named(names: readonly string[] = []): Service[] {
     return this.#options.services.filter(({ name }) => names.includes(name));
@@ -267,19 +178,6 @@ export class Activation {
 
   #clearServiceProgress(): void {
     for (const { progress } of this.#options.services) rmSync(progress.path, { force: true });
-  }
-
-  /** `systemctl reboot` returns before the reboot. The check belongs after it. */
-  async #waitIfShuttingDown(): Promise<void> {
-    const { isShuttingDown, shutdownWaitMs, signal, clock, log } = this.#options;
-    if (await isShuttingDown()) {
-      log.info(
-        { event: 'activation_interrupted' },
-        'the machine is shutting down; activation continues after the next boot',
-      );
-      await sleep(clock, shutdownWaitMs, signal);
-    }
-    signal.throwIfAborted();
   }
 
   readonly #warnAbout: WarnAbout = (path) => (problem) =>
@@ -350,14 +248,9 @@ export class Activation {
    * @returns a description of the failure, or undefined
    */
   async #restoreWorkload(runId: string, service?: Service): Promise<string | undefined> {
-    const { signal, clock } = this.#options;
     const { hooks } = service ?? this.#options;
     const hook = hooks.has('rollback') || !this.#hasWorkedBefore(service) ? 'rollback' : 'activate';
-    const result = await hooks.run(hook, { SLIPWAY_RUN_ID: runId }, signal);
-    if (result.failure === undefined) return undefined;
-    await sleep(clock, rebootSignalWaitMs, signal);
-    await this.#waitIfShuttingDown();
-    return describeFailure(hooks, hook, result);
+    return await this.#runner.restore(hooks, hook, runId);
   }
 
   /** A service counts if an earlier configuration had a file for it. */
@@ -438,30 +331,4 @@ export class Activation {
 /** Returns undefined for no services, so that the journal omits the field. */
 function namesOf(services: readonly Service[]): string[] | undefined {
   return services.length === 0 ? undefined : services.map(({ name }) => name);
-}
-
-/** Shortens a failure to half of a message, keeping its first line and the end of the output. */
-function halve(failure: string): string {
-  const [firstLine = '', ...output] = failure.split('\n');
-  const summary = clip(firstLine, maxSummaryBytes);
-  const room = maxMessageBytes / 2 - Buffer.byteLength(summary) - 2;
-  return `${summary}\n${lastBytes(output.join('\n'), room)}`.trim();
-}
-
-function describeFailure(
-  hooks: Hooks,
-  hook: HookName,
-  { failure, output }: HookResult,
-  activateOutput = '',
-): string {
-  const summary = clip(`${hooks.settingOf(hook)} ${failure}`, maxSummaryBytes);
-  if (activateOutput === '') return `${summary}\n${output}`.trim();
-  const share = Math.floor((maxMessageBytes - maxSummaryBytes) / 2);
-  const lines = [
-    summary,
-    lastBytes(output, share),
-    `${hooks.settingOf('activate')} printed:`,
-    lastBytes(activateOutput, share),
-  ];
-  return lines.filter((line) => line !== '').join('\n');
 }

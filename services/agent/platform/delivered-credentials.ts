@@ -21,7 +21,9 @@ const certificateName = /^(?:cert|certificate|csr)\.pem$|-cert\.pub$/;
  */
 export function removeDeliveredCredentials(journal: Journal, directories: Directories): string[] {
   const policy = new WritePolicy(directories);
-  const standard = [serverTokenFile, seedFile].map((name) => join(canonicalPath(directories.config_dir), name));
+  const standard = [serverTokenFile, seedFile].map((name) =>
+    join(canonicalPath(directories.config_dir), name),
+  );
   const created = new Set(journal.created);
   const isCredential = (path: string, pinned: string) =>
     standard.includes(path) ||

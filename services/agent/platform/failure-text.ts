@@ -1,0 +1,35 @@
+// Describes a hook's failure within the size limit of a report.
+
+import { clip } from '../../../shared/text.js';
+import { lastBytes } from './hook-output.js';
+import type { HookName, HookResult, Hooks } from './hooks.js';
+
+/** The limit of ActivationFailure.message in registry.proto. */
+export const maxMessageBytes = 2_048;
+export const maxSummaryBytes = 512;
+
+/** Shortens a failure to half of a message, keeping its first line and the end of the output. */
+export function halve(failure: string): string {
+  const [firstLine = '', ...output] = failure.split('\n');
+  const summary = clip(firstLine, maxSummaryBytes);
+  const room = maxMessageBytes / 2 - Buffer.byteLength(summary) - 2;
+  return `${summary}\n${lastBytes(output.join('\n'), room)}`.trim();
+}
+
+export function describeFailure(
+  hooks: Hooks,
+  hook: HookName,
+  { failure, output }: HookResult,
+  activateOutput = '',
+): string {
+  const summary = clip(`${hooks.settingOf(hook)} ${failure}`, maxSummaryBytes);
+  if (activateOutput === '') return `${summary}\n${output}`.trim();
+  const share = Math.floor((maxMessageBytes - maxSummaryBytes) / 2);
+  const lines = [
+    summary,
+    lastBytes(output, share),
+    `${hooks.settingOf('activate')} printed:`,
+    lastBytes(activateOutput, share),
+  ];
+  return lines.filter((line) => line !== '').join('\n');
+}
