@@ -10,6 +10,7 @@ import { FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt';
 import { Client, credentials, Metadata, type ServiceError, status } from '@grpc/grpc-js';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import {
+  bindingAccess,
   callHomeAccess,
   discoveryAccess,
   registryAccess,
@@ -41,9 +42,11 @@ const refusals = 'slipway.discovery.v1.RefusalService';
 const registry = 'slipway.discovery.v1.NodeRegistryService';
 const callHome = 'slipway.discovery.v1.CallHomeService';
 const tunnels = 'slipway.discovery.v1.NodeTunnelService';
+const bindings = 'slipway.discovery.v1.BindingService';
 const agent = 'slipway.node.v1.NodeAgentService';
 const events = 'slipway.provisioner.v1.ProvisioningEventService';
 const fleet = 'slipway.provisioner.v1.FleetService';
+const identities = 'slipway.provisioner.v1.IdentityService';
 const peers = 'slipway.provisioner.v1.PeerService';
 const provisioner = 'slipway.provisioner.v1.ProvisionerService';
 const webhooks = 'slipway.provisioner.v1.WebhookService';
@@ -57,11 +60,13 @@ const table: Readonly<Record<string, Requirement>> = {
   [`${callHome}/CallHome`]: 'TOKEN',
   [`${tunnels}/OpenTunnel`]: ['provisioner'],
   [`${tunnels}/ReleaseStream`]: ['provisioner'],
+  [`${bindings}/SetBindings`]: ['provisioner'],
   [`${agent}/Identify`]: 'OPEN',
   [`${agent}/GetJwt`]: 'PROOF',
   [`${agent}/GenerateEd25519Key`]: 'PROOF',
   [`${agent}/GetInventory`]: 'PROOF',
   [`${agent}/GenerateCsr`]: 'PROOF',
+  [`${agent}/PrepareCertificates`]: 'PROOF',
   [`${agent}/UpdateRelease`]: 'PROOF',
   [`${agent}/Configure`]: 'PROOF',
   [`${agent}/Restart`]: 'PROOF',
@@ -74,6 +79,13 @@ const table: Readonly<Record<string, Requirement>> = {
   [`${fleet}/GetFleetTotals`]: readers,
   [`${fleet}/RestartNode`]: operators,
   [`${fleet}/ShutdownNode`]: operators,
+  [`${identities}/ListIdentities`]: readers,
+  [`${identities}/ListPendingMachines`]: readers,
+  [`${identities}/ApproveIdentity`]: operators,
+  [`${identities}/RetireIdentity`]: operators,
+  [`${identities}/ForgetIdentity`]: operators,
+  [`${identities}/AllowRebind`]: operators,
+  [`${identities}/OpenEnrolment`]: operators,
   [`${peers}/Forward`]: ['provisioner'],
   [`${peers}/GetSettings`]: ['provisioner'],
   [`${provisioner}/GetStatus`]: readers,
@@ -121,6 +133,7 @@ test('the access rules of the services match the table', () => {
     [registry, registryAccess],
     [callHome, callHomeAccess],
     [tunnels, tunnelAccess],
+    [bindings, bindingAccess],
     [agent, agentAccess],
   ] as const) {
     for (const [name, requirement] of Object.entries(access)) given[`${service}/${name}`] = requirement;
@@ -263,8 +276,9 @@ test('each caller gets the access in the table, and each rejection has a reason 
     const provisionerClient = clientOf(api, caller);
     const results: Record<string, string> = {};
     for (const rpc of served) {
-      const client =
-        rpc.path.startsWith(discovery) || rpc.path.startsWith(tunnels) ? discoveryClient : provisionerClient;
+      const client = [discovery, tunnels, bindings].some((service) => rpc.path.startsWith(service))
+        ? discoveryClient
+        : provisionerClient;
       const { result, messages, error } = await callRpc(client, rpc);
       results[rpc.path] = result;
       if (result === 'PASSED') continue;

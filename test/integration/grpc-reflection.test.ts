@@ -6,7 +6,7 @@ import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
-import { createFileRegistry, fromBinary } from '@bufbuild/protobuf';
+import { create, createFileRegistry, fromBinary } from '@bufbuild/protobuf';
 import { FileDescriptorProtoSchema, FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt';
 import { credentials, makeGenericClientConstructor, type ServiceDefinition } from '@grpc/grpc-js';
 import { loadSync } from '@grpc/proto-loader';
@@ -73,9 +73,14 @@ test.each([
     fromBinary(FileDescriptorProtoSchema, bytes),
   );
   expect(files[0]?.name).toBe(name);
-  const [wanted] = files;
-  if (wanted === undefined) throw new Error('no file');
-  const registry = createFileRegistry(wanted, (path) => files.find((file) => file.name === path));
+  // The library's own resolver misorders a file that is imported both directly and indirectly.
+  const withImports = (path: string): typeof files => {
+    const file = files.find((each) => each.name === path) ?? expect.fail(`the reply lacks ${path}`);
+    return [...file.dependency.flatMap(withImports), file];
+  };
+  const registry = createFileRegistry(
+    create(FileDescriptorSetSchema, { file: [...new Set(withImports(name))] }),
+  );
   const types = [...registry].map(({ typeName }) => typeName);
   expect(types).toContain(symbol);
   expect(types).toContain('google.protobuf.Duration');
