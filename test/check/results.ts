@@ -1,6 +1,6 @@
 // Runs the parts of a check, saves their results for a later invocation, and formats the summary.
 
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { appendFileSync, existsSync, readFileSync } from 'node:fs';
 import { addCounts, type Counts, failed, formatCounts } from './counts.js';
 
 /** A static check or a test suite. */
@@ -28,20 +28,27 @@ const maxListedFailures = 5;
 
 /** Runs the parts in order, and returns the stored results followed by the new ones. */
 export function runParts(parts: readonly Part[], { file, onStart }: RunOptions = {}): Result[] {
-  const results: Result[] =
-    file !== undefined && existsSync(file) ? JSON.parse(readFileSync(file, 'utf8')) : [];
-  const save = (all: readonly Result[]) => file !== undefined && writeFileSync(file, JSON.stringify(all));
+  const results = new Map(readResults(file).map((result) => [result.name, result]));
+  const save = (result: Result) => {
+    results.set(result.name, result);
+    if (file !== undefined) appendFileSync(file, `${JSON.stringify(result)}\n`);
+  };
   for (const { name, run } of parts) {
-    if (results.some((result) => result.name === name)) continue;
+    if (results.has(name)) continue;
     onStart?.(name);
-    // This failure stays in the file if the process is killed during the part.
-    save([...results, { name, counts: failed, failures: ['did not finish'], seconds: 0 }]);
+    // This failure counts if the process is killed during the part.
+    save({ name, counts: failed, failures: ['did not finish'], seconds: 0 });
     const startedAt = performance.now();
     const outcome = run();
-    results.push({ name, ...outcome, seconds: (performance.now() - startedAt) / 1000 });
-    save(results);
+    save({ name, ...outcome, seconds: (performance.now() - startedAt) / 1000 });
   }
-  return results;
+  return [...results.values()];
+}
+
+/** The file is only appended to, so that several processes can share it. A part's last line counts. */
+function readResults(file: string | undefined): Result[] {
+  const text = file !== undefined && existsSync(file) ? readFileSync(file, 'utf8') : '';
+  return text.split('\n').flatMap((line) => (line === '' ? [] : [JSON.parse(line)]));
 }
 
 /** Returns a line for each part, its first failures, and the total as the last line. */
