@@ -6,7 +6,11 @@ import { sharedPostgres } from '../support/postgres/fixture.js';
 
 const postgres = sharedPostgres();
 
-describe.each(['dialled', 'call-home'] as const)('with %s nodes', (route) => {
+const routes = (['dialled', 'call-home'] as const).filter((route) =>
+  (process.env.CLUSTER_ROUTES ?? route).includes(route),
+);
+
+describe.each(routes)('with %s nodes', (route) => {
   describeNodeKeys(route, async () => {
     const { name, url } = await postgres().createDatabase();
     return {

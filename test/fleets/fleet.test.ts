@@ -38,16 +38,22 @@ test('nodes that start within a second are all confirmed, each configured exactl
   expect(samples?.sum('slipway_provisioner_runs_total', { outcome: 'PROVISIONED' })).toBe(nodes);
 });
 
-test('provisions all of 1,000 nodes with a queue limit of 100, and counts the drops', {
+test('provisions all nodes with a queue limit of a tenth of them, and counts the drops', {
   timeout: timeoutMs + 60_000,
 }, async () => {
-  const nodes = 1_000;
+  const nodes = size('FLEET_NODES', 1_000);
   const stack = await prepareStack({
     nodes,
     helper: testHelper('stamped.sh'),
     tls: 'required',
     discovery: { interval: '2s' },
-    provisioner: { ...longTimeouts, queue_limit: 100, interval: '2s', workers: 8, confirm_timeout: '60s' },
+    provisioner: {
+      ...longTimeouts,
+      queue_limit: Math.ceil(nodes / 10),
+      interval: '2s',
+      workers: 8,
+      confirm_timeout: '60s',
+    },
   });
   await stack.startAll();
   await untilConfirmed(stack, nodes, timeoutMs);

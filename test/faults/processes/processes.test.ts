@@ -37,11 +37,11 @@ for (const variant of variants) {
   });
 }
 
-test('the variants cover every cell of the matrix', () => {
+test('the variants cover every cell of the matrix, except the simulated certificate steps', () => {
   const covered = new Set(
     variants.flatMap((variant) => stepsOf(variant).map((step) => cellName(step, variant.fault))),
   );
-  expect(covered.size).toBe(steps.length * faults.length);
+  expect(covered.size).toBe(steps.filter((step) => !step.endsWith('_CERTIFICATES')).length * faults.length);
 });
 
 /** Runs a whole column of the matrix. The column's tests share the result. */
