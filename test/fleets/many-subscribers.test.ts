@@ -14,7 +14,8 @@ import { size } from './sizes.js';
 import type { LagReport } from './subscribers/subscriber-pool.js';
 import { wholeLog } from './subscribers/whole-log.js';
 
-const nodes = size('FLEET_NODES', 3_000);
+/** With a smaller fleet, the two runs' memory peaks vary too much to compare. */
+const nodes = Math.max(1_000, size('FLEET_NODES', 3_000));
 const subscribers = size('FLEET_SUBSCRIBERS', 100);
 const stalled = Math.ceil(subscribers / 10);
 
