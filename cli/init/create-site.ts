@@ -11,12 +11,12 @@ import { rawPublicKey } from '../../shared/trust/raw-keys.js';
 import { emptyRevocationList } from '../../shared/trust/revoked-tokens.js';
 import { Secret } from '../../shared/trust/secret.js';
 import { parseSigningKey, type SigningKey } from '../../shared/trust/signing-key.js';
-import { createAuthorities } from '../ca/create.js';
 import { certificateFiles, makeDevelopmentCertificates } from '../certs/development.js';
 import type { Host } from '../certs/hosts.js';
 import { CommandError } from '../command-error.js';
 import { writeAtomically } from '../files/write.js';
 import { newKeyPair } from '../keys/key-pair.js';
+import { createAuthorities } from './authorities.js';
 import { profilesFile, siteNetwork, sitePaths } from './layout.js';
 import {
   agentYaml,

@@ -5,10 +5,10 @@ import { chmodSync, existsSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { messageOf } from '../../shared/errors.js';
-import { authorityFiles } from '../ca/create.js';
 import { CommandError, UsageError } from '../command-error.js';
 import { writeAtomically } from '../files/write.js';
 import { projectRoot } from '../launch/project.js';
+import { authorityFiles } from './authorities.js';
 import { sitePaths, systemDirectory } from './layout.js';
 
 /** The private files of each service, by the name of its unit and user. */

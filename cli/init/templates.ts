@@ -2,8 +2,8 @@
 
 import { join } from 'node:path';
 import { formatHostPort } from '../../shared/net/addresses.js';
-import { authorityFiles } from '../ca/create.js';
 import { quoteWord } from '../launch/quote.js';
+import { authorityFiles } from './authorities.js';
 import { ports, profilesFile, type SiteNetwork, sitePaths } from './layout.js';
 
 /** Returns discovery.yaml. */

@@ -22,7 +22,8 @@ const adviceByReason = new Map(
     KEY_REQUIRED: "Upgrade the node's agent, or set node_keys to optional",
     KEY_UNKNOWN: `If discovery has just restarted, wait a minute. Otherwise the name was forgotten, or the store was lost. ${approve}`,
     NAME_CONTESTED: `Several machines claim this name. ${approve}`,
-    NODE_RETIRED: 'Switch the machine off. To use the name again, run "slipway identity forget NAME", then reset or approve the machine',
+    NODE_RETIRED:
+      'Switch the machine off. To use the name again, run "slipway identity forget NAME", then reset or approve the machine',
     NODES_LIMIT: 'Increase max_nodes',
     PROTOCOL_MISMATCH: "Compare tls.mode of discovery with the node's TLS setting, and check the port",
     PROXY_HEADER:

@@ -7,7 +7,7 @@ import { createServer, type RequestListener } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { authorityFiles, createAuthorities } from '../../cli/ca/create.js';
+import { authorityFiles, createAuthorities } from '../../cli/init/authorities.js';
 import { freePorts } from '../../cli/launch/ports.js';
 import { type OpenOptions, openCertificates } from '../../services/provisioner/certificates/open.js';
 import { parseCertificates } from '../../services/provisioner/certificates/verify.js';

@@ -2,7 +2,7 @@ import { generateKeyPairSync } from 'node:crypto';
 import { cpSync, existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { expect, test } from 'vitest';
-import { authorityFiles, createAuthorities } from '../../../cli/ca/create.js';
+import { authorityFiles, createAuthorities } from '../../../cli/init/authorities.js';
 import { until } from '../../../cli/launch/until.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { Site, timeoutMs } from './site.js';
