@@ -1,4 +1,4 @@
-// Defines the binding between a name and a node key, and decides what it allows a machine.
+// Defines the binding between a name and a node key, and decides whether a machine may use the name.
 
 import type { Identity } from '../../../shared/model/identity.js';
 import type { KeyFingerprint } from '../../../shared/trust/node-key.js';
@@ -11,7 +11,7 @@ export type NodeKeysMode = (typeof nodeKeysModes)[number];
 
 /** The keyed store keeps it whole, so property names are a stored format. Times are Unix milliseconds. */
 export interface Binding {
-  /** Increases with each change, so that a copy from before a restore can be told from a later one. */
+  /** Increases with each change, so that the newer copy can be identified after a restore. */
   readonly changedAt: number;
   /** Undefined only if the name was retired without one. */
   readonly nodeKey?: KeyFingerprint | undefined;

@@ -32,7 +32,7 @@ export interface NodeDescription {
   readonly features: NodeFeatures;
   /** Verified against the connection's certificate. */
   readonly nodeKey?: KeyFingerprint | undefined;
-  /** What later calls tell the node. Undefined if the site does not use the node's key. */
+  /** The enrolment state that later calls send to the node. Undefined if the site does not use its key. */
   readonly enrolment?: Caller['enrolment'];
   /** True if the name is bound to another key, which this node's may replace. */
   readonly isRebinding?: boolean;

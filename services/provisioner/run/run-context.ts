@@ -80,7 +80,7 @@ export interface Enrolment {
   /** Undefined without TLS, because roles then do not apply. */
   readonly certificateGuard?: CertificateGuard | undefined;
   readonly signing?: SigningSource;
-  /** Signs what `issue_certificate` requests. */
+  /** Signs the certificates that a reply requests with `issue_certificate`. */
   readonly issuer?: Issuer | undefined;
   /** Server token lifetime, unless the helper sets an expiry. */
   readonly serverJwtValidityMs: number;

@@ -32,7 +32,7 @@ export interface Report {
   /** Set if the last configuration was rolled back. */
   readonly activationFailure?: ActivationFailure | undefined;
   readonly nodeKey?: NodeKeyProof | undefined;
-  /** True if a provisioner has said that the name is bound to the node key. */
+  /** True if a provisioner has confirmed that the name is bound to the node key. */
   readonly enrolled?: boolean | undefined;
 }
 

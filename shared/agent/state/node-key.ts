@@ -22,7 +22,7 @@ export interface CaPins {
 /** The site whose provisioner may call the node without a proof. */
 export interface Enrolment extends CaPins {
   readonly site: string;
-  /** False until the provisioner says that the name is bound to the key. */
+  /** False until the provisioner confirms that the name is bound to the key. */
   readonly isBound: boolean;
 }
 
