@@ -43,7 +43,8 @@ export async function forgetCommand(settings: Directories, notify: (line: string
       settings,
     );
     const policy = new WritePolicy(settings);
-    for (const path of journal.created.filter((each) => existsSync(each) && !policy.allows(each)))
+    const installed = [...journal.created, ...(journal.replaced ?? [])];
+    for (const path of installed.filter((each) => existsSync(each) && !policy.allows(each)))
       notify(`Left ${printable(path)}, because it is outside the directories that the agent may write.`);
     for (const path of stateEntries(stateDir)) {
       if (basename(path) !== 'agent.sock') rmSync(path, { recursive: statSync(path).isDirectory() });

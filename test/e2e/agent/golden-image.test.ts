@@ -1,5 +1,14 @@
 import { generateKeyPairSync } from 'node:crypto';
-import { cpSync, existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import {
+  appendFileSync,
+  cpSync,
+  existsSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { join, relative } from 'node:path';
 import { expect, test } from 'vitest';
 import { authorityFiles, createAuthorities } from '../../../cli/init/authorities.js';
@@ -44,11 +53,12 @@ test("neither a forgotten disk nor a renamed clone keeps the original's credenti
       { path: join(etc, 'replaced.key'), content: privateKey },
     ],
   });
+  // `agent reset` removes files only where the agent's settings allow it to write.
+  appendFileSync(join(site.directory, 'agent.yaml'), `\nallowed_paths: [${JSON.stringify(etc)}]\n`);
   const stopped = join(site.root, 'stopped');
   const start = (name: string, env = {}) =>
     site.agent({
       SLIPWAY_IDENTITY: name,
-      SLIPWAY_ALLOWED_PATHS: etc,
       SLIPWAY_HOOKS_DEACTIVATE: `touch '${stopped}'`,
       ...env,
     });
