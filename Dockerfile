@@ -56,6 +56,6 @@ ENTRYPOINT ["node", "dist/services/mock-node/main.js"]
 FROM runtime AS cli
 USER root
 # Mount points for the volumes in docker-compose.yml.
-RUN install -d -o node -g node -m 700 /trust/authority /trust/discovery /trust/provisioner /trust/nodes
+RUN install -d -o node -g node -m 700 /trust/authority /trust/discovery /trust/provisioner /trust/nodes /trust/dashboard
 USER node
 ENTRYPOINT ["slipway"]

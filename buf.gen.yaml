@@ -29,8 +29,11 @@ plugins:
       - slipway.provisioner.v1.ProvisionerService
       - slipway.provisioner.v1.IdentityService
       - slipway.provisioner.v1.FleetService
+      - slipway.provisioner.v1.InspectionService
+      - slipway.provisioner.v1.PlanService
       - slipway.provisioner.v1.ProvisioningEventService
       - slipway.provisioner.v1.WebhookService
+      - slipway.provisioner.v1.RolloutService
       - slipway.discovery.v1.RefusalService
     opt:
       - onlyTypes=true

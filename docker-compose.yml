@@ -1,6 +1,10 @@
-# Runs discovery, the provisioner and five mock nodes:
+# Runs discovery, the provisioner, the dashboard and five mock nodes:
 #
 #   docker compose up --build        (or docker-compose up --build)
+#
+# The dashboard is at http://127.0.0.1:7450/. To print the token for its sign-in page:
+#
+#   docker compose exec dashboard cat /etc/slipway/trust/dashboard.token
 #
 # All gRPC traffic uses TLS. Development certificates, keys and the provisioning token are generated on first start.
 # Each node's name is bound to its node key, and the "identities" service prints the bindings.
@@ -13,7 +17,7 @@
 #   docker compose --profile observability up --build
 #
 # Works with docker-compose 1.29 and with current Compose. Ports are published on 127.0.0.1 only. To change a
-# port, set its variable; 0 selects any free port.
+# port, set its variable; 0 selects any free port, except for the dashboard, whose URL contains its port.
 
 services:
   # Runs on each start and generates any missing credentials.
@@ -33,6 +37,7 @@ services:
       - discovery-trust:/trust/discovery
       - provisioner-trust:/trust/provisioner
       - nodes-trust:/trust/nodes
+      - dashboard-trust:/trust/dashboard
 
   discovery:
     build:
@@ -106,6 +111,35 @@ services:
     restart: unless-stopped
     ulimits: *limits
     sysctls: *network
+
+  # Has its own operator certificate, so events name "dashboard" as the caller.
+  dashboard:
+    image: slipway-cli
+    init: true
+    cap_drop: [ALL]
+    security_opt: ["no-new-privileges:true"]
+    depends_on: *certs
+    command:
+      - ui
+      - --listen=0.0.0.0:7450
+      - --public-url=http://127.0.0.1:${DASHBOARD_PORT:-7450}/
+      - --token-file=/etc/slipway/trust/dashboard.token
+      - --allow-actions
+    environment:
+      SLIPWAY_PROVISIONER: provisioner:7420
+      SLIPWAY_TLS_CA: /etc/slipway/trust/ca.pem
+      SLIPWAY_TLS_CERT: /etc/slipway/trust/dashboard.pem
+      SLIPWAY_TLS_KEY: /etc/slipway/trust/dashboard-key.pem
+    volumes:
+      - dashboard-trust:/etc/slipway/trust:ro
+    ports:
+      - "127.0.0.1:${DASHBOARD_PORT:-7450}:7450"
+    healthcheck:
+      test: [CMD, node, -e, "fetch('http://127.0.0.1:7450/').then(({ ok }) => process.exit(ok ? 0 : 1))"]
+      interval: 10s
+      timeout: 5s
+      start_period: 15s
+    restart: unless-stopped
 
   # Five nodes in one container, each on its own port. Their state is stored in the container, so
   # "up --force-recreate nodes" resets them. Their token is rebindable, so their new node keys replace the old ones.
@@ -196,3 +230,4 @@ volumes:
   discovery-trust:
   provisioner-trust:
   nodes-trust:
+  dashboard-trust:

@@ -11,7 +11,7 @@ const contractTests = [
 
 /** These tests are beside their source, but start too many child processes for `npm test`. */
 const slowUnitTests = [
-  'services/agent/platform/activation.test.ts',
+  'services/agent/platform/{activation,update}.test.ts',
   'services/provisioner/store/local/{open,inspection/inspect}.test.ts',
   'shared/process/{heap,run-process,run-service}.test.ts',
 ];
@@ -42,6 +42,8 @@ function project(
       testTimeout: 180_000,
       hookTimeout: 180_000,
       expect: { poll: { timeout: 60_000 } },
+      // The summary of test/check shows only an assertion's message, which by default reads "[ Array(1) ]".
+      chaiConfig: { truncateThreshold: 1_000 },
       ...options,
     },
   };

@@ -39,6 +39,11 @@ export const commandTable: readonly CommandGroup[] = [
         async () => (await import('./fleet/command.js')).defineFleet,
       ),
       entry(
+        'plan [ID]',
+        'Show what an update would change on each node',
+        async () => (await import('./plan/command.js')).definePlan,
+      ),
+      entry(
         'hosts',
         "List the provisioner's hosts",
         async () => (await import('./hosts/list.js')).defineHosts,
@@ -89,6 +94,11 @@ export const commandTable: readonly CommandGroup[] = [
         async () => (await import('./control/pause.js')).defineResume,
       ),
       entry(
+        'update [ID]',
+        'Send configured nodes their current configuration',
+        async () => (await import('./control/hosts.js')).defineUpdate,
+      ),
+      entry(
         'provision [ID]',
         'Provision nodes now',
         async () => (await import('./control/hosts.js')).defineProvision,
@@ -107,6 +117,11 @@ export const commandTable: readonly CommandGroup[] = [
         'shutdown [ID]',
         "Stop nodes' agents",
         async () => (await import('./control/hosts.js')).defineShutdown,
+      ),
+      entry(
+        'rollout',
+        'List, follow, stop and resume rollouts',
+        async () => (await import('./rollout/manage.js')).defineRollout,
       ),
       entry(
         'release <ID>',
@@ -159,11 +174,7 @@ export const commandTable: readonly CommandGroup[] = [
         'Validate configuration files',
         async () => (await import('./config/commands.js')).defineConfig,
       ),
-      entry(
-        'ca',
-        'Show the CAs that sign certificates for nodes',
-        async () => (await import('./ca/commands.js')).defineCa,
-      ),
+      entry('ca', 'Show, create and replace CAs', async () => (await import('./ca/commands.js')).defineCa),
       entry(
         'certs',
         'Create development certificates',

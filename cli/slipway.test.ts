@@ -19,6 +19,10 @@ describe('the slipway command', () => {
     });
   });
 
+  test('ignores the zero-width spaces in a name that was copied from a chat message', async () => {
+    expect((await slipway(['web-1.\u200bexample.\u200bnet'])).err).toContain("'web-1.example.net'");
+  });
+
   test('prints the version with --version', async () => {
     expect(await slipway(['--version'])).toMatchObject({
       code: 0,

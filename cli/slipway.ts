@@ -21,7 +21,7 @@ export async function runSlipway(args: readonly string[], terminal: Terminal): P
   try {
     if (args[0] === '__complete') await complete(args.slice(1), terminal);
     else {
-      const canonical = withHelpAsFlag(withContextLast(args));
+      const canonical = withHelpAsFlag(withContextLast(args.map(withoutLinkBreaks)));
       await (await slipwayCommand(canonical, terminal)).parseAsync([...canonical], { from: 'user' });
     }
     return exitCodes.done;
@@ -36,6 +36,11 @@ export async function runSlipway(args: readonly string[], terminal: Terminal): P
     if (error instanceof SettingsError || error instanceof ConfigError) return exitCodes.usage;
     return error instanceof CommandError ? error.exitCode : exitCodes.failed;
   }
+}
+
+/** A name that was copied from a Slack webhook's message has a zero-width space after each dot. */
+function withoutLinkBreaks(arg: string): string {
+  return /^[\w.\u200b-]+$/.test(arg) ? arg.replaceAll('.\u200b', '.') : arg;
 }
 
 /** Accepts `--context NAME` before the command too, as kubectl and docker do. */

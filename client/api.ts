@@ -4,7 +4,10 @@ import type { ListRefusalsResponse } from '../shared/gen/readable/slipway/discov
 import type * as events from '../shared/gen/readable/slipway/provisioner/v1/events.js';
 import type * as fleet from '../shared/gen/readable/slipway/provisioner/v1/fleet.js';
 import type * as identity from '../shared/gen/readable/slipway/provisioner/v1/identity.js';
+import type * as inspection from '../shared/gen/readable/slipway/provisioner/v1/inspection.js';
+import type * as plan from '../shared/gen/readable/slipway/provisioner/v1/plan.js';
 import type * as provisioner from '../shared/gen/readable/slipway/provisioner/v1/provisioner.js';
+import type * as rollouts from '../shared/gen/readable/slipway/provisioner/v1/rollouts.js';
 import type * as webhooks from '../shared/gen/readable/slipway/provisioner/v1/webhooks.js';
 import type { Position, PositionStore } from './position.js';
 import type { SlipwayError } from './slipway-error.js';
@@ -36,6 +39,7 @@ type Filter<T> = { readonly [Key in keyof T]?: Readonly<T[Key]> | undefined };
 
 export type EventFilter = Filter<events.EventFilter>;
 export type NodeFilter = Filter<fleet.NodeFilter>;
+export type NodeListOptions = Filter<Pick<fleet.ListNodeRecordsRequest, 'order' | 'descending'>>;
 export type HostFilter = Filter<Pick<provisioner.ListHostsRequest, 'states' | 'identityPrefix'>>;
 export type IdentityFilter = Filter<Pick<identity.ListIdentitiesRequest, 'match' | 'token'>>;
 
@@ -78,6 +82,9 @@ export interface NodeCallOptions {
   readonly address?: string | undefined;
 }
 
+/** The fields and defaults are those of StartRolloutRequest. `wait` is in milliseconds. */
+export type RolloutOptions = Filter<Omit<rollouts.StartRolloutRequest, 'operation' | 'identities'>>;
+
 /**
  * A connection to a site's provisioner. Methods fail with SlipwayError, or with SettingsError if a TLS file or the
  * position file cannot be used. Lists fetch their pages as they are consumed.
@@ -98,8 +105,8 @@ export interface Client {
   }): AsyncGenerator<SlipwayEvent | GapEvent, void, undefined>;
 
   status(): Promise<provisioner.GetStatusResponse>;
-  /** Lists the persistent node records, ordered by identity. */
-  nodes(filter?: NodeFilter): AsyncGenerator<fleet.NodeRecord, void, undefined>;
+  /** Lists the persistent node records, by default in the order of their identities. */
+  nodes(filter?: NodeFilter, options?: NodeListOptions): AsyncGenerator<fleet.NodeRecord, void, undefined>;
   /** Counts the node records by state and by reason. */
   totals(filter?: NodeFilter): Promise<fleet.GetFleetTotalsResponse>;
   /** Lists the hosts that the provisioner is tracking, ordered by identity. */
@@ -108,12 +115,22 @@ export interface Client {
   host(identity: string): Promise<provisioner.GetHostResponse>;
   /** Returns up to 1,000 refusals of the last hour, of one node or of all. */
   refusals(identity?: string): Promise<ListRefusalsResponse>;
+  /** Counts the confirmed nodes that need attention, and names up to 1,000 for each problem. */
+  problems(): Promise<inspection.ListNodeProblemsResponse>;
+  /** Returns the paths, credential terms and facts of the last configuration that a node confirmed. */
+  delivery(identity: string): Promise<inspection.GetDeliveryResponse>;
   /** Lists the bound and the retired names, ordered by identity. */
   identities(filter?: IdentityFilter): AsyncGenerator<identity.Binding, void, undefined>;
   /** Returns up to 1,000 machines that an approval would admit. */
   pending(): Promise<identity.ListPendingMachinesResponse>;
   /** Returns the state and the lag of each webhook. */
   webhooks(): Promise<webhooks.ListWebhooksResponse>;
+  /** Returns the running and the recent rollouts, newest first. */
+  rollouts(): Promise<rollouts.ListRolloutsResponse>;
+  /** Returns a rollout and a page of its entries. To follow it, pass the number of entries received so far. */
+  rollout(id: string, offset?: number): Promise<rollouts.GetRolloutResponse>;
+  /** Returns up to 1,000 of the nodes that a rollout has not reached, from the offset. */
+  untouchedNodes(id: string, offset?: number): Promise<rollouts.ListUntouchedNodesResponse>;
 
   /** Stops admitting hosts and starting runs. This method and the following ones need the operator role. */
   pause(message?: string): Promise<provisioner.PauseResponse>;
@@ -129,6 +146,19 @@ export interface Client {
   restart(identity: string, options?: NodeCallOptions): Promise<fleet.RestartNodeResponse>;
   /** Stops a node's agent. */
   shutdown(identity: string, options?: NodeCallOptions): Promise<fleet.ShutdownNodeResponse>;
+  /** Starts to update an enrolled node in place. The `update` of its record shows the result. */
+  update(identity: string, options?: { readonly force?: boolean }): Promise<fleet.UpdateNodeResponse>;
+  /** Ends an update that still waits for its node. */
+  cancelUpdate(identity: string, runId: string): Promise<fleet.CancelUpdateResponse>;
+  /** Starts to apply an operation to nodes in batches, and returns at once. */
+  startRollout(
+    operation: Exclude<rollouts.RolloutOperation, 'UNSPECIFIED' | 'UNRECOGNIZED'>,
+    identities: readonly string[],
+    options?: RolloutOptions,
+  ): Promise<rollouts.StartRolloutResponse>;
+  stopRollout(id: string): Promise<rollouts.StopRolloutResponse>;
+  /** Continues a stopped rollout with its untouched nodes. */
+  resumeRollout(id: string): Promise<rollouts.ResumeRolloutResponse>;
   /** Stops tracking a host, so that its next sighting admits it again. */
   release(identity: string): Promise<provisioner.ReleaseHostResponse>;
   /** Binds a name to a node key. The fingerprint is needed unless the name is unbound and one machine claims it. */
@@ -144,6 +174,8 @@ export interface Client {
   ): Promise<identity.AllowRebindResponse>;
   /** Lets new nodes enrol again after a restore or a failover. */
   openEnrolment(): Promise<identity.OpenEnrolmentResponse>;
+  /** Predicts what an update would change on each confirmed node, ordered by identity. */
+  plan(filter?: NodeFilter): AsyncGenerator<plan.NodePlan & { revision: string }, void, undefined>;
   /** Dry-runs the helper on a host's last input, or on the given JSON text. */
   testHelper(
     input: { readonly identity: string } | { readonly inputJson: string },

@@ -4,23 +4,33 @@ import { maxTimerMs } from '../shared/async/clock.js';
 import { suggestion } from '../shared/config/nearest.js';
 import type { ListNodeRecordsResponse } from '../shared/gen/readable/slipway/provisioner/v1/fleet.js';
 import type { ListIdentitiesResponse } from '../shared/gen/readable/slipway/provisioner/v1/identity.js';
+import type { PlanNodesResponse } from '../shared/gen/readable/slipway/provisioner/v1/plan.js';
 import type { ListHostsResponse } from '../shared/gen/readable/slipway/provisioner/v1/provisioner.js';
 import { RefusalServiceService } from '../shared/gen/slipway/discovery/v1/refusals.js';
 import { ProvisioningEventServiceService as eventLog } from '../shared/gen/slipway/provisioner/v1/events.js';
 import {
   FleetServiceService as fleet,
   NodeFilter,
+  NodeOrder,
   NodeState,
 } from '../shared/gen/slipway/provisioner/v1/fleet.js';
 import { HostState } from '../shared/gen/slipway/provisioner/v1/host.js';
 import { IdentityServiceService as identities } from '../shared/gen/slipway/provisioner/v1/identity.js';
+import { InspectionServiceService as inspection } from '../shared/gen/slipway/provisioner/v1/inspection.js';
+import { PlanServiceService as plans } from '../shared/gen/slipway/provisioner/v1/plan.js';
 import { ProvisionerServiceService as provisioner } from '../shared/gen/slipway/provisioner/v1/provisioner.js';
+import {
+  RolloutOperation,
+  RolloutServiceService as rollouts,
+  StartRolloutRequest,
+} from '../shared/gen/slipway/provisioner/v1/rollouts.js';
 import { WebhookServiceService as webhooks } from '../shared/gen/slipway/provisioner/v1/webhooks.js';
 import { describeCallFailure } from '../shared/grpc/client/describe-failure.js';
 import { RpcError, statusName } from '../shared/grpc/errors.js';
 import { toDuration } from '../shared/grpc/time.js';
 import type { Client, ConnectOptions } from './api.js';
 import { readableItem, subscribe, wireEventFilter } from './events.js';
+import { ignoredFilter, ignoredOrder } from './ignored-filter.js';
 import { pageSize, pagesOf } from './pages.js';
 import { readableResponse, wireFilter } from './readable.js';
 import { resolveSettings } from './settings.js';
@@ -45,7 +55,9 @@ const optionNames = {
   ],
   events: ['filter', 'position', 'start', 'signal', 'onDisconnect', 'onReconnect'],
   listEvents: ['filter', 'newestFirst'],
+  nodes: ['order', 'descending'],
   allowRebind: ['forMs'],
+  startRollout: ['batchSize', 'maxFailures', 'wait', 'force', 'revision'],
 } as const;
 
 /**
@@ -85,6 +97,15 @@ export function connect(options: ConnectOptions = {}): Client {
   const call = async <Readable, Req>(method: Method<Req, object>, request: NoInfer<Req>, timeoutMs = quick) =>
     readableResponse<Readable>(method.path, await wireCall(method, request, timeoutMs));
   const nodeFilter = (filter: object = {}) => wireFilter(filter, NodeFilter.create(), { states: NodeState });
+  const filtered = async <Readable extends Pick<ListNodeRecordsResponse, 'expiryFiltered'>>(
+    filter: NodeFilter,
+    pending: Promise<Readable>,
+  ) => {
+    const response = await pending;
+    const problem = ignoredFilter(filter, response);
+    if (problem !== undefined) throw new SlipwayError('UNIMPLEMENTED', problem);
+    return response;
+  };
 
   return {
     async *events(given = {}) {
@@ -124,12 +145,28 @@ export function connect(options: ConnectOptions = {}): Client {
         yield* request.newestFirst ? items.reverse() : items;
       }
     },
-    async *nodes(filter) {
-      const request = { pageSize, filter: nodeFilter(filter) };
+    async *nodes(filter, given = {}) {
+      checkOptions('nodes', given);
+      const { order = 'UNSPECIFIED', descending = false } = given;
+      const orders = Object.keys(NodeOrder).filter((name) => name !== 'UNRECOGNIZED');
+      if (!orders.includes(order)) throw new SettingsError(`order must be one of ${orders.join(', ')}`);
+      if (typeof descending !== 'boolean') throw new SettingsError('descending must be true or false');
+      const request = { pageSize, filter: nodeFilter(filter), order: NodeOrder[order], descending };
       const pages = pagesOf<ListNodeRecordsResponse>((pageToken) =>
-        call(fleet.listNodeRecords, { ...request, pageToken }),
+        filtered(request.filter, call(fleet.listNodeRecords, { ...request, pageToken })),
       );
-      for await (const { records } of pages) yield* records;
+      for await (const page of pages) {
+        const problem = ignoredOrder(request, page);
+        if (problem !== undefined) throw new SlipwayError('UNIMPLEMENTED', problem);
+        yield* page.records;
+      }
+    },
+    async *plan(filter) {
+      const request = { pageSize, filter: nodeFilter(filter) };
+      const pages = pagesOf<PlanNodesResponse>((pageToken) =>
+        call(plans.planNodes, { ...request, pageToken }, slow),
+      );
+      for await (const { nodes, revision } of pages) yield* nodes.map((node) => ({ ...node, revision }));
     },
     async *hosts(filter = {}) {
       const request = {
@@ -148,6 +185,8 @@ export function connect(options: ConnectOptions = {}): Client {
       );
       for await (const { bindings } of pages) yield* bindings;
     },
+    problems: () => call(inspection.listNodeProblems, { limit: pageSize }),
+    delivery: (identity) => call(inspection.getDelivery, { identity }),
     pending: () => call(identities.listPendingMachines, {}),
     approve: (identity, nodeKey = '') =>
       call(identities.approveIdentity, { identity, nodeKey, unverified: false }),
@@ -165,7 +204,10 @@ export function connect(options: ConnectOptions = {}): Client {
     },
     openEnrolment: () => call(identities.openEnrolment, {}),
     status: () => call(provisioner.getStatus, {}),
-    totals: async (filter) => call(fleet.getFleetTotals, { filter: nodeFilter(filter) }),
+    async totals(given) {
+      const filter = nodeFilter(given);
+      return await filtered(filter, call(fleet.getFleetTotals, { filter }));
+    },
     host: (identity) => call(provisioner.getHost, { identity }),
     refusals: (identity = '') => call(RefusalServiceService.listRefusals, { identity, limit: pageSize }),
     pause: (message = '') => call(provisioner.pause, { message }),
@@ -176,6 +218,25 @@ export function connect(options: ConnectOptions = {}): Client {
       call(provisioner.reprovisionHost, { identity, address }, slow),
     restart: (identity, { address = '' } = {}) => call(fleet.restartNode, { identity, address }, slow),
     shutdown: (identity, { address = '' } = {}) => call(fleet.shutdownNode, { identity, address }, slow),
+    update: (identity, { force = false } = {}) =>
+      call(fleet.updateNode, { identity, force, revision: '', wait: undefined }, slow),
+    cancelUpdate: (identity, runId) => call(fleet.cancelUpdate, { identity, runId }, slow),
+    async startRollout(operation, given, { wait, ...options } = {}) {
+      checkOptions('startRollout', options);
+      if (!Array.isArray(given)) throw new SettingsError('startRollout takes a list of identities');
+      const request = { ...options, operation: RolloutOperation[operation], identities: given };
+      const duration = wait === undefined ? undefined : toDuration(wait);
+      return await call(
+        rollouts.startRollout,
+        { ...StartRolloutRequest.create(request as object), wait: duration },
+        slow,
+      );
+    },
+    rollouts: () => call(rollouts.listRollouts, {}),
+    rollout: (id, offset = 0) => call(rollouts.getRollout, { id, offset }),
+    untouchedNodes: (id, offset = 0) => call(rollouts.listUntouchedNodes, { id, offset }),
+    stopRollout: (id) => call(rollouts.stopRollout, { id }),
+    resumeRollout: (id) => call(rollouts.resumeRollout, { id }),
     release: (identity) => call(provisioner.releaseHost, { identity }, slow),
     testHelper(given) {
       const input =

@@ -9,7 +9,10 @@ export type {
 export type * from '../shared/gen/readable/slipway/provisioner/v1/fleet.js';
 export type * from '../shared/gen/readable/slipway/provisioner/v1/host.js';
 export type * from '../shared/gen/readable/slipway/provisioner/v1/identity.js';
+export type * from '../shared/gen/readable/slipway/provisioner/v1/inspection.js';
+export type * from '../shared/gen/readable/slipway/provisioner/v1/plan.js';
 export type * from '../shared/gen/readable/slipway/provisioner/v1/provisioner.js';
+export type * from '../shared/gen/readable/slipway/provisioner/v1/rollouts.js';
 export type * from '../shared/gen/readable/slipway/provisioner/v1/webhooks.js';
 export type {
   Client,
@@ -22,6 +25,8 @@ export type {
   IdentityFilter,
   NodeCallOptions,
   NodeFilter,
+  NodeListOptions,
+  RolloutOptions,
   SlipwayEvent,
 } from './api.js';
 export { connect } from './connect.js';

@@ -80,7 +80,9 @@ export function wireFilter<T extends object>(
     if (!Object.hasOwn(empty, key))
       throw invalid(`unknown field ${key}${suggestion(key, Object.keys(empty))}`);
     if (value === undefined) continue;
-    if (kindOf(value) !== kindOf(wire[key])) throw invalid(`${key} must be of type ${kindOf(wire[key])}`);
+    // Only a timestamp has no default value.
+    const expected = wire[key] === undefined ? 'Date' : kindOf(wire[key]);
+    if (kindOf(value) !== expected) throw invalid(`${key} must be of type ${expected}`);
     const values = enums[key];
     wire[key] =
       values === undefined ? value : value.map((name: unknown) => enumValue(key, String(name), values));
@@ -89,6 +91,7 @@ export function wireFilter<T extends object>(
 }
 
 function kindOf(value: unknown): string {
+  if (value instanceof Date) return Number.isNaN(value.getTime()) ? 'invalid Date' : 'Date';
   return Array.isArray(value) ? 'array' : value === null ? 'null' : typeof value;
 }
 

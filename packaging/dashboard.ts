@@ -1,4 +1,4 @@
-// Bundles the dashboard's page into dist/cli/ui/assets, as part of `npm run build`.
+// Bundles the dashboard's pages into dist/cli/ui/assets, as part of `npm run build`.
 
 import { readFileSync } from 'node:fs';
 import { build } from 'esbuild';
@@ -15,13 +15,16 @@ await build({
     { in: `${source}/main.tsx`, out: 'app' },
     { in: `${source}/styles/app.css`, out: 'app' },
     { in: `${source}/index.html`, out: 'index' },
+    { in: `${source}/sign-in/main.tsx`, out: 'sign-in' },
+    { in: `${source}/sign-in/sign-in.css`, out: 'sign-in' },
+    { in: `${source}/sign-in/index.html`, out: 'sign-in' },
     { in: `${source}/icon.svg`, out: 'icon' },
   ],
   outdir: 'dist/cli/ui/assets',
   loader: { '.html': 'copy', '.svg': 'copy' },
   bundle: true,
   minify: true,
-  format: 'esm',
+  format: 'iife',
   target: 'es2022',
   footer: { js: notices.join('\n') },
   logLevel: 'warning',

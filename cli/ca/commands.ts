@@ -1,19 +1,23 @@
-// The `slipway ca show` command, which prints what clients need to trust the nodes' certificates.
+// The `slipway ca` commands, which show, create and replace a site's CAs.
 
+import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Command, Option } from 'commander';
 import { parseSshAuthority, sshPublicKeyOf } from '../../services/provisioner/certificates/ssh-authority.js';
 import { VaultSigner } from '../../services/provisioner/certificates/vault-signer.js';
-import { parseCertificates } from '../../services/provisioner/certificates/verify.js';
 import { loadCertificateSettings } from '../../services/provisioner/config.js';
 import type { CertificateSettings } from '../../services/provisioner/model/certificate-settings.js';
 import { messageOf } from '../../shared/errors.js';
 import { maxFileBytes, readTextFile } from '../../shared/files/text-file.js';
-import { isSelfSigned } from '../../shared/tls/certificate-chain.js';
+import { isSelfSigned, parseCertificates } from '../../shared/tls/certificate-chain.js';
+import { createSiteAuthority } from '../certs/development.js';
 import { CommandError } from '../command-error.js';
+import { createAuthorities } from '../init/authorities.js';
 import { sitePaths, systemDirectory } from '../init/layout.js';
 import type { Terminal } from '../terminal.js';
 import { findSite, type SiteChoice } from '../user-data/site.js';
+import { defineStatus } from './status.js';
+import { defineTrust } from './trust.js';
 
 interface Options extends SiteChoice {
   readonly ssh?: true;
@@ -47,6 +51,18 @@ export function defineCa(ca: Command, terminal: Terminal): void {
       });
       terminal.out(text);
     });
+  ca.command('create')
+    .description("Create a site CA, a node CA and an SSH host CA, with which to replace a site's")
+    .argument('<DIR>', 'a new or empty directory')
+    .action(async (directory: string) => {
+      if (existsSync(directory) && readdirSync(directory).length > 0)
+        throw new CommandError(`${directory} is not empty; choose a new directory`);
+      await createAuthorities(directory, terminal.now());
+      await createSiteAuthority({ directory, now: terminal.now() });
+      for (const name of readdirSync(directory).sort()) terminal.out(`Created ${join(directory, name)}\n`);
+    });
+  defineTrust(ca, terminal);
+  defineStatus(ca, terminal);
 }
 
 /** Returns undefined if the environment has the settings or names their file, as in a container. */

@@ -45,6 +45,18 @@ describe('slipway certs dev', () => {
     }
   });
 
+  test('adds named operator certificates to a site, but never in place of another file', async () => {
+    const folder = await createCertificates();
+    const before = contents(folder);
+    for (const name of ['ca', 'viewer', 'Viewer', 'operator-key', '../outside', ''])
+      expect((await slipway(['certs', 'dev', folder, '--force', '--operator', name])).code, name).toBe(2);
+    expect((await slipway(['certs', 'dev', folder, '--operator', 'dashboard'])).code).toBe(0);
+    expect(contents(folder)).toMatchObject(before);
+    const added = certificate(folder, 'dashboard');
+    expect([added.subject, added.subjectAltName]).toEqual(['CN=dashboard', 'URI:slipway:role:operator']);
+    expect(added.verify(certificate(folder, 'ca').publicKey)).toBe(true);
+  });
+
   test('puts the right role, hosts and key usages in each certificate', async () => {
     const folder = await createCertificates(
       '--host',

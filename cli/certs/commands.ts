@@ -2,7 +2,7 @@
 
 import { type Command, InvalidArgumentError } from 'commander';
 import type { Terminal } from '../terminal.js';
-import { makeDevelopmentCertificates } from './development.js';
+import { certificateFiles, makeDevelopmentCertificates } from './development.js';
 import { parseHost } from './hosts.js';
 import { report } from './report.js';
 
@@ -23,6 +23,11 @@ export function defineCerts(certs: Command, terminal: Terminal): void {
       'additional host name or IP address of the services (repeatable)',
       (name: string, before: readonly string[] = []) => [...before, validateHost(name)],
     )
+    .option(
+      '--operator <NAME>',
+      'additional operator certificate, such as one for the dashboard (repeatable)',
+      (name: string, before: readonly string[] = []) => [...before, validateOperator(name)],
+    )
     .option('--force', 'renew the certificates, keeping the existing CA')
     .addHelpText('after', notes)
     .action(async (directory: string, options: DevOptions) => {
@@ -30,6 +35,7 @@ export function defineCerts(certs: Command, terminal: Terminal): void {
         directory,
         days: options.days,
         hosts: options.host ?? [],
+        operators: options.operator ?? [],
         force: options.force === true,
         now: terminal.now(),
       });
@@ -40,6 +46,7 @@ export function defineCerts(certs: Command, terminal: Terminal): void {
 interface DevOptions {
   readonly days: number;
   readonly host?: readonly string[];
+  readonly operator?: readonly string[];
   readonly force?: true;
 }
 
@@ -49,7 +56,9 @@ in DIR or does not cover every --host, the command fails without changes.
 
 --force renews all certificates and keys, which services reload without a restart. It never replaces the CA,
 because provisioning tokens pin it. To create a new CA, remove ca.pem and ca-key.pem and use --force.
+If ca.pem has several certificates, the one that matches ca-key.pem issues.
 A renewed certificate keeps its host names. To drop one, remove the certificate first.
+An additional operator certificate is renewed only if --operator names it again.
 
 Anyone with ca-key.pem can issue a certificate for any role. Use these certificates for development and tests,
 and your own CA in production.
@@ -60,6 +69,17 @@ function parseDays(text: string): number {
   if (days < 1 || days > maxDays)
     throw new InvalidArgumentError(`Expected a whole number of days from 1 to ${maxDays}.`);
   return days;
+}
+
+function validateOperator(name: string): string {
+  // A name that ends in -key would be another certificate's key file.
+  if (!/^[a-z0-9][a-z0-9._-]{0,63}$/.test(name) || name.endsWith('-key'))
+    throw new InvalidArgumentError(
+      'Expected up to 64 lower-case letters, digits and . _ -, not ending in -key.',
+    );
+  if (certificateFiles('.').includes(`${name}.pem`))
+    throw new InvalidArgumentError('One of the standard certificates has that name.');
+  return name;
 }
 
 function validateHost(name: string): string {

@@ -18,6 +18,8 @@ export interface DevelopmentOptions {
   readonly days: number;
   /** Host names and IP addresses of the services, in addition to localhost and their certificates' current names. */
   readonly hosts: readonly string[];
+  /** Names of additional certificates with the operator role. */
+  readonly operators?: readonly string[];
   /** Renews existing certificates. The CA is always kept. */
   readonly force: boolean;
   readonly now: Date;
@@ -49,7 +51,12 @@ const members = [
   { name: 'viewer', isService: false },
 ] as const;
 
-type Member = (typeof members)[number];
+interface Member {
+  readonly name: string;
+  readonly isService: boolean;
+  /** Defaults to the name. */
+  readonly role?: string;
+}
 
 /** Returns the paths of all certificates and keys that {@link makeDevelopmentCertificates} writes. */
 export function certificateFiles(directory: string): string[] {
@@ -63,8 +70,13 @@ export async function makeDevelopmentCertificates(
 ): Promise<DevelopmentCertificates> {
   const { directory, force } = options;
   const authority = await inspectAuthority(directory, options.now);
+  const operators = [...new Set(options.operators)].map((name) => ({
+    name,
+    isService: false,
+    role: 'operator',
+  }));
   const inspected = await Promise.all(
-    members.map(async (member) => ({
+    [...members, ...operators].map(async (member) => ({
       member,
       names: await namesOf(directory, member.name),
       existing: await inspectCertificate(directory, member.name, {
@@ -85,7 +97,8 @@ export async function makeDevelopmentCertificates(
   if (problems.length > 0) throw new CommandError(problems.join('\nslipway: '));
 
   await mkdir(directory, { recursive: true });
-  const issuer = authority.certificatePem === undefined ? await newAuthority(options) : authority.issuer;
+  const issuer =
+    authority.certificatePem === undefined ? await createSiteAuthority(options) : authority.issuer;
   const results: DevelopmentFile[] = [];
   for (const { member, names, existing } of inspected) {
     if (existing.kind === 'VALID' && !force) {
@@ -106,7 +119,11 @@ export async function makeDevelopmentCertificates(
   return { directory, authority: { name: 'ca', state, certificatePem }, members: results };
 }
 
-async function newAuthority({ directory, now }: DevelopmentOptions): Promise<IssuedCertificate> {
+/** Writes ca.pem and ca-key.pem. @throws CommandError if either exists */
+export async function createSiteAuthority({
+  directory,
+  now,
+}: Pick<DevelopmentOptions, 'directory' | 'now'>): Promise<IssuedCertificate> {
   const issued = await issueCertificate({
     // A unique name keeps clients that look up issuers by name from confusing two development CAs.
     commonName: `Slipway development CA ${randomBytes(4).toString('hex')}`,
@@ -118,11 +135,11 @@ async function newAuthority({ directory, now }: DevelopmentOptions): Promise<Iss
 }
 
 function certificateRequest(
-  { name, isService }: Member,
+  { name, isService, role = name }: Member,
   issuer: IssuedCertificate,
   { hosts, days, now }: DevelopmentOptions,
 ): NewCertificate {
-  const wanted = { commonName: name, ...validity(now, days, issuer), uris: [`slipway:role:${name}`] };
+  const wanted = { commonName: name, ...validity(now, days, issuer), uris: [`slipway:role:${role}`] };
   if (!isService) return { ...wanted, usages: ['clientAuth'] };
   const all = ['localhost', name, '127.0.0.1', '::1', ...hosts].map(parseHost);
   const ofKind = (kind: 'DNS' | 'IP') => [

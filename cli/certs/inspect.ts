@@ -3,6 +3,7 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { join } from 'node:path';
 import { maxFileBytes, readTextFileAsync } from '../../shared/files/text-file.js';
+import { pemCertificates } from '../../shared/tls/certificate-chain.js';
 import type { IssuedCertificate } from '../../shared/trust/issue-certificate.js';
 import { parseHost } from './hosts.js';
 
@@ -30,7 +31,12 @@ export interface ExpectedCertificate {
 /** Validates `ca.pem` and `ca-key.pem`. Throws the system error if a file exists but cannot be read. */
 export async function inspectAuthority(directory: string, now: Date): Promise<ExistingAuthority> {
   const paths = pathsOf(directory, 'ca');
-  const [certificatePem, keyPem] = await readPair(directory, 'ca');
+  const [bundle, keyPem] = await readPair(directory, 'ca');
+  // While the CA is being replaced, the file has two certificates, and the key selects the one that issues.
+  const certificatePem =
+    pemCertificates(bundle ?? '')
+      .find((pem) => matchesKey(parseCertificate(pem), keyPem ?? ''))
+      ?.concat('\n') ?? bundle;
   if (certificatePem === undefined && keyPem === undefined) {
     return { certificatePem, issuer: undefined, problem: undefined };
   }
@@ -124,9 +130,9 @@ function parseCertificate(pem: string): X509Certificate | undefined {
   }
 }
 
-function matchesKey(certificate: X509Certificate, keyPem: string): boolean {
+function matchesKey(certificate: X509Certificate | undefined, keyPem: string): boolean {
   try {
-    return certificate.checkPrivateKey(createPrivateKey(keyPem));
+    return certificate?.checkPrivateKey(createPrivateKey(keyPem)) === true;
   } catch {
     return false;
   }

@@ -18,7 +18,9 @@ function exposed(settings: object, mode: number, env: NodeJS.ProcessEnv = {}): s
   return warnings.flatMap((warning) => /^(.*?): .* is readable by every user/.exec(warning)?.[1] ?? []);
 }
 
-const webhook = (url: string) => ({ webhooks: [{ name: 'cmdb', url, secret_file: 'secret' }] });
+const webhook = (url: string, headers = {}) => ({
+  webhooks: [{ name: 'cmdb', url, secret_file: 'secret', headers }],
+});
 const cluster = (url: string) => ({ cluster: { url } });
 
 test.each([
@@ -26,6 +28,7 @@ test.each([
   ['token', { token: ['s3cret', 'old-s3cret'] }],
   ['broker_provisioning_password', { broker_provisioning_password: 's3cret' }],
   ['webhooks.url', webhook('https://chat.example.net/s3cret')],
+  ['webhooks.headers.X-Api-Key', webhook('https://cmdb.example.net/', { 'X-Api-Key': 's3cret' })],
   ['cluster.url', cluster('postgres://slipway:s3cret@db/slipway')],
   ['cluster.url', cluster('postgres://db/slipway?password=s3cret')],
   ['proxy', { proxy: 'http://node:s3cret@proxy:3128' }],
@@ -36,6 +39,7 @@ test.each([
 
 test.each([
   webhook('https://cmdb.example.net/'),
+  webhook('https://cmdb.example.net/', { 'X-Team': 'infra', Authorization: { file: 'token' } }),
   cluster('postgres://slipway@db:5432/slipway'),
   { proxy: 'http://proxy:3128' },
 ])('does not warn about a plain address, or a secret in the environment: %j', (settings) => {

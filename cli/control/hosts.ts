@@ -1,4 +1,4 @@
-// The `slipway provision`, `reprovision`, `restart`, `shutdown` and `release` commands.
+// The `slipway provision`, `reprovision`, `restart`, `shutdown`, `update` and `release` commands.
 
 import type { Command } from 'commander';
 import { RestartNodeResponse, ShutdownNodeResponse } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
@@ -13,7 +13,7 @@ import { withFleet, withProvisioner } from '../connection/connect.js';
 import { addConnectionOptions, type ConnectionOptions } from '../connection/options.js';
 import { printJson } from '../json/print.js';
 import { addRolloutOptions, hasRolloutFlags, type RolloutFlags, runRollout } from '../rollout/command.js';
-import type { OperationName } from '../rollout/operations.js';
+import type { OperationName } from '../rollout/names.js';
 import { warnAboutObstacle } from '../status/obstacle.js';
 import type { Terminal } from '../terminal.js';
 import { provisionLine, releaseLine, reprovisionLine, stopLine } from './lines.js';
@@ -93,6 +93,28 @@ export function defineShutdown(command: Command, terminal: Terminal, args: reado
   });
 }
 
+export function defineUpdate(command: Command, terminal: Terminal, args: readonly string[]): void {
+  command
+    .option('--force', 'send the configuration and new credentials even if nothing has changed')
+    .option('--json', 'print JSON')
+    .addHelpText(
+      'after',
+      '\nWith an ID, waits for the result. With filters or --all, leaves out the nodes that would\n' +
+        'not change, asks for confirmation, updates a single node, and then works in batches.',
+    );
+  addConnectionOptions(addRolloutOptions(command), 'provisioner', timeout).action(
+    (identity: string | undefined, flags: RolloutFlags) => {
+      rejectPattern(identity);
+      return runRollout({ name: 'update', identity, flags, args }, terminal);
+    },
+  );
+}
+
+function rejectPattern(identity = ''): void {
+  if (/[*?]/.test(identity))
+    throw new UsageError('an ID cannot contain * or ?; to select nodes by a pattern, use --match');
+}
+
 /** Defines a command that sends one request for an ID, and is a rolling operation otherwise. */
 function defineOperation(
   name: OperationName,
@@ -110,9 +132,7 @@ function defineOperation(
     );
   addConnectionOptions(addRolloutOptions(command), 'provisioner', timeout).action(
     (identity: string | undefined, flags: RolloutFlags) => {
-      if (/[*?]/.test(identity ?? '')) {
-        throw new UsageError('an ID cannot contain * or ?; to select nodes by a pattern, use --match');
-      }
+      rejectPattern(identity);
       return identity === undefined || hasRolloutFlags(flags)
         ? runRollout({ name, identity, flags, args }, terminal)
         : single(identity, flags);

@@ -7,7 +7,9 @@ import { quoteWord } from '../launch/quote.js';
 import { ServiceEndedError } from '../launch/service-process.js';
 import { Stack } from '../launch/stack.js';
 import { ProgressDisplay, type Screen } from './display.js';
-import type { DemoOptions } from './options.js';
+import { prepareMixedFleet } from './mixed-fleet.js';
+import { type DemoOptions, hasTour } from './options.js';
+import { writeProfiles } from './profiles.js';
 import { initialProgress, ProgressTracker, readProgress } from './progress.js';
 import type { DemoResult } from './summary.js';
 
@@ -16,10 +18,11 @@ const stallTimeoutMs = 60_000;
 const pollIntervalMs = 200;
 
 /** Returns a configured stack in `directory` that has not been started yet. */
-export function prepareDemo({ nodes, helper, insecure, ui }: DemoOptions, directory: string): Promise<Stack> {
+export async function prepareDemo(options: DemoOptions, directory: string): Promise<Stack> {
+  const { nodes, helper, insecure, ui } = options;
   // Short enough to retry failed nodes soon, and long enough that a large fleet's sightings do not starve its runs.
   const interval = `${Math.max(5, Math.ceil(nodes / 100))}s`;
-  return Stack.prepare({
+  return await Stack.prepare({
     directory,
     nodes,
     tls: insecure ? 'insecure' : 'required',
@@ -27,17 +30,13 @@ export function prepareDemo({ nodes, helper, insecure, ui }: DemoOptions, direct
     helper: helper ?? `sh ${quoteWord(`${projectRoot()}/examples/helpers/minimal.sh`)}`,
     discovery: { interval, max_reports_per_second: Math.max(500, nodes) },
     // Effectively disables the circuit breaker, so that a failing helper is reported instead of stalling the demo.
-    provisioner: { interval, helper_breaker: 1_000_000 },
-    ...(ui && { swarm: mixedFleetFlags(nodes) }),
+    provisioner: {
+      interval,
+      helper_breaker: 1_000_000,
+      ...(hasTour(options) && (await writeProfiles(directory))),
+    },
+    ...(ui && { swarm: await prepareMixedFleet(directory, nodes) }),
   });
-}
-
-/** Makes some nodes unhealthy, and spreads the boots over up to a minute so that there is something to watch. */
-function mixedFleetFlags(nodes: number): string[] {
-  return [
-    ...['--personas', 'healthy=80,slow=13,flapping=2,dead=3,lying=1.5,cloned=0.5'],
-    ...['--start-within', `${Math.min(60, Math.ceil(nodes / 5))}s`],
-  ];
 }
 
 /**

@@ -24,6 +24,11 @@ export interface DemoUi {
   readonly open: boolean;
 }
 
+/** Returns true if the demo shows approvals and a rollout. They need node keys, and profiles would replace a helper. */
+export function hasTour({ ui, insecure, helper }: DemoOptions): boolean {
+  return ui !== undefined && !insecure && helper === undefined;
+}
+
 /** The command line is invalid. */
 export class UsageError extends Error {
   override readonly name = 'UsageError';
@@ -40,7 +45,8 @@ with 0 if every node was confirmed, and with 1 otherwise.
   --helper COMMAND    helper to run, such as "python3 /path/to/helper.py" (default: the minimal example)
   --keep              keep the services running at the end, until Ctrl-C
   --insecure          disable TLS, tokens and keys
-  --ui                show the dashboard while nodes arrive, some of them unhealthy; exit with 0 at Ctrl-C
+  --ui                show the dashboard while nodes arrive, some of them unhealthy; exit with 0 at Ctrl-C.
+                      Without --helper and --insecure, it also shows approvals, profiles and a rollout
   --port N            the dashboard's port (default: a free one)
   --no-open           do not open a browser
   --help              show this help

@@ -26,7 +26,7 @@ export async function runDemo(args: readonly string[]): Promise<0 | 1 | 2> {
       `starting discovery, the provisioner and ${options.nodes} nodes; logs and state are in ${directory}`,
     );
     if (options.ui !== undefined) {
-      await (await import('./dashboard.js')).showDashboard(stack, options.ui, stop);
+      await (await import('./dashboard.js')).showDashboard(stack, { ...options, ui: options.ui }, stop);
       succeeded = true;
     } else {
       await stack.start('discovery', { signal: stop });

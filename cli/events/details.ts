@@ -11,7 +11,7 @@ import {
   type RunFinished,
   type StepFailed,
 } from '../../shared/gen/slipway/provisioner/v1/events.js';
-import { HostState, Outcome, Step } from '../../shared/gen/slipway/provisioner/v1/host.js';
+import { HostState, Outcome, Step, UpdateState } from '../../shared/gen/slipway/provisioner/v1/host.js';
 import { activationReason } from '../../shared/model/activation-failure.js';
 import { printable } from '../../shared/telemetry/printable.js';
 import { outcomeName } from '../describe/outcomes.js';
@@ -90,6 +90,22 @@ export function describeEvent({ details }: Event, view: View): string {
     }
     case 'enrolmentOpened':
       return `by ${printable(details.value.by)}`;
+    case 'updateStarted': {
+      const { renewal, force, by } = details.value;
+      return renewal ? 'renewal' : `update${force ? ' --force' : ''} by ${printable(by)}`;
+    }
+    case 'updateFinished': {
+      const { renewal, state, reason, message } = details.value;
+      const result =
+        reason === '' ? enumName(UpdateState, state).toLowerCase() : `failed: ${printable(reason)}`;
+      return `${runKind(renewal)} ${result}${colon(message)}`;
+    }
+    case 'updateConfirmed':
+      return `${runKind(details.value.renewal)} confirmed`;
+    case 'updateFailed': {
+      const { renewal, reason, message } = details.value;
+      return `${runKind(renewal)} failed: ${printable(reason)}${colon(message)}`;
+    }
     case 'paused':
     case 'resumed': {
       const { by, message } = details.value;
@@ -108,6 +124,10 @@ export function describeEvent({ details }: Event, view: View): string {
     case 'breakerClosed':
       return `the helper recovered after ${formatWireDuration(details.value.after)}`;
   }
+}
+
+function runKind(isRenewal: boolean): string {
+  return isRenewal ? 'renewal' : 'update';
 }
 
 function commanded({ action, by, force, unsettled }: OperatorCommand): string {

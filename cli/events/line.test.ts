@@ -9,7 +9,7 @@ import {
   QueueCause,
   ReleaseCause,
 } from '../../shared/gen/slipway/provisioner/v1/events.js';
-import { HostState, Outcome, Step } from '../../shared/gen/slipway/provisioner/v1/host.js';
+import { HostState, Outcome, Step, UpdateState } from '../../shared/gen/slipway/provisioner/v1/host.js';
 import { toDuration } from '../../shared/grpc/time.js';
 import { fromNoon, plainView } from '../../test/support/views.js';
 import { enumNames } from '../text/enum-name.js';
@@ -148,6 +148,21 @@ const events: readonly (readonly [keyof typeof EventType, Details, string])[] = 
     'approved by eve: SHA256:b, was SHA256:a',
   ],
   ['ENROLMENT_OPENED', { $case: 'enrolmentOpened', value: { by: 'eve' } }, 'by eve'],
+  ['UPDATE_STARTED', { $case: 'updateStarted', value: { by: 'eve', force: true } }, 'update --force by eve'],
+  [
+    'UPDATE_FINISHED',
+    {
+      $case: 'updateFinished',
+      value: { state: UpdateState.FAILED, reason: 'HELPER_EXIT', message: 'code 3' },
+    },
+    'update failed: HELPER_EXIT: code 3',
+  ],
+  ['UPDATE_CONFIRMED', { $case: 'updateConfirmed', value: { renewal: true } }, 'renewal confirmed'],
+  [
+    'UPDATE_FAILED',
+    { $case: 'updateFailed', value: { reason: 'ACTIVATION_FAILED', message: 'bad\u001b' } },
+    'update failed: ACTIVATION_FAILED: bad\\u{1b}',
+  ],
 ];
 
 describe('an event line', () => {

@@ -58,11 +58,13 @@ export function eventStyle({ type, details }: Event): Style | undefined {
   switch (type) {
     case EventType.NODE_CONFIRMED:
     case EventType.NODE_RECONFIRMED:
+    case EventType.UPDATE_CONFIRMED:
     case EventType.BREAKER_CLOSED:
       return 'good';
     case EventType.HOST_DROPPED:
     case EventType.CONFIRMATION_MISSED:
     case EventType.ACTIVATION_FAILED:
+    case EventType.UPDATE_FAILED:
     case EventType.PROVISION_LOOP:
     case EventType.NODE_CONFLICT:
     case EventType.BREAKER_OPENED:
@@ -75,6 +77,8 @@ export function eventStyle({ type, details }: Event): Style | undefined {
     case EventType.PAUSED:
     case EventType.RESUMED:
       return 'busy';
+    case EventType.UPDATE_FINISHED:
+      return details?.$case === 'updateFinished' && details.value.reason !== '' ? 'bad' : undefined;
     case EventType.RUN_FINISHED: {
       const outcome = details?.$case === 'runFinished' ? details.value.outcome : Outcome.UNSPECIFIED;
       return outcome === Outcome.FAILED || outcome === Outcome.UPGRADE_FAILED ? 'bad' : undefined;

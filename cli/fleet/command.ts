@@ -1,8 +1,12 @@
 // The `slipway fleet` command.
 
 import { setTimeout } from 'node:timers/promises';
-import type { Command } from 'commander';
-import { GetFleetTotalsResponse, NodeRecord } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
+import { type Command, Option } from 'commander';
+import {
+  GetFleetTotalsResponse,
+  NodeOrder,
+  NodeRecord,
+} from '../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { printable, printableJson } from '../../shared/telemetry/printable.js';
 import { CommandError, exitCodes } from '../command-error.js';
 import { withFleet } from '../connection/connect.js';
@@ -12,14 +16,30 @@ import type { Terminal } from '../terminal.js';
 import { wholeNumberParser } from '../text/option-parsers.js';
 import { formatClock } from '../text/time.js';
 import { viewOf } from '../text/view.js';
+import { csvHeader, csvRows } from './csv.js';
 import { addFilterOptions, type FilterOptions, filterOf, hasFilter } from './filter.js';
 import { RecordTable, totalsLine, totalsLines } from './lines.js';
-import { allRecords, type FleetConnection, recordPages } from './records.js';
+import { allRecords, type FleetConnection, fleetTotals, recordPages, type Sorting } from './records.js';
+
+/** The orders, by the titles of the table's columns. */
+const orders = {
+  identity: NodeOrder.UNSPECIFIED,
+  state: NodeOrder.STATE,
+  since: NodeOrder.STATE_SINCE,
+  reason: NodeOrder.REASON,
+  expires: NodeOrder.EXPIRY,
+  profile: NodeOrder.PROFILE,
+  address: NodeOrder.ADDRESS,
+  version: NodeOrder.VERSION,
+} as const;
 
 interface Options extends ConnectionOptions, FilterOptions {
   readonly limit?: number;
+  readonly sort?: keyof typeof orders;
+  readonly reverse?: true;
   readonly watch?: true;
   readonly json?: true;
+  readonly csv?: true;
 }
 
 /** The default number of rows on a terminal, where more would push the totals off the screen. */
@@ -34,18 +54,30 @@ export function defineFleet(command: Command, terminal: Terminal): void {
       `list at most N nodes (default: ${terminalRows.once} on a terminal, otherwise all)`,
       wholeNumberParser(0, 100_000_000),
     )
+    .addOption(
+      new Option('--sort <COLUMN>', 'sort by a column, with times from the earliest').choices(
+        Object.keys(orders),
+      ),
+    )
+    .option('--reverse', 'sort in descending order')
     .option('--watch', 'refresh every second until stopped')
-    .option('--json', 'print JSON');
+    .option('--json', 'print JSON')
+    .addOption(new Option('--csv', 'print all matching nodes as CSV').conflicts(['json', 'watch']));
   addConnectionOptions(command, 'provisioner').action((options: Options) =>
     withFleet(options, terminal, (connection) => {
+      if (options.csv) return printCsv(connection, options, terminal);
       const show = options.watch ? watch : options.json ? printDocument : printTable;
       return show(connection, options, terminal);
     }),
   );
 }
 
-function totalsOf({ client, call }: FleetConnection, options: Options): Promise<GetFleetTotalsResponse> {
-  return call(client.getFleetTotals, { filter: filterOf(options) });
+function totalsOf(connection: FleetConnection, options: Options): Promise<GetFleetTotalsResponse> {
+  return fleetTotals(connection, filterOf(options));
+}
+
+function sortingOf({ sort, reverse }: Options): Sorting {
+  return { order: sort && orders[sort], descending: reverse };
 }
 
 async function printTable(connection: FleetConnection, options: Options, terminal: Terminal): Promise<void> {
@@ -58,13 +90,24 @@ async function printTable(connection: FleetConnection, options: Options, termina
   const limit = options.limit ?? (view.columns === undefined ? Number.POSITIVE_INFINITY : terminalRows.once);
   terminal.out(`${totalsLines(totals, view).join('\n')}\n${limit > 0 ? '\n' : ''}`);
   const table = new RecordTable(view);
-  for await (const records of recordPages(connection, filterOf(options), limit)) {
+  for await (const records of recordPages(connection, filterOf(options), limit, sortingOf(options))) {
     terminal.out(textOf(table.lines(records)));
     await terminal.drained();
   }
   if (options.limit === undefined && totals.total > limit) {
     terminal.err(`${totals.total - limit} more; use a filter or --limit, or pipe the output to see all\n`);
   }
+}
+
+/** The header waits for the first page, so that a failed call does not look like an empty fleet. */
+async function printCsv(connection: FleetConnection, options: Options, terminal: Terminal): Promise<void> {
+  let header = csvHeader;
+  for await (const records of recordPages(connection, filterOf(options), options.limit, sortingOf(options))) {
+    terminal.out(header + csvRows(records));
+    header = '';
+    await terminal.drained();
+  }
+  terminal.out(header);
 }
 
 /** Streams `{"totals": …, "records": […]}`. */
@@ -78,7 +121,7 @@ async function printDocument(
   const totals = json.totals(await totalsOf(connection, options));
   terminal.out(`{\n  "totals": ${indented(totals, '  ')},\n  "records": [`);
   let listed = 0;
-  for await (const records of recordPages(connection, filterOf(options), options.limit)) {
+  for await (const records of recordPages(connection, filterOf(options), options.limit, sortingOf(options))) {
     const items = records.map(
       (record, index) => `${listed + index > 0 ? ',' : ''}\n    ${indented(json.record(record), '    ')}`,
     );
@@ -116,7 +159,12 @@ async function watch(connection: FleetConnection, options: Options, terminal: Te
 
 async function screenOf(connection: FleetConnection, options: Options, terminal: Terminal): Promise<string> {
   const totals = await totalsOf(connection, options);
-  const records = await allRecords(connection, filterOf(options), options.limit ?? terminalRows.watch);
+  const records = await allRecords(
+    connection,
+    filterOf(options),
+    options.limit ?? terminalRows.watch,
+    sortingOf(options),
+  );
   const view = viewOf(terminal);
   const more =
     totals.total > records.length && records.length > 0 ? [`${totals.total - records.length} more`] : [];
@@ -131,7 +179,7 @@ async function changeLineOf(
   const totals = await totalsOf(connection, options);
   if (options.json === undefined) return `${totalsLine(totals, viewOf(terminal))}\n`;
   const json = await jsonConverters();
-  const records = await allRecords(connection, filterOf(options), options.limit ?? 0);
+  const records = await allRecords(connection, filterOf(options), options.limit ?? 0, sortingOf(options));
   return `${printableJson(JSON.stringify({ totals: json.totals(totals), records: records.map(json.record) }))}\n`;
 }
 

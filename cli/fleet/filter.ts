@@ -5,13 +5,15 @@ import { suggestion } from '../../shared/config/nearest.js';
 import { type NodeFilter, NodeState } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { recordReasons } from '../describe/reasons.js';
 import { enumListParser } from '../text/enum-option.js';
-import { collectLabel } from '../text/option-parsers.js';
+import { collectLabel, parseSpan } from '../text/option-parsers.js';
 
 export interface FilterOptions {
   readonly state?: NodeState[];
   readonly reason?: string[];
   readonly match?: string;
   readonly label?: Readonly<Record<string, string>>;
+  /** Milliseconds. */
+  readonly expiresWithin?: number;
 }
 
 const states = 'waiting, running, awaiting-confirmation, confirmed, failed, deferred, shut-down, refused';
@@ -23,16 +25,22 @@ export function addFilterOptions(command: Command): Command {
     .option('--reason <REASON,…>', 'filter by failure reason, such as HELPER_EXIT', collectReasons)
     .option('--match <GLOB>', "filter by identity, such as 'web-*.example.net'", parseGlob)
     .option('--label <NAME=VALUE>', 'filter by label (repeatable)', collectDistinctLabel)
+    .option(
+      '--expires-within <DURATION>',
+      'filter by credentials that have expired or expire within this time, such as 30d',
+      parseSpan,
+    )
     .optionsGroup('Options:');
 }
 
-export function hasFilter({ state, reason, match, label }: FilterOptions): boolean {
-  return [state, reason, match, label].some((value) => value !== undefined);
+export function hasFilter({ state, reason, match, label, expiresWithin }: FilterOptions): boolean {
+  return [state, reason, match, label, expiresWithin].some((value) => value !== undefined);
 }
 
 export function filterOf(options: FilterOptions, identities: readonly string[] = []): NodeFilter {
-  const { state = [], reason = [], match = '', label = {} } = options;
-  return { states: state, reasons: reason, match, labels: label, identities: [...identities] };
+  const { state = [], reason = [], match = '', label = {}, expiresWithin } = options;
+  const expiresBy = expiresWithin === undefined ? undefined : new Date(Date.now() + expiresWithin);
+  return { states: state, reasons: reason, match, labels: label, identities: [...identities], expiresBy };
 }
 
 function collectReasons(text: string, before: readonly string[] = []): string[] {

@@ -4,14 +4,16 @@ import {
   type GetFleetTotalsResponse,
   type NodeRecord,
   NodeState,
+  type UpdateStatus,
 } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
+import { UpdateState } from '../../shared/gen/slipway/provisioner/v1/host.js';
 import { printable } from '../../shared/telemetry/printable.js';
 import { describeReason } from '../describe/reasons.js';
 import { count } from '../text/count.js';
 import { enumName } from '../text/enum-name.js';
 import { colourise, plainText, type Style, type StyledText } from '../text/style.js';
 import { type Column, table } from '../text/table.js';
-import { formatDistance } from '../text/time.js';
+import { formatDistance, formatRoughSpan } from '../text/time.js';
 import type { View } from '../text/view.js';
 import { truncate } from '../text/wrap.js';
 
@@ -28,8 +30,11 @@ const columns: readonly Column[] = [
   { title: 'STATE', noTruncate: true },
   { title: 'SINCE', alignRight: true },
   { title: 'REASON', noTruncate: true },
-  { title: 'FAILED', alignRight: true },
-  { title: 'RETRY IN', alignRight: true },
+  { title: 'FAILED', alignRight: true, optional: true },
+  { title: 'RETRY IN', alignRight: true, optional: true },
+  { title: 'EXPIRES', alignRight: true, noTruncate: true },
+  { title: 'SEEN', alignRight: true, optional: true },
+  { title: 'PROFILE', optional: true },
   { title: 'ADDRESS', optional: true },
   { title: 'VERSION', optional: true },
   { title: 'MESSAGE', optional: true },
@@ -115,7 +120,8 @@ export function shortMessage({ message }: Pick<NodeRecord, 'message'>): string {
 }
 
 function rowOf(record: NodeRecord, view: View): StyledText[] {
-  const { state, nextRetryAt, consecutiveFailures } = record;
+  const { state, nextRetryAt, consecutiveFailures, lastSeenAt, profile, revision = '' } = record;
+  const [failed, failure] = failedUpdate(record) ?? [];
   const isRetryAhead = nextRetryAt !== undefined && nextRetryAt.getTime() > view.now;
   const returned =
     record.unexpectedReturnAt &&
@@ -124,13 +130,33 @@ function rowOf(record: NodeRecord, view: View): StyledText[] {
     printable(record.identity),
     styledNodeState(state),
     formatDistance(record.stateSince, view),
-    printable(record.reason),
+    printable(record.reason) || { text: failed ?? '', style: 'bad' },
     consecutiveFailures === 0 ? '' : String(consecutiveFailures),
     isRetryAhead ? formatDistance(nextRetryAt, view) : '',
+    expiryCell(record, view),
+    lastSeenAt === undefined ? '' : formatRoughSpan(view.now - lastSeenAt.getTime()),
+    profile ? printable(`${profile}@${revision.slice(0, 8)}`) : '',
     printable(record.address),
     printable(record.version),
-    { text: [returned, shortMessage(record)].filter(Boolean).join('; '), style: 'quiet' },
+    {
+      text: [returned, failure && printable(failure.reason), shortMessage(failure ?? record)]
+        .filter(Boolean)
+        .join('; '),
+      style: 'quiet',
+    },
   ];
+}
+
+function expiryCell({ credentialExpiresAt }: NodeRecord, view: View): StyledText {
+  if (credentialExpiresAt === undefined) return '';
+  const leftMs = credentialExpiresAt.getTime() - view.now;
+  return leftMs > 0 ? formatRoughSpan(leftMs) : { text: 'expired', style: 'bad' };
+}
+
+function failedUpdate({ state, update, renewal }: NodeRecord): [label: string, UpdateStatus] | undefined {
+  if (state !== NodeState.CONFIRMED) return undefined;
+  if (update?.state === UpdateState.FAILED) return ['update failed', update];
+  return renewal?.state === UpdateState.FAILED ? ['renewal failed', renewal] : undefined;
 }
 
 function longer(a: StyledText, b: StyledText): StyledText {

@@ -14,6 +14,7 @@ import { describeWaitCause } from '../describe/wait-causes.js';
 import { describeBinding } from '../identity/lines.js';
 import { hostRefusalLines } from '../nodes/refusal-lines.js';
 import { count } from '../text/count.js';
+import { formatFields } from '../text/fields.js';
 import { summariseLines } from '../text/multiline.js';
 import { colourise, type Style } from '../text/style.js';
 import { formatClock, formatSince, formatSpan, formatTime } from '../text/time.js';
@@ -22,6 +23,7 @@ import { indented } from '../text/wrap.js';
 import { describeActivationFailure } from './activation-failure.js';
 import { headline, headlineRunOf, isActive } from './headline.js';
 import { runHistoryLines } from './run-history.js';
+import { describeProblems, upkeepFields } from './upkeep.js';
 
 /** A 24-line terminal, less one line for the prompt. */
 const screenLines = 23;
@@ -29,12 +31,20 @@ const screenLines = 23;
 export function whyLines(response: GetHostResponse, view: View): string[] {
   const { host = Host.create(), waits, runs } = response;
   const headlineRun = headlineRunOf(response);
+  const upkeep = formatFields(upkeepFields(response, view), view);
+  const isCheckingIn = Number(response.record?.lastSeenAt) >= Number(host.lastSightedAt);
   const summary = [
+    ...describeProblems(response).flatMap(({ heading, details }) => [
+      ...paragraph(heading, details, 'bad', view),
+      '',
+    ]),
     ...headlineLines(response, headlineRun, view),
-    ...stateLines(host, waits, view),
+    // A check-in is later than the last sighting, and has its own line.
+    ...stateLines(isCheckingIn ? { ...host, lastSightedAt: undefined } : host, waits, view),
     ...(response.binding?.nodeKey
       ? indented(`Node key: ${describeBinding(response.binding, view)}.`, 0, view.columns)
       : []),
+    ...(upkeep.length === 0 ? [] : ['', ...upkeep]),
     ...hostRefusalLines(response, view),
     ...waitLines(waits, headlineRun, view),
   ];

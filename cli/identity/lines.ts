@@ -49,7 +49,8 @@ export function describeBinding(binding: Binding | undefined, view: View): strin
   return printable([binding?.nodeKey, binding && bindingNote(binding, view)].filter(Boolean).join(', '));
 }
 
-function bindingNote({ state, retiredBy, approvedBy, rebindableUntil }: Binding, view: View): string {
+/** Returns who approved or retired the name, or how its key can be replaced. */
+export function bindingNote({ state, retiredBy, approvedBy, rebindableUntil }: Binding, view: View): string {
   if (state === BindingState.RETIRED) return `retired by ${retiredBy}`;
   if (state !== BindingState.REBINDABLE) return approvedBy && `approved by ${approvedBy}`;
   return rebindableUntil === undefined

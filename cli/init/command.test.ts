@@ -106,6 +106,7 @@ describe('slipway init', () => {
     expect(privateFiles.toSorted()).toEqual([
       ...['ca', 'discovery', 'operator', 'provisioner', 'viewer'].map((name) => `certs/${name}-key.pem`),
       'cloud-init.yaml',
+      'digest.key',
       'node-ca-key.pem',
       'provisioning.jwt',
       'provisioning.secret',
@@ -219,8 +220,10 @@ describe('slipway init --force', () => {
     const after = snapshot(site.directory);
     const unchanged = Object.keys(after).filter((name) => after[name] === before[name]);
     expect(unchanged.toSorted()).toEqual([
+      'ca-statements.json',
       'certs/ca-key.pem',
       'certs/ca.pem',
+      'digest.key',
       'node-ca-key.pem',
       'node-ca.pem',
       'profiles.yaml',

@@ -6,6 +6,7 @@ import { join, resolve } from 'node:path';
 import { readConfigFile } from '../../shared/config/config-file.js';
 import { maxFileBytes, readTextFileAsync } from '../../shared/files/text-file.js';
 import { pinOf } from '../../shared/trust/ca-pin.js';
+import { formatStatements } from '../../shared/trust/ca-statement.js';
 import { mintProvisioningToken } from '../../shared/trust/mint-provisioning-token.js';
 import { rawPublicKey } from '../../shared/trust/raw-keys.js';
 import { emptyRevocationList } from '../../shared/trust/revoked-tokens.js';
@@ -17,7 +18,7 @@ import { CommandError } from '../command-error.js';
 import { writeAtomically } from '../files/write.js';
 import { newKeyPair } from '../keys/key-pair.js';
 import { createAuthorities } from './authorities.js';
-import { profilesFile, siteNetwork, sitePaths } from './layout.js';
+import { caStatementsFile, profilesFile, siteNetwork, sitePaths } from './layout.js';
 import {
   agentYaml,
   discoveryYaml,
@@ -80,8 +81,10 @@ export async function createSite({ directory, host, force, systemd, now }: SiteO
   const keptIfPresent = [
     { path: path('signingKey'), text: seed, isPrivate: true },
     { path: path('secret'), text: secrets, isPrivate: true },
+    { path: path('digestKey'), text: `${randomBytes(32).toString('hex')}\n`, isPrivate: true },
     { path: path('revokedTokens'), text: emptyRevocationList, isPrivate: false },
     { path: join(directory, profilesFile), text: profilesYaml, isPrivate: false },
+    { path: join(directory, caStatementsFile), text: formatStatements([]), isPrivate: false },
   ].filter((file) => !existsSync(file.path));
   const files = [
     ...keptIfPresent,
@@ -98,6 +101,7 @@ export async function createSite({ directory, host, force, systemd, now }: SiteO
     { path: path('helper'), text: helperScript, isPrivate: false, isProgram: true },
   ];
   for (const file of files) await writeAtomically(file, force);
+  copyOwner(path('signingKey'), path('digestKey'));
 }
 
 function refuseConflicts(directory: string, force: boolean): void {

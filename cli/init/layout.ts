@@ -10,6 +10,7 @@ export const sitePaths = {
   signingKey: 'site.seed',
   publicKey: 'site.public',
   secret: 'provisioning.secret',
+  digestKey: 'digest.key',
   token: 'provisioning.jwt',
   revokedTokens: 'revoked-tokens.txt',
   discovery: 'discovery.yaml',
@@ -21,6 +22,9 @@ export const sitePaths = {
 
 /** Never replaced, so unlike the {@link sitePaths} it may exist before `init` runs. */
 export const profilesFile = 'profiles.yaml';
+
+/** Like the profiles, it is never replaced. */
+export const caStatementsFile = 'ca-statements.json';
 
 /** The directory from which the systemd units read their settings. */
 export const systemDirectory = '/etc/slipway';

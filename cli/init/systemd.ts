@@ -18,6 +18,7 @@ const privateFiles = {
     `${sitePaths.certificates}/provisioner-key.pem`,
     sitePaths.signingKey,
     sitePaths.secret,
+    sitePaths.digestKey,
     authorityFiles.ca_key,
     authorityFiles.ssh_ca_key,
   ],

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { formatHostPort } from '../../shared/net/addresses.js';
 import { quoteWord } from '../launch/quote.js';
 import { authorityFiles } from './authorities.js';
-import { ports, profilesFile, type SiteNetwork, sitePaths } from './layout.js';
+import { caStatementsFile, ports, profilesFile, type SiteNetwork, sitePaths } from './layout.js';
 
 /** Returns discovery.yaml. */
 export function discoveryYaml(network: SiteNetwork): string {
@@ -62,9 +62,13 @@ features:
   files: true
 jwt_signing_key: ${sitePaths.signingKey}
 token_file: ${sitePaths.secret}
+# Keeps a copy of the store from revealing short secrets in delivered files.
+digest_key_file: ${sitePaths.digestKey}
 # Binds each name to the key of the first machine that enrols with it: off, optional or required.
 # "optional" also serves older agents, which have no key. Set "required" once every agent has one.
 node_keys: ${nodeKeys}
+# Changes the CAs that enrolled nodes trust. "slipway ca trust" writes it.
+ca_statements: ${caStatementsFile}
 # With features.pki, a node may request only its own name. List patterns here to allow more.
 cert_allowed_names: []
 `;
@@ -114,9 +118,9 @@ write_files:
       # To let the helper configure a service, allow its directory and add hooks. For example:
       # allowed_paths: [/etc/nginx/conf.d]
       # hooks:
-      #   activate: nginx -t && systemctl restart nginx
+      #   activate: nginx -t && systemctl reload-or-restart nginx
       #   check: curl -fsS http://localhost/
-      #   rollback: systemctl restart nginx
+      #   rollback: systemctl reload-or-restart nginx
 
 runcmd:
   - [systemctl, enable, --now, --no-block, slipway-agent.service]

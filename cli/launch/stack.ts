@@ -37,7 +37,7 @@ export class Stack {
   /** Certificates, keys and token. Undefined if neither TLS nor any feature is enabled. */
   readonly trust: Trust | undefined;
   readonly #layout: Layout;
-  readonly #running = new Map<ServiceName, ServiceProcess>();
+  readonly #running = new Map<string, ServiceProcess>();
 
   private constructor(layout: Layout) {
     this.directory = layout.options.directory;
@@ -86,6 +86,12 @@ export class Stack {
     const discovery = await this.start('discovery', { signal });
     const provisioner = await this.start('provisioner', { signal });
     return { discovery, provisioner, 'mock-node': await this.start('mock-node', { signal }) };
+  }
+
+  /** Starts another mock-node process with exactly these flags, and does not wait for it. It ends with the stack. */
+  async addSwarm(name: string, args: readonly string[]): Promise<void> {
+    const logFile = join(this.directory, `${name}.log`);
+    this.#running.set(name, await launch({ service: 'mock-node', args, logFile }));
   }
 
   /** Sends a signal to a service, if it is running, and waits for it to exit. */

@@ -2,10 +2,13 @@
 // provisioning token.
 
 import { randomBytes, X509Certificate } from 'node:crypto';
-import { mkdir } from 'node:fs/promises';
+import { mkdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { pinOf } from '../../shared/trust/ca-pin.js';
-import { mintProvisioningToken } from '../../shared/trust/mint-provisioning-token.js';
+import {
+  mintProvisioningToken,
+  type NewProvisioningToken,
+} from '../../shared/trust/mint-provisioning-token.js';
 import { Secret } from '../../shared/trust/secret.js';
 import { parseSigningKey } from '../../shared/trust/signing-key.js';
 import { makeDevelopmentCertificates } from '../certs/development.js';
@@ -42,35 +45,39 @@ export async function makeTrust(folder: string, maxUses?: number): Promise<Trust
     provisioningToken: join(folder, 'provisioning.jwt'),
     secret: join(folder, 'provisioning.secret'),
   };
-  const now = new Date();
   await mkdir(folder, { recursive: true });
-  const { authority } = await makeDevelopmentCertificates({
+  await makeDevelopmentCertificates({
     directory: trust.certificates,
     days,
     hosts: [],
     force: true,
-    now,
+    now: new Date(),
   });
   const { seed, publicKey } = newKeyPair();
-  const secret = new Secret(randomBytes(32).toString('base64url'));
-  const nowSeconds = Math.floor(now.getTime() / 1000);
-  const token = await mintProvisioningToken(
+  const write = (path: string, text: string, isPrivate = true) =>
+    writeAtomically({ path, text, isPrivate }, true);
+  await write(trust.signingKey, seed.reveal());
+  await write(trust.verificationKey, publicKey, false);
+  await write(trust.secret, randomBytes(32).toString('base64url'));
+  await write(trust.provisioningToken, await mintToken(trust, maxUses === undefined ? {} : { maxUses }));
+  return trust;
+}
+
+/** Returns a new provisioning token for the stack. */
+export async function mintToken(
+  trust: Trust,
+  limits: Pick<NewProvisioningToken, 'maxUses' | 'requiresApproval'>,
+): Promise<string> {
+  const nowSeconds = Math.floor(Date.now() / 1000);
+  return await mintProvisioningToken(
     {
-      secret,
+      secret: new Secret((await readFile(trust.secret, 'utf8')).trim()),
       provisioningByDefault: true,
-      ...(maxUses !== undefined && { maxUses }),
-      ...pinOf(new X509Certificate(authority.certificatePem)),
+      ...limits,
+      ...pinOf(new X509Certificate(await readFile(join(trust.certificates, 'ca.pem')))),
       expiresAt: nowSeconds + days * 86_400,
     },
-    parseSigningKey(seed.reveal()),
+    parseSigningKey((await readFile(trust.signingKey, 'utf8')).trim()),
     nowSeconds,
   );
-  const files = [
-    { path: trust.signingKey, text: seed.reveal(), isPrivate: true },
-    { path: trust.verificationKey, text: publicKey, isPrivate: false },
-    { path: trust.secret, text: secret.reveal(), isPrivate: true },
-    { path: trust.provisioningToken, text: token, isPrivate: true },
-  ];
-  for (const file of files) await writeAtomically(file, true);
-  return trust;
 }

@@ -3,6 +3,7 @@
 import type { ListRefusalsResponse } from '../../shared/gen/slipway/discovery/v1/refusals.js';
 import type { Refusal, RefusalSummary } from '../../shared/gen/slipway/provisioner/v1/host.js';
 import type { GetHostResponse } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
+import { tpmAdvice } from '../../shared/refusals/advice.js';
 import { printable } from '../../shared/telemetry/printable.js';
 import { count } from '../text/count.js';
 import { colourise, type StyledText } from '../text/style.js';
@@ -29,6 +30,7 @@ const lastingReasons: ReadonlySet<string> = new Set([
   'KEY_MISMATCH',
   'NAME_CONTESTED',
   'TOKEN_EXHAUSTED',
+  ...Object.keys(tpmAdvice),
 ]);
 
 /** Returns a table, then the latest message in full and the advice for each reason. */

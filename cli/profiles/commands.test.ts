@@ -29,6 +29,13 @@ test('profiles check exits with 2 for an invalid or missing file', async () => {
   ]);
 });
 
+test('profiles render can give the node a TPM', async () => {
+  const file = writeProfiles('profiles: [{ name: p, match: { tpm: { certified: true } }, defer: later }]');
+  const render = (...flags: string[]) => slipway(['profiles', 'render', 'n1', '--profiles', file, ...flags]);
+  expect((await render('--tpm', 'ab', '--tpm-certified')).code).toBe(0);
+  expect((await render('--tpm', 'ab')).code).toBe(3);
+});
+
 test('config check needs profiles or a helper, and checks the profiles against the features', async () => {
   const check = (yaml: string, setting: string) => {
     const settings = `tls: {mode: insecure}\ndiscovery: [d:1]\ndata_dir: data\n${setting}`;

@@ -38,6 +38,8 @@ interface RenderOptions {
   readonly labels?: string;
   readonly extension?: Pairs;
   readonly extensions?: string;
+  readonly tpm?: string;
+  readonly tpmCertified?: boolean;
   readonly json?: true;
 }
 
@@ -64,6 +66,8 @@ export function defineProfiles(profiles: Command, terminal: Terminal): void {
       );
   }
   render
+    .option('--tpm <HASH>', 'give the node a TPM with this endorsement key')
+    .option('--tpm-certified', "treat that TPM's certificate as verified")
     .option('--json', 'print JSON')
     .addHelpText(
       'after',
@@ -128,6 +132,10 @@ async function renderNode(name: string, options: RenderOptions, terminal: Termin
       identity,
       inventory: { factsJson: JSON.stringify(facts) },
       claimsJson: JSON.stringify({ extensions }),
+      tpm:
+        options.tpm === undefined
+          ? null
+          : { ekSha256: options.tpm, certified: options.tpmCertified === true },
       labels: Object.fromEntries(labels.map(([key, value]) => [key, String(value)])),
     });
     if (evaluation === undefined) {

@@ -1,27 +1,36 @@
-// The rolling form of `slipway provision`, `reprovision`, `restart` and `shutdown`: flags, selection and confirmation.
+// Starts the rollout of `slipway provision`, `reprovision`, `restart`, `shutdown` or `update`: flags, selection and
+// confirmation.
 
-import { setTimeout } from 'node:timers/promises';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { durationMs } from '../../shared/config/durations.js';
-import { type NodeRecord, NodeState } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
+import {
+  FleetServiceService,
+  type NodeRecord,
+  NodeState,
+} from '../../shared/gen/slipway/provisioner/v1/fleet.js';
+import type { ProvisionerServiceService } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
+import { Rollout, RolloutServiceService } from '../../shared/gen/slipway/provisioner/v1/rollouts.js';
+import { toDuration } from '../../shared/grpc/time.js';
 import { parseIdentity } from '../../shared/model/identity.js';
 import { printable } from '../../shared/telemetry/printable.js';
-import { CommandError, exitCodes, SilentExitError, UsageError } from '../command-error.js';
+import { CommandError, exitCodes, UsageError } from '../command-error.js';
 import { confirm } from '../confirm.js';
-import { withFleet, withProvisioner } from '../connection/connect.js';
+import type { Connection } from '../connection/connect.js';
 import type { ConnectionOptions } from '../connection/options.js';
 import { addFilterOptions, type FilterOptions, filterOf, hasFilter } from '../fleet/filter.js';
 import { RecordTable, totalsLine } from '../fleet/lines.js';
 import { allRecords } from '../fleet/records.js';
 import { jsonDocument } from '../json/print.js';
-import { obstacleOf, warnAboutObstacle } from '../status/obstacle.js';
+import { warnAboutObstacle } from '../status/obstacle.js';
 import type { Terminal } from '../terminal.js';
 import { count } from '../text/count.js';
 import { parseTimeout, wholeNumberParser } from '../text/option-parsers.js';
-import { type View, viewOf } from '../text/view.js';
-import { type Connections, type OperationName, operations } from './operations.js';
-import { commandFrom, RolloutReport } from './report.js';
-import { type RolloutApi, roll } from './rollout.js';
+import type { View } from '../text/view.js';
+import { checkEnd, follow, interruptOf, printDetached, textOutput, withRollouts } from './follow.js';
+import { type OperationName, operations } from './names.js';
+import { selectUpdates } from './select-updates.js';
+
+type Provisioner = Connection<ProvisionerServiceService>;
 
 export interface RolloutFlags extends ConnectionOptions, FilterOptions {
   readonly all?: true;
@@ -32,6 +41,7 @@ export interface RolloutFlags extends ConnectionOptions, FilterOptions {
   readonly wait?: number;
   readonly yes?: true;
   readonly dryRun?: true;
+  readonly detach?: true;
   readonly json?: true;
   readonly address?: string;
   readonly force?: true;
@@ -46,14 +56,21 @@ export interface Invocation {
 }
 
 const defaults = { batch: 10, maxFailures: 1, wait: '10m' } as const;
-const pollIntervalMs = 500;
 /** The rows that precede the question. A dry run lists all. */
 const previewRows = 20;
 
 export function addRolloutOptions(command: Command): Command {
   return addFilterOptions(command)
     .optionsGroup('Rolling operation:')
-    .addOption(new Option('--all', 'select every node').conflicts(['state', 'reason', 'match', 'label']))
+    .addOption(
+      new Option('--all', 'select every node').conflicts([
+        'state',
+        'reason',
+        'match',
+        'label',
+        'expiresWithin',
+      ]),
+    )
     .option(
       '--from <ID>',
       'leave out the nodes that sort before ID, to continue an earlier command',
@@ -72,14 +89,16 @@ export function addRolloutOptions(command: Command): Command {
     )
     .option('-y, --yes', 'do not ask for confirmation')
     .option('--dry-run', 'list the selected nodes and change nothing')
+    .option('--detach', "print the rollout's ID and return at once")
     .optionsGroup('Options:');
 }
 
 /** Returns true if the flags ask for more than one request without waiting. */
 export function hasRolloutFlags(flags: RolloutFlags): boolean {
-  const { all, from, batch, maxFailures, wait, dryRun } = flags;
+  const { all, from, batch, maxFailures, wait, dryRun, detach } = flags;
   return (
-    hasFilter(flags) || [all, from, batch, maxFailures, wait, dryRun].some((value) => value !== undefined)
+    hasFilter(flags) ||
+    [all, from, batch, maxFailures, wait, dryRun, detach].some((value) => value !== undefined)
   );
 }
 
@@ -88,100 +107,90 @@ export async function runRollout(invocation: Invocation, terminal: Terminal): Pr
   const { name, identity, flags } = invocation;
   if (identity === undefined && !hasFilter(flags) && flags.all === undefined) {
     throw new UsageError(
-      `${name} needs a node: pass its ID, a filter (--state, --reason, --match or --label), or --all`,
+      `${name} needs a node: pass its ID, a filter (--state, --reason, --match, --label or --expires-within), or --all`,
     );
   }
   if (identity !== undefined && flags.all) throw new UsageError('pass either an ID or --all, not both');
   if (flags.address !== undefined)
     throw new UsageError('--address applies only to one ID without filters or rolling options');
-  await withFleet(flags, terminal, (fleet) =>
-    withProvisioner(flags, terminal, (provisioner) =>
-      selectAndRoll(invocation, { fleet, provisioner }, terminal),
-    ),
-  );
+  await withRollouts(flags, terminal, (provisioner) => selectAndRoll(invocation, provisioner, terminal));
 }
 
 async function selectAndRoll(
   invocation: Invocation,
-  connections: Connections,
+  provisioner: Provisioner,
   terminal: Terminal,
 ): Promise<void> {
   const { name, identity, flags, args } = invocation;
-  const { batch: batchSize = defaults.batch, from = '' } = flags;
-  const matching = await allRecords(
-    connections.fleet,
-    filterOf(flags, identity === undefined ? [] : [identity]),
-  );
-  const isRetired = (record: NodeRecord) => record.reason === 'NODE_RETIRED';
-  const selected = matching.filter((record) => record.identity >= from && !isRetired(record));
-  const retired = matching.filter((record) => record.identity >= from && isRetired(record));
-  if (retired.length > 0) terminal.err(`Left out ${count(retired.length, 'retired node')}.\n`);
+  const { batch: batchSize = defaults.batch, from = '', force = false, json } = flags;
+  const { client, call } = provisioner;
+  const filter = filterOf(flags, identity === undefined ? [] : [identity]);
+  const found = await allRecords({ ...provisioner, client: FleetServiceService }, filter);
+  const inRange = found.filter((record) => record.identity >= from);
+  const matching = inRange.filter((record) => record.reason !== 'NODE_RETIRED');
+  const retired = inRange.length - matching.length;
+  if (retired > 0) terminal.err(`Left out ${count(retired, 'retired node')}.\n`);
+  if (matching.length === 0) {
+    const advice = identity === undefined ? '' : '; an ID is the full name that "slipway fleet" shows';
+    throw new CommandError(`no nodes match${advice}`, { exitCode: exitCodes.notFound });
+  }
+  const isOneUpdate = name === 'update' && identity !== undefined && !hasFilter(flags);
+  const { selected, revision, ...extra } =
+    name === 'update'
+      ? await selectUpdates(provisioner, isOneUpdate ? undefined : filter, matching, force, terminal)
+      : { selected: matching, revision: '' };
   const identities = selected.map((record) => record.identity);
-  // With --json, standard output has only the document.
-  const write = flags.json ? terminal.err : terminal.out;
-  const view = flags.json ? { ...viewOf(terminal), columns: undefined, colour: false } : viewOf(terminal);
-  if (selected.length === 0) throw new CommandError('no nodes match', { exitCode: exitCodes.notFound });
-  write(selectionText(selected, flags.dryRun ? selected.length : previewRows, view));
-  const plan = `${name === 'shutdown' ? 'shut down' : name} ${count(selected.length, 'node')} in ${count(Math.ceil(selected.length / batchSize), 'batch', 'batches')}`;
+  const { write, view } = textOutput(terminal, (json ?? flags.detach) === true);
+  const printUnstarted = () => {
+    const document = { operation: name, dryRun: flags.dryRun ?? false, results: [], untouched: identities };
+    if (json) terminal.out(jsonDocument({ ...document, stopped: '', continueCommand: '', ...extra }));
+  };
+  if (selected.length === 0) {
+    write('No node needs an update.\n');
+    return printUnstarted();
+  }
+  if (!isOneUpdate || flags.dryRun)
+    write(selectionText(selected, flags.dryRun ? selected.length : previewRows, view));
+  const singles = name === 'update' ? 1 : 0;
+  const batches = singles + Math.ceil((selected.length - singles) / batchSize);
+  const plan = `${name === 'shutdown' ? 'shut down' : name} ${count(selected.length, 'node')} in ${count(batches, 'batch', 'batches')}`;
   if (flags.dryRun) {
     write(`Dry run: the command would ${plan}.\n`);
-    if (operations[name].needsRuns) await warnAboutObstacle(connections.provisioner, terminal);
-    if (flags.json)
-      terminal.out(
-        jsonDocument({
-          operation: name,
-          dryRun: true,
-          results: [],
-          untouched: identities,
-          stopped: '',
-          continueCommand: '',
-        }),
-      );
-    return;
+    if (operations[name].needsRuns) await warnAboutObstacle(provisioner, terminal);
+    return printUnstarted();
   }
-  if (flags.yes === undefined) {
+  if (flags.yes === undefined && !isOneUpdate) {
     // Name the site, because the current context may not be the intended one.
-    const { client, call } = connections.provisioner;
     const { site } = await call(client.getStatus, {});
     await confirm(`${plan} at site ${printable(site)}`, terminal);
   }
 
-  const stop = new AbortController();
-  terminal.onStop(() => stop.abort());
-  const report = new RolloutReport(write, view, identities.length, batchSize);
-  const end = await roll({
-    operation: operations[name],
-    api: rolloutApi(name, connections, flags.force ?? false),
+  const interrupt = interruptOf(terminal);
+  const request = {
+    operation: operations[name].wire,
     identities,
     batchSize,
-    // Both 0 and 1 mean that the first failure stops the rollout.
-    maxFailures: Math.max(1, flags.maxFailures ?? defaults.maxFailures),
-    waitMs: flags.wait ?? durationMs(defaults.wait),
-    signal: stop.signal,
-    now: () => performance.now(),
-    pause: () => setTimeout(pollIntervalMs, undefined, { signal: stop.signal }).catch(() => {}),
-    onBatch: (batch) => report.batchStarted(batch),
-    onResult: (node, result) => report.nodeFinished(node, result),
-  });
-  const [next] = end.remaining;
-  const continueCommand = next === undefined ? undefined : commandFrom(args, next);
-  report.end(operations[name].done, end, continueCommand);
-  if (flags.json) {
-    const { results } = report;
-    const stopped = end.stopped?.message ?? '';
-    terminal.out(
-      jsonDocument({
-        operation: name,
-        dryRun: false,
-        results,
-        untouched: end.remaining,
-        stopped,
-        continueCommand: continueCommand ?? '',
-      }),
-    );
-  }
-  if (end.stopped !== undefined) throw new SilentExitError(end.stopped.exitCode);
-  if (report.counts.FAILED > 0) throw new SilentExitError(exitCodes.failed);
+    maxFailures: flags.maxFailures ?? defaults.maxFailures,
+    wait: toDuration(flags.wait ?? durationMs(defaults.wait)),
+    force,
+    revision,
+  };
+  const { rollout = Rollout.create() } = await call(RolloutServiceService.startRollout, request).catch(
+    warnIfUnanswered,
+  );
+  if (flags.detach && !interrupt.aborted) return printDetached(rollout, json, terminal);
+  write(`Started rollout ${rollout.id}. It continues if this terminal is closed; Ctrl-C stops it.\n`);
+  const report = await follow(call, rollout, { json, interrupt, args, extra }, terminal);
+  checkEnd(report.rollout);
+  const refused = report.results.find(({ result, reason }) => result === 'SKIPPED' && reason !== 'UNCHANGED');
+  if (isOneUpdate && refused) throw new CommandError(refused.message);
+}
+
+/** A rollout whose reply was lost runs unobserved, and repeating the command would act on each node twice. */
+export function warnIfUnanswered(error: unknown): never {
+  if (!(error instanceof CommandError) || error.exitCode !== exitCodes.unreachable) throw error;
+  const advice = 'The rollout may have started. Before you retry, run: slipway rollout list';
+  throw new CommandError(`${error.message}\n${advice}`, { exitCode: error.exitCode });
 }
 
 function selectionText(selected: readonly NodeRecord[], maxRows: number, view: View): string {
@@ -195,15 +204,6 @@ function selectionText(selected: readonly NodeRecord[], maxRows: number, view: V
     `Selected ${totalsLine({ total: selected.length, states }, view)}`,
   ];
   return `${lines.join('\n')}\n`;
-}
-
-function rolloutApi(name: OperationName, connections: Connections, force: boolean): RolloutApi {
-  const { fleet, provisioner } = connections;
-  return {
-    records: (identities) => allRecords(fleet, filterOf({}, identities)),
-    start: (before) => operations[name].start(connections, before, force),
-    obstacle: async () => obstacleOf(await provisioner.call(provisioner.client.getStatus, {})),
-  };
 }
 
 function parseFrom(text: string): string {

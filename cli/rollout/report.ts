@@ -1,63 +1,81 @@
 // Shows a rollout's progress and summary: a progress bar on a terminal, otherwise one line for each batch.
 
+import {
+  type Rollout,
+  type RolloutBatch,
+  type RolloutEntry,
+  type RolloutNode,
+  RolloutResult,
+} from '../../shared/gen/slipway/provisioner/v1/rollouts.js';
 import { printable } from '../../shared/telemetry/printable.js';
 import { quoteWord } from '../launch/quote.js';
 import { count } from '../text/count.js';
+import { enumName } from '../text/enum-name.js';
 import { colourise } from '../text/style.js';
 import type { View } from '../text/view.js';
-import type { NodeResult } from './operations.js';
-import type { RolloutEnd } from './rollout.js';
+import { totalsOf } from './names.js';
 
 const barWidth = 24;
 const clearLine = '\r\u001b[K';
 
 export class RolloutReport {
-  readonly results: (NodeResult & { readonly identity: string })[] = [];
-  readonly counts = { SUCCEEDED: 0, FAILED: 0, SKIPPED: 0, UNFINISHED: 0 };
+  readonly results: (Omit<RolloutNode, 'result'> & { readonly result: string })[] = [];
+  /** The latest state. */
+  rollout: Rollout;
   readonly #write: (text: string) => void;
   readonly #view: View;
-  readonly #nodes: number;
-  readonly #batches: number;
-  #batch = 0;
+  /** The batches up to this one began before the command, and get no line. */
+  readonly #pastBatches: number;
+  #batch = { number: 0, total: 0 };
+  #failures = 0;
 
-  constructor(write: (text: string) => void, view: View, nodes: number, batchSize: number) {
+  constructor(write: (text: string) => void, view: View, rollout: Rollout) {
     this.#write = write;
     this.#view = view;
-    this.#nodes = nodes;
-    this.#batches = Math.ceil(nodes / batchSize);
+    this.rollout = rollout;
+    this.#pastBatches = rollout.batch;
   }
 
-  batchStarted(identities: readonly string[]): void {
-    this.#batch += 1;
-    const range = identities.length === 1 ? identities[0] : `${identities[0]} to ${identities.at(-1)}`;
-    if (this.#view.columns === undefined) this.#write(`${this.#progress()}: ${printable(range ?? '')}\n`);
-    else this.#draw([]);
+  add(rollout: Rollout, entries: readonly RolloutEntry[]): void {
+    this.rollout = rollout;
+    for (const { batch, node } of entries) {
+      if (batch !== undefined) this.#batchStarted(batch);
+      if (node !== undefined) this.#nodeFinished(node);
+    }
+  }
+
+  #batchStarted({ first, last, ...batch }: RolloutBatch): void {
+    this.#batch = batch;
+    const range = first === last ? first : `${first} to ${last}`;
+    if (this.#view.columns !== undefined) this.#draw([]);
+    else if (batch.number > this.#pastBatches) this.#write(`${this.#progress()}: ${printable(range)}\n`);
   }
 
   /** Prints a line for each node that did not succeed. */
-  nodeFinished(identity: string, result: NodeResult): void {
-    this.results.push({ identity, ...result });
-    this.counts[result.result] += 1;
+  #nodeFinished(node: RolloutNode): void {
+    const { identity, reason, message } = node;
+    const result = enumName(RolloutResult, node.result);
+    this.results.push({ identity, result, reason, message });
+    if (result === 'FAILED') this.#failures += 1;
     const word = colourise(
-      { text: result.result.toLowerCase(), style: result.result === 'FAILED' ? 'bad' : 'quiet' },
+      { text: result.toLowerCase(), style: result === 'FAILED' ? 'bad' : 'quiet' },
       this.#view,
     );
-    const detail = printable([result.reason, result.message].filter((text) => text !== '').join(': '));
-    this.#draw(result.result === 'SUCCEEDED' ? [] : [`${printable(identity)} ${word}: ${detail}`]);
+    const detail = printable([reason, message].filter((text) => text !== '').join(': '));
+    this.#draw(result === 'SUCCEEDED' ? [] : [`${printable(identity)} ${word}: ${detail}`]);
   }
 
-  /** @param done the operation's past participle, such as `restarted` */
-  end(done: string, { remaining, stopped }: RolloutEnd, continueCommand: string | undefined): void {
-    const { SUCCEEDED, FAILED, SKIPPED, UNFINISHED } = this.counts;
-    const others = { failed: FAILED, skipped: SKIPPED, unfinished: UNFINISHED, untouched: remaining.length };
-    const parts = Object.entries(others).flatMap(([word, nodes]) => (nodes > 0 ? [`${nodes} ${word}`] : []));
+  /** @param commands each continues with the untouched nodes */
+  end(stopped: string, commands: readonly string[]): void {
+    const { nodes, failed, unfinished } = this.rollout;
     const lines = [
-      ...(stopped === undefined ? [] : [`Stopped: ${printable(stopped.message)}`]),
-      `${count(this.#nodes, 'node')}: ${[`${SUCCEEDED} ${done}`, ...parts].join(', ')}`,
-      ...(FAILED + UNFINISHED > 0 ? ['To see the state of a node, run: slipway why ID'] : []),
-      ...(continueCommand === undefined
-        ? []
-        : ['To continue with the untouched nodes, run:', `  ${continueCommand}`]),
+      ...(stopped === '' ? [] : [`Stopped: ${printable(stopped)}`]),
+      `${count(nodes, 'node')}: ${totalsOf(this.rollout)}`,
+      ...(failed + unfinished > 0 ? ['To see the state of a node, run: slipway why ID'] : []),
+      ...commands.flatMap((command, index) => [
+        index === 0 ? 'To continue with the untouched nodes, run:' : 'Or resume this rollout:',
+        `  ${command}`,
+      ]),
     ];
     this.#write(`${this.#view.columns === undefined ? '' : `${this.#bar()}\n`}${lines.join('\n')}\n`);
   }
@@ -75,10 +93,11 @@ export class RolloutReport {
 
   #progress(): string {
     const finished = this.results.length;
-    const filled = Math.floor((barWidth * finished) / this.#nodes);
-    const failures = this.counts.FAILED > 0 ? `, ${this.counts.FAILED} failed` : '';
+    const { nodes } = this.rollout;
+    const filled = Math.floor((barWidth * finished) / nodes);
+    const failures = this.#failures > 0 ? `, ${this.#failures} failed` : '';
     const bar = `[${'#'.repeat(filled)}${'-'.repeat(barWidth - filled)}]`;
-    return `${bar} ${finished}/${this.#nodes}${failures}, batch ${this.#batch} of ${this.#batches}`;
+    return `${bar} ${finished}/${nodes}${failures}, batch ${this.#batch.number} of ${this.#batch.total}`;
   }
 }
 

@@ -25,8 +25,13 @@ export async function extra<Response>(call: Promise<Response>): Promise<Extra<Re
     return await call;
   } catch (error) {
     if (!(error instanceof CommandError)) throw error;
-    return error.cause instanceof RpcError && error.cause.code === status.UNIMPLEMENTED ? undefined : error;
+    return isUnimplemented(error) ? undefined : error;
   }
+}
+
+/** Returns true if the provisioner is too old to have the RPC. */
+export function isUnimplemented({ cause }: CommandError): boolean {
+  return cause instanceof RpcError && cause.code === status.UNIMPLEMENTED;
 }
 
 /** Returns a line for each failing webhook, and one for all the others. */

@@ -40,7 +40,7 @@ export function statusLines(status: GetStatusResponse, view: View, extras: Statu
 }
 
 /** Returns the named lines below the title. */
-export function statusFields(status: GetStatusResponse, view: View, extras: StatusExtras): Field[] {
+function statusFields(status: GetStatusResponse, view: View, extras: StatusExtras): Field[] {
   return [
     ['ready', readyLine(status)],
     ['cluster', clusterLines(status.cluster)],

@@ -22,14 +22,19 @@ export function wholeNumberParser(min: number, max: number): (text: string) => n
   };
 }
 
-/** Parses a duration greater than zero, and returns milliseconds. */
-export function parseTimeout(text: string): number {
+/** Parses a duration, which may be zero, and returns milliseconds. */
+export function parseSpan(text: string): number {
   try {
-    const ms = durationMs(text);
-    if (ms > 0) return ms;
+    return durationMs(text);
   } catch (error) {
     if (!(error instanceof DurationError)) throw error;
     throw new InvalidArgumentError(`${error.message}.`);
   }
+}
+
+/** Parses a duration greater than zero, and returns milliseconds. */
+export function parseTimeout(text: string): number {
+  const ms = parseSpan(text);
+  if (ms > 0) return ms;
   throw new InvalidArgumentError('Expected a duration greater than zero.');
 }

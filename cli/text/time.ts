@@ -27,6 +27,12 @@ export function formatSpan(ms: number): string {
   return parts.filter((part) => part !== '').join(' ');
 }
 
+/** Uses only the largest unit (`4 min`, `3 d`), for narrow columns. */
+export function formatRoughSpan(ms: number): string {
+  const [unit, name] = units.find(([each]) => ms >= each) ?? [1_000, 's'];
+  return `${Math.floor(Math.max(ms, 0) / unit)} ${name}`;
+}
+
 /** Formats a protobuf Duration. Empty if unset. */
 export function formatWireDuration(duration: Span): string {
   return duration === undefined ? '' : formatSpan(fromDuration(duration));

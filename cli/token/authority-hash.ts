@@ -1,19 +1,27 @@
 // Reads the hashes of the CA certificate that a provisioning token pins.
 
 import { X509Certificate } from 'node:crypto';
+import { buildCertificatePath, pemCertificates } from '../../shared/tls/certificate-chain.js';
 import { pinOf } from '../../shared/trust/ca-pin.js';
 import { UsageError } from '../command-error.js';
 import { readText } from '../files/read.js';
 import type { Terminal } from '../terminal.js';
 
 /**
+ * @param issuedFile a certificate whose CA is selected if the file has several, as while the CA is being replaced
  * @returns the hex SHA-256 of the certificate and of its public key
- * @throws UsageError unless the file contains exactly one CA certificate
+ * @throws UsageError unless the file contains exactly one CA certificate, or that of `issuedFile`
  */
-export async function readAuthorityPin(path: string, terminal: Terminal): Promise<ReturnType<typeof pinOf>> {
+export async function readAuthorityPin(
+  path: string,
+  terminal: Terminal,
+  issuedFile?: string,
+): Promise<ReturnType<typeof pinOf>> {
   const pem = await readText(path, 'the CA certificate', terminal);
   const count = pem.split('-----BEGIN CERTIFICATE-----').length - 1;
   if (count > 1) {
+    const root = issuedFile && rootOf(await readText(issuedFile, 'a certificate', terminal), pem);
+    if (root) return pinOf(root);
     throw new UsageError(
       `${path} contains ${count} certificates: pass a file with only the root CA of discovery's certificate`,
     );
@@ -22,6 +30,11 @@ export async function readAuthorityPin(path: string, terminal: Terminal): Promis
   if (certificate === undefined) throw new UsageError(`${path} is not a PEM certificate`);
   if (!certificate.ca) throw new UsageError(`${path} is not a CA certificate`);
   return pinOf(certificate);
+}
+
+function rootOf(chainPem: string, bundlePem: string): X509Certificate | undefined {
+  const [leaf, ...issuers] = pemCertificates(chainPem + bundlePem).flatMap((pem) => parse(pem) ?? []);
+  return leaf && buildCertificatePath(leaf, issuers).slice(1).at(-1);
 }
 
 function parse(pem: string): X509Certificate | undefined {

@@ -14,11 +14,48 @@ export interface Fact {
   readonly lines: readonly TonedText[];
 }
 
+export const pageNames = [
+  'overview',
+  'nodes',
+  'node',
+  'identities',
+  'rollouts',
+  'rollout',
+  'plan',
+  'events',
+  'services',
+] as const;
+
+export type PageName = (typeof pageNames)[number];
+
+export interface Link {
+  readonly label: string;
+  readonly page: PageName;
+  readonly query?: Readonly<Record<string, string>>;
+}
+
+/** A condition that needs an operator's attention. */
 export interface Banner {
   readonly title: string;
   readonly text: string;
   readonly tone: Tone;
+  /** What to do. Backticks enclose commands. */
+  readonly advice?: string;
+  /** Leads to the page with the remedy. */
+  readonly link?: Link;
 }
+
+/** The problems of confirmed nodes, with the labels that the nodes page offers. */
+export const problemLabels = {
+  ROLLBACK_FAILED: 'Update not rolled back',
+  UPDATE_FAILED: 'Update or renewal failed',
+  CREDENTIALS_EXPIRED: 'Credentials expired',
+  CREDENTIALS_EXPIRING: 'Credentials near expiry',
+  NOT_CHECKING_IN: 'Not checking in',
+} as const;
+
+/** As the `reason` of the nodes page, selects the nodes whose last attempt failed for any reason. */
+export const anyFailure = 'any';
 
 /** A node state, as in `slipway fleet --state`, with its label. */
 export interface StateName {
@@ -63,8 +100,14 @@ export interface Member {
 export interface Overview {
   readonly site: string;
   readonly caller: { readonly name: string; readonly canOperate: boolean };
+  readonly hasNodeKeys: boolean;
   readonly paused: boolean;
+  /** The problems of the services. Every page shows them. */
   readonly banners: readonly Banner[];
+  /** The problems of nodes, machines and rollouts, the most urgent first. */
+  readonly attention: readonly Banner[];
+  readonly pendingMachines: number;
+  readonly runningRollouts: readonly RolloutRow[];
   readonly totals: readonly (StateName & { readonly count: number })[];
   readonly progress: Progress;
   readonly failures: readonly FailureGroup[];
@@ -74,6 +117,20 @@ export interface Overview {
   /** Empty unless the provisioner is part of a cluster. */
   readonly members: readonly Member[];
   readonly status: readonly Fact[];
+}
+
+/** A dependency of the provisioner. */
+export interface ServiceRow {
+  readonly name: string;
+  readonly state: TonedText;
+  readonly details: readonly string[];
+}
+
+export interface Services {
+  readonly provisioner: readonly Fact[];
+  readonly discovery: readonly ServiceRow[];
+  readonly webhooks: readonly ServiceRow[];
+  readonly credentials: readonly ServiceRow[];
 }
 
 /** One point of the charts. Values are null while they are unknown. */
@@ -99,7 +156,10 @@ export interface NodeRow {
   readonly detail: string;
   /** True if it came back unconfigured after a confirmation, without an operator's request. */
   readonly returnedUnrequested: boolean;
+  readonly profile: string;
   readonly changed: string;
+  /** The time until its first credential expires. The text is empty if it has none. */
+  readonly expires: TonedText;
   readonly address: string;
   readonly callsHome: boolean;
   readonly version: string;
@@ -116,6 +176,8 @@ export interface Page<Row> {
 export interface NodePage extends Page<NodeRow> {
   /** The number of matching nodes on all pages. */
   readonly total: number;
+  /** Says why the list is incomplete or unsorted. Empty if it is neither. */
+  readonly note: string;
 }
 
 export interface TimelineStep {
@@ -145,15 +207,116 @@ export interface NodeDetails {
   /** Null if the node has no record. */
   readonly state: StateName | null;
   readonly headline: string;
+  /** True if the node is confirmed but needs attention. */
+  readonly hasProblems: boolean;
   readonly summary: string;
   readonly activationFailure: { readonly summary: string; readonly output: readonly string[] } | null;
   readonly waits: readonly { readonly heading: string; readonly details: readonly string[] }[];
   /** Empty if there is none, or if a wait includes it. */
   readonly advice: string;
   readonly facts: readonly Fact[];
+  readonly key: readonly Fact[];
+  readonly configuration: readonly Fact[];
+  readonly credentials: readonly Fact[];
+  readonly paths: readonly string[];
+  /** The node's own facts, with nested names joined by dots. */
+  readonly reported: readonly (readonly [name: string, value: string])[];
+  /** Says why paths or facts are missing. Empty if none are. */
+  readonly deliveryNote: string;
+  /** The operators' actions, newest first. */
+  readonly activity: readonly EventRow[];
   readonly labels: readonly string[];
   readonly runs: readonly RunTimeline[];
+  /** True if a machine with another key was refused under this name in the last hour. */
+  readonly mayBePending: boolean;
   readonly actions: readonly NodeAction[];
+}
+
+export interface PendingRow {
+  readonly identity: string;
+  readonly nodeKey: string;
+  readonly source: string;
+  readonly last: string;
+  /** The key that an approval would replace, or an empty string. */
+  readonly boundKey: string;
+  /** Why the operator must enter the fingerprint. Empty if the name is enough. */
+  readonly needsFingerprint: string;
+}
+
+export interface BindingRow {
+  readonly identity: string;
+  readonly state: TonedText;
+  readonly nodeKey: string;
+  readonly since: string;
+  readonly note: string;
+  readonly isRetired: boolean;
+}
+
+export interface Identities {
+  readonly pending: readonly PendingRow[];
+  /** Says which pending machines may be missing. Empty if none are. */
+  readonly pendingNote: string;
+  readonly enrolmentClosed: boolean;
+  readonly bindings: Page<BindingRow>;
+}
+
+/** The nodes of a plan that have the same result. The lists are shortened. */
+export interface PlanGroup {
+  readonly result: TonedText;
+  readonly count: number;
+  readonly identities: readonly string[];
+  readonly profiles: readonly string[];
+  readonly paths: readonly { readonly change: TonedText; readonly path: string }[];
+  readonly morePaths: number;
+  readonly messages: readonly string[];
+}
+
+export type PlanView =
+  | { readonly state: 'running'; readonly planned: number }
+  | {
+      readonly state: 'done';
+      /** Names this plan in the action that applies it. */
+      readonly id: string;
+      readonly summary: string;
+      readonly totals: readonly (TonedText & { readonly count: number })[];
+      readonly groups: readonly PlanGroup[];
+      readonly moreGroups: number;
+      /** The number of nodes that its rollout would include. */
+      readonly selected: number;
+      readonly operation: 'update' | 'reprovision';
+      /** Why it cannot be applied. Empty if it can. */
+      readonly obstacle: string;
+    };
+
+export interface RolloutRow {
+  readonly id: string;
+  readonly title: string;
+  readonly state: TonedText;
+  readonly started: string;
+  readonly by: string;
+  readonly totals: string;
+  /** The parts of its progress bar. */
+  readonly parts: readonly { readonly tone: Tone | 'empty'; readonly count: number }[];
+  /** The share of its nodes that have a result, from 0 to 100. */
+  readonly percent: number;
+}
+
+export interface RolloutResultRow {
+  readonly identity: string;
+  readonly result: TonedText;
+  readonly detail: string;
+}
+
+export interface RolloutDetails extends RolloutRow {
+  /** Why it stopped. Empty if it has not. */
+  readonly stopped: string;
+  readonly next: 'stop' | 'resume' | 'plan' | 'none';
+  readonly facts: readonly Fact[];
+  /** The first nodes that failed or whose result is unknown. */
+  readonly failures: readonly RolloutResultRow[];
+  readonly moreFailures: number;
+  /** The latest other results, newest first. */
+  readonly latest: readonly RolloutResultRow[];
 }
 
 /** An event, or a notice about missing events. */
@@ -173,18 +336,59 @@ export type LiveMessage =
   | { readonly kind: 'overview'; readonly overview: Overview }
   | { readonly kind: 'unavailable'; readonly message: string }
   | { readonly kind: 'samples'; readonly samples: readonly Sample[] }
-  | { readonly kind: 'eventTypes'; readonly types: readonly string[] }
+  | { readonly kind: 'eventTypes'; readonly types: readonly (readonly [name: string, label: string])[] }
   /** Newest first. The first such message replaces the list, and later ones extend it. */
   | { readonly kind: 'events'; readonly rows: readonly EventRow[]; readonly first: boolean }
   | { readonly kind: 'eventsFailed'; readonly message: string };
 
-export type NodeAction = 'retry' | 'reprovision';
+export type NodeAction = 'retry' | 'update' | 'reprovision' | 'retire' | 'forget';
+
+export const rolloutOperations = ['update', 'provision', 'reprovision', 'restart'] as const;
+
+/** The most nodes that one request can name. */
+export const maxNamedNodes = 1000;
+
+export type Selection = { readonly identities: readonly string[] } | SavedSelection;
+
+/** The nodes that matched the filters when the user selected them all. The server keeps their names. */
+export interface SavedSelection {
+  readonly id: string;
+  readonly count: number;
+}
+
+/** A selection, or the nodes that match a query of the nodes page. */
+export type ExportRequest = Selection | { readonly query: string };
+
+export interface Machine {
+  readonly identity: string;
+  readonly nodeKey: string;
+}
+
+export interface Pace {
+  readonly batchSize: number;
+  readonly maxFailures: number;
+}
 
 export type ActionRequest =
   | { readonly action: 'pause' | 'resume'; readonly message: string }
-  | { readonly action: NodeAction; readonly identity: string };
+  | { readonly action: 'retry' | 'reprovision' | 'forget'; readonly identity: string }
+  | { readonly action: 'approve'; readonly machines: readonly Machine[] }
+  /** `fingerprint` is the operator's input, and `boundKey` the key that the operator has agreed to replace. */
+  | ({ readonly action: 'verify'; readonly fingerprint: string; readonly boundKey: string } & Machine)
+  | { readonly action: 'retire'; readonly selection: Selection }
+  | ({
+      readonly action: 'roll';
+      readonly operation: (typeof rolloutOperations)[number];
+      readonly selection: Selection;
+    } & Pace)
+  | ({ readonly action: 'apply'; readonly plan: string } & Pace)
+  | { readonly action: 'stop-rollout' | 'resume-rollout'; readonly id: string }
+  | { readonly action: 'test-webhook'; readonly name: string }
+  | { readonly action: 'open-enrolment' };
 
 /** The result of an action, and the body of every error response. */
 export interface Notice {
   readonly message: string;
+  /** The ID of the rollout that the action started. */
+  readonly rollout?: string;
 }

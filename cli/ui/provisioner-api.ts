@@ -4,7 +4,11 @@ import type { Method } from '../../client/transport.js';
 import { RefusalServiceService } from '../../shared/gen/slipway/discovery/v1/refusals.js';
 import { ProvisioningEventServiceService } from '../../shared/gen/slipway/provisioner/v1/events.js';
 import { FleetServiceService } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
+import { IdentityServiceService } from '../../shared/gen/slipway/provisioner/v1/identity.js';
+import { InspectionServiceService } from '../../shared/gen/slipway/provisioner/v1/inspection.js';
+import { PlanServiceService } from '../../shared/gen/slipway/provisioner/v1/plan.js';
 import type { ProvisionerServiceService } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
+import { RolloutServiceService } from '../../shared/gen/slipway/provisioner/v1/rollouts.js';
 import { WebhookServiceService } from '../../shared/gen/slipway/provisioner/v1/webhooks.js';
 import { type Connection, withProvisioner } from '../connection/connect.js';
 import type { ConnectionOptions } from '../connection/options.js';
@@ -15,7 +19,7 @@ import type { Terminal } from '../terminal.js';
 /** One function for each RPC that the dashboard uses. They reject with a CommandError. */
 export type ProvisionerApi = ReturnType<typeof apiOf>;
 
-/** Calls that contact a node get at least this long, as in `slipway provision`. */
+/** Calls that contact a node, a helper or a receiver get at least this long, as in `slipway provision`. */
 const nodeCallTimeoutMs = 60_000;
 
 /** Calls `use` with the API, then cancels the calls in progress and closes the connection. */
@@ -30,8 +34,8 @@ export function withApi<T>(
 function apiOf(connection: Connection<ProvisionerServiceService>) {
   const { client, target, call } = connection;
   const rpc =
-    <Req, Res>(method: Method<Req, Res>, timeoutMs?: number) =>
-    (request: Req): Promise<Res> =>
+    <Req, Res>(method: Method<Req, Res>, defaultTimeoutMs?: number) =>
+    (request: Req, timeoutMs = defaultTimeoutMs): Promise<Res> =>
       call(method, request, timeoutMs);
   const nodeTimeoutMs = Math.max(target.timeoutMs, nodeCallTimeoutMs);
   return {
@@ -43,6 +47,21 @@ function apiOf(connection: Connection<ProvisionerServiceService>) {
     reprovisionHost: rpc(client.reprovisionHost, nodeTimeoutMs),
     getFleetTotals: rpc(FleetServiceService.getFleetTotals),
     listNodeRecords: rpc(FleetServiceService.listNodeRecords),
+    listNodeProblems: rpc(InspectionServiceService.listNodeProblems),
+    getDelivery: rpc(InspectionServiceService.getDelivery),
+    listIdentities: rpc(IdentityServiceService.listIdentities),
+    listPendingMachines: rpc(IdentityServiceService.listPendingMachines),
+    approveIdentity: rpc(IdentityServiceService.approveIdentity),
+    retireIdentity: rpc(IdentityServiceService.retireIdentity),
+    forgetIdentity: rpc(IdentityServiceService.forgetIdentity, nodeTimeoutMs),
+    openEnrolment: rpc(IdentityServiceService.openEnrolment),
+    planNodes: rpc(PlanServiceService.planNodes, nodeTimeoutMs),
+    startRollout: rpc(RolloutServiceService.startRollout),
+    getRollout: rpc(RolloutServiceService.getRollout),
+    listRollouts: rpc(RolloutServiceService.listRollouts),
+    stopRollout: rpc(RolloutServiceService.stopRollout),
+    resumeRollout: rpc(RolloutServiceService.resumeRollout),
+    testWebhook: rpc(WebhookServiceService.testWebhook, nodeTimeoutMs),
     listRefusals: rpc(RefusalServiceService.listRefusals),
     listWebhooks: rpc(WebhookServiceService.listWebhooks, extraTimeoutMs),
     listEvents: rpc(ProvisioningEventServiceService.listEvents),

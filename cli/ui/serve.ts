@@ -1,34 +1,42 @@
 // Serves the dashboard for the duration of a command: `slipway ui` or `slipway demo --ui`.
 
+import { warnIfWorldReadable } from '../../shared/files/world-readable.js';
 import type { ConnectionOptions } from '../connection/options.js';
 import type { Terminal } from '../terminal.js';
+import { type AddressOptions, resolveAddress } from './address.js';
 import { openBrowser } from './open-browser.js';
 import { withApi } from './provisioner-api.js';
 import { startDashboard } from './server/dashboard.js';
 
-export interface ServeOptions extends ConnectionOptions {
-  /** Undefined or 0 selects a free port. */
-  readonly port: number | undefined;
-  /** Opens a browser. */
+export interface ServeOptions extends ConnectionOptions, AddressOptions {
+  /** Opens a browser, unless the dashboard runs as a service. */
   readonly open: boolean;
 }
 
 /**
  * Prints the dashboard's URL and serves it until the promise from `run` settles.
  *
- * @throws CommandError if the port cannot be used or the provisioner refuses the caller
+ * @throws CommandError if an option is invalid, the address cannot be used, or the provisioner refuses the caller
  */
-export function serveDashboard(
+export async function serveDashboard(
   options: ServeOptions,
   terminal: Pick<Terminal, 'out' | 'err' | 'env'>,
   run: () => Promise<void>,
 ): Promise<void> {
+  const address = resolveAddress(options);
+  const { service } = address;
   return withApi(options, terminal, async (api) => {
     const warn = (message: string) => terminal.err(`slipway: ${message}\n`);
-    const dashboard = await startDashboard({ api, port: options.port ?? 0, warn });
+    const dashboard = await startDashboard({ api, address, warn });
+    if (service)
+      await warnIfWorldReadable('--token-file', service.tokenFile, { warn: (_, text) => warn(text) });
     terminal.out(`${dashboard.url}\n`);
-    terminal.err('serving the dashboard until Ctrl-C\n');
-    const removeRedirect = options.open ? openBrowser(dashboard.url, terminal.env, warn) : undefined;
+    const mode = service?.allowActions ? 'with actions' : 'read-only';
+    terminal.err(
+      `serving the dashboard ${service ? `on ${dashboard.listening}, ${mode}` : 'until Ctrl-C'}\n`,
+    );
+    const removeRedirect =
+      options.open && !service ? openBrowser(dashboard.url, terminal.env, warn) : undefined;
     await run().finally(removeRedirect).finally(dashboard.close);
   });
 }

@@ -90,10 +90,10 @@ async function printUserData(options: Options, terminal: Terminal): Promise<void
   const { env } = terminal;
   const notify = (line: string) => terminal.err(`${printable(line)}\n`);
   const site = findSite(options, env);
-  const { secret, ca } = readSite(site, env);
+  const { secret, ca, cert } = readSite(site, env);
   const agent = agentSettings(site, options.agentConfig && expandHome(options.agentConfig, env));
   const signingKey = await readSigningKey(options.signingKey ?? join(site, sitePaths.signingKey), terminal);
-  const pin = await readAuthorityPin(options.ca ?? ca, terminal);
+  const pin = await readAuthorityPin(options.ca ?? ca, terminal, options.ca === undefined ? cert : undefined);
   const agentPackage = await agentPackageOf(options, env);
 
   const now = Math.floor(terminal.now().getTime() / 1000);

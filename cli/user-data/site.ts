@@ -12,7 +12,7 @@ import { sitePaths, systemDirectory } from '../init/layout.js';
 
 export interface SiteChoice {
   readonly site?: string;
-  readonly context?: string;
+  readonly context?: string | undefined;
 }
 
 /**
@@ -41,14 +41,14 @@ export function findSite({ site, context }: SiteChoice, env: Environment): strin
 }
 
 /**
- * Returns the newest provisioning secret, and the path of the services' CA.
+ * Returns the newest provisioning secret, and the paths of the services' CA and the provisioner's certificate.
  *
  * @throws UsageError if the provisioner would not accept a limited token; ConfigError
  */
 export function readSite(
   directory: string,
   { HOME, SLIPWAY_NODE_KEYS }: Environment,
-): { secret: Secret; ca: string } {
+): { secret: Secret; ca: string; cert: string | undefined } {
   const file = join(directory, sitePaths.provisioner);
   // The other SLIPWAY_ variables in an operator's shell are meant for the CLI.
   const { config } = loadProvisionerConfig({ file, env: { HOME, SLIPWAY_NODE_KEYS } });
@@ -59,7 +59,11 @@ export function readSite(
   }
   const [secret] = config.tokens;
   if (secret === undefined) throw new UsageError(`${file} has no provisioning secret. Set token_file there.`);
-  return { secret, ca: config.tls.ca ?? join(directory, sitePaths.certificates, 'ca.pem') };
+  return {
+    secret,
+    ca: config.tls.ca ?? join(directory, sitePaths.certificates, 'ca.pem'),
+    cert: config.tls.cert,
+  };
 }
 
 /** Returns the `discovery` setting of the site's own agent, which has the host that `init` was given. */

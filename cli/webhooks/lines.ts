@@ -54,6 +54,8 @@ function errorLines(webhook: Webhook, view: View): string[] {
 export function skipLine(name: string, skipped: SkipWebhookEventResponse): string {
   const { eventId, eventType, identity, position } = skipped;
   if (eventId === '') return `Nothing was skipped: the receiver of webhook ${name} accepted the events.`;
+  if (eventType === 'slipway.summary')
+    return `Webhook ${name} skipped the summary of the events up to ${position?.sequence ?? 0}.`;
   const what = identity === '' ? eventType : `${eventType} of ${identity}`;
   return printable(`Webhook ${name} skipped event ${position?.sequence ?? 0}: ${what}, ID ${eventId}.`);
 }

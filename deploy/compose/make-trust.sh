@@ -1,13 +1,15 @@
 #!/bin/sh
-# Generates the credentials for docker-compose.yml: a development CA, certificates, the token signing key and the
-# provisioning token. Each service gets only the files that it needs, in its own volume, so nodes never see the CA key.
+# Generates the credentials for docker-compose.yml: a development CA, certificates, the token signing key, the
+# provisioning token and the dashboard's token. Each service gets only the files that it needs, in its own volume, so
+# nodes never see the CA key.
 # Existing credentials are kept. To regenerate them, run "docker-compose down --volumes".
 
 set -eu
 umask 077
 cd /trust/authority
 
-slipway certs dev certs
+slipway certs dev certs --operator dashboard
+[ -s dashboard.token ] || od -An -N32 -tx1 -v -w32 /dev/urandom | tr -d ' ' >dashboard.token
 [ -e site.public ] || slipway keys new site.seed --public site.public --force
 [ -e provisioning.jwt ] ||
   slipway token provisioning provisioning.jwt --signing-key site.seed --ca certs/ca.pem --default --force
@@ -30,3 +32,4 @@ distribute discovery certs/ca.pem certs/discovery.pem certs/discovery-key.pem si
 distribute provisioner certs/ca.pem certs/provisioner.pem certs/provisioner-key.pem site.public site.seed \
   provisioning.jwt.secret
 distribute nodes mock/provisioning.jwt
+distribute dashboard certs/ca.pem certs/dashboard.pem certs/dashboard-key.pem dashboard.token

@@ -138,7 +138,7 @@ groups:
             Nodes arrive faster than they are provisioned. Find the slow step on the dashboard, then raise "workers"
             or "helper_concurrency", or speed up the helper. If runs are waiting for token signing credentials, renew
             them.
-          manual: docs/guides/deploy.md#sizing
+          manual: docs/performance.md#sizing
 
       - alert: SlipwayQueueFull
         expr: increase(slipway_provisioner_dropped_total[10m]) > 0
@@ -149,7 +149,7 @@ groups:
           description: >-
             Dropped hosts are sighted again in the next discovery cycle. If this continues, raise "queue_limit" and
             check why the queue is not draining.
-          manual: docs/guides/deploy.md#sizing
+          manual: docs/performance.md#sizing
 
       - alert: SlipwayRunsFail
         expr: >-
@@ -203,13 +203,16 @@ groups:
           manual: docs/guides/troubleshoot.md#a-node-is-stuck
 
       - alert: SlipwayRollbackFails
-        expr: increase(slipway_provisioner_rollback_failures_total[30m]) > 0
+        expr: >-
+          increase(slipway_provisioner_rollback_failures_total[30m]) > 0
+          or increase(slipway_provisioner_updates_total{result="ROLLBACK_FAILED"}[30m]) > 0
         labels:
           severity: critical
         annotations:
           summary: "Nodes of site {{ $labels.site }} could not roll back, so their workload may be down"
           description: >-
             "slipway fleet --reason ROLLBACK_FAILED" lists the nodes, and "slipway why ID" shows both failures.
+            After an update or a renewal, "slipway events --type update-failed" lists them.
           manual: docs/guides/troubleshoot.md#activation-fails
 
       - alert: SlipwayActivationFails
@@ -261,6 +264,40 @@ groups:
             Replace the credential file now. After it expires, connections are refused or tokens cannot be signed, and
             provisioning stops.
           manual: docs/guides/rotate-credentials.md#rotate-credentials
+
+      - alert: SlipwayNodeCredentialsExpiring
+        expr: sum by (site) (slipway_provisioner_nodes_expiring) > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The credentials of {{ $value }} nodes in site {{ $labels.site }} are close to expiry"
+          description: >-
+            They have not been renewed after five sixths of their lifetime. "slipway fleet --expires-within DURATION"
+            lists the nodes, and "slipway why ID" gives the cause and the next step.
+          manual: docs/reference/metrics-and-alerts.md#node-credentials
+
+      - alert: SlipwayNodeCredentialsExpired
+        expr: sum by (site) (slipway_provisioner_nodes_expired) > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "The credentials of {{ $value }} nodes in site {{ $labels.site }} have expired"
+          description: >-
+            "slipway fleet --expires-within 0s" lists the nodes, and "slipway why ID" gives the next step. Run "slipway
+            identity retire NAME" for a machine that no longer exists.
+          manual: docs/reference/metrics-and-alerts.md#node-credentials
+
+      - alert: SlipwayRenewalsFail
+        expr: sum by (site) (increase(slipway_provisioner_updates_total{kind="RENEWAL",result="FAILED"}[1h])) >= 3
+        labels:
+          severity: warning
+        annotations:
+          summary: "Renewals of nodes' credentials in site {{ $labels.site }} are failing"
+          description: >-
+            "slipway fleet" marks the nodes with "renewal failed", and "slipway why ID" gives the cause and the remedy.
+          manual: docs/reference/metrics-and-alerts.md#node-credentials
 
       - alert: SlipwayDatabaseUnavailable
         expr: slipway_provisioner_database_unavailable == 1

@@ -24,6 +24,7 @@ import { Lifecycle } from './lifecycle.js';
 import { LinuxPlatform } from './platform/linux-platform.js';
 import { Reporting } from './reporting.js';
 import { SiteCa } from './site-ca.js';
+import { Tpm } from './tpm/tpm.js';
 
 export interface AgentDependencies {
   /** The environment that hooks inherit. */
@@ -68,7 +69,7 @@ async function start(
   const identity = await readSavedState(config, (line) => baseLog.warn({ event: 'identity_derived' }, line));
   const log = baseLog.child({ identity });
   let credentials = initial;
-  let ca = new SiteCa(credentials, stateDir, log);
+  const ca = new SiteCa(credentials, stateDir, log);
   const stopping = new AbortController();
   const { signal } = stopping;
 
@@ -76,7 +77,9 @@ async function start(
   const server = await listen({
     listen: config.call_home ? undefined : config.listen,
     currentBoot: () => lifecycle?.current,
-    caPem: () => ca.pem,
+    ca,
+    onCaChange: () => lifecycle?.current?.reporter?.reportNow(),
+    tpm: new Tpm(config.tpm_tcti, env),
     provisionerNames: config.provisioner_names,
     clock,
     log,
@@ -96,6 +99,7 @@ async function start(
       platform: new LinuxPlatform({ config, identity, env, signal, clock, log }),
       newStore: () => newStore(stateDir, identity),
       openNodeKey: () => NodeKey.open(diskFiles, stateDir, identity),
+      caTrust: () => ca.trust,
       newCsr,
       randomBytes,
       newEventId: randomUUID,
@@ -109,7 +113,7 @@ async function start(
       token: credentials.token,
       secret: credentials.claims?.secret,
       provisioningByDefault: credentials.claims?.provisioningByDefault ?? false,
-      pins: credentials.claims,
+      pins: ca.enrolmentPins,
       registry: reporting.forBoot(certificate),
     }),
     exitAfterUpgrade: config.exit_after_upgrade,
@@ -125,6 +129,7 @@ async function start(
         lastReport: reporting.lastReport,
         streamOpen: reporting.isStreamOpen,
         error: running.startError,
+        ...ca.trust,
       }),
     reset: async () => {
       // Without a configuration there is nothing to reset, and ending the boot could orphan an upgrade hook.
@@ -146,7 +151,7 @@ async function start(
     // A boot's reports and proofs are bound to its token, so new credentials need a new boot.
     running.beforeNextBoot(() => {
       credentials = next;
-      ca = new SiteCa(next, stateDir, log);
+      ca.use(next);
       reporting.close();
       reporting = newReporting();
       log.info({ event: 'credentials_reloaded' }, 'the token or the CA has changed and is in use');

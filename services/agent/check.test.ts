@@ -6,6 +6,7 @@ import { makeAuthority } from '../../test/support/certificates.js';
 import { temporaryDirectory } from '../../test/support/temporary-directory.js';
 import { checkAgent } from './check.js';
 import { loadAgentConfig } from './config.js';
+import { WritePolicy } from './platform/write-policy.js';
 
 function token(claims: object = {}): string {
   const encode = (value: object) => Buffer.from(JSON.stringify(value)).toString('base64url');
@@ -79,6 +80,29 @@ test('warns about an expired token', async () => {
     problems: [],
     warnings: [expect.stringContaining('expired')],
   });
+});
+
+test('warns if a delivered file can replace the token or the CA', async () => {
+  const ca = (await makeAuthority()).certificatePem;
+  const { warnings } = await check({ ca }, { SLIPWAY_CA: 'ca', SLIPWAY_ALLOWED_PATHS: '.' });
+  expect(warnings).toEqual([
+    expect.stringMatching(/^jwt_file: a delivered/),
+    expect.stringMatching(/^ca: a delivered/),
+  ]);
+});
+
+test.each([
+  '/etc/slipway/agent.yaml',
+  '/etc/slipway/provisioning.jwt',
+  '/etc/slipway/ca.pem',
+  '/var/lib/slipway-agent/site-trust.json',
+  '/var/lib/slipway-agent/site-ca.pem',
+  '/var/lib/slipway-agent/node-key.json',
+])('with the default directories, no delivered file can replace %s', (path) => {
+  const file = join(temporaryDirectory(), 'agent.yaml');
+  writeFileSync(file, 'discovery: d:7410');
+  const policy = new WritePolicy(loadAgentConfig({ file, env: {} }).config);
+  expect(() => policy.resolve(path)).toThrow(/outside config_dir|inside the agent's state_dir/);
 });
 
 test('reads lists, labels and hooks from the environment', () => {

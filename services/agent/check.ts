@@ -13,6 +13,8 @@ import { defaultIdentity, readMachineNames } from './identity.js';
 import { readCustomFacts } from './platform/custom-facts.js';
 import { readJournal } from './platform/journal.js';
 import { findDirectoryProblem } from './platform/paths.js';
+import { WritePolicy } from './platform/write-policy.js';
+import { readStatedTrust } from './stated-trust.js';
 
 /** @throws ConfigError */
 export async function checkAgent(source: ConfigSource, warn: (warning: string) => void): Promise<void> {
@@ -43,6 +45,7 @@ export async function readSavedState(
 ): Promise<Identity> {
   const previous = await readState(config.state_dir);
   await readNodeKey(config.state_dir);
+  readStatedTrust(config.state_dir);
   // A damaged journal must stop the start with a clear error, instead of failing every boot.
   const { machine_id: machineId } = readJournal(config.state_dir);
   if (config.identity !== undefined) return config.identity;
@@ -77,5 +80,19 @@ export async function checkFiles(config: AgentConfig, warn: (warning: string) =>
     if (existsSync(directory)) continue;
     warn(`allowed_paths: ${directory} does not exist; the agent creates it when a file is delivered there`);
   }
+  for (const setting of ['jwt_file', 'ca'] as const) {
+    if (!isDeliverable(config[setting], config)) continue;
+    warn(
+      `${setting}: a delivered file can replace ${config[setting]}, and so change the CA that this node trusts; move it out of config_dir, allowed_paths and the services' paths`,
+    );
+  }
   return credentials;
+}
+
+function isDeliverable(path: string | undefined, config: AgentConfig): boolean {
+  try {
+    return path !== undefined && new WritePolicy(config).resolve(path) !== '';
+  } catch {
+    return false;
+  }
 }

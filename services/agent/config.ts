@@ -123,6 +123,8 @@ export const agentSchema = z
     config_dir: path().default('/etc/slipway/node'),
     /** Holds the agent's own state, staged files and backups. */
     state_dir: path().default('/var/lib/slipway-agent'),
+    /** How tpm2-tools reaches the TPM. */
+    tpm_tcti: text('a TCTI, such as device:/dev/tpmrm0').default('device:/dev/tpmrm0'),
     /** Holds JSON and YAML files that are merged into the facts. */
     facts_dir: path().optional(),
     /** Directories that a configuration may write to, besides config_dir. */

@@ -18,6 +18,7 @@ export interface Credentials {
   readonly claims: ProvisioningClaims | undefined;
   /** From the token, or else from the enrolment. */
   readonly pin: CaPins;
+  readonly enrolment?: Enrolment | undefined;
   /** The certificates in the `ca` file. If undefined, the token pins the CA. */
   readonly caPem: string | undefined;
 }
@@ -53,7 +54,7 @@ export async function readCredentials(
     warn(`jwt_file: the token expired at ${date}; replace it and reload the agent`);
   }
   await warnIfWorldReadable('jwt_file', config.jwt_file, { warn: (_fields, message) => warn(message) });
-  return { token, claims, pin: claims, caPem };
+  return { token, claims, pin: claims, enrolment, caPem };
 }
 
 /** Sites often blank the file instead of deleting it. Any other problem is reported when the file is read. */

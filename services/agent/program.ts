@@ -75,7 +75,7 @@ async function runCommand(
   const notify = (line: string) => void process.stderr.write(`${printable(line)}\n`);
   switch (command) {
     case 'status':
-      return await statusCommand(loadAgentConfig(source).config, json);
+      return await statusCommand(loadAgentConfig(source).config, json, process.env);
     case 'reset':
       return await (forget ? forgetCommand : resetCommand)(loadAgentConfig(source).config, notify);
     case 'check':

@@ -1,56 +1,128 @@
-// Provides the site's CA, which verifies both discovery and the provisioner. If only the token's pin is
-// configured, the certificate comes from discovery and is cached, so that a configured node can
-// authenticate the provisioner while discovery is down.
+// Provides the site's CAs, which verify both discovery and the provisioner. They come from the last accepted CA
+// statement, or else from the `ca` file or the token's pin. A pinned certificate comes from discovery and is cached,
+// so that a configured node can authenticate the provisioner while discovery is down.
 
-import { X509Certificate } from 'node:crypto';
+import type { X509Certificate } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import type { CaPins } from '../../shared/agent/state/node-key.js';
 import type { RegistryAnchor } from '../../shared/grpc/client/service-credentials.js';
+import type { CheckIn } from '../../shared/model/check-in.js';
 import type { Logger } from '../../shared/telemetry/logger.js';
-import { pemCertificates } from '../../shared/tls/certificate-chain.js';
-import { type CaPin, pinnedAuthorities } from '../../shared/trust/ca-pin.js';
+import { parseCertificates } from '../../shared/tls/certificate-chain.js';
+import { hasPin, keySha256, pinnedAuthorities, pinOf } from '../../shared/trust/ca-pin.js';
+import { type CaStatement, isSignedBy, keysOf, maxCas } from '../../shared/trust/ca-statement.js';
 import type { Credentials } from './credentials.js';
+import { readStatedTrust, type StatedTrust, writeStatedTrust } from './stated-trust.js';
 
 export class SiteCa {
+  readonly #stateDir: string;
   readonly #cacheFile: string;
-  readonly #pin: CaPin;
-  readonly #configuredPem: string | undefined;
-  readonly #log: Logger;
-  #pem: string | undefined;
+  readonly #log: Pick<Logger, 'info' | 'warn'>;
+  #credentials: Credentials;
+  #stored: StatedTrust | undefined;
+  /** The stored trust, unless none of the locally configured CAs is in its history, as at another site. */
+  #related: StatedTrust | undefined;
+  /** Undefined unless a statement decides the CAs. */
+  #statedPem: string | undefined;
+  #localPem: string | undefined;
 
-  constructor({ caPem, pin }: Credentials, stateDir: string, log: Logger) {
+  /** @throws StartError if the stored trust is damaged */
+  constructor(credentials: Credentials, stateDir: string, log: Pick<Logger, 'info' | 'warn'>) {
+    this.#stateDir = stateDir;
     this.#cacheFile = join(stateDir, 'site-ca.pem');
-    this.#pin = { caSha256: pin.caSha256, caKeySha256: pin.caKeySha256 };
-    this.#configuredPem = caPem;
     this.#log = log;
-    this.#pem = caPem ?? this.#readCache();
+    this.#credentials = credentials;
+    this.#stored = readStatedTrust(stateDir);
+    this.use(credentials);
   }
 
   /** Undefined until the pinned certificate has been fetched from discovery. */
   get pem(): string | undefined {
-    return this.#pem;
+    return this.#statedPem ?? this.#localPem;
   }
 
-  /** The trust anchor for connections to discovery. */
+  /** The trust anchor for connections to discovery. It follows later statements, but not other credentials. */
   get anchor(): RegistryAnchor {
-    if (this.#configuredPem !== undefined) return { kind: 'CA', caPem: this.#configuredPem };
-    return { kind: 'HASH', ...this.#pin, cachedPem: this.#pem, onLearned: (pem) => this.#store(pem) };
+    const { caPem, pin } = this.#credentials;
+    const replacement = () => this.#statedPem;
+    if (caPem !== undefined) return { kind: 'CA', caPem, replacement };
+    const { caSha256, caKeySha256 } = pin;
+    const onLearned = (pem: string) => this.#cache(pem);
+    return { kind: 'HASH', caSha256, caKeySha256, cachedPem: this.#localPem, onLearned, replacement };
+  }
+
+  /** The state to report in check-ins. */
+  get trust(): Pick<CheckIn, 'trustedCas' | 'caStatement'> {
+    const trustedCas = keysOf(parseCertificates(this.pem ?? '')).slice(0, maxCas);
+    return { trustedCas, caStatement: this.#related?.number ?? 0 };
+  }
+
+  /** The token's pins, or the enrolment's if both are in the history, because other pins end the enrolment. */
+  get enrolmentPins(): CaPins | undefined {
+    const { claims, enrolment } = this.#credentials;
+    const isKnown = (pin: CaPins) => !hasPin(pin) || this.#isInHistory(pin);
+    const isSameSite = this.#related && claims && enrolment && isKnown(claims) && isKnown(enrolment);
+    return isSameSite ? enrolment : claims;
+  }
+
+  /** Switches to other credentials. A CA that is outside the history overrides the statements. */
+  use(credentials: Credentials): void {
+    this.#credentials = credentials;
+    this.#localPem = credentials.caPem ?? this.#readCache();
+    const configured = parseCertificates(credentials.caPem ?? '');
+    const pins = configured.length > 0 ? configured.map(pinOf) : [credentials.pin];
+    const known = pins.filter((pin) => this.#isInHistory(pin));
+    this.#related = known.length > 0 ? this.#stored : undefined;
+    const stated = known.length === pins.length ? this.#stored?.cas : undefined;
+    // The `ca` file can still supply a renewed certificate for a stated key.
+    const renewals = configured.filter((each) => keysOf(stated ?? []).includes(keySha256(each)));
+    this.#statedPem = stated && [...new Set([...stated, ...renewals].map(String))].join('');
+  }
+
+  /**
+   * Accepts, in order, each statement that is newer than the last accepted one and signed by a trusted CA.
+   *
+   * @returns true if it accepted any
+   * @throws file system errors, after which nothing has changed
+   */
+  apply(statements: readonly CaStatement[]): boolean {
+    let number = this.#related?.number ?? 0;
+    let cas: readonly X509Certificate[] = parseCertificates(this.pem ?? '');
+    const pins = [this.#credentials.pin, ...cas.map(pinOf)];
+    for (const statement of statements) {
+      if (statement.number <= number || !isSignedBy(statement, cas)) continue;
+      ({ number, cas } = statement);
+      pins.push(...cas.map(pinOf));
+    }
+    if (number === (this.#related?.number ?? 0)) return false;
+    const history = [...new Set([...(this.#related?.history ?? []), ...pins.flatMap(hashesOf)])];
+    writeStatedTrust(this.#stateDir, { number, cas, history });
+    this.#stored = { number, cas, history };
+    this.use(this.#credentials);
+    this.#log.info(
+      { event: 'ca_statement_accepted', statement: number, trusted_cas: keysOf(cas) },
+      "accepted a statement that changes the site's CAs",
+    );
+    return true;
+  }
+
+  #isInHistory(pin: CaPins): boolean {
+    return hashesOf(pin).some((hash) => this.#stored?.history.includes(hash));
   }
 
   /** A missing or damaged cache, or one that belongs to another token, is a cache miss. */
   #readCache(): string | undefined {
     try {
-      const cached = pemCertificates(readFileSync(this.#cacheFile, 'utf8')).map(
-        (pem) => new X509Certificate(pem),
-      );
-      return pinnedAuthorities(cached, this.#pin).join('') || undefined;
+      const cached = parseCertificates(readFileSync(this.#cacheFile, 'utf8'));
+      return pinnedAuthorities(cached, this.#credentials.pin).join('') || undefined;
     } catch {
       return undefined;
     }
   }
 
-  #store(pem: string): void {
-    this.#pem = pem;
+  #cache(pem: string): void {
+    this.#localPem = pem;
     try {
       writeFileSync(this.#cacheFile, pem);
     } catch (error) {
@@ -60,4 +132,8 @@ export class SiteCa {
       );
     }
   }
+}
+
+function hashesOf({ caSha256, caKeySha256 }: CaPins): string[] {
+  return [caSha256, caKeySha256].filter((hash) => hash !== '');
 }

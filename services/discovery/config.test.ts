@@ -37,6 +37,7 @@ test('uses the documented defaults', () => {
     max_nodes: 200_000,
     max_nodes_per_source: 0,
     max_reports_per_source: 0,
+    check_in_interval: 300_000,
     event_ring: 100_000,
     provisioned_retention: 600_000,
     targets: [],

@@ -24,6 +24,8 @@ export const discoverySchema = z.object({
   interval: duration({ min: '1s', max: '1d' }).prefault('1m'),
   /** How often a node reports. Large fleets get a longer interval to stay within the rate limit. */
   report_interval: duration({ min: '1s', max: '1d' }).prefault('10s'),
+  /** How often an enrolled, configured node reports if nothing changes. Large fleets get a longer interval. */
+  check_in_interval: duration({ min: '1s', max: '1h' }).prefault('5m'),
   /** The global rate limit. Report intervals are lengthened so that the fleet stays within it. */
   max_reports_per_second: wholeNumber(1).default(500),
   /** Applies separately to nodes in provisioning mode and to configured nodes. */

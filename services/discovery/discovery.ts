@@ -27,6 +27,7 @@ import { Registry } from './registry/registry.js';
 import { SightingSlots } from './registry/sighting-slots.js';
 import { AbandonedHandshakes } from './reports/abandoned-handshakes.js';
 import { type BusyTime, CapacityEstimator } from './reports/capacity-estimator.js';
+import { CheckInPacer } from './reports/check-in-pacer.js';
 import { Intake } from './reports/intake.js';
 import { RefusalLog, type RefusalReason, type RefusalSummary, routineReasons } from './reports/refusals.js';
 import { ReportRateLimiter } from './reports/report-rate-limiter.js';
@@ -147,6 +148,7 @@ export class Discovery {
         { reportIntervalMs: config.report_interval, maxReportsPerSecond: config.max_reports_per_second },
         this.#estimator,
       ),
+      checkIns: new CheckInPacer(clock, config.check_in_interval),
       estimator: this.#estimator,
       sourceLimiter: new SourceRateLimiter(clock, config.max_reports_per_source),
       trustAdvertisedHost: config.trust_advertised_host,
@@ -270,7 +272,7 @@ function logEvent(log: Logger, event: NodeEvent): void {
       { event: 'node_conflict', ...fields, newcomer: newcomer.address, newcomer_boot_id: newcomer.bootId },
       'two machines report under one name; the one that was there first keeps it while it answers',
     );
-  } else if (type !== 'SIGHTED' && log.isLevelEnabled('debug')) {
+  } else if (type !== 'SIGHTED' && type !== 'CHECKED_IN' && log.isLevelEnabled('debug')) {
     const run = type === 'PROVISIONED' ? { run_id: event.runId } : {};
     log.debug({ event: `node_${type.toLowerCase()}`, ...fields, ...run }, type);
   }

@@ -14,14 +14,18 @@ import { type Monitor, startMonitor } from '../../shared/telemetry/monitor.js';
 import { provisioningEventService } from './api/events-service.js';
 import { fleetService } from './api/fleet-service.js';
 import { identityService } from './api/identity-service.js';
+import { inspectionService } from './api/inspection-service.js';
+import { planService } from './api/plan-service.js';
 import { provisionerService } from './api/provisioner-service.js';
 import { createHistoryLoader, recordedEvents } from './api/recorded-events.js';
+import { rolloutService } from './api/rollout-service.js';
 import { webhookService } from './api/webhook-service.js';
 import { checkNodeKeysMode } from './bindings/node-keys.js';
 import type { ProvisionerConfig } from './config.js';
 import { allPartitions } from './model/partition.js';
 import { ProfileSource } from './profiles/profile-source.js';
 import { siteFeatures } from './profiles/warnings.js';
+import type { Rollouts } from './rollouts/rollouts.js';
 import { withoutDatabasePassword } from './settings/cluster.js';
 import { openCluster } from './startup/open-cluster.js';
 import { openStores } from './startup/open-stores.js';
@@ -90,6 +94,7 @@ export async function createApp(
     log,
   });
   let server: RunningServer | undefined;
+  let rollouts: Rollouts | undefined;
   let monitor: Monitor | undefined;
   const subscribers = () => events.subscribers;
   const onReadinessChange = () => server?.setServing(provisioner.readiness().ready);
@@ -117,6 +122,7 @@ export async function createApp(
   );
 
   const phases = new ShutdownPhases(clock)
+    .add('rollouts', () => rollouts?.close())
     .add('runs', (leftMs) => {
       membership.beginLeaving();
       return provisioner.stopRuns(leftMs * runsShare);
@@ -146,34 +152,55 @@ export async function createApp(
     await webhooks.register();
     // Restore the pause before the API can change it.
     await waitForDatabase(() => provisioner.pause.restore(), config, context);
+    const services = cluster.serve(
+      [
+        provisionerService({
+          pause: provisioner.pause,
+          overview: provisioner.overview,
+          control: provisioner.control,
+          refusals: provisioner.refusals,
+          nodeKeys: provisioner.nodeKeys,
+          loadHistory: createHistoryLoader(eventLog, clock, log),
+          authenticator: trust.tls?.authenticator,
+          log,
+        }),
+        fleetService({
+          records: provisioner.records,
+          control: provisioner.control,
+          updater: provisioner.updater,
+          profiles,
+          clock,
+          log,
+        }),
+        inspectionService({ records: provisioner.records, deliveries: provisioner.deliveries, clock, log }),
+        planService(provisioner.planner, log),
+        identityService({
+          ...provisioner.nodeKeys,
+          commands: provisioner.bindingCommands,
+          store: stores.keyed,
+          clock,
+          log,
+        }),
+        events,
+        webhookService(webhooks, provisioner.events, log),
+        refusalService(provisioner.refusals, log),
+      ],
+      provisioner.pause,
+    );
+    const { records } = provisioner;
+    const rolloutApi = rolloutService({
+      services,
+      records,
+      profiles,
+      keyed: stores.keyed,
+      membership,
+      clock,
+      log,
+    });
+    rollouts = rolloutApi.rollouts;
     server = await startServer({
       listen: config.listen,
-      services: cluster.serve(
-        [
-          provisionerService({
-            pause: provisioner.pause,
-            overview: provisioner.overview,
-            control: provisioner.control,
-            refusals: provisioner.refusals,
-            nodeKeys: provisioner.nodeKeys,
-            loadHistory: createHistoryLoader(eventLog, clock, log),
-            authenticator: trust.tls?.authenticator,
-            log,
-          }),
-          fleetService({ records: provisioner.records, control: provisioner.control, log }),
-          identityService({
-            ...provisioner.nodeKeys,
-            commands: provisioner.bindingCommands,
-            store: stores.keyed,
-            clock,
-            log,
-          }),
-          events,
-          webhookService(webhooks, provisioner.events, log),
-          refusalService(provisioner.refusals, log),
-        ],
-        provisioner.pause,
-      ),
+      services: [...services, rolloutApi],
       ...(trust.tls && {
         credentials: trust.tls.serverCredentials,
         authenticator: trust.tls.authenticator,
@@ -198,6 +225,7 @@ export async function createApp(
       context,
     );
     provisioner.start();
+    void rollouts.watch();
   } catch (error) {
     await stop();
     throw error;

@@ -24,6 +24,7 @@ import { ConfigError } from '../../shared/config-error.js';
 import { proxyVariableFor } from '../../shared/net/proxy-variables.js';
 import { defaultPorts } from '../../shared/net/typed-address.js';
 import type { Secret } from '../../shared/trust/secret.js';
+import type { AttestationSettings } from './attestation/tpm-list.js';
 import { allowedNameProblem } from './enrolment/csr.js';
 import { DenyListError, parseDenyList } from './enrolment/deny-list.js';
 import { readTokenFile, TokenFileError } from './enrolment/token-file.js';
@@ -31,6 +32,7 @@ import { CommandError, parseHelperCommand } from './helper/command.js';
 import type { NodeKeysMode } from './model/binding.js';
 import { nodeKeysModes } from './model/binding.js';
 import type { CertificateSettings } from './model/certificate-settings.js';
+import { readDigestKeyFile } from './plan/digest-key.js';
 import { certificatesFields } from './settings/certificates.js';
 import {
   type ClusterSettings,
@@ -93,6 +95,10 @@ const fields = {
   helper_concurrency: wholeNumber(1).default(2 * availableParallelism()),
   /** The number of consecutive helper failures, across all nodes, that opens the circuit breaker. */
   helper_breaker: wholeNumber(1, 1_000_000).default(20),
+  /** The helper has no side effects if its input has `dry_run`, so plans may call it. */
+  helper_dry_run: flag().default(false),
+  /** The file with the secret key of the digests of delivered files; default: a key in the store. */
+  digest_key_file: path().optional(),
   /** The provisioning secret. During rotation, a list with the newest first. */
   token: oneOrList(secret()).optional(),
   /** A file of provisioning secrets, one per line. */
@@ -101,8 +107,20 @@ const fields = {
   jwt_verify_cert: verificationKey().optional(),
   /** The file that lists revoked provisioning tokens. Reloaded when it changes. */
   revoked_tokens: path().optional(),
+  /** The file of CA statements to send to enrolled nodes. Reloaded when it changes. */
+  ca_statements: path().optional(),
   /** Whether each name is bound to its node's key. YAML 1.1 tools write `off` as false. */
   node_keys: z.preprocess((value) => (value === false ? 'off' : value), enumOf(nodeKeysModes)).default('off'),
+  attestation: z
+    .object({
+      /** The CSV file that lists the TPM of each name. Reloaded when it changes. */
+      tpm: path().optional(),
+      /** The file with the TPM manufacturers' CA certificates. Reloaded when it changes. */
+      tpm_ca: path().optional(),
+      /** A name that is not listed cannot be bound. */
+      required: flag().default(false),
+    })
+    .prefault({}),
   /** The file with the key that signs server tokens. */
   jwt_signing_key: path().optional(),
   /** The file with the token that the organisation issued for the signing key, unless it is the organisation's key. */
@@ -186,6 +204,16 @@ export const provisionerSchema = z.object(fields).check(
       ? 'is required: expected a command, unless profiles is set'
       : undefined,
   ),
+  rule<Readonly<{ node_keys: NodeKeysMode; attestation: AttestationSettings }>>(
+    ['attestation.tpm', 'attestation.tpm_ca', 'attestation.required', 'node_keys'],
+    ({ node_keys: mode, attestation: { tpm, tpm_ca: ca, required } }) => {
+      if (tpm !== undefined)
+        return mode === 'off' ? 'needs node keys; set node_keys to optional or required' : undefined;
+      return ca !== undefined || required
+        ? 'is required if attestation.tpm_ca or attestation.required is set'
+        : undefined;
+    },
+  ),
   oneClusterUrl,
   rule<Cluster & { readonly leader_election: boolean }>(
     ['leader_election', 'cluster.url', 'cluster.url_file'],
@@ -259,6 +287,8 @@ type Settings = Loaded<ReturnType<typeof loadSettings>['config']>['config'];
 export type ProvisionerConfig = Settings & {
   /** Provisioning secrets, newest first; empty if the site has none. */
   readonly tokens: readonly Secret[];
+  /** The content of `digest_key_file`. */
+  readonly digestKey?: Secret;
   /** Set if this provisioner is a member of a cluster. */
   readonly member?: MemberConfig;
 };
@@ -276,7 +306,14 @@ export function loadProvisionerConfig(source: ConfigSource): Loaded<ProvisionerC
   const { config: settings, warnings } = loadSettings(source);
   const features = { ...settings.features, jwt: needsTokens(settings.features) };
   const member = memberConfigOf(settings.cluster);
-  const config = { ...settings, features, tokens: tokensOf(settings), ...(member && { member }) };
+  const digestKey = settings.digest_key_file && { digestKey: readDigestKeyFile(settings.digest_key_file) };
+  const config = {
+    ...settings,
+    features,
+    tokens: tokensOf(settings),
+    ...digestKey,
+    ...(member && { member }),
+  };
   return { config, warnings: [...warnings, ...warningsAbout(config, source.env)] };
 }
 

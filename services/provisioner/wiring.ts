@@ -32,14 +32,17 @@ import { OperatorPause } from './fleet/pause.js';
 import { StalenessPolicy } from './fleet/staleness.js';
 import { createHelper, SiteHelper, type SiteHelperOptions } from './helper/site-helper.js';
 import type { ProgramRunner } from './helper/spawner/client.js';
+import type { IntakeOptions } from './intake/intake.js';
 import { Intake } from './intake/intake.js';
 import { Reports } from './intake/reports.js';
 import { watchListener } from './intake/watch-listener.js';
 import { registerDatabaseMetrics } from './metrics/database.js';
 import { createMeters, registerGauges } from './metrics/metrics.js';
+import { createNodeMetrics } from './metrics/nodes.js';
 import type { EventSink } from './model/event.js';
 import type { Dial, FirstContact } from './model/node-agent.js';
 import type { NodeEvent } from './model/node-event.js';
+import { isCheckIn } from './model/node-event.js';
 import { upgradedFrom } from './model/node-past.js';
 import { partitionOf } from './model/partition.js';
 import { isOwnRunId, newMarkedRunId } from './model/run-id.js';
@@ -48,6 +51,8 @@ import { createDialer, createFirstContact, type DialerOptions } from './node-cli
 import { ByteBudget } from './operator/dry-run/byte-budget.js';
 import { LastInputs } from './operator/dry-run/last-inputs.js';
 import { OperatorControl } from './operator/operator-control.js';
+import { StoredDeliveries } from './plan/deliveries.js';
+import { Planner } from './plan/planner.js';
 import { ProfileHelper } from './profiles/profile-helper.js';
 import type { ProfileSource } from './profiles/profile-source.js';
 import { leftFleet } from './records/changes.js';
@@ -56,11 +61,13 @@ import { NodeRecords, type RecordedEventSource } from './records/node-records.js
 import { Confirmations, confirmTimeoutMs } from './run/confirmations.js';
 import { Fences } from './run/fences.js';
 import { createConfirmationPoller, createIncumbentCheck } from './run/probe.js';
-import { createRunner } from './run/runner.js';
+import type { RunnerDependencies } from './run/runner.js';
+import { createRunner, createUpdateRunner } from './run/runner.js';
 import { DiscoveryClient } from './sightings/discovery-client.js';
 import { Sightings } from './sightings/sightings.js';
 import { SiteRefusals } from './sightings/site-refusals.js';
 import type { ConnectDiscovery } from './sightings/watch.js';
+import { CaDistribution } from './site-ca/distribution.js';
 import { secondsToExpiry, type Trust } from './startup/trust.js';
 import { credentialStates } from './status/credentials.js';
 import { Overview } from './status/overview.js';
@@ -69,6 +76,7 @@ import type { DatabaseHealth } from './store/database-health.js';
 import type { KeyedStore } from './store/keyed-store.js';
 import type { NodeRecordStore } from './store/node-record-store.js';
 import type { PauseStore } from './store/pause-store.js';
+import { Updater } from './updates/updater.js';
 
 /** Resources that the caller opens and closes. */
 export interface Dependencies {
@@ -113,6 +121,9 @@ export interface Provisioner {
   readonly pause: OperatorPause;
   readonly overview: Overview;
   readonly control: OperatorControl;
+  readonly updater: Updater;
+  readonly deliveries: StoredDeliveries;
+  readonly planner: Planner;
   readonly refusals: SiteRefusals;
   readonly nodeKeys: NodeKeys;
   readonly bindingCommands: BindingCommands;
@@ -161,18 +172,20 @@ export function createProvisioner(
   const { events, records, meters, log, eventLog, onReadinessChange } = base;
   const later: Later = () => ({ fleet, work });
   const network = createNetwork(base, later, (event) => {
-    overview.recordNodeEvent(event.type);
+    if (!isCheckIn(event)) overview.recordNodeEvent(event.type);
     (work ?? intake).handle(event);
   });
   const runs = createRuns(base, network, later);
   const fleet: Fleet = createFleet(base, network, runs, later);
-  const pause = createPause(base, network, fleet);
+  const updater = createUpdater(base, network, runs, () => pause.record !== undefined);
+  const pause: OperatorPause = createPause(base, network, fleet, updater);
   const { nodeKeys } = network;
-  const { adoption, bindingCommands } = createBindingWork(base, network, runs, fleet, pause);
-  const { intake, reports } = createIntake(base, network, runs, fleet, adoption);
+  const { adoption, caDistribution, bindingCommands } = createBindingWork(base, network, runs, fleet, pause);
+  const { intake, reports } = createIntake(base, network, runs, fleet, [adoption, caDistribution, updater]);
   let stopping = false;
   const { overview, readiness } = createStatus(base, network, runs, fleet, pause, () => stopping);
   const control = createControl(base, network, runs, fleet, overview);
+  const nodeMetrics = createNodeMetrics(base);
   const restore = async (partitions: readonly number[]) => {
     // The records come first, because their replay must read the log before retention shortens it.
     const restored = await records.restore(partitions);
@@ -180,12 +193,20 @@ export function createProvisioner(
     for (const record of restored) {
       runs.confirmations.resume(record);
       control.recover(record);
+      updater.resume(record);
       bindingCommands.markRetired(record.identity);
     }
+    caDistribution.sweep();
   };
-  const work: FleetWork | undefined = createWork(base, network, runs, { fleet, intake, pause, restore });
+  const work: FleetWork | undefined = createWork(base, network, runs, {
+    fleet,
+    intake,
+    updater,
+    pause,
+    restore,
+  });
   // The records come first, because the other sinks and the publisher read them.
-  for (const sink of [records, logLines(log), meters, eventLog, overview, network.idleStreams])
+  for (const sink of [records, logLines(log), meters, nodeMetrics, eventLog, overview, network.idleStreams])
     events.add(sink);
 
   return {
@@ -193,6 +214,9 @@ export function createProvisioner(
     pause,
     overview,
     control,
+    deliveries: runs.deliveries,
+    planner: new Planner({ ...base, ...runs }),
+    updater,
     refusals: network.refusals,
     nodeKeys,
     bindingCommands,
@@ -203,22 +227,25 @@ export function createProvisioner(
     start: () => {
       nodeKeys.start();
       network.sightings.start();
+      caDistribution.start();
     },
     stopRuns: async (graceMs) => {
       stopping = true;
       onReadinessChange();
       intake.stop();
-      await fleet.stop(graceMs);
+      await Promise.all([fleet.stop(graceMs), updater.stop(graceMs)]);
     },
     close: async () => {
       for (const each of [
         reports,
         adoption,
+        caDistribution,
         nodeKeys,
         runs.confirmations,
         network.refusals,
         pause,
         network.tunnels,
+        nodeMetrics,
       ])
         each.close();
       await Promise.all([network.sightings.stop(), runs.siteHelper?.close()]);
@@ -263,6 +290,7 @@ function createNetwork(base: Base, later: Later, onEvent: (event: NodeEvent) => 
   const nodeKeys = new NodeKeys({
     ...base,
     mode: config.node_keys,
+    tpms: trust.tpms,
     store: base.keyedStore,
     maxCount: config.records.max_count,
     membership: base.membership,
@@ -327,11 +355,13 @@ function createRuns(base: Base, { dial, timeouts, nodeKeys }: Network, later: La
   const { tokens, enrolment } = base.trust;
   const fences = new Fences(clock);
   const owns = (identity: Identity) => later().work?.isCurrent(identity) ?? true;
+  const resultTimeoutMs = () =>
+    config.confirm_timeout ?? confirmTimeoutMs(staleness.intervalMs, config.restart_splay);
   const confirmations = new Confirmations({
     clock,
     events,
     pollConfirmation: createConfirmationPoller({ ...timeouts, dial, tokens, clock, random }),
-    timeoutMs: () => config.confirm_timeout ?? confirmTimeoutMs(staleness.intervalMs, config.restart_splay),
+    timeoutMs: resultTimeoutMs,
     owns,
   });
   const helperOptions: SiteHelperOptions | undefined = config.helper && {
@@ -354,7 +384,8 @@ function createRuns(base: Base, { dial, timeouts, nodeKeys }: Network, later: La
   const helper = new ProfileHelper({ profiles: base.profiles, helper: siteHelper, labelsOf, clock });
   const inputs = new LastInputs();
   const breaker = new Breaker({ limit: config.helper_breaker, clock, random, sink: events });
-  const startRun = createRunner({
+  const deliveries = new StoredDeliveries(base);
+  const runner: RunnerDependencies = {
     settings: {
       ...timeouts,
       runTimeoutMs: config.run_timeout,
@@ -371,6 +402,8 @@ function createRuns(base: Base, { dial, timeouts, nodeKeys }: Network, later: La
     dial,
     fences,
     confirmations,
+    deliveries,
+    profilesRevision: () => base.profiles?.current.revision,
     bindings: nodeKeys.enroller,
     enrolment,
     tokens,
@@ -383,8 +416,33 @@ function createRuns(base: Base, { dial, timeouts, nodeKeys }: Network, later: La
     clock,
     random,
     log,
+  };
+  const startRun = createRunner(runner);
+  return {
+    fences,
+    owns,
+    confirmations,
+    resultTimeoutMs,
+    helper,
+    siteHelper,
+    inputs,
+    breaker,
+    deliveries,
+    runner,
+    startRun,
+  };
+}
+
+function createUpdater(base: Base, { nodeKeys }: Network, runs: Runs, isPaused: () => boolean): Updater {
+  return new Updater({
+    ...base,
+    ...runs,
+    startRun: createUpdateRunner(runs.runner),
+    bindingOf: (identity) => nodeKeys.bindings.get(identity),
+    confirmTimeoutMs: runs.resultTimeoutMs,
+    concurrency: Math.ceil(base.config.workers / 2),
+    isPaused,
   });
-  return { fences, owns, confirmations, helper, siteHelper, inputs, breaker, startRun };
 }
 
 function createFleet(base: Base, { idleStreams }: Network, { breaker, startRun }: Runs, later: Later): Fleet {
@@ -415,10 +473,10 @@ function createFleet(base: Base, { idleStreams }: Network, { breaker, startRun }
   });
 }
 
-/** Adoption, and the operator's commands for names. */
+/** Adoption, the delivery of CA statements, and the operator's commands for names. */
 function createBindingWork(base: Base, network: Network, runs: Runs, fleet: Fleet, pause: OperatorPause) {
   const { nodeKeys, dial, timeouts, refusals } = network;
-  const adoption = new Adoption({
+  const options = {
     ...base,
     ...nodeKeys,
     ...timeouts,
@@ -427,14 +485,22 @@ function createBindingWork(base: Base, network: Network, runs: Runs, fleet: Flee
     tokens: base.trust.tokens,
     fences: runs.fences,
     isPaused: () => pause.record !== undefined,
-  });
+  };
+  const adoption = new Adoption(options);
   return {
     adoption,
+    caDistribution: new CaDistribution(options),
     bindingCommands: new BindingCommands({ ...base, ...nodeKeys, ...runs, adoption, fleet, refusals }),
   };
 }
 
-function createIntake(base: Base, network: Network, runs: Runs, fleet: Fleet, adoption: Adoption) {
+function createIntake(
+  base: Base,
+  network: Network,
+  runs: Runs,
+  fleet: Fleet,
+  followers: IntakeOptions['followers'] = [],
+) {
   const { dial, timeouts, idleStreams, nodeKeys } = network;
   const { records, recordedEvents } = base;
   const reports = new Reports({
@@ -447,7 +513,15 @@ function createIntake(base: Base, network: Network, runs: Runs, fleet: Fleet, ad
   const isStillThere = createIncumbentCheck({ dial, ...timeouts });
   return {
     reports,
-    intake: new Intake({ ...base, fleet, reports, idleStreams, isStillThere, gate: nodeKeys.gate, adoption }),
+    intake: new Intake({
+      ...base,
+      fleet,
+      reports,
+      idleStreams,
+      isStillThere,
+      gate: nodeKeys.gate,
+      followers,
+    }),
   };
 }
 
@@ -455,10 +529,14 @@ function createPause(
   { pauseStore, events, clock }: Base,
   { sightings }: Network,
   fleet: Fleet,
+  updater: Updater,
 ): OperatorPause {
   return new OperatorPause({
     store: pauseStore,
-    paused: () => fleet.pause(),
+    paused: () => {
+      fleet.pause();
+      updater.pause();
+    },
     resumed: () => {
       fleet.resume();
       // Admit the nodes that were ignored during the pause without waiting for the next cycle.
@@ -500,6 +578,7 @@ function createControl(
       helper,
       budget: new ByteBudget(),
       inputs,
+      storedInput: (identity) => runs.deliveries.lastInput(identity),
       hasRefusedRestart: (identity) =>
         overview.hosts.of(identity)?.runs.some(({ reason }) => reason === 'PROVISIONING_ENABLED') === true,
       upgradedFrom: (identity) => upgradedFrom(records.get(identity), clock.now()),
@@ -593,10 +672,13 @@ function createWork(
   base: Base,
   { sightings, nodeKeys }: Network,
   { confirmations, breaker }: Runs,
-  parts: Pick<Provisioner, 'pause' | 'restore'> & { readonly fleet: Fleet; readonly intake: Intake },
+  parts: Pick<Provisioner, 'pause' | 'restore' | 'updater'> & {
+    readonly fleet: Fleet;
+    readonly intake: Intake;
+  },
 ): FleetWork | undefined {
   const { membership, records, recordedEvents, staleness, onReadinessChange, clock } = base;
-  const { fleet, intake, pause, restore } = parts;
+  const { fleet, intake, updater, pause, restore } = parts;
   if (membership === undefined) return undefined;
   const { tls, signing } = base.trust;
   const fitness = new Fitness({ sightings, breaker, certificate: tls?.files, signer: signing, clock });
@@ -605,6 +687,7 @@ function createWork(
     fleet,
     intake,
     confirmations,
+    updater,
     staleness,
     state: {
       restore,

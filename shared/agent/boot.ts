@@ -1,13 +1,18 @@
 // Starts a node: activates the stored configuration, then creates the agent and its reporter.
 
+import { basename } from 'node:path';
+import type { CheckIn } from '../model/check-in.js';
 import { type Identity, newBootId } from '../model/identity.js';
 import type { Secret } from '../trust/secret.js';
 import { Agent } from './core/agent.js';
 import type { AgentOptions } from './core/agent-options.js';
 import { BootEnrolment } from './core/enrolment.js';
+import { CredentialWatch } from './credential-watch.js';
 import type { BootCertificate } from './reports/boot-certificate.js';
 import type { Registry } from './reports/report.js';
 import { Reporter } from './reports/reporter.js';
+import { planRenewal, renewalDelayMs, validityOf } from './state/credential-times.js';
+import { certificateName, serverTokenFile } from './state/layout.js';
 import type { CaPins, NodeKey } from './state/node-key.js';
 import type { NodeStore } from './state/node-store.js';
 
@@ -38,6 +43,8 @@ export interface BootOptions
   readonly newStore: () => NodeStore;
   /** Returns the node key, which is created if necessary. Undefined if the node has none. */
   readonly openNodeKey?: (() => Promise<NodeKey>) | undefined;
+  /** Returns the site CAs that the node trusts, for its check-ins. */
+  readonly caTrust?: () => Pick<CheckIn, 'trustedCas' | 'caStatement'>;
   readonly randomBytes: (size: number) => Uint8Array;
   readonly newEventId: () => string;
 }
@@ -51,6 +58,8 @@ export interface Boot {
   readonly provisioning: boolean;
   /** Not started yet. Undefined if the node does not report. */
   readonly reporter: Reporter | undefined;
+  /** Undefined unless the node is configured with credentials that expire. */
+  readonly credentialWatch?: CredentialWatch | undefined;
 }
 
 /** @throws ManifestError; file system errors; errors from the platform's activation */
@@ -61,13 +70,15 @@ export async function startBoot(
 ): Promise<Boot> {
   const { identity, host, port, labels, platform, clock, random, log } = options;
   const { certificate, token, secret, provisioningByDefault, pins, registry } = credentials;
-  const store = options.newStore();
-  const { provisioning, upgraded } = await store.open(
-    () => platform.activate(store, provisioningByDefault),
-    () => clock.now(),
-  );
   const nodeKey = certificate && (await options.openNodeKey?.());
   const enrolment = certificate && nodeKey && new BootEnrolment(nodeKey, certificate.sha256, pins);
+  const isEnrolled = () => enrolment?.current?.isBound;
+  const store = options.newStore();
+  const { provisioning, upgraded } = await store.open(
+    () => platform.activate(store, provisioningByDefault, isEnrolled()),
+    () => clock.now(),
+  );
+  if (!provisioning) await addCredentialTimes(store, options);
   const agent = new Agent({
     bootId: newBootId(),
     ...options,
@@ -80,15 +91,28 @@ export async function startBoot(
     provisioning,
     provisioningByDefault,
     store,
+    onEnrolmentChanged: () => reporter?.reportNow(),
   });
   const { bootId, version } = agent.identify();
   const { configuration, activationFailure } = store.state;
-  const reporter =
+  const times = provisioning ? undefined : configuration?.credentials;
+  const delayMs = renewalDelayMs(store.state, clock.now());
+  const credentialWatch = times
+    ? new CredentialWatch({ times, delayMs, onDue: () => reporter?.reportNow(), clock, log })
+    : undefined;
+  const checkIn = () => ({
+    updateRunId: configuration?.updateRunId,
+    renewalDue: credentialWatch?.isDue ?? false,
+    ...(options.caTrust?.() ?? { trustedCas: [], caStatement: 0 }),
+    activationFailure: store.state.activationFailure,
+  });
+  const reporter: Reporter | undefined =
     registry &&
     new Reporter({
       registry,
       facts: { identity, bootId, version, host, port, labels, activationFailure, nodeKey: enrolment?.proof },
-      isEnrolled: () => enrolment?.current?.isBound,
+      isEnrolled,
+      checkIn: () => (isEnrolled() ? checkIn() : undefined),
       upgraded,
       provisioned: provisioning
         ? undefined
@@ -99,7 +123,23 @@ export async function startBoot(
       log,
     });
   log.debug({ event: 'booted', boot_id: bootId, provisioning }, 'booted');
-  return { agent, provisioning, reporter };
+  return { agent, provisioning, reporter, credentialWatch };
+}
+
+/** Reads the times from the installed credentials if an older version committed them. */
+async function addCredentialTimes(store: NodeStore, { clock, random }: BootOptions): Promise<void> {
+  const { configuration } = store.state;
+  if (configuration === undefined || configuration.credentials !== undefined) return;
+  const files = configuration.files.filter(({ path }) =>
+    [serverTokenFile, certificateName].includes(basename(path)),
+  );
+  const texts = await Promise.all(files.map((file) => store.readInstalled(file)));
+  const credentials = planRenewal(
+    texts.flatMap((text) => validityOf(text, clock.now())),
+    random,
+  );
+  if (credentials)
+    await store.save((state) => ({ ...state, configuration: { ...configuration, credentials } }));
 }
 
 /**
@@ -107,6 +147,10 @@ export async function startBoot(
  *
  * @param reportGraceMs how long a report that is in flight may take
  */
-export async function endBoot({ agent, reporter }: Boot, reportGraceMs: number): Promise<void> {
+export async function endBoot(
+  { agent, reporter, credentialWatch }: Boot,
+  reportGraceMs: number,
+): Promise<void> {
+  credentialWatch?.stop();
   await Promise.all([agent.stop(), reporter?.close(reportGraceMs)]);
 }

@@ -31,6 +31,13 @@ function secretsIn(value: unknown, field: z.core.$ZodType, path: string): string
       secretsIn(value[key], each, path ? `${path}.${key}` : key),
     );
   }
+  const secretKeys = schema instanceof z.ZodRecord ? schema.meta()?.secretKeys : undefined;
+  if (secretKeys instanceof RegExp && isMap(value)) {
+    const isInline = (entry: unknown) => !isMap(entry) || !('file' in entry);
+    return Object.keys(value).flatMap((key) =>
+      secretKeys.test(key) && isInline(value[key]) ? `${path}.${key}` : [],
+    );
+  }
   const isSecret = schema instanceof z.ZodString && schema.meta()?.format === 'secret';
   return isSecret && typeof value === 'string' && !isPlainAddress(value.trim()) ? [path] : [];
 }

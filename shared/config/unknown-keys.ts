@@ -13,6 +13,8 @@ export function unknownKeys(value: unknown, schema: z.core.$ZodType, path = ''):
     return value.flatMap((element, index) => unknownKeys(element, core.element, `${path}[${index}]`));
   }
   if (!(core instanceof z.ZodObject || core instanceof z.ZodRecord) || !isMap(value)) return [];
+  // Such a map validates its own keys, because YAML reads a secret in braces as a key.
+  if (core.meta()?.secretKeys !== undefined) return [];
   return Object.entries(value).flatMap(([key, inner]) => {
     const innerPath = path === '' ? key : `${path}.${key}`;
     const field = fieldOf(core, key);

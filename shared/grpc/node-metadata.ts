@@ -17,6 +17,8 @@ export interface NodeMetadata {
   readonly fence: bigint;
   /** Set if the site uses the node's key. `bound` means that the node is enrolled. */
   readonly enrolment?: 'pending' | 'bound' | undefined;
+  /** Set if the run changes a configured node in place. A renewal replaces only credentials. */
+  readonly update?: 'update' | 'renewal' | undefined;
 }
 
 /** Unvalidated metadata. A missing or malformed string is empty, and such a fence is undefined. */
@@ -42,12 +44,14 @@ export function writeNodeMetadata(values: NodeMetadata): Metadata {
   metadata.set('slipway-run', values.run);
   metadata.set('slipway-fence', values.fence.toString());
   if (values.enrolment !== undefined) metadata.set('slipway-enrolment', values.enrolment);
+  if (values.update !== undefined) metadata.set('slipway-update', values.update);
   return metadata;
 }
 
 /** Reads a call's metadata. Never throws on malformed input. */
 export function readNodeMetadata(metadata: Metadata): ReceivedNodeMetadata {
   const enrolment = readText(metadata, 'slipway-enrolment');
+  const update = readText(metadata, 'slipway-update');
   return {
     proof: readText(metadata, 'slipway-proof'),
     identity: readText(metadata, 'slipway-identity'),
@@ -57,6 +61,7 @@ export function readNodeMetadata(metadata: Metadata): ReceivedNodeMetadata {
     run: readText(metadata, 'slipway-run'),
     fence: readFence(metadata),
     enrolment: enrolment === 'pending' || enrolment === 'bound' ? enrolment : undefined,
+    update: update === 'update' || update === 'renewal' ? update : undefined,
   };
 }
 

@@ -5,6 +5,17 @@ import type { RefusedNode } from './recent-refusals.js';
 const approve =
   'Run "slipway agent status" on the machine, and if it shows the same node key, run "slipway identity approve NAME FINGERPRINT"';
 
+/** These reasons also end runs, with the same remedy. */
+export const tpmAdvice = {
+  TPM_UNAVAILABLE:
+    'If the machine is yours, enable its TPM 2.0, install tpm2-tools and a current agent, and check that slipway agent status shows the TPM',
+  TPM_MISMATCH:
+    'Investigate the machine at that address. If it is yours, put a hash from its slipway agent status into attestation.tpm',
+  TPM_CERTIFICATE_INVALID:
+    "Add the manufacturer's root and intermediate CAs to attestation.tpm_ca, or list a key of the TPM that has a certificate",
+  TPM_NOT_LISTED: "Add the name to attestation.tpm, with a hash from the machine's slipway agent status",
+} as const;
+
 const adviceByReason = new Map(
   Object.entries({
     ADDRESS_REFUSED:
@@ -35,6 +46,7 @@ const adviceByReason = new Map(
     TOKEN_INVALID:
       "Check the node's token with slipway token verify. jwt_verify_cert must be the signer's public key",
     TOKEN_REVOKED: 'Give the node a new token, unless it is meant to be locked out',
+    ...tpmAdvice,
   }),
 );
 

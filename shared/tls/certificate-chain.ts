@@ -1,6 +1,6 @@
 // Builds issuer chains, for diagnostics and for revoking access. Only OpenSSL's verification grants access.
 
-import type { X509Certificate } from 'node:crypto';
+import { X509Certificate } from 'node:crypto';
 
 /**
  * Builds a chain by matching names, key identifiers and signatures.
@@ -45,4 +45,9 @@ const pemCertificate =
 /** Returns each PEM certificate in the text as a separate string. */
 export function pemCertificates(text: string): string[] {
   return text.match(pemCertificate) ?? [];
+}
+
+/** Returns every certificate in a PEM text. @throws Error if one is malformed */
+export function parseCertificates(text: string): X509Certificate[] {
+  return pemCertificates(text).map((pem) => new X509Certificate(pem));
 }

@@ -1,5 +1,6 @@
 // Extracts the validity period, subject alternative names and extended key usages from a certificate.
 
+import type { X509Certificate as OpenSslCertificate } from 'node:crypto';
 import {
   ExtendedKeyUsageExtension,
   SubjectAlternativeNameExtension,
@@ -42,5 +43,25 @@ export function readCertificate(certificate: Buffer | string): CertificateFacts 
       return type === 'dns' ? [{ kind: 'DNS', value }] : [];
     }),
     usages: new Set((extended?.usages ?? []).flatMap((id) => usageOf[String(id)] ?? [])),
+  };
+}
+
+/** Node.js quotes a name that contains a comma, so no entry of this form can be part of another. */
+const plainName = /^(?:DNS:[\w.*-]+|IP Address:[\dA-F.:]+)$/;
+
+/**
+ * Like {@link readCertificate}, without the dates. Avoids its slow parser if OpenSSL has found usages, and only DNS names
+ * and IP addresses.
+ */
+export function readAccessFacts(certificate: OpenSslCertificate): Pick<CertificateFacts, 'names' | 'usages'> {
+  // Despite its name, `keyUsage` has the extended key usages.
+  const { subjectAltName, keyUsage, raw } = certificate;
+  const entries = subjectAltName?.split(', ');
+  if (!keyUsage || !entries?.every((entry) => plainName.test(entry))) return readCertificate(raw);
+  return {
+    names: entries.flatMap((entry): AlternativeName[] =>
+      entry.startsWith('DNS:') ? [{ kind: 'DNS', value: entry.slice(4) }] : [],
+    ),
+    usages: new Set(keyUsage.flatMap((id) => usageOf[id] ?? [])),
   };
 }

@@ -41,7 +41,8 @@ function readKey(certificate: X509Certificate): Buffer | undefined {
   }
 }
 
-function keySha256(certificate: X509Certificate): string {
+/** Returns the hex SHA-256 of the public key (SPKI, DER). */
+export function keySha256(certificate: X509Certificate): string {
   return createHash('sha256')
     .update(readKey(certificate) ?? certificate.raw)
     .digest('hex');

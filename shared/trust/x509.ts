@@ -13,6 +13,7 @@ export {
   KeyUsagesExtension,
   Name,
   Pkcs10CertificateRequestGenerator,
+  PublicKey,
   SubjectAlternativeNameExtension,
   SubjectKeyIdentifierExtension,
   X509Certificate,

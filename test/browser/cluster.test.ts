@@ -6,7 +6,7 @@ import { untilBalanced } from '../support/e2e/cluster.js';
 import { exampleHelper } from '../support/e2e/workspace.js';
 import { sharedPostgres } from '../support/postgres/fixture.js';
 import { launchChromium } from './chromium.js';
-import { expectText, openPage, startUi } from './support.js';
+import { expectText, openPage, region, startUi } from './support.js';
 
 const postgres = sharedPostgres();
 
@@ -25,8 +25,10 @@ test("shows the members and their shares, a member's failure, and a node's route
   await expectText(page.getByRole('region', { name: 'Progress' })).toMatch(/^100% 8 of 8 nodes done/);
   await expectText(members).toMatch(/^a \S+ Active [3-6]\d% b \S+ Active [3-6]\d%$/);
   expect(await page.getByRole('button', { name: 'Pause' }).count()).toBe(1);
+  await expectText(region(page, 'Needs attention')).toBe('Nothing needs your attention');
   await b.end('SIGKILL');
   await expectText(members).toMatch(/^a \S+ Active 100% b \S+ Down 0%$/);
+  await expectText(region(page, 'Needs attention')).toContain('A cluster member has a problem. b: down.');
 
   await page.goto(`${url}#/node?id=branch-00001.test`);
   await expectText(page.getByRole('region', { name: 'Details' })).toMatch(

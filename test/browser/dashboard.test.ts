@@ -3,13 +3,25 @@
 import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
-import type { Browser, Page } from 'playwright-core';
+import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { announce } from '../support/e2e/announce.js';
 import { startAnotherSwarm } from '../support/e2e/another-swarm.js';
 import { slipway } from '../support/fakes/fake-terminal.js';
 import { launchChromium } from './chromium.js';
-import { expectText, markup, openPage, startSite, startUi } from './support.js';
+import {
+  button,
+  confirm,
+  expectAccessible,
+  expectText,
+  markup,
+  names,
+  navigate,
+  openPage,
+  region,
+  startSite,
+  startUi,
+} from './support.js';
 import { connectionFlags, startUiProcess } from './ui-process.js';
 
 const third = 'node-00003.swarm.local';
@@ -19,17 +31,6 @@ beforeAll(async () => {
   browser = await launchChromium();
 });
 afterAll(() => browser.close());
-
-const region = (page: Page, name: string) => page.getByRole('region', { name, exact: true });
-const button = (page: Page, name: string) => page.getByRole('button', { name, exact: true });
-const navigate = (page: Page, name: string) =>
-  page.getByRole('navigation').getByRole('link', { name }).click();
-const names = (page: Page) => expect.poll(() => page.locator('td.identity').allInnerTexts());
-
-async function confirm(page: Page, action: string): Promise<void> {
-  await button(page, action).click();
-  await page.getByRole('dialog').getByRole('button', { name: action }).click();
-}
 
 test('follows a fleet from empty to 100%, and pages and searches its nodes through the URL', async () => {
   const { stack, repairHelper } = await startSite({ nodes: 60 });
@@ -43,6 +44,8 @@ test('follows a fleet from empty to 100%, and pages and searches its nodes throu
   );
   expect(await page.getByRole('progressbar').getAttribute('aria-valuenow')).toBe('100');
   await expectText(region(page, 'Queue')).toContain('Queued 0 Running 0');
+  await expectText(region(page, 'Needs attention')).toBe('Nothing needs your attention');
+  await expectAccessible(page);
 
   await page.getByRole('link', { name: 'Confirmed 60' }).click();
   await names(page).toHaveLength(50);
@@ -57,7 +60,7 @@ test('follows a fleet from empty to 100%, and pages and searches its nodes throu
   expect(new URL(page.url()).hash).toBe('#/nodes?state=confirmed&search=00042');
   await page.reload();
   await names(page).toEqual(['node-00042.swarm.local']);
-  await page.getByLabel('State').selectOption('failed');
+  await page.getByLabel('State', { exact: true }).selectOption('failed');
   await page.getByText('No nodes match').waitFor();
 });
 
@@ -136,7 +139,7 @@ test('reconnects after the provisioner restarts without repeating events, and re
   expect(await button(page, 'Pause').count()).toBe(0);
   await stack.start('provisioner');
   await pauseOnce('after');
-  await expectText(page.locator('td.details')).toMatch(/^by [^:]+: after by [^:]+: before$/);
+  await expectText(page.locator('td.details')).toMatch(/^By [^:]+: after By [^:]+: before$/);
   await expectText(page.locator('.connection')).toBe('Live');
 
   await stack.start('mock-node');
@@ -169,7 +172,7 @@ test('offers a viewer no actions, and fits every page on a narrow screen in the 
   expect(await overflow()).toBe(false);
   await page.getByRole('link', { name: third }).click();
   await region(page, 'Runs').waitFor();
-  expect(await page.getByRole('button', { name: /Pause|Resume|Retry|Reprovision/ }).count()).toBe(0);
+  expect(await page.getByRole('button', { name: /Pause|Resume|Retry|Reprovision|Retire/ }).count()).toBe(0);
   expect(await overflow()).toBe(false);
   await page.getByRole('link', { name: 'View events' }).click();
   await names(page).toContain(third);
@@ -228,11 +231,14 @@ test('lists a refused node with the cause, and explains it on its page', async (
   await expectText(page.getByRole('main')).toMatch(/Node not found .*refused it .*TOKEN_INVALID/);
 });
 
-test('slipway demo --ui shows healthy and failing nodes, and exits with 0 when interrupted', async () => {
+test('slipway demo --ui shows healthy and failing nodes, approvals and a rollout, and exits with 0 when interrupted', async () => {
   const demo = await startUiProcess(['demo', '--ui', '--no-open', '--nodes', '30']);
   onTestFinished(async () => void (await demo.stop()));
   const page = await openPage(browser, demo.url);
   await expectText(region(page, 'Progress')).toMatch(/Confirmed [1-9]/);
   await expectText(region(page, 'Failures by reason')).toContain('UNREACHABLE');
+  await expectText(region(page, 'Needs attention')).toContain('3 machines waiting for approval');
+  await navigate(page, 'Rollouts');
+  await page.getByRole('link', { name: /^Update of \d+ nodes$/ }).waitFor();
   expect(await demo.stop()).toBe(0);
 });

@@ -1,7 +1,10 @@
 // Tests the `slipway ui` process and its HTTP server: guards, bad input and startup.
 
-import { existsSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { once } from 'node:events';
+import { chmodSync, existsSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { type IncomingHttpHeaders, request } from 'node:http';
+import { type AddressInfo, createServer } from 'node:net';
+import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { expect, onTestFinished, test } from 'vitest';
@@ -101,7 +104,7 @@ test('answers bad input with its cause', async () => {
     [post(url, { action: 'release' }), 400, 'invalid action'],
     [post(url, pause, { 'content-type': 'text/plain' }), 415, 'application/json'],
     [post(url, { ...pause, message: 'a'.repeat(2000) }), 400, '1024'],
-    [post(url, { ...pause, message: 'a'.repeat(20_000) }), 413, '16384'],
+    [post(url, { ...pause, message: 'a'.repeat(600_000) }), 413, '524288'],
   ];
   for (const [reply, status, cause] of cases) {
     expect(await reply).toMatchObject({ status, body: expect.stringContaining(cause) });
@@ -142,4 +145,109 @@ test('opens the browser with a private file, and starts although the provisioner
   await expect(startUi(stack, 'operator', ['--port', '70000'])).rejects.toThrow(/^exited with 2/);
   await ui.stop();
   expect(existsSync(launchUrl)).toBe(false);
+});
+
+const token = 'a token for the tests';
+
+/** Runs a service on a free port. Its provisioner accepts connections, but never answers. */
+async function startService(flags: readonly string[], env: NodeJS.ProcessEnv = {}) {
+  const silent = createServer((socket) => socket.on('error', () => {}).resume()).listen(0, '127.0.0.1');
+  await once(silent, 'listening');
+  const provisioner = `127.0.0.1:${(silent.address() as AddressInfo).port}`;
+  const file = join(testFolder(), 'token');
+  writeFileSync(file, token);
+  chmodSync(file, 0o644);
+  const connection = ['--insecure', '--provisioner', provisioner, '--timeout', '10m'];
+  const ui = await startUiProcess(['ui', ...connection, '--token-file', file, ...flags], env);
+  onTestFinished(async () => {
+    await ui.stop();
+    silent.close();
+  });
+  await expect.poll(ui.output).toContain('serving the dashboard on');
+  const base = `http://${/dashboard on (\S+),/.exec(ui.output())?.[1]}/`;
+  const { origin } = new URL(ui.url);
+  const signIn = (headers = {}, body = String(new URLSearchParams({ token }))) =>
+    send(
+      `${base}api/session`,
+      { origin, 'content-type': 'application/x-www-form-urlencoded', ...headers },
+      body,
+    );
+  const reply = await signIn();
+  const cookie = reply.headers['set-cookie']?.[0]?.split(';')[0] ?? '';
+  return { ui, file, base, origin, signIn, cookie, actionKey: String(JSON.parse(reply.body).actionKey) };
+}
+
+test('as a service, needs a session, checks Host and Origin, and is read-only by default', async () => {
+  const { ui, base, origin, signIn, cookie } = await startService(
+    ['--port', '0', '--public-url', 'https://ops.example.net:8443/slipway'],
+    { BROWSER: '/missing/browser' },
+  );
+  for (const path of [
+    'api/live',
+    'api/nodes',
+    'slipway/api/events',
+    'api/session',
+    `api/nodes?token=${token}`,
+  ])
+    expect((await send(base + path)).status, path).toBe(401);
+  expect((await post(base, pause, { origin })).status).toBe(401);
+  expect((await send(`${base}slipway`)).headers.location).toBe('/slipway/');
+
+  for (const host of [
+    'ops.example.net',
+    'OPS.example.net:8443',
+    'dashboard:7450',
+    'an_upstream',
+    '[::1]:7450',
+  ])
+    expect((await send(`${base}api/session`, { host, cookie })).status, host).toBe(200);
+  expect((await send(`${base}api/session`, { host: 'other.example.net', cookie })).status).toBe(403);
+  for (const foreign of [
+    'https://ops.example.net',
+    'http://ops.example.net:8443',
+    'null',
+    new URL(base).origin,
+  ])
+    expect((await signIn({ origin: foreign })).status, foreign).toBe(403);
+  expect((await send(`${base}api/actions`, { cookie }, '{}')).body).toContain('Origin');
+  expect((await signIn({}, '')).status).toBe(401);
+  expect((await signIn({}, 'a'.repeat(20_000))).status).toBe(413);
+  expect(await post(base, pause, { origin, cookie })).toMatchObject({
+    status: 403,
+    body: expect.stringContaining('--allow-actions'),
+  });
+
+  expect(await ui.stop('SIGTERM')).toBe(0);
+  expect(ui.output()).toContain('is readable by every user');
+  expect(ui.output()).not.toMatch(new RegExp(`${token}|browser|dashboard error`));
+});
+
+test('as a service on loopback, refuses an action that has only the cookie, and everything without the token file', async () => {
+  const { ui, file, base, cookie, actionKey } = await startService(['--allow-actions']);
+  expect((await post(base, pause, { cookie })).status).toBe(401);
+  expect((await post(base, {}, { cookie, 'slipway-action-key': actionKey })).body).toContain(
+    'invalid action',
+  );
+
+  const stream = await fetch(`${base}api/live`, { headers: { cookie } });
+  const reader = stream.body?.pipeThrough(new TextDecoderStream()).getReader();
+  const read = async () => (await reader?.read())?.value;
+  await expect.poll(read).toMatch(/^:$/m);
+  rmSync(file);
+  await expect.poll(() => read().catch(() => 'closed')).toBe('closed');
+  expect((await send(`${base}api/session`, { cookie })).status).toBe(503);
+  writeFileSync(file, token);
+  expect((await send(`${base}api/session`, { cookie })).status).toBe(200);
+  expect(ui.output().match(/cannot read --token-file/g)).toHaveLength(1);
+});
+
+const hasIpv6 = Object.values(networkInterfaces()).some((all) =>
+  all?.some(({ address }) => address === '::1'),
+);
+
+test.skipIf(!hasIpv6)('listens on IPv6 loopback, with the token in the URL', async () => {
+  const { url } = await startUi((await startSite()).stack, 'operator', ['--listen', '[::1]']);
+  expect(url).toMatch(/^http:\/\/\[::1\]:\d+\/[0-9a-f]{32}\/$/);
+  expect((await post(url, pause)).status).toBe(200);
+  expect((await send(new URL('/', url).href)).status).toBe(401);
 });

@@ -2,6 +2,7 @@
 
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import axe from 'axe-core';
 import type { Browser, BrowserContextOptions, Locator, Page } from 'playwright-core';
 import { expect, onTestFinished } from 'vitest';
 import type { StackOptions } from '../../cli/launch/configuration.js';
@@ -83,4 +84,36 @@ export async function openPage(
 /** Polls an element's text, with whitespace collapsed. */
 export function expectText(locator: Locator) {
   return expect.poll(async () => (await locator.allInnerTexts()).join(' ').replaceAll(/\s+/g, ' '));
+}
+
+export const region = (page: Page, name: string) => page.getByRole('region', { name, exact: true });
+export const button = (page: Page, name: string) => page.getByRole('button', { name, exact: true });
+export const navigate = (page: Page, name: string) =>
+  page.getByRole('navigation').getByRole('link', { name }).click();
+export const names = (page: Page) => expect.poll(() => page.locator('td.identity').allInnerTexts());
+
+/** Clicks a button, and then the dialog's button that confirms the action. */
+export async function confirm(page: Page, action: string, confirmation = action): Promise<void> {
+  await button(page, action).click();
+  await page.getByRole('dialog').getByRole('button', { name: confirmation }).click();
+}
+
+/** Checks the page as it is now with axe-core in both themes, and that it fits a phone. */
+export async function expectAccessible(page: Page): Promise<void> {
+  await page.locator('[aria-busy=true]').first().waitFor({ state: 'detached' });
+  if (await page.evaluate('!globalThis.axe')) await page.evaluate(axe.source);
+  const viewport = page.viewportSize() ?? { width: 1280, height: 720 };
+  for (const [theme, width] of [
+    ['light', viewport.width],
+    ['dark', 375],
+  ] as const) {
+    await page.emulateMedia({ colorScheme: theme });
+    await page.setViewportSize({ ...viewport, width });
+    await page.locator(`html[data-theme=${theme}]`).waitFor();
+    const { violations } = await page.evaluate<axe.AxeResults>('axe.run({ resultTypes: ["violations"] })');
+    const found = violations.flatMap(({ id, nodes }) => nodes.map(({ html }) => `${id}: ${html}`));
+    expect(found, `${page.url()} in the ${theme} theme`).toEqual([]);
+    expect(await page.evaluate('document.documentElement.scrollWidth > innerWidth'), page.url()).toBe(false);
+  }
+  await page.setViewportSize(viewport);
 }

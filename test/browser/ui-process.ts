@@ -10,8 +10,8 @@ export interface UiProcess {
   readonly url: string;
   /** Everything that it has written to standard output and standard error. */
   output(): string;
-  /** Sends SIGINT, and resolves with the exit code. Idempotent. */
-  stop(): Promise<number | null>;
+  /** Sends a signal, by default SIGINT, and resolves with the exit code. Idempotent. */
+  stop(signal?: NodeJS.Signals): Promise<number | null>;
 }
 
 /** Returns the flags that connect to the stack's provisioner with a role. */
@@ -39,13 +39,13 @@ export async function startUiProcess(
   const url = await new Promise<string>((resolve, reject) => {
     child.stdout.on('data', (text) => {
       output += text;
-      const found = /^(http:\S+)\n/m.exec(output)?.[1];
+      const found = /^(https?:\S+)\n/m.exec(output)?.[1];
       if (found !== undefined) resolve(found);
     });
     void exited.then((code) => reject(new Error(`exited with ${code}: ${output}`)));
   });
-  const stop = () => {
-    child.kill('SIGINT');
+  const stop = (signal: NodeJS.Signals = 'SIGINT') => {
+    child.kill(signal);
     return exited;
   };
   return { url, output: () => output, stop };

@@ -4,6 +4,7 @@
 //   --faults, --fleets, --browser, --cluster, --package, --containers, --machine
 //                    Also run these suites, which are slow or need Chromium or a container engine.
 //   --results FILE   Save the results in FILE. Parts that it already lists are counted but not run again.
+//   --only-new       Count only the parts that this invocation runs.
 
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -59,6 +60,7 @@ const { values } = parseArgs({
   options: {
     quick: { type: 'boolean' },
     results: { type: 'string' },
+    'only-new': { type: 'boolean' },
     ...Object.fromEntries(optionalSuites.map((name) => [name, { type: 'boolean' } as const])),
   },
 });
@@ -68,7 +70,11 @@ const results = runParts(
     ...(values.quick ? [] : fullParts),
     ...optionalSuites.filter((name) => name in values).map((name) => suite(name)),
   ],
-  { file: values.results, onStart: (name) => process.stdout.write(`\n== ${name}\n`) },
+  {
+    file: values.results,
+    onlyNew: values['only-new'],
+    onStart: (name) => process.stdout.write(`\n== ${name}\n`),
+  },
 );
 process.stdout.write(`\n${formatSummary(results)}\n`);
 process.exitCode = results.some(({ counts }) => counts.failed > 0) ? 1 : 0;

@@ -22,3 +22,15 @@ test('a part that did not finish counts as failed in the next invocation', () =>
   expect(() => runParts([interrupted], { file })).toThrow('killed');
   expect(runParts([part('unit', 5, 0)], { file })).toMatchObject([{ counts: { passed: 0, failed: 1 } }]);
 });
+
+test('onlyNew omits a part that another process is still running', () => {
+  const file = join(temporaryDirectory(), 'results.json');
+  const summary = () => formatSummary(runParts([part('machine', 3, 0)], { file, onlyNew: true }));
+  const run = () => {
+    expect(summary()).toMatch(/^ok +machine: .*\n3 passed, 0 failed$/);
+    expect(summary()).toBe('0 passed, 0 failed');
+    return part('browser', 5, 0).run();
+  };
+  runParts([{ name: 'browser', run }], { file });
+  expect(formatSummary(runParts([], { file })).split('\n').at(-1)).toBe('8 passed, 0 failed');
+});

@@ -20,6 +20,8 @@ export interface Result {
 interface RunOptions {
   /** Stores the results across invocations. A part that already has a result there is skipped. */
   readonly file?: string | undefined;
+  /** Omits the stored results. A process that runs at the same time has stored its current part as failed. */
+  readonly onlyNew?: boolean | undefined;
   readonly onStart?: (name: string) => void;
 }
 
@@ -27,14 +29,15 @@ interface RunOptions {
 const maxListedFailures = 5;
 
 /** Runs the parts in order, and returns the stored results followed by the new ones. */
-export function runParts(parts: readonly Part[], { file, onStart }: RunOptions = {}): Result[] {
-  const results = new Map(readResults(file).map((result) => [result.name, result]));
+export function runParts(parts: readonly Part[], { file, onlyNew, onStart }: RunOptions = {}): Result[] {
+  const stored = new Map(readResults(file).map((result) => [result.name, result]));
+  const results = new Map(onlyNew ? [] : stored);
   const save = (result: Result) => {
     results.set(result.name, result);
     if (file !== undefined) appendFileSync(file, `${JSON.stringify(result)}\n`);
   };
   for (const { name, run } of parts) {
-    if (results.has(name)) continue;
+    if (stored.has(name)) continue;
     onStart?.(name);
     // This failure counts if the process is killed during the part.
     save({ name, counts: failed, failures: ['did not finish'], seconds: 0 });
@@ -57,5 +60,6 @@ export function formatSummary(results: readonly Result[]): string {
     `${counts.failed === 0 ? 'ok    ' : 'FAILED'} ${name}: ${formatCounts(counts)} (${seconds.toFixed(1)} s)`,
     ...failures.slice(0, maxListedFailures).map((failure) => `         ${failure}`),
   ]);
-  return [...lines, formatCounts(results.map(({ counts }) => counts).reduce(addCounts))].join('\n');
+  const total = results.map(({ counts }) => counts).reduce(addCounts, { passed: 0, failed: 0, skipped: 0 });
+  return [...lines, formatCounts(total)].join('\n');
 }

@@ -39,6 +39,8 @@ it('applies a pause to every member, and logs it once', async () => {
   const subscriber = follow([b]);
   await a.run('pause', 'first');
   expect((await b.run('pause', 'second')).out).toContain('first');
+  // Each member batches its events, so one from b could otherwise be stored first.
+  await expect.poll(() => subscriber.events).toHaveLength(1);
   await b.run('resume');
   await expect.poll(() => metric(a.app, 'paused')).toBe(0);
   await b.run('pause');
@@ -137,7 +139,9 @@ it('keeps a pause that a restore removes, and logs it once in the new log', asyn
   await a.run('pause', 'the helper is wrong');
   const pause = () => postgres().sql(name, 'select * from slipway_lab.pause');
   const types = async () =>
-    (await postgres().sql(name, 'select type from slipway_lab.events')).map(({ type }) => type);
+    (await postgres().sql(name, 'select type from slipway_lab.events order by sequence')).map(
+      ({ type }) => type,
+    );
   const before = await pause();
   await expect.poll(types).toEqual(['PAUSED']);
   await expect.poll(() => metric(b.app, 'paused')).toBe(1);
@@ -146,6 +150,7 @@ it('keeps a pause that a restore removes, and logs it once in the new log', asyn
   await postgres().restore(name, dump, ['--single-transaction']);
   await expect.poll(pause).toEqual(before);
   expect([await metric(a.app, 'paused'), await metric(b.app, 'paused')]).toEqual([1, 1]);
+  await expect.poll(types).toEqual(['PAUSED']);
   await expect.poll(async () => (await b.run('resume')).code).toBe(0);
   await expect.poll(() => metric(a.app, 'paused')).toBe(0);
   await expect.poll(types).toEqual(['PAUSED', 'RESUMED']);

@@ -75,6 +75,24 @@ it('names the settings that differ, by their content and without their values', 
   ).not.toMatch(/(first|other)-secret/);
 });
 
+it("compares a webhook's format and header values, but not how they are given", async () => {
+  const start = await setUp();
+  const receiver = await Receiver.start();
+  const a = await start('a', {
+    webhooks: ['same', 'header', 'format'].map((name) =>
+      receiver.settings(name, { headers: { Key: 'one' } }),
+    ),
+  });
+  await start('b', {
+    webhooks: [
+      receiver.settings('same', { headers: { key: { file: fileWith('one\n') } } }),
+      receiver.settings('header', { headers: { Key: { file: fileWith('two\n') } } }),
+      receiver.settings('format', { headers: { Key: 'one' }, format: 'slack' }),
+    ],
+  });
+  await expect.poll(() => differences(a)).toEqual([[], ['webhooks.format', 'webhooks.header']]);
+});
+
 it('delivers, tests and skips a webhook although the owner of its name lacks it', async () => {
   const start = await setUp();
   const receiver = await Receiver.start();

@@ -8,6 +8,7 @@ import { memberAt, sharedPostgres } from '../support/postgres/fixture.js';
 import { startMember } from '../support/postgres/members.js';
 import { commit, openTestStores, times } from '../support/store-suite.js';
 import { temporaryDirectory } from '../support/temporary-directory.js';
+import { ChatRoom } from '../support/webhooks/chat-room.js';
 import { Receiver } from '../support/webhooks/receiver.js';
 import { expectWholeLog, makeUnreliable, untilUnanswered } from '../support/webhooks/unreliable.js';
 import { ClusterSite } from './support/site.js';
@@ -91,6 +92,24 @@ test('every member lists, tests and skips, and a member that leaves hands the cu
   await other.run('pause');
   await expect.poll(() => receiver.sequences).toEqual(['5']);
   await expect.poll(() => statusAt(other)).toMatchObject({ owner: isA ? 'b' : 'a', lagEvents: '0' });
+});
+
+test('the next owner of a Slack webhook sends the summary that the previous one could not', async () => {
+  const room = await ChatRoom.start();
+  room.status = 503;
+  const { url } = await postgres().createDatabase();
+  const start = (name: string) =>
+    startMember(url, name, { webhooks: [room.settings('chat', { interval: '1s' })] });
+  const a = await start('a');
+  await a.run('pause');
+  await expect.poll(() => room.requests.length).toBeGreaterThan(0);
+  const b = await start('b');
+  await b.run('resume');
+  await a.app.stop();
+  room.status = 200;
+  await expect
+    .poll(() => room.messages)
+    .toEqual([room.requests[0]?.text, expect.stringMatching(/: 1 event .*\n.*resumed/)]);
 });
 
 test('slipway cluster import carries the cursors over', async () => {

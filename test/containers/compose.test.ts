@@ -2,7 +2,7 @@
 
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { until } from '../../cli/launch/until.js';
-import { ComposeProject, type ComposeService, findCompose } from './compose.js';
+import { ComposeProject, type ComposeService, dashboardPort, findCompose } from './compose.js';
 
 const command = findCompose();
 if (command === undefined) {
@@ -38,7 +38,7 @@ describe.skipIf(command === undefined)('docker-compose.yml', () => {
   });
 
   test('runs every service as a non-root user', async () => {
-    for (const service of ['discovery', 'provisioner', 'nodes'] as const) {
+    for (const service of ['discovery', 'provisioner', 'nodes', 'dashboard'] as const) {
       expect(await project.inspect(service, '{{.Config.User}}')).toBe('node');
     }
   });
@@ -59,6 +59,47 @@ describe.skipIf(command === undefined)('docker-compose.yml', () => {
       'site.seed 600',
     ]);
     expect(await trustFiles('nodes')).toEqual(['provisioning.jwt 600']);
+    expect(await trustFiles('dashboard')).toEqual([
+      'ca.pem 644',
+      'dashboard-key.pem 600',
+      'dashboard.pem 644',
+      'dashboard.token 600',
+    ]);
+  });
+
+  test('serves the dashboard on 127.0.0.1, where a session survives a restart and acts as "dashboard"', async () => {
+    const origin = `http://127.0.0.1:${dashboardPort}`;
+    await untilHealthy('dashboard');
+    expect((await project.compose('port', 'dashboard', '7450')).trim()).toBe(new URL(origin).host);
+    expect((await fetch(`${origin}/api/nodes`)).status).toBe(401);
+    const token = await project.compose(
+      'exec',
+      '-T',
+      'dashboard',
+      'cat',
+      '/etc/slipway/trust/dashboard.token',
+    );
+    const body = new URLSearchParams({ token });
+    const signedIn = await fetch(`${origin}/api/session`, { method: 'POST', headers: { origin }, body });
+    const headers = {
+      origin,
+      cookie: signedIn.headers.get('set-cookie')?.split(';')[0] ?? '',
+      'slipway-action-key': ((await signedIn.json()) as { actionKey: string }).actionKey,
+      'content-type': 'application/json',
+    };
+    const act = (action: string) =>
+      fetch(`${origin}/api/actions`, {
+        method: 'POST',
+        headers,
+        body: JSON.stringify({ action, message: '' }),
+      });
+
+    await restart('dashboard');
+    expect(await (await fetch(`${origin}/api/nodes`, { headers })).json()).toMatchObject({ total: nodes });
+    expect((await act('pause')).status).toBe(200);
+    const status = await project.compose('exec', '-T', 'dashboard', 'slipway', 'status', '--json');
+    expect((await act('resume')).status).toBe(200);
+    expect(JSON.parse(status).pause).toMatchObject({ paused: true, by: 'dashboard' });
   });
 
   test('gives nodes a server token that `slipway token verify` accepts in the image', async () => {

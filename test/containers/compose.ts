@@ -2,18 +2,23 @@
 
 import { execFile, spawnSync } from 'node:child_process';
 import { promisify } from 'node:util';
+import { freePorts as reservePorts } from '../../cli/launch/ports.js';
 import { projectRoot } from '../../cli/launch/project.js';
 import { type Samples, scrape } from '../../cli/launch/scrape.js';
 
 const run = promisify(execFile);
 
-export type ComposeService = 'discovery' | 'provisioner' | 'nodes';
+type MonitoredService = 'discovery' | 'provisioner' | 'nodes';
+export type ComposeService = MonitoredService | 'dashboard';
 
-const monitorPorts: Readonly<Record<ComposeService, number>> = {
+const monitorPorts: Readonly<Record<MonitoredService, number>> = {
   discovery: 7411,
   provisioner: 7421,
   nodes: 7440,
 };
+
+/** The dashboard's URL contains its port, so Docker cannot choose it. */
+export const { dashboardPort } = await reservePorts(['dashboardPort']);
 
 /** Port 0 makes Docker choose a free host port. */
 const freePorts = {
@@ -54,7 +59,7 @@ export class ComposeProject {
     const [program = '', ...baseArgs] = this.#command;
     const { stdout } = await run(program, [...baseArgs, '--project-name', this.#name, ...args], {
       cwd: projectRoot(),
-      env: { ...process.env, ...freePorts },
+      env: { ...process.env, ...freePorts, DASHBOARD_PORT: String(dashboardPort) },
       maxBuffer: 64 * 1024 * 1024,
     });
     return stdout;
@@ -68,7 +73,7 @@ export class ComposeProject {
   }
 
   /** Returns the service's metrics, or undefined if it does not respond. */
-  async metrics(service: ComposeService): Promise<Samples | undefined> {
+  async metrics(service: MonitoredService): Promise<Samples | undefined> {
     const published = await this.compose('port', service, String(monitorPorts[service]));
     return scrape(Number(published.trim().split(':').at(-1)));
   }

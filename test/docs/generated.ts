@@ -22,6 +22,7 @@ import {
   storeTable,
   storeWrites,
   table,
+  updateFailures,
 } from '../faults/table.js';
 
 /** A header row followed by the body rows. */
@@ -57,6 +58,14 @@ const pages: Readonly<Record<string, Readonly<Record<string, Table>>>> = {
         capitalise(write),
         ...storeFaults.map((fault) => cellText(storeTable[fault])),
       ]),
+    ],
+    'update-failures': [
+      ['Step', 'Fault', 'Reason'],
+      ...Object.entries(updateFailures).flatMap(([step, reasons]) =>
+        Object.entries(reasons)
+          .filter(([fault]) => fault !== 'pause')
+          .map(([fault, reason]) => [step, capitalise(fault), reason]),
+      ),
     ],
     'key-writes': [
       ["Node's write", ...keyFaults.map(capitalise)],

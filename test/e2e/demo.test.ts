@@ -1,11 +1,14 @@
 import { type ChildProcess, spawn } from 'node:child_process';
-import { rmSync } from 'node:fs';
+import { readFileSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { describe, expect, onTestFinished, test } from 'vitest';
+import { parse } from 'yaml';
 import { builtFile, projectRoot } from '../../cli/launch/project.js';
 import { until } from '../../cli/launch/until.js';
 import { processesWith } from '../support/e2e/processes.js';
 import { testHelper } from '../support/e2e/workspace.js';
+import { slipway } from '../support/fakes/fake-terminal.js';
 
 interface Demo {
   readonly child: ChildProcess;
@@ -63,6 +66,30 @@ test("exits with 1 and shows the provisioner's error if the helper command is in
   const demo = startDemo('--helper', '"unfinished');
   expect(await demo.exited, demo.output()).toBe(1);
   expect(demo.output()).toMatch(/provisioner exited with 2.*helper/s);
+});
+
+test('with --ui, leaves machines to approve and part of a change to roll out', async () => {
+  const demo = startDemo('--ui', '--no-open', '--nodes', '3');
+  const directory = await untilPrinted(demo, 'started a rollout to 1 of its 2 nodes');
+  const certificate = (name: string) => join(directory, 'trust', 'certs', `${name}.pem`);
+  const env = {
+    SLIPWAY_PROVISIONER: parse(readFileSync(join(directory, 'provisioner.yaml'), 'utf8')).listen,
+    SLIPWAY_TLS_CERT: certificate('operator'),
+    SLIPWAY_TLS_KEY: certificate('operator-key'),
+    SLIPWAY_TLS_CA: certificate('ca'),
+  };
+  const untilOutput = (line: string, pattern: RegExp) =>
+    expect
+      .poll(async () => (await slipway(line.split(' '), { env })).out, { timeout: 60_000, interval: 300 })
+      .toMatch(pattern);
+  await untilOutput('identity pending', /(APPROVAL_REQUIRED.*){3}/s);
+  expect((await slipway(['identity', 'approve', 'new-00001.swarm.local'], { env })).code).toBe(0);
+  await untilOutput('fleet --match new-00001.* --csv', /\.local,CONFIRMED,.*,web,/);
+  await untilOutput('plan --match node-*', /1 would change, 2 unchanged/);
+  expect(readFileSync(join(directory, 'provisioner.log'), 'utf8')).not.toContain('profiles_warning');
+  demo.child.kill('SIGINT');
+  expect(await demo.exited, demo.output()).toBe(0);
+  expect(processesWith(directory)).toEqual([]);
 });
 
 test('exits with 2 and prints the usage for an invalid flag', async () => {

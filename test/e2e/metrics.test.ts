@@ -26,6 +26,11 @@ const expectedMetrics = {
   provisioner: {
     slipway_provisioner_paused: 'gauge',
     'slipway_provisioner_hosts{state}': 'gauge',
+    'slipway_provisioner_nodes{state}': 'gauge',
+    slipway_provisioner_nodes_expiring: 'gauge',
+    slipway_provisioner_nodes_expired: 'gauge',
+    slipway_provisioner_node_credential_expiry_seconds: 'gauge',
+    'slipway_provisioner_updates_total{kind,result}': 'counter',
     slipway_provisioner_queue_entries: 'gauge',
     slipway_provisioner_oldest_queued_seconds: 'gauge',
     slipway_provisioner_busy_workers: 'gauge',
@@ -91,6 +96,7 @@ const notZero = [
   'slipway_provisioner_cluster_partitions_owned',
   'slipway_provisioner_cluster_lease_valid',
   'slipway_provisioner_credential_expiry_seconds',
+  'slipway_provisioner_node_credential_expiry_seconds',
   'slipway_provisioner_discovery_connected',
   'slipway_discovery_credential_expiry_seconds',
   'slipway_discovery_watchers',
@@ -107,6 +113,9 @@ const mayBeZero = [
   'slipway_provisioner_confirmations_missed_total',
   'slipway_provisioner_activation_failures_total',
   'slipway_provisioner_rollback_failures_total',
+  'slipway_provisioner_nodes_expiring',
+  'slipway_provisioner_nodes_expired',
+  'slipway_provisioner_updates_total',
   'slipway_provisioner_enrolment_closed',
   'slipway_provisioner_unknown_node_keys_total',
   'slipway_provisioner_events_subscribers',
@@ -117,7 +126,10 @@ const mayBeZero = [
   'slipway_provisioner_database_outages_total',
   'slipway_provisioner_cluster_lease_lapses_total',
   'slipway_provisioner_cluster_forwarded_total',
+  'slipway_provisioner_names_refused_total',
   'slipway_discovery_reports_refused_total',
+  // These nodes do not call home. Those in test/cluster/grafana.test.ts do.
+  ...Object.keys(expectedMetrics.discovery).flatMap((name) => /^\w+_(?:streams|tunnels)\w*/.exec(name) ?? []),
 ];
 
 test('exposes exactly the public metrics and labels at startup, initialised to zero', async () => {

@@ -254,3 +254,27 @@ export function cellText({ first, end, runs, commits }: Cell): string {
 export function cellName(step: FaultStep, fault: FaultName): string {
   return `${step} × ${fault}`;
 }
+
+/** The steps that updates and renewals have. */
+export const updateSteps = steps.filter((step) => step !== 'UPDATE_RELEASE' && step !== 'SHUTDOWN');
+
+const paused = { pause: 'CANCELLED' } as const;
+
+/** Why an operator's update fails, which leaves the node untouched. With any other fault, it is confirmed. */
+export const updateFailures: Partial<Record<FaultStep, Partial<Record<FaultName, string>>>> = {
+  IDENTIFY: paused,
+  GET_JWT: paused,
+  GENERATE_KEY: paused,
+  GET_INVENTORY: paused,
+  GENERATE_CSR: paused,
+  HELPER: {
+    ...paused,
+    'lost request': 'HELPER_EXIT',
+    'lost reply': 'HELPER_EMPTY',
+    duplicate: 'HELPER_INVALID',
+    hang: 'HELPER_TIMEOUT',
+  },
+  CREDENTIALS: { ...paused, 'lost reply': 'SIGNING_FAILED' },
+  PREPARE_CERTIFICATES: paused,
+  ISSUE_CERTIFICATES: { ...paused, 'lost request': 'DEFERRED', 'lost reply': 'DEFERRED', hang: 'DEFERRED' },
+};

@@ -25,6 +25,8 @@ test(`the totals of ${nodes} mixed nodes match their disks, after kills and afte
       interval: '10s',
       confirm_timeout: '20s',
       restart_splay: '0s',
+      // A flapping node can fail any number of runs in a row, and its backoff must not outlast the test.
+      backoff_max: '20s',
       events: { max_count: 1_000 },
     },
   });

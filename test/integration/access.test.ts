@@ -47,8 +47,11 @@ const agent = 'slipway.node.v1.NodeAgentService';
 const events = 'slipway.provisioner.v1.ProvisioningEventService';
 const fleet = 'slipway.provisioner.v1.FleetService';
 const identities = 'slipway.provisioner.v1.IdentityService';
+const inspection = 'slipway.provisioner.v1.InspectionService';
 const peers = 'slipway.provisioner.v1.PeerService';
+const plans = 'slipway.provisioner.v1.PlanService';
 const provisioner = 'slipway.provisioner.v1.ProvisionerService';
+const rollouts = 'slipway.provisioner.v1.RolloutService';
 const webhooks = 'slipway.provisioner.v1.WebhookService';
 
 const table: Readonly<Record<string, Requirement>> = {
@@ -75,10 +78,15 @@ const table: Readonly<Record<string, Requirement>> = {
   [`${agent}/GetRunStatus`]: 'PROOF',
   [`${events}/WatchEvents`]: readers,
   [`${events}/ListEvents`]: readers,
+  [`${inspection}/ListNodeProblems`]: readers,
+  [`${inspection}/GetDelivery`]: readers,
+  [`${plans}/PlanNodes`]: operators,
   [`${fleet}/ListNodeRecords`]: readers,
   [`${fleet}/GetFleetTotals`]: readers,
   [`${fleet}/RestartNode`]: operators,
   [`${fleet}/ShutdownNode`]: operators,
+  [`${fleet}/UpdateNode`]: operators,
+  [`${fleet}/CancelUpdate`]: operators,
   [`${identities}/ListIdentities`]: readers,
   [`${identities}/ListPendingMachines`]: readers,
   [`${identities}/ApproveIdentity`]: operators,
@@ -97,6 +105,12 @@ const table: Readonly<Record<string, Requirement>> = {
   [`${provisioner}/ReprovisionHost`]: operators,
   [`${provisioner}/ReleaseHost`]: operators,
   [`${provisioner}/TestHelper`]: operators,
+  [`${rollouts}/StartRollout`]: operators,
+  [`${rollouts}/GetRollout`]: readers,
+  [`${rollouts}/ListRollouts`]: readers,
+  [`${rollouts}/ListUntouchedNodes`]: readers,
+  [`${rollouts}/StopRollout`]: operators,
+  [`${rollouts}/ResumeRollout`]: operators,
   [`${webhooks}/ListWebhooks`]: readers,
   [`${webhooks}/TestWebhook`]: operators,
   [`${webhooks}/SkipWebhookEvent`]: operators,
@@ -108,16 +122,21 @@ interface Rpc {
   readonly streams: boolean;
 }
 
+/** The mock node does not serve these. The tests in test/e2e/agent check their access. */
+const realAgentOnly = ['SiteCaService', 'TpmService'];
+
 /** Every RPC of every contract, from the descriptors that buf builds. */
 const contracts: readonly Rpc[] = (() => {
   const path = fileURLToPath(new URL('../../proto/descriptors.binpb', import.meta.url));
   return fromBinary(FileDescriptorSetSchema, readFileSync(path)).file.flatMap((file) =>
-    file.service.flatMap((service) =>
-      service.method.map(({ name, serverStreaming }) => ({
-        path: `${file.package}.${service.name}/${name}`,
-        streams: serverStreaming,
-      })),
-    ),
+    file.service
+      .filter(({ name }) => !realAgentOnly.includes(name))
+      .flatMap((service) =>
+        service.method.map(({ name, serverStreaming }) => ({
+          path: `${file.package}.${service.name}/${name}`,
+          streams: serverStreaming,
+        })),
+      ),
   );
 })();
 

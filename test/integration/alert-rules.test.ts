@@ -44,6 +44,11 @@ const healthy: Readonly<Record<string, Values>> = {
   [provisionerSeries('activation_failures_total')]: '0x300',
   [provisionerSeries('rollback_failures_total')]: '0x300',
   [provisionerSeries('events_lost_total')]: '0x300',
+  [provisionerSeries('nodes_expiring')]: '0x300',
+  [provisionerSeries('nodes_expired')]: '0x300',
+  [provisionerSeries('updates_total', 'kind="RENEWAL",result="CONFIRMED"')]: '0+1x300',
+  [provisionerSeries('updates_total', 'kind="RENEWAL",result="FAILED"')]: '0x295 1x5',
+  [provisionerSeries('updates_total', 'kind="UPDATE",result="FAILED"')]: '0x295 9x5',
   [provisionerSeries('enrolment_closed')]: '0x300',
   [provisionerSeries('unknown_node_keys_total')]: '0x300',
   [provisionerSeries('webhook_delivering', 'webhook="cmdb"')]: '1x300',
@@ -232,6 +237,28 @@ const cases: readonly Case[] = [
     title: 'the signing token has expired',
     overrides: { [provisionerSeries('credential_expiry_seconds', 'name="signing_token"')]: '1000-60x300' },
     fires: ['CredentialExpires', 'CredentialExpiresSoon'],
+  },
+  {
+    title: "a node's renewal is overdue",
+    overrides: { [provisionerSeries('nodes_expiring')]: '0x295 1x5' },
+    fires: ['NodeCredentialsExpiring'],
+  },
+  {
+    title: "the credentials of another member's node have expired",
+    overrides: { 'slipway_provisioner_nodes_expired{site="lab",instance="q:7421"}': '0x295 1x5' },
+    fires: ['NodeCredentialsExpired'],
+  },
+  {
+    title: 'a node could not roll back an update',
+    overrides: {
+      [provisionerSeries('updates_total', 'kind="UPDATE",result="ROLLBACK_FAILED"')]: '0x280 1x20',
+    },
+    fires: ['RollbackFails'],
+  },
+  {
+    title: 'renewals keep failing',
+    overrides: { [provisionerSeries('updates_total', 'kind="RENEWAL",result="FAILED"')]: '0x290 1+1x9' },
+    fires: ['RenewalsFail'],
   },
   {
     title: 'events were lost',

@@ -10,13 +10,13 @@ import { expect, onTestFinished, test } from 'vitest';
 import { authorityFiles, createAuthorities } from '../../cli/init/authorities.js';
 import { freePorts } from '../../cli/launch/ports.js';
 import { type OpenOptions, openCertificates } from '../../services/provisioner/certificates/open.js';
-import { parseCertificates } from '../../services/provisioner/certificates/verify.js';
 import { parseDenyList } from '../../services/provisioner/enrolment/deny-list.js';
 import { certificatesFields } from '../../services/provisioner/settings/certificates.js';
 import { newCsr } from '../../shared/agent/core/own-keys.js';
 import { systemClock } from '../../shared/async/clock.js';
 import type { Identity } from '../../shared/model/identity.js';
 import { silentLogger } from '../../shared/telemetry/logger.js';
+import { parseCertificates } from '../../shared/tls/certificate-chain.js';
 import { parseSshKey } from '../../shared/trust/ssh.js';
 import { temporaryDirectory } from '../support/temporary-directory.js';
 

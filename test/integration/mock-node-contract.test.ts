@@ -8,6 +8,7 @@ import { readNodeState } from '../support/node-state/read-node-state.js';
 import {
   configureRequest,
   digestOf,
+  holdableClock,
   NodeClient,
   newRun,
   pollOptions,
@@ -125,11 +126,13 @@ test('an upgrade withdraws the committed configuration, and the new release can 
 
 test('a reprovisioned node loses its configuration and accepts a new one', async () => {
   const directory = temporaryFolder();
-  const registry = await startRegistry();
+  // The long interval keeps periodic reports out of the list.
+  const registry = await startRegistry(3_600_000);
   const secretFile = join(temporaryFolder(), 'secret');
   writeFileSync(secretFile, 's3cret\n');
   const flags = ['--dir', directory, '--discovery', registry.address, '--secret-file', secretFile];
-  const app = await startMockNode({ flags });
+  const clock = holdableClock();
+  const app = await startMockNode({ flags, clock });
   const node = new NodeClient(`127.0.0.1:${app.port}`, 's3cret');
   const first = newRun();
   await node.callAs(first, 'GenerateEd25519Key', { nonce: Buffer.alloc(32) });
@@ -141,10 +144,14 @@ test('a reprovisioned node loses its configuration and accepts a new one', async
 
   const again = newRun();
   const metadata = await node.metadataFor(again);
-  const reply = await node.call('Reprovision', {}, metadata);
-  expect(reply).toMatchObject({ message: 'restarting in provisioning mode' });
-  expect(reply.restarting_in).not.toBeNull();
-  expect(await node.call('Reprovision', {}, metadata)).toMatchObject({ message: reply.message });
+  // Otherwise the node stops 100 ms after the first call, which on a busy machine is before the second.
+  await clock.holdTimers(async () => {
+    const reply = await node.call('Reprovision', {}, metadata);
+    expect(reply).toMatchObject({ message: 'restarting in provisioning mode' });
+    expect(reply.restarting_in).not.toBeNull();
+    expect(await node.call('Reprovision', {}, metadata)).toMatchObject({ message: reply.message });
+    await expect.poll(() => registry.reports.at(-1)?.type, pollOptions).toBe('REPORT_TYPE_SHUTDOWN');
+  });
   await expect.poll(() => app.swarm.counts.PROVISIONING, pollOptions).toBe(1);
   expect(await readNodeState(join(directory, identity))).toMatchObject({
     status: 'NONE',

@@ -10,6 +10,7 @@ import { loadSync } from '@grpc/proto-loader';
 import { expect, onTestFinished } from 'vitest';
 import { createApp, type MockNodeApp } from '../../services/mock-node/app.js';
 import { parseFlags } from '../../services/mock-node/config.js';
+import { type Clock, systemClock } from '../../shared/async/clock.js';
 import type { Random } from '../../shared/async/random.js';
 import { learningNodeCredentials } from '../../shared/grpc/client/node-credentials.js';
 import { fromServiceError, type RpcError } from '../../shared/grpc/errors.js';
@@ -50,21 +51,45 @@ export function temporaryFolder(): string {
   return folder;
 }
 
+/** Returns a real clock whose timers are held back while `holdTimers` runs its action. */
+export function holdableClock(): Clock & { holdTimers(action: () => Promise<void>): Promise<void> } {
+  let held = Promise.resolve();
+  return {
+    ...systemClock,
+    setTimer: (ms, callback) => {
+      let isCancelled = false;
+      const timer = systemClock.setTimer(ms, () => void held.then(() => isCancelled || callback()));
+      return {
+        cancel: () => {
+          isCancelled = true;
+          timer.cancel();
+        },
+      };
+    },
+    holdTimers: (action) => {
+      const done = action();
+      held = done.catch(() => {});
+      return done;
+    },
+  };
+}
+
 export interface AppOptions {
   readonly flags?: readonly string[];
   readonly log?: Logger;
   readonly random?: Random;
+  readonly clock?: Clock;
 }
 
 /** Starts the mock node on a free port and waits for its nodes. TLS is off unless `flags` enables it. */
 export async function startMockNode({
   flags = [],
   log = silentLogger(),
-  random,
+  ...overrides
 }: AppOptions = {}): Promise<MockNodeApp & { readonly port: number }> {
   const defaults = ['--tls-mode=insecure', '--listen=0.0.0.0:0', '--start-within=0s', '--down-time=20ms'];
   const config = parseFlags([...defaults, ...flags], 'web-1.example.net') ?? expect.fail('unexpected --help');
-  const app = await createApp(config, log, random && { random });
+  const app = await createApp(config, log, overrides);
   onTestFinished(() => app.stop());
   await expect.poll(() => app.swarm.started, pollOptions).toBe(true);
   return { ...app, port: Number(app.addresses.nodes?.split(':').at(-1)) };

@@ -63,6 +63,21 @@ it.each([
   expect(await recordIn(next, 'CONFIRMED')).toMatchObject({ confirmedRunId: node.runId });
 });
 
+it("records a restarted static target's next boot after the provisioner has restarted too", async () => {
+  const { site, discovery, node, wire, app, logged } = await setUp();
+  discovery.send(eventMessage({ node: { ...wire, source: NodeSource.PROBED } }));
+  await logged('run_finished');
+  node.bootNumber += 1;
+  node.stage = RunStage.CONFIRMED;
+  node.answers.set('Identify', { provisioning: false });
+  await recordIn(app, 'CONFIRMED');
+  expect((await run(app, 'restart', node.identity)).code).toBe(0);
+  await app.stop();
+  node.bootNumber += 1;
+  const next = await site.start([discovery.address]);
+  await expect.poll(() => recordsOf(next), { timeout: 20_000 }).toMatchObject([{ bootId: node.bootId }]);
+});
+
 it('lists a node that is sighted during a pause, and follows it until it is provisioned', async () => {
   const { discovery, node, wire, app } = await setUp();
   await run(app, 'pause');

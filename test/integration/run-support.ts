@@ -119,6 +119,7 @@ export function droppingCall(
       identify: (limits) => agent.identify(limits),
       getJwt: (caller, limits) => agent.getJwt(caller, limits),
       generateKey: (caller, nonce, limits) => agent.generateKey(caller, nonce, limits),
+      applyCaStatements: () => Promise.reject(new Error('the agent does not accept CA statements')),
       prepareCertificates: (caller, wanted, limits) => agent.prepareCertificates(caller, wanted, limits),
       generateCsr: (caller, commonName, limits) => agent.generateCsr(caller, commonName, limits),
       getInventory: (caller, limits) => agent.getInventory(caller, limits),

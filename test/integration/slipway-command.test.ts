@@ -6,23 +6,16 @@ import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { status } from '@grpc/grpc-js';
 import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest';
 import {
   Event,
   type WatchEventsRequest,
   type WatchEventsResponse,
 } from '../../shared/gen/slipway/provisioner/v1/events.js';
-import {
-  ListNodeRecordsResponse,
-  NodeState,
-  type ShutdownNodeRequest,
-  ShutdownNodeResponse,
-} from '../../shared/gen/slipway/provisioner/v1/fleet.js';
-import { RpcError } from '../../shared/grpc/errors.js';
 import { serverStream } from '../../shared/grpc/server/handler.js';
 import { silentLogger } from '../../shared/telemetry/logger.js';
-import { answering, startFakeServices } from '../support/fakes/fake-provisioner.js';
+import { startFakeServices } from '../support/fakes/fake-provisioner.js';
+import { Site, sighting, startDiscovery, startNodes } from './provisioner-support.js';
 
 const root = fileURLToPath(new URL('../../', import.meta.url));
 
@@ -118,17 +111,21 @@ test('events --follow exits with 0 when stdout is closed', async () => {
 });
 
 test('a rolling operation reaches every node and keeps its exit code if stdout is closed', async () => {
-  const records = ['n1', 'n2', 'n3'].map((identity) => ({ identity, state: NodeState.CONFIRMED }));
-  const shutdown = answering(({ identity }: ShutdownNodeRequest) => {
-    if (identity === 'n3') throw new RpcError(status.UNAVAILABLE, 'no answer', { reason: 'UNREACHABLE' });
-    return ShutdownNodeResponse.create();
-  });
-  const listNodeRecords = answering(() => ListNodeRecordsResponse.create({ records })).handler;
-  const { address } = await startFakeServices({ fleet: { listNodeRecords, shutdownNode: shutdown.handler } });
+  const [site, discovery, nodes] = [new Site(), await startDiscovery(), await startNodes()];
+  const app = await site.start([discovery.address]);
+  await discovery.watched(1);
+  const all = ['n1', 'n2', 'n3'].map((identity) => nodes.add(identity));
+  for (const node of all) {
+    discovery.send(sighting(nodes, node));
+    await site.line(({ event, identity }) => event === 'run_finished' && identity === node.identity);
+    node.calls.length = 0;
+  }
+  all[2]?.answers.set('Identify', { identity: 'other' });
+  const address = app.addresses.api ?? '';
   const child = start(['shutdown', '--all', '--yes', '--batch', '1', '--insecure', '--provisioner', address]);
   child.stdout?.destroy();
   expect(await once(child, 'exit')).toEqual([1, null]);
-  expect(shutdown.requests.map(({ identity }) => identity)).toEqual(['n1', 'n2', 'n3']);
+  expect(all.map(({ calls }) => calls.at(-1))).toEqual(['Shutdown', 'Shutdown', 'Identify']);
 });
 
 test('a command fails if the disk that receives its output is full', () => {

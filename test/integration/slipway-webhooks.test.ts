@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { makeCertificate } from '../support/certificates.js';
 import { slipway, testFolder } from '../support/fakes/fake-terminal.js';
+import { ChatRoom } from '../support/webhooks/chat-room.js';
 import { Receiver } from '../support/webhooks/receiver.js';
 import { Site } from './provisioner-support.js';
 
@@ -90,6 +91,48 @@ it('sends a sample with Basic authentication, and hides the URL if the receiver 
     'HTTP 404: /[redacted]?sig=[redacted] a&#43;[redacted] [redacted] Basic [redacted]== whsec_[redacted]=',
   );
   expect((await run('webhooks', 'test', 'cmdb')).code).toBe(1);
+});
+
+it('sends headers, reads their files for each request, and hides their values if the receiver echoes them', async () => {
+  const receiver = await Receiver.start();
+  const file = join(testFolder(), 'token');
+  writeFileSync(file, 'first/t0ken+abc\n', { mode: 0o600 });
+  const headers = {
+    Authorization: { file, prefix: 'Token' },
+    'User-Agent': 'fleet',
+    Long: 'a-'.repeat(4096),
+  };
+  const { site, test } = await start(receiver.settings('cmdb', { headers }));
+  expect(await test()).toMatchObject({ delivered: true });
+  writeFileSync(file, 'one\ntwo');
+  expect((await test()).error).toMatch(/^headers.Authorization.file: .* has a line break/);
+  writeFileSync(file, 'second/s3cret');
+  receiver.answer = (request, response) =>
+    void response
+      .writeHead(401)
+      .end(`${request.headers.authorization}, second%2Fs3cret, ${request.headers.long}`);
+  expect((await test()).error).toBe('HTTP 401: [redacted], [redacted]%2F[redacted], [redacted]');
+  expect(receiver.requests.map((request) => request.headers)).toMatchObject([
+    { authorization: 'Token first/t0ken+abc', 'user-agent': 'fleet' },
+    { authorization: 'Token second/s3cret' },
+  ]);
+  chmodSync(file, 0o644);
+  expect(await site.line(({ event }) => event === 'file_world_readable')).toMatchObject({ webhook: 'cmdb' });
+});
+
+it('tests a Slack webhook, skips a summary, and posts a note without its mention', async () => {
+  const room = await ChatRoom.start();
+  const { run, test } = await start(room.settings('cmdb', { interval: '1s' }));
+  expect(await test()).toMatchObject({ delivered: true });
+  expect(room.messages).toEqual([expect.stringContaining('this is a test of the webhook `cmdb`')]);
+  expect(room.requests[0]?.headers).not.toHaveProperty('webhook-signature');
+  room.status = 404;
+  await run('pause');
+  await expect.poll(async () => (await run('webhooks')).out).toMatch(/^cmdb +retrying /m);
+  expect((await run('webhooks', 'skip', 'cmdb')).out).toContain('skipped the summary of the events up to 1.');
+  room.status = 200;
+  await run('resume', '<!here> @all');
+  await expect.poll(() => room.messages[1]).toMatch(/: 1 event .*\n.*resumed .*`‹!here› @\u200ball`$/);
 });
 
 it('follows no redirect, and limits the size of a response', async () => {

@@ -115,14 +115,55 @@ test('another name is refused', async () => {
   expect(await other.run('find /etc -path "/etc/slipway/node/*"')).toBe('');
 });
 
-test('a broken profile is rolled back, and slipway why names the service', async () => {
+/** Applies a sed script to the profiles, and waits until the provisioner uses them. */
+async function editProfiles(script: string): Promise<void> {
   const revision = `slipway status | grep -o 'revision [0-9a-f]*, in use'`;
-  await site.run(`${revision} >/run/revision; sed -i s/return/retrun/ /etc/slipway/profiles.yaml`);
+  await site.run(`${revision} >/run/revision; sed -i '${script}' /etc/slipway/profiles.yaml`);
   await site.waitFor(`${revision} | grep -qvFf /run/revision`);
-  await site.run('slipway reprovision web-1.slipway.test');
-  await site.waitFor('slipway why web-1.slipway.test | grep -q services.nginx.activate');
-  await site.run('slipway pause');
-  await site.waitFor(`${block('curl').split('\n')[0]} --noproxy '*' | grep -q 'This is web-1'`);
+}
+
+const page = () => site.run(`${block('curl').split('\n')[0]} --noproxy '*'`);
+const updateAll = `${block('slipway plan').split('\n')[1]} --yes`;
+
+/** Verifies the certificate on a new connection ten times a second, and prints its key with the page, or the error. */
+const verifier = `const ca = require("fs").readFileSync(process.argv[1]);
+setInterval(() => {
+  const request = require("https").get("https://web-1.slipway.test/", { ca, agent: false }, (response) => {
+    const key = response.socket.getPeerCertificate().pubkey.toString("hex");
+    response.on("data", (text) => console.log(key, String(text)));
+  });
+  request.on("error", (error) => console.log("error", error.message));
+}, 100)`;
+
+test('nginx serves through three renewals, and an edit arrives only with an update', {
+  timeout: 600_000,
+}, async () => {
+  await editProfiles('s|directory: /etc/nginx/tls|&, lifetime: 2m|');
+  expect(await site.run(updateAll)).toContain('1 updated');
+  await site.run(
+    `systemd-run --unit verifier -p StandardOutput=file:/run/seen node -e '${verifier}' $PWD/site-root.pem`,
+  );
+  await editProfiles('s/This is/Here is/');
+
+  for (const keys of [2, 3, 4])
+    await site.waitFor(`test "$(cut -d' ' -f1 /run/seen | sort -u | wc -l)" -ge ${keys}`);
+  const seen = (await site.run('systemctl stop verifier; sort -u /run/seen')).split('\n');
+  expect(seen).toEqual(
+    Array(4).fill(expect.stringMatching(/^04[0-9a-f]{128} This is web-1\.slipway\.test\.$/)),
+  );
+
+  expect(await site.run('slipway plan')).toContain('/etc/nginx/conf.d/site.conf');
+  await site.run(updateAll);
+  await expect.poll(page).toBe('Here is web-1.slipway.test.');
+});
+
+test('a broken profile is rolled back, and slipway why names the service', async () => {
+  await editProfiles('s/return/retrun/');
+  expect(await site.run(`${updateAll} 2>&1 || echo "exit code $?"`)).toMatch(
+    /ACTIVATION_FAILED.*exit code 1$/s,
+  );
+  expect(await site.run('slipway why web-1.slipway.test')).toMatch(/services\.nginx\.activate.*retrun/s);
+  expect(await page()).toMatch(/is web-1/);
 });
 
 test('the shell script installs the .tar.gz', async () => {

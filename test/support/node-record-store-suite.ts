@@ -1,6 +1,7 @@
 // The conformance suite that every NodeRecordStore must pass.
 
 import { describe, expect, it } from 'vitest';
+import { cursorOf, type SortCursor, type SortKey } from '../../services/provisioner/model/node-order.js';
 import type { NodeFilter, NodeRecord } from '../../services/provisioner/model/node-record.js';
 import { allPartitions, partitionOf } from '../../services/provisioner/model/partition.js';
 import type { NodeRecordStore } from '../../services/provisioner/store/node-record-store.js';
@@ -42,6 +43,47 @@ const filters: readonly (readonly [NodeFilter, readonly string[]])[] = [
   [{ identities: ['web', 'absent', 'db0', 'web'] }, ['db0', 'web']],
   [{ identities: [] }, []],
   [{ states: ['FAILED'], reasons: ['UNREACHABLE'], match: '*1', labels: { role: '' } }, ['db_1']],
+];
+
+const unsorted = [
+  nodeRecord('a', {
+    state: 'REFUSED',
+    reason: 'NODE_REFUSED',
+    stateSince: 10,
+    version: '\u{1F600}',
+    address: 'b:1',
+  }),
+  nodeRecord('b-1', {
+    state: 'FAILED',
+    reason: 'UNREACHABLE',
+    stateSince: 9,
+    version: '\uFFFD',
+    address: 'c:1',
+    credentialExpiresAt: 100,
+    profile: 'Web',
+    callInFlight: { action: 'RESTART', by: '', runId: newRunId(), address: 'a:1', bootId: boot(1) },
+  }),
+  nodeRecord('b.1', {
+    state: 'FAILED',
+    stateSince: 10,
+    version: '1"b',
+    profile: 'db',
+    credentialExpiresAt: 20,
+  }),
+  nodeRecord('b0', { state: 'DEFERRED', stateSince: 0, version: '1"a', profile: 'db', address: 'B:1' }),
+  nodeRecord('c', { stateSince: 10, labels: { a: '', profile: 'a', version: '0', stateSince: 'x' } }),
+];
+
+/** The identities of `unsorted` in ascending and in descending order. */
+const orders: readonly (readonly [SortKey, string, string])[] = [
+  ['identity', 'a b-1 b.1 b0 c', 'c b0 b.1 b-1 a'],
+  ['state', 'b0 b-1 b.1 a c', 'c a b-1 b.1 b0'],
+  ['stateSince', 'b0 b-1 a b.1 c', 'a b.1 c b-1 b0'],
+  ['reason', 'a b-1 b.1 b0 c', 'b-1 a b.1 b0 c'],
+  ['profile', 'b-1 b.1 b0 a c', 'b.1 b0 b-1 a c'],
+  ['credentialExpiresAt', 'b.1 b-1 a b0 c', 'b-1 b.1 a b0 c'],
+  ['version', 'b0 b.1 b-1 a c', 'a b-1 b.1 b0 c'],
+  ['address', 'b0 a b-1 b.1 c', 'b-1 a b0 b.1 c'],
 ];
 
 /** Defines the suite for one implementation. */
@@ -143,8 +185,35 @@ export function describeNodeRecordStore(name: string, createStorage: NodeRecordS
           const listed = (await store.list(filter, '', 10)).map(({ identity }) => identity);
           const total = (await store.count(filter)).reduce((sum, { count }) => sum + count, 0);
           expect({ filter, listed, total }).toEqual({ filter, listed: expected, total: expected.length });
+          const reversed = await store.listSorted(
+            filter,
+            { key: 'identity', descending: true },
+            undefined,
+            10,
+          );
+          expect(reversed.map(({ identity }) => identity)).toEqual(expected.toReversed());
         }
       }));
+
+    it('filters by expiry, without retired nodes and nodes that have no credentials', () => {
+      const expiresBy = Date.UTC(2031, 0, 1);
+      const records = [
+        nodeRecord('expired', { credentialExpiresAt: 1 }),
+        nodeRecord('just', { credentialExpiresAt: expiresBy, labels: { a: '', credentialExpiresAt: 'x' } }),
+        nodeRecord('later', { credentialExpiresAt: expiresBy + 1 }),
+        nodeRecord('none', { message: '{"a":1,"credentialExpiresAt":1}' }),
+        nodeRecord('retired', { credentialExpiresAt: 1, state: 'SHUT_DOWN', reason: 'NODE_RETIRED' }),
+      ];
+      return afterReopening(records, async (store) => {
+        expect((await store.list({ expiresBy }, '', 9)).map(({ identity }) => identity)).toEqual([
+          'expired',
+          'just',
+        ]);
+        expect(await store.count({ expiresBy, match: '*e*' })).toEqual([
+          { state: 'WAITING', reason: '', count: 1 },
+        ]);
+      });
+    });
 
     it('pages in byte order', () =>
       afterReopening(fleet, async (store) => {
@@ -154,6 +223,22 @@ export function describeNodeRecordStore(name: string, createStorage: NodeRecordS
         expect(await page({}, 'db1')).toEqual(['db_1', 'web']);
         expect(await page({}, 'web')).toEqual([]);
         expect(await page({ identities: ['web', 'db0', 'db-1'] }, 'db-1')).toEqual(['db0', 'web']);
+      }));
+
+    it('sorts in both directions across pages, with ties by identity and missing values last', () =>
+      afterReopening(unsorted, async (store) => {
+        const names = async (key: SortKey, descending: boolean, limit: number) => {
+          const listed: NodeRecord[] = [];
+          let after: SortCursor | undefined;
+          for (const _ of [...unsorted, 'end']) {
+            listed.push(...(await store.listSorted({}, { key, descending }, after, limit)));
+            after = listed.map((record) => cursorOf(record, key)).at(-1);
+          }
+          return listed.map(({ identity }) => identity).join(' ');
+        };
+        for (const [key, ...expected] of orders)
+          for (const limit of [1, 2, 9])
+            expect([await names(key, false, limit), await names(key, true, limit)], key).toEqual(expected);
       }));
 
     it('counts by state and reason', () =>

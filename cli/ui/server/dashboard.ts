@@ -1,89 +1,80 @@
-// Runs the dashboard's HTTP server on loopback and routes its requests.
+// Runs the dashboard's HTTP server, and passes the requests that its guard admits to the API or the page's files.
 
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { type Clock, systemClock } from '../../../shared/async/clock.js';
+import { type Clock, sleep, systemClock } from '../../../shared/async/clock.js';
+import { formatHostPort } from '../../../shared/net/addresses.js';
+import { listenError } from '../../../shared/net/listen-error.js';
 import { CommandError, exitCodes } from '../../command-error.js';
+import type { Address } from '../address.js';
 import type { ProvisionerApi } from '../provisioner-api.js';
-import { perform } from './actions.js';
 import { loadAssets } from './assets.js';
-import { Guard } from './guard.js';
-import { HttpError, readJson, securityHeaders, send, sendJson, toHttpError } from './http.js';
-import { streamLive } from './live-stream.js';
+import { type Guard, PathGuard } from './guard.js';
+import { HttpError, requireMethod, securityHeaders, send, sendJson, toHttpError } from './http.js';
 import { Poller } from './poller.js';
-import { readEvents, readNode, readNodes } from './queries.js';
-import { viewFor } from './query-parameters.js';
+import { createApiRouter } from './routes.js';
+import { SessionGuard } from './session-guard.js';
+import { Sessions } from './sessions.js';
+import { openTokenFile } from './token-file.js';
 
 export interface DashboardOptions {
   readonly api: ProvisionerApi;
-  /** 0 selects a free port. */
-  readonly port: number;
+  readonly address: Address;
   readonly warn: (message: string) => void;
   readonly clock?: Clock;
 }
 
 export interface Dashboard {
-  /** The page's URL, including the access token. */
+  /** The page's URL. It includes the access token unless the dashboard runs as a service. */
   readonly url: string;
+  /** The listener's `host:port`. */
+  readonly listening: string;
   close(): Promise<void>;
 }
 
-const host = '127.0.0.1';
 const maxConnections = 256;
-
-const queries = new Map<string, typeof readNodes | typeof readNode | typeof readEvents>([
-  ['api/nodes', readNodes],
-  ['api/node', readNode],
-  ['api/events', readEvents],
-]);
+const heartbeatMs = 5000;
+/** A service listens after this long, even if the provisioner has not answered yet. */
+const firstPollWaitMs = 2000;
 
 /**
  * Starts the dashboard. An unreachable provisioner causes only a warning, because the page shows the outage and
  * recovers from it.
  *
- * @throws CommandError if the port cannot be used or the provisioner refuses the caller
+ * @throws CommandError if the address or the token file cannot be used, or the provisioner refuses the caller
  */
 export async function startDashboard(options: DashboardOptions): Promise<Dashboard> {
-  const { api, warn, clock = systemClock } = options;
-  const assets = loadAssets();
-  const guard = new Guard();
+  const { api, address, warn, clock = systemClock } = options;
+  const { service } = address;
+  const allowActions = service?.allowActions ?? true;
+  const token = service && openTokenFile(service.tokenFile, warn);
+  const assets = loadAssets(service && (service.publicUrl?.pathname ?? '/'));
   const onBug = (error: unknown) => warn(`dashboard error: ${error instanceof Error ? error.stack : error}`);
   const poller = new Poller(api, clock, onBug);
+  const routeApi = createApiRouter({ api, poller, clock, allowActions });
 
-  const route = async (
-    request: IncomingMessage,
-    response: ServerResponse,
-    path: string,
-    query: URLSearchParams,
-  ) => {
-    const view = viewFor(query, clock);
-    const methods = path === 'api/actions' ? ['POST'] : ['GET', 'HEAD'];
-    if (!methods.includes(request.method ?? '')) {
-      response.setHeader('allow', methods);
-      throw new HttpError(405, `the method must be ${methods.join(' or ')}`);
-    }
-    if (path === 'api/live') return streamLive(response, { api, poller, query, view, clock });
-    if (path === 'api/actions') {
-      const notice = await perform(api, await readJson(request)).finally(() => poller.refresh());
-      return sendJson(response, 200, notice);
-    }
-    const read = queries.get(path);
-    if (read !== undefined) return sendJson(response, 200, await read(api, query, view()));
-    const asset = assets.get(path);
-    if (asset === undefined) throw new HttpError(404, 'no such path');
-    send(response, 200, asset.type, asset.body);
+  const guardFor = (listener: URL): Guard => {
+    if (token === undefined) return new PathGuard(listener);
+    const publicUrl = service?.publicUrl ?? listener;
+    const sessions = new Sessions(publicUrl, token, clock);
+    return new SessionGuard({ publicUrl, listenHost: address.host, allowActions, sessions });
   };
 
-  const handle = async (request: IncomingMessage, response: ServerResponse) => {
+  const handle = async (guard: Guard, request: IncomingMessage, response: ServerResponse) => {
     for (const [name, value] of Object.entries(securityHeaders)) response.setHeader(name, value);
-    let isApi = false;
     try {
-      const admission = guard.admit(request);
+      const admission = await guard.admit(request, response);
+      if (admission.kind === 'answered') return;
       if (admission.kind === 'redirect')
         return void response.writeHead(303, { location: admission.location }).end();
-      isApi = admission.path.startsWith('api/');
-      await route(request, response, admission.path, admission.query);
+      const { path } = admission;
+      if (path === 'api/live') superviseStream(response, clock, () => guard.isStillAdmitted(request));
+      if (path.startsWith('api/')) return await routeApi(request, response, admission);
+      requireMethod(request, response, ['GET', 'HEAD']);
+      const asset = assets.get(path);
+      if (asset === undefined) throw new HttpError(404, 'no such path');
+      send(response, 200, asset.type, asset.body);
     } catch (error) {
       if (response.destroyed || request.socket.destroyed) return;
       const refusal = toHttpError(error);
@@ -91,20 +82,28 @@ export async function startDashboard(options: DashboardOptions): Promise<Dashboa
       const { status, message } =
         refusal ?? new HttpError(500, 'internal error; see the output of slipway ui');
       if (response.headersSent) response.destroy();
-      else if (isApi) sendJson(response, status, { message });
+      else if (request.url?.includes('/api/')) sendJson(response, status, { message });
       else send(response, status, 'text/plain', `${message}\n`);
     }
   };
 
-  const failure = await poller.poll();
+  const firstPoll = poller.poll();
+  const failure = await Promise.race([
+    firstPoll,
+    ...(service ? [sleep(clock, firstPollWaitMs).then(() => undefined)] : []),
+  ]);
   if (failure !== undefined && failure.exitCode !== exitCodes.unreachable) throw failure;
   if (failure !== undefined) warn(`${failure.message}; retrying`);
-  const server = createServer((request, response) => void handle(request, response));
+  const server = createServer();
   server.maxConnections = maxConnections;
-  const origin = `http://${host}:${await listen(server, options.port)}`;
-  poller.start();
+  const listening = formatHostPort(address.host, await listen(server, address));
+  const guard = guardFor(new URL(`http://${listening}`));
+  server.on('request', (request, response) => void handle(guard, request, response));
+  // If the first poll fails after the wait, the next one reports the error.
+  void firstPoll.catch(() => {}).then(() => poller.start());
   return {
-    url: origin + guard.path,
+    url: guard.url,
+    listening,
     close: async () => {
       poller.stop();
       const closed = once(server.close(), 'close');
@@ -114,15 +113,29 @@ export async function startDashboard(options: DashboardOptions): Promise<Dashboa
   };
 }
 
-async function listen(server: Server, port: number): Promise<number> {
+/** Keeps a proxy from buffering an event stream or closing it as idle, and ends the stream with its session. */
+function superviseStream(response: ServerResponse, clock: Clock, isAdmitted: () => boolean): void {
+  response.setHeader('x-accel-buffering', 'no');
+  const beat = () => {
+    if (response.writableEnded) return;
+    if (!isAdmitted()) return void response.destroy();
+    if (response.headersSent && !response.writableNeedDrain) response.write(':\n\n');
+    timer = clock.setTimer(heartbeatMs, beat);
+  };
+  let timer = clock.setTimer(heartbeatMs, beat);
+  response.once('close', () => timer.cancel());
+}
+
+async function listen(server: Server, { host, port }: Address): Promise<number> {
   try {
     await once(server.listen(port, host), 'listening');
     return (server.address() as AddressInfo).port;
-  } catch (cause) {
-    const { code, message } = cause as NodeJS.ErrnoException;
-    const why = code === 'EADDRINUSE' ? 'the port is in use' : message;
-    throw new CommandError(`cannot listen on ${host}:${port}: ${why}; choose another port with --port`, {
-      cause,
-    });
+  } catch (error) {
+    const [cause, address] = [error as NodeJS.ErrnoException, formatHostPort(host, port)];
+    const message =
+      cause.code === 'EADDRINUSE'
+        ? `cannot listen on ${address}: the port is in use; choose another port with --port or --listen`
+        : listenError(address, cause).message;
+    throw new CommandError(message, { cause });
   }
 }

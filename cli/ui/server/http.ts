@@ -1,9 +1,13 @@
 // Writes the dashboard's HTTP responses, reads request bodies, and maps errors to statuses.
 
 import type { IncomingMessage, ServerResponse } from 'node:http';
+import { z } from 'zod';
 import { CommandError, type ExitCode, exitCodes } from '../../command-error.js';
+import { isUnimplemented } from '../../status/extras.js';
 
-const maxBodyBytes = 16 << 10;
+/** Fits the names and fingerprints of 1,000 machines. */
+const maxJsonBytes = 512 << 10;
+const maxFormBytes = 16 << 10;
 
 /** Sent with every response. Trusted Types make the browser reject any assignment of markup to the DOM. */
 export const securityHeaders: Readonly<Record<string, string>> = {
@@ -48,9 +52,18 @@ const statusByExitCode: Partial<Record<ExitCode, number>> = {
 /** Returns the refusal for an expected error, including the provisioner's, or undefined for a bug. */
 export function toHttpError(error: unknown): HttpError | undefined {
   if (error instanceof HttpError) return error;
+  if (error instanceof CommandError && isUnimplemented(error))
+    return new HttpError(409, 'the provisioner is too old for this; upgrade it');
   if (error instanceof CommandError)
     return new HttpError(statusByExitCode[error.exitCode] ?? 409, error.message);
   return undefined;
+}
+
+/** @throws HttpError 405 for any other method */
+export function requireMethod(request: IncomingMessage, response: ServerResponse, methods: string[]): void {
+  if (methods.includes(request.method ?? '')) return;
+  response.setHeader('allow', methods);
+  throw new HttpError(405, `the method must be ${methods.join(' or ')}`);
 }
 
 export function send(response: ServerResponse, status: number, type: string, body: string | Buffer): void {
@@ -63,9 +76,22 @@ export function sendJson(response: ServerResponse, status: number, body: unknown
 
 /** @throws HttpError if the body is not JSON or is too large */
 export async function readJson(request: IncomingMessage): Promise<unknown> {
-  if (request.headers['content-type']?.split(';')[0] !== 'application/json') {
-    throw new HttpError(415, 'the content type must be application/json');
+  const body = await readBody(request, 'application/json', maxJsonBytes);
+  try {
+    return JSON.parse(body);
+  } catch {
+    throw new HttpError(400, 'the request body is not valid JSON');
   }
+}
+
+/** @throws HttpError if the body is not a form or is too large */
+export async function readForm(request: IncomingMessage): Promise<URLSearchParams> {
+  return new URLSearchParams(await readBody(request, 'application/x-www-form-urlencoded', maxFormBytes));
+}
+
+async function readBody(request: IncomingMessage, type: string, maxBodyBytes: number): Promise<string> {
+  if (request.headers['content-type']?.split(';')[0] !== type)
+    throw new HttpError(415, `the content type must be ${type}`);
   const chunks: Buffer[] = [];
   let size = 0;
   for await (const chunk of request.iterator({ destroyOnReturn: false }) as AsyncIterable<Buffer>) {
@@ -74,9 +100,12 @@ export async function readJson(request: IncomingMessage): Promise<unknown> {
       throw new HttpError(413, `the request body is larger than ${maxBodyBytes} bytes`);
     chunks.push(chunk);
   }
-  try {
-    return JSON.parse(Buffer.concat(chunks).toString('utf8'));
-  } catch {
-    throw new HttpError(400, 'the request body is not valid JSON');
-  }
+  return Buffer.concat(chunks).toString('utf8');
+}
+
+/** @throws HttpError 400 if the body does not match the schema */
+export function parseBody<T>(schema: z.ZodType<T>, body: unknown, what: string): T {
+  const { data, error } = schema.safeParse(body);
+  if (error !== undefined) throw new HttpError(400, `invalid ${what}: ${z.prettifyError(error)}`);
+  return data;
 }

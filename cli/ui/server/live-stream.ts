@@ -1,16 +1,19 @@
 // Sends server-sent events to one page. A page that reads slowly misses updates instead of buffering them.
 
 import type { ServerResponse } from 'node:http';
-import { inOrder } from '../../../client/watch.js';
 import { type Clock, sleep } from '../../../shared/async/clock.js';
-import { type Event, EventType, type Gap } from '../../../shared/gen/slipway/provisioner/v1/events.js';
+import {
+  type Event,
+  type Gap,
+  ListEventsResponse,
+} from '../../../shared/gen/slipway/provisioner/v1/events.js';
 import { CommandError } from '../../command-error.js';
-import { enumNames } from '../../text/enum-name.js';
 import type { View } from '../../text/view.js';
 import { type LiveMessage, liveEventRows } from '../protocol.js';
 import type { ProvisionerApi } from '../provisioner-api.js';
-import { eventRow } from '../views/events.js';
+import { eventRow, eventTypes } from '../views/events.js';
 import { overviewOf } from '../views/overview.js';
+import { listShownEvents, shownEvents } from './event-queries.js';
 import { toHttpError } from './http.js';
 import type { Poller } from './poller.js';
 import { eventFilter } from './query-parameters.js';
@@ -22,13 +25,14 @@ export interface LiveStreamOptions {
   readonly query: URLSearchParams;
   readonly view: () => View;
   readonly clock: Clock;
+  readonly allowActions: boolean;
 }
 
 const retryMs = 2000;
 
 /** Streams until the page disconnects. */
 export async function streamLive(response: ServerResponse, options: LiveStreamOptions): Promise<void> {
-  const { poller, query, view, clock } = options;
+  const { poller, query, view, clock, allowActions } = options;
   const closed = new AbortController();
   const { signal } = closed;
   response.once('close', () => closed.abort());
@@ -44,13 +48,13 @@ export async function streamLive(response: ServerResponse, options: LiveStreamOp
   const update = () => {
     const { latest, history } = poller;
     if (latest instanceof CommandError) send({ kind: 'unavailable', message: latest.message });
-    else send({ kind: 'overview', overview: overviewOf(latest, view()) });
+    else send({ kind: 'overview', overview: overviewOf(latest, view(), allowActions) });
     const samples = history.after(sentUntil);
     sentUntil = samples.at(-1)?.time ?? sentUntil;
     if (samples.length > 0) send({ kind: 'samples', samples });
     if (unsent.length > 0) sendEvents(unsent.splice(0), false);
   };
-  send({ kind: 'eventTypes', types: enumNames(EventType).toSorted() });
+  send({ kind: 'eventTypes', types: eventTypes });
   update();
   poller.subscribe(() => response.writableNeedDrain || update(), signal);
 
@@ -82,8 +86,13 @@ async function followEvents(
   const filter = eventFilter(query);
   // Reading the end of the log before the list leaves no hole between the list and the watch.
   const { log } = await api.getStatus({});
-  const page = await api.listEvents({ filter, pageSize: liveEventRows, pageToken: '', newestFirst: true });
-  on.newest(inOrder(page));
+  const { rows, first: page = ListEventsResponse.create() } = await listShownEvents(
+    api,
+    query,
+    liveEventRows,
+    '',
+  );
+  on.newest(rows.slice(0, liveEventRows).reverse());
   const [end, newest] = [log?.logId === page.logId ? log.last : 0n, page.events[0]?.sequence ?? 0n];
   const after = { logId: page.logId, sequence: end > newest ? end : newest };
   for await (const message of api.watchEvents({
@@ -91,7 +100,7 @@ async function followEvents(
     filter,
     signal: stop,
   })) {
-    if (message.kind === 'events') on.added(message.events);
+    if (message.kind === 'events') on.added(shownEvents(message.events, query));
     if (message.kind === 'gap') on.added([message.gap]);
   }
 }

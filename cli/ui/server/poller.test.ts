@@ -1,5 +1,6 @@
 import { expect, test, vi } from 'vitest';
 import { ListRefusalsResponse } from '../../../shared/gen/slipway/discovery/v1/refusals.js';
+import { EventType, ListEventsResponse } from '../../../shared/gen/slipway/provisioner/v1/events.js';
 import { GetFleetTotalsResponse } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { GetStatusResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
@@ -11,6 +12,10 @@ function setUp() {
     getStatus: vi.fn(async () => GetStatusResponse.create()),
     getFleetTotals: vi.fn(async () => GetFleetTotalsResponse.create({ total: 7 })),
     listWebhooks: async () => ({ webhooks: [] }),
+    listNodeProblems: vi.fn(async () => ({ groups: [], unavailable: [] })),
+    listPendingMachines: async () => ({ machines: [], unavailable: [] }),
+    listRollouts: async () => ({ rollouts: [] }),
+    listEvents: vi.fn(async () => ListEventsResponse.create()),
     listRefusals: async () => ListRefusalsResponse.create(),
   };
   const clock = new FakeClock();
@@ -41,4 +46,28 @@ test('keeps the previous totals if only they cannot be read', async () => {
   expect(poller.latest).toMatchObject({ totals: { total: 7 }, totalsError: 'no database' });
   await poller.poll();
   expect(poller.latest).toMatchObject({ totalsError: undefined });
+});
+
+test('reads the lists less often than the status, but at once after an action', async () => {
+  const { api, clock, poller } = setUp();
+  poller.start();
+  poller.subscribe(() => {}, new AbortController().signal);
+  await clock.advance(9000);
+  expect(api.listNodeProblems).toHaveBeenCalledTimes(3);
+  poller.invalidate();
+  expect(api.listNodeProblems).toHaveBeenCalledTimes(4);
+  poller.stop();
+});
+
+test('fills the charts from the event log once the provisioner responds', async () => {
+  const { api, clock, poller } = setUp();
+  api.getStatus.mockRejectedValueOnce(new CommandError('down'));
+  await poller.poll();
+  expect(poller.history.after(0)).toEqual([]);
+  const events = [{ type: EventType.NODE_CONFIRMED, time: new Date(clock.now() - 12_000) }];
+  api.listEvents.mockResolvedValue(ListEventsResponse.fromPartial({ events }));
+  await poller.poll();
+  expect(poller.history.after(0).map(({ confirmed }) => confirmed)).toEqual([0, 0.2, 0, 0, 0]);
+  await poller.poll();
+  expect(api.listEvents).toHaveBeenCalledOnce();
 });

@@ -1,19 +1,39 @@
 // Polls the provisioner once for all open pages, and keeps the history of the charts.
 
+import { pageSize, pagesOf } from '../../../client/pages.js';
 import type { Clock, Timer } from '../../../shared/async/clock.js';
+import { type Event, EventFilter } from '../../../shared/gen/slipway/provisioner/v1/events.js';
+import type { GetStatusResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { CommandError } from '../../command-error.js';
-import { extra } from '../../status/extras.js';
+import { extra, extraTimeoutMs } from '../../status/extras.js';
+import { chartPeriodMs } from '../protocol.js';
 import type { ProvisionerApi } from '../provisioner-api.js';
+import type { Lists } from '../views/attention.js';
 import { History } from '../views/history.js';
 import type { Snapshot } from '../views/overview.js';
+import { chartEventTypes, pastSamples } from '../views/past-samples.js';
 
-type PolledApi = Pick<ProvisionerApi, 'getStatus' | 'getFleetTotals' | 'listRefusals' | 'listWebhooks'>;
+type PolledApi = Pick<
+  ProvisionerApi,
+  | 'getStatus'
+  | 'getFleetTotals'
+  | 'listRefusals'
+  | 'listWebhooks'
+  | 'listEvents'
+  | 'listNodeProblems'
+  | 'listPendingMachines'
+  | 'listRollouts'
+>;
 
 const watchedIntervalMs = 1000;
 const idleIntervalMs = 5000;
 /** The fleet counts as growing for this long after a new node. */
 const growthWindowMs = 10_000;
-const shownRefusals = 5;
+const fetchedRefusals = 50;
+/** The lists cost the provisioner more than its status does. */
+const listIntervalMs = 4000;
+/** Bounds the time for which the charts' history delays the first page. */
+const maxHistoryReadMs = 2000;
 
 export class Poller {
   readonly history = new History();
@@ -26,6 +46,9 @@ export class Poller {
   #timer: Timer | undefined;
   #stopped = false;
   #growingUntil = 0;
+  #lists: Lists = {};
+  #listsDueAt = 0;
+  #hasHistory = false;
 
   constructor(api: PolledApi, clock: Clock, onBug: (error: unknown) => void) {
     this.#api = api;
@@ -56,6 +79,12 @@ export class Poller {
     this.#timer?.cancel();
   }
 
+  /** Polls everything, because an action has changed it. */
+  invalidate(): void {
+    this.#listsDueAt = 0;
+    this.refresh();
+  }
+
   /** Polls now, unless a poll is in progress. */
   refresh(): void {
     if (this.#timer === undefined || this.#stopped) return;
@@ -73,9 +102,11 @@ export class Poller {
         this.#api.getStatus({}),
         this.#fetchTotals(),
         extra(this.#api.listWebhooks({})),
+        this.#refreshLists(),
       ]);
+      if (!this.#hasHistory) await this.#fillHistory(status);
       const refusals =
-        status.refusals && (await this.#api.listRefusals({ identity: '', limit: shownRefusals }));
+        status.refusals && (await this.#api.listRefusals({ identity: '', limit: fetchedRefusals }));
       const now = this.#clock.now();
       const before = this.#latest instanceof CommandError ? totals : this.#latest.totals;
       if (totals.total > before.total) this.#growingUntil = now + growthWindowMs;
@@ -86,16 +117,51 @@ export class Poller {
         totalsError,
         refusals,
         webhooks,
+        ...this.#lists,
         confirmedPerSecond: this.history.recentConfirmationRate,
         isGrowing: now < this.#growingUntil,
       };
     } catch (error) {
       if (!(error instanceof CommandError)) throw error;
-      this.history.add(this.#clock.now(), undefined);
+      if (this.#hasHistory) this.history.add(this.#clock.now(), undefined);
+      this.#listsDueAt = 0;
       this.#latest = error;
     }
     for (const listener of this.#listeners) listener();
     return this.#latest instanceof CommandError ? this.#latest : undefined;
+  }
+
+  async #refreshLists(): Promise<void> {
+    if (this.#clock.monotonic() < this.#listsDueAt) return;
+    this.#listsDueAt = this.#clock.monotonic() + listIntervalMs;
+    const [problems, pending, rollouts] = await Promise.all([
+      extra(this.#api.listNodeProblems({ limit: 3 }, extraTimeoutMs)),
+      extra(this.#api.listPendingMachines({}, extraTimeoutMs)),
+      extra(this.#api.listRollouts({}, extraTimeoutMs)),
+    ]);
+    this.#lists = { problems, pending, rollouts };
+  }
+
+  /** The charts start empty if the event log cannot be read. */
+  async #fillHistory(status: GetStatusResponse): Promise<void> {
+    this.#hasHistory = true;
+    const [now, deadline] = [this.#clock.now(), this.#clock.monotonic() + maxHistoryReadMs];
+    const request = {
+      filter: EventFilter.create({ types: [...chartEventTypes] }),
+      pageSize,
+      newestFirst: true,
+    };
+    const events: Event[] = [];
+    const read = async () => {
+      const fetch = (pageToken: string) => this.#api.listEvents({ ...request, pageToken }, extraTimeoutMs);
+      for await (const page of pagesOf(fetch)) {
+        events.push(...page.events);
+        const oldest = events.at(-1)?.time?.getTime() ?? now;
+        if (oldest < now - chartPeriodMs || this.#clock.monotonic() > deadline) return;
+      }
+    };
+    await extra(read());
+    this.history.start(pastSamples(events.reverse(), status, now));
   }
 
   /** Falls back to the previous totals: a member that has lost its database still has a status, which says so. */

@@ -3,12 +3,15 @@
 import { InvalidArgumentError } from 'commander';
 import type { Clock } from '../../../shared/async/clock.js';
 import { EventFilter, EventType } from '../../../shared/gen/slipway/provisioner/v1/events.js';
-import { NodeFilter, NodeState } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
+import { NodeFilter, NodeOrder, NodeState } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { Outcome } from '../../../shared/gen/slipway/provisioner/v1/host.js';
+import { recordReasons } from '../../describe/reasons.js';
 import { collectDistinctLabel } from '../../fleet/filter.js';
 import { type Calendar, calendarOf } from '../../text/calendar.js';
 import { enumListParser } from '../../text/enum-option.js';
 import type { View } from '../../text/view.js';
+import { anyFailure } from '../protocol.js';
+import { isFailure } from '../views/nodes.js';
 import { HttpError } from './http.js';
 
 /** Returns a function that gives the current view in the browser's time zone. */
@@ -29,26 +32,58 @@ function calendarIn(zone: string | undefined): Calendar {
   }
 }
 
-/** A search without wildcards matches any part of the name. The provisioner enforces the filter's limits. */
+/** A search without wildcards matches any part of the name. */
+export function searchGlob(query: URLSearchParams): string {
+  const search = typedName(query, 'search').toLowerCase();
+  return search === '' || /[*?]/.test(search) ? search : `*${search}*`;
+}
+
+/** The provisioner enforces the filter's limits. */
 export function nodeFilter(query: URLSearchParams): NodeFilter {
-  const search = query.get('search')?.trim().toLowerCase() ?? '';
   const reason = query.get('reason');
   return NodeFilter.create({
-    match: search === '' || /[*?]/.test(search) ? search : `*${search}*`,
+    match: searchGlob(query),
     states: enumValues(query, 'state', NodeState),
-    reasons: reason ? [reason] : [],
+    reasons: reason === anyFailure ? recordReasons.filter(isFailure) : reason ? [reason] : [],
     labels: labelsIn(query),
   });
+}
+
+const orders: ReadonlyMap<string, NodeOrder> = new Map([
+  ['name', NodeOrder.UNSPECIFIED],
+  ['state', NodeOrder.STATE],
+  ['reason', NodeOrder.REASON],
+  ['profile', NodeOrder.PROFILE],
+  ['changed', NodeOrder.STATE_SINCE],
+  ['expires', NodeOrder.EXPIRY],
+  ['address', NodeOrder.ADDRESS],
+  ['version', NodeOrder.VERSION],
+]);
+
+export function nodeOrder(query: URLSearchParams): { order: NodeOrder; descending: boolean } {
+  const order = orders.get(query.get('sort') || 'name');
+  if (order === undefined) throw new HttpError(400, `sort must be one of ${[...orders.keys()].join(', ')}`);
+  return { order, descending: query.get('dir') === 'desc' };
+}
+
+/** Routine events are hidden unless the user asks for them, or for one type. */
+export function showsRoutine(query: URLSearchParams): boolean {
+  return Boolean(query.get('routine') || query.get('type'));
 }
 
 export function eventFilter(query: URLSearchParams): EventFilter {
   const isFailedRuns = query.get('type') === 'failed-runs';
   return EventFilter.create({
     identity: query.get('host') ?? '',
-    identityPrefix: query.get('prefix')?.trim() ?? '',
+    identityPrefix: typedName(query, 'prefix'),
     types: isFailedRuns ? [] : enumValues(query, 'type', EventType),
     outcomes: isFailedRuns ? [Outcome.FAILED, Outcome.UPGRADE_FAILED] : [],
   });
+}
+
+/** A name that was copied from a Slack webhook's message contains zero-width spaces. */
+function typedName(query: URLSearchParams, name: string): string {
+  return query.get(name)?.replaceAll('\u200b', '').trim() ?? '';
 }
 
 function labelsIn(query: URLSearchParams): Record<string, string> {

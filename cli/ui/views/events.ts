@@ -1,25 +1,108 @@
-// Formats events and gaps as rows of the events page.
+// Formats events and gaps as rows, and separates routine events from outcomes and operators' actions.
 
-import { type Event, EventType, type Gap } from '../../../shared/gen/slipway/provisioner/v1/events.js';
+import {
+  BindingChange,
+  type Event,
+  EventType,
+  type Gap,
+  OperatorAction,
+} from '../../../shared/gen/slipway/provisioner/v1/events.js';
+import { Outcome, UpdateState } from '../../../shared/gen/slipway/provisioner/v1/host.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { describeEvent } from '../../events/details.js';
 import { describeGap, eventStyle } from '../../events/line.js';
-import { enumName } from '../../text/enum-name.js';
-import { formatClock } from '../../text/time.js';
+import { enumName, enumNames } from '../../text/enum-name.js';
+import { formatClock, formatWireDuration } from '../../text/time.js';
 import type { View } from '../../text/view.js';
 import type { EventRow } from '../protocol.js';
-import { toned } from './tones.js';
+import { runResult } from './nodes.js';
+import { capitalise, labelOf, toned } from './tones.js';
+
+/** The name and the label of each type. */
+export const eventTypes: readonly (readonly [string, string])[] = enumNames(EventType)
+  .toSorted()
+  .map((name) => [name, labelOf(name)]);
+
+const routineTypes: ReadonlySet<EventType> = new Set([
+  EventType.HOST_QUEUED,
+  EventType.HOST_RELEASED,
+  EventType.RUN_STARTED,
+  EventType.STEP_COMPLETED,
+  EventType.STEP_FAILED,
+]);
+
+/** After these, the node is tried again. A node that waits for approval is deferred at every sighting. */
+const routineOutcomes: ReadonlySet<Outcome> = new Set([
+  Outcome.DEFERRED,
+  Outcome.SKIPPED_STALE,
+  Outcome.SUPERSEDED,
+  Outcome.CANCELLED,
+]);
 
 export function eventRow(item: Event | Gap, view: View): EventRow {
   if (!('id' in item)) {
-    const type = { text: 'GAP', tone: 'bad' } as const;
-    return { key: `${item.logId}:${item.first}`, time: '', type, identity: '', details: describeGap(item) };
+    const [type, details] = [{ text: 'Gap', tone: 'bad' } as const, capitalise(describeGap(item))];
+    return { key: `${item.logId}:${item.first}`, time: '', type, identity: '', details };
   }
+  const { tone } = toned({ text: '', style: eventStyle(item) });
   return {
     key: item.id,
-    time: item.time === undefined ? '' : formatClock(item.time, view, true),
-    type: toned({ text: enumName(EventType, item.type), style: eventStyle(item) }),
+    time: item.time === undefined ? '' : formatClock(item.time, view),
+    type: { text: titleOf(item), tone: isOperatorAction(item) ? 'active' : tone },
     identity: printable(item.identity),
-    details: describeEvent(item, view),
+    details: capitalise(detailsOf(item, view)),
   };
+}
+
+/** Returns true for a step on the way to an outcome. */
+export function isRoutine(event: Event): boolean {
+  const { type, details } = event;
+  if (details?.$case === 'runFinished') return routineOutcomes.has(details.value.outcome);
+  if (details?.$case === 'updateStarted') return details.value.renewal;
+  if (details?.$case === 'updateFinished') return details.value.state === UpdateState.SENT;
+  if (details?.$case === 'bindingChanged') return details.value.change === BindingChange.ENROLLED;
+  return routineTypes.has(type);
+}
+
+export function isOperatorAction({ details }: Event): boolean {
+  return details !== undefined && 'by' in details.value && details.value.by !== '';
+}
+
+export function isFailedRun({ details }: Event): boolean {
+  const outcome = details?.$case === 'runFinished' ? details.value.outcome : undefined;
+  return outcome === Outcome.FAILED || outcome === Outcome.UPGRADE_FAILED;
+}
+
+/** Names the outcome or the action, if the type covers several. */
+function titleOf({ type, details }: Event): string {
+  const kind = details && 'renewal' in details.value && details.value.renewal ? 'Renewal' : 'Update';
+  switch (details?.$case) {
+    case 'runFinished':
+      return labelOf(enumName(Outcome, details.value.outcome));
+    case 'nodeConfirmed':
+      return 'Confirmed';
+    case 'operatorCommand':
+      return `${labelOf(enumName(OperatorAction, details.value.action))} requested`;
+    case 'bindingChanged':
+      return labelOf(enumName(BindingChange, details.value.change));
+    case 'updateFinished':
+      return `${kind} ${enumName(UpdateState, details.value.state).toLowerCase()}`;
+    default:
+      return labelOf(enumName(EventType, type)).replace(/^Update/, kind);
+  }
+}
+
+function detailsOf(event: Event, view: View): string {
+  const { details } = event;
+  if (details?.$case === 'runFinished') {
+    const run = details.value;
+    const took = run.outcome === Outcome.PROVISIONED ? ` in ${formatWireDuration(run.duration)}` : '';
+    return `${runResult(run)}${took}${run.reason && ` (${printable(run.reason)})`}`;
+  }
+  if (details?.$case === 'updateConfirmed') {
+    const { renewal, profile, revision } = details.value;
+    if (renewal) return 'the node has new credentials';
+    return printable(profile ? `profile ${profile}, revision ${revision}` : "the helper's configuration");
+  }
+  return describeEvent(event, view);
 }

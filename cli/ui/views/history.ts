@@ -11,7 +11,7 @@ interface Counters {
 }
 
 /** Rates are moving averages: a short one for the chart, and a steadier one for the estimate. */
-const chartWindowMs = 5000;
+export const chartWindowMs = 5000;
 const estimateWindowMs = 30_000;
 
 export class History {
@@ -19,6 +19,7 @@ export class History {
   /** Oldest first, all from the processes in `#source`. */
   #counters: Counters[] = [];
   #source = '';
+  #hasStatus = false;
 
   /** Confirmations per second, or 0 if the rate is not known yet. */
   get recentConfirmationRate(): number {
@@ -30,8 +31,16 @@ export class History {
     return this.#samples.filter((sample) => sample.time > time);
   }
 
+  /** Sets the samples from before the first status. */
+  start(samples: readonly Sample[]): void {
+    this.#samples = [...samples];
+  }
+
   /** @param status undefined if the provisioner did not respond, which leaves a gap in the charts */
   add(time: number, status: GetStatusResponse | undefined): void {
+    // The first status has no rate, which would leave a gap after the samples from the event log.
+    const past = this.#hasStatus ? undefined : this.#samples.at(-1);
+    this.#hasStatus = true;
     const source = status === undefined ? '' : sourceOf(status);
     const kept = source === this.#source ? this.#counters : [];
     this.#source = source;
@@ -41,8 +50,8 @@ export class History {
     if (status !== undefined) this.#counters.push(countersOf(time, status));
     this.#samples.push({
       time,
-      confirmed: this.#rate('confirmed', chartWindowMs),
-      failed: this.#rate('failed', chartWindowMs),
+      confirmed: this.#rate('confirmed', chartWindowMs) ?? past?.confirmed ?? null,
+      failed: this.#rate('failed', chartWindowMs) ?? past?.failed ?? null,
       queued: status?.queue?.entries ?? null,
       running: status?.workers?.busy ?? null,
     });

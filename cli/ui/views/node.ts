@@ -2,18 +2,26 @@
 
 import type { Event } from '../../../shared/gen/slipway/provisioner/v1/events.js';
 import { type NodeRecord, NodeState } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
+import { type Binding, BindingState } from '../../../shared/gen/slipway/provisioner/v1/identity.js';
+import type { GetDeliveryResponse } from '../../../shared/gen/slipway/provisioner/v1/inspection.js';
 import { type GetHostResponse, Host } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { routeOf } from '../../../shared/model/route.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { describeActivationFailure } from '../../hosts/activation-failure.js';
 import { headline, headlineRunOf } from '../../hosts/headline.js';
+import { describeProblems, upkeepFields } from '../../hosts/upkeep.js';
 import { describeState, describeWaits, sentence } from '../../hosts/why.js';
 import { describeHostRefusals } from '../../nodes/refusal-lines.js';
+import type { Extra } from '../../status/extras.js';
 import { count } from '../../text/count.js';
 import type { Field } from '../../text/fields.js';
+import type { StyledText } from '../../text/style.js';
 import { formatTime } from '../../text/time.js';
 import type { View } from '../../text/view.js';
 import type { NodeAction, NodeDetails } from '../protocol.js';
+import { deliveryDetails } from './delivery.js';
+import { eventRow, isOperatorAction } from './events.js';
+import { bindingFields } from './identities.js';
 import { displayAddress, labelsOf, stateNameOf } from './nodes.js';
 import { runTimeline } from './timeline.js';
 import { factsOf } from './tones.js';
@@ -25,32 +33,63 @@ export interface NodeSources {
   readonly advice: string;
   /** Oldest first. */
   readonly events: readonly Event[];
+  readonly delivery: Extra<GetDeliveryResponse>;
 }
 
-export function nodeDetails({ response, record, advice, events }: NodeSources, view: View): NodeDetails {
-  const { host = Host.create(), waits, runs } = response;
+const maxActivity = 20;
+
+export function nodeDetails(sources: NodeSources, view: View): NodeDetails {
+  const { response, record, advice, events, delivery } = sources;
+  const { host = Host.create(), waits, runs, binding } = response;
+  const upkeep = upkeepFields({ ...response, record }, view);
+  const upkeepNamed = (...names: string[]) => upkeep.filter(([name]) => names.includes(name));
+  const { credentials, ...delivered } = deliveryDetails(delivery);
   const explained = describeWaits(waits, headlineRunOf(response), view);
+  const problems = describeProblems(response).map((each) => ({ ...each, heading: sentence(each.heading) }));
   const hasAdvice = explained.some(({ details }) => details.some((text) => text.startsWith('What to do: ')));
   return {
     identity: printable(host.identity),
     state: record === undefined ? null : stateNameOf(record.state),
     headline: sentence(headline(response, view)),
+    hasProblems: problems.length > 0,
     summary: describeState(host, waits, view),
     activationFailure: describeActivationFailure(runs, view) ?? null,
-    waits: [...describeHostRefusals(response, view), ...explained],
+    waits: [...problems, ...describeHostRefusals(response, view), ...explained],
     advice: hasAdvice || advice === '' ? '' : sentence(`What to do: ${printable(advice)}`),
-    facts: factsOf(fieldsOf(host, record, view)),
+    facts: factsOf(fieldsOf(host, record, upkeepNamed('last seen'), view)),
+    key: factsOf(bindingFields(binding, view)),
+    configuration: factsOf([
+      ['profile', printable(record?.profile ?? '')],
+      ['revision', printable(record?.revision ?? '')],
+      ...upkeepNamed('update'),
+    ]),
+    credentials: factsOf([
+      ...credentials,
+      ...upkeepNamed('credentials').map(([, lines]): Field => ['expiry', [lines].flat().map(withoutVerb)]),
+      ...upkeepNamed('renewal'),
+    ]),
+    ...delivered,
+    activity: events
+      .filter(isOperatorAction)
+      .slice(-maxActivity)
+      .map((event) => eventRow(event, view))
+      .reverse(),
     labels: record === undefined ? [] : labelsOf(record),
     runs: runs.map((run) => runTimeline(run, events, view)),
-    actions: actionsFor(record),
+    mayBePending:
+      response.refusals?.refusals.some(({ nodeKey }) => nodeKey && nodeKey !== binding?.nodeKey) ?? false,
+    actions: actionsFor(record, binding),
   };
 }
 
-function fieldsOf(host: Host, record: NodeRecord | undefined, view: View): Field[] {
+/** The field's name replaces the verb of "expire in 3 d". */
+function withoutVerb(line: StyledText): StyledText {
+  return typeof line === 'string' ? line : { ...line, text: line.text.replace(/^expire /, '') };
+}
+
+function fieldsOf(host: Host, record: NodeRecord | undefined, upkeep: Field[], view: View): Field[] {
   const address = record?.address || host.address;
   const failures = record?.consecutiveFailures ?? host.failuresInARow;
-  const expiresAt = record?.credentialExpiresAt;
-  const isExpired = expiresAt !== undefined && expiresAt.getTime() < view.now;
   const returned = formatTime(record?.unexpectedReturnAt, view);
   return [
     ['address', displayAddress(address)],
@@ -61,21 +100,21 @@ function fieldsOf(host: Host, record: NodeRecord | undefined, view: View): Field
     ['next retry', formatTime(record?.nextRetryAt, view)],
     ['confirmed', formatTime(record?.confirmedAt, view)],
     ['returned', { text: returned && `to provisioning mode without a request, ${returned}`, style: 'bad' }],
-    [
-      'credentials',
-      {
-        text:
-          expiresAt === undefined ? '' : `${isExpired ? 'expired' : 'expire'} ${formatTime(expiresAt, view)}`,
-        style: isExpired ? 'bad' : undefined,
-      },
-    ],
+    ...upkeep,
     ['first seen', formatTime(record?.firstSeenAt, view)],
     ['boot', printable(record?.bootId || host.bootId)],
   ];
 }
 
-/** Offers the actions that can succeed in the node's state. A failed node may or may not be configured. */
-function actionsFor(record: NodeRecord | undefined): NodeAction[] {
+/** Offers the actions that can succeed in the node's state. */
+function actionsFor(record: NodeRecord | undefined, binding: Binding | undefined): NodeAction[] {
+  if (binding?.state === BindingState.RETIRED) return ['forget'];
+  const canUpdate = record?.state === NodeState.CONFIRMED && binding !== undefined;
+  return ['retire', ...runActions(record), ...(canUpdate ? ['update' as const] : [])];
+}
+
+/** A failed node may or may not be configured. */
+function runActions(record: NodeRecord | undefined): NodeAction[] {
   switch (record?.state) {
     case NodeState.RUNNING:
       return [];

@@ -1,33 +1,66 @@
 // Formats node records as rows of the nodes page.
 
 import { type NodeRecord, NodeState } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
-import { Outcome } from '../../../shared/gen/slipway/provisioner/v1/host.js';
+import { Outcome, UpdateState } from '../../../shared/gen/slipway/provisioner/v1/host.js';
 import { isCallHome } from '../../../shared/model/route.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { describeRunResult } from '../../describe/outcomes.js';
 import { enumName } from '../../text/enum-name.js';
-import { formatDistance } from '../../text/time.js';
+import { summariseLines } from '../../text/multiline.js';
+import { formatRoughSpan } from '../../text/time.js';
 import type { View } from '../../text/view.js';
-import type { NodeRow, StateName } from '../protocol.js';
-import { labelOf } from './tones.js';
+import type { NodeRow, StateName, TonedText } from '../protocol.js';
+import { ago, capitalise, labelOf } from './tones.js';
 
 export function nodeRow(record: NodeRecord, view: View): NodeRow {
-  const { identity, state, stateSince, lastOutcome, reason, message, address, version } = record;
+  const { identity, state, stateSince, address, version, profile = '' } = record;
   return {
     identity: printable(identity),
     state: stateNameOf(state),
-    reason: printable(reason),
-    detail:
-      lastOutcome === Outcome.UNSPECIFIED && reason === ''
-        ? ''
-        : describeRunResult({ outcome: lastOutcome, reason, message }),
+    ...lastResult(record),
     returnedUnrequested: record.unexpectedReturnAt !== undefined,
-    changed: stateSince === undefined ? '' : `${formatDistance(stateSince, view)} ago`,
+    profile: printable(profile),
+    changed: ago(stateSince, view),
+    expires: expiryOf(record, view),
     address: displayAddress(address),
     callsHome: isCallHome(address),
     version: printable(version),
     labels: labelsOf(record),
   };
+}
+
+function lastResult(record: NodeRecord): Pick<NodeRow, 'reason' | 'detail'> {
+  const { state, lastOutcome, reason, message, update, renewal } = record;
+  const isRenewal = (renewal?.since ?? 0) > (update?.since ?? 0);
+  const attempt = isRenewal ? renewal : update;
+  if (state === NodeState.CONFIRMED && attempt !== undefined) {
+    const result = `${isRenewal ? 'Renewal' : 'Update'} ${enumName(UpdateState, attempt.state).toLowerCase()}`;
+    const why = attempt.state === UpdateState.FAILED ? summariseLines(attempt.message) : '';
+    return { reason: printable(attempt.reason), detail: why ? `${result}: ${why}` : result };
+  }
+  if (reason === retired) return { reason: '', detail: capitalise(summariseLines(message)) };
+  if (lastOutcome === Outcome.UNSPECIFIED && reason === '') return { reason, detail: '' };
+  return { reason: printable(reason), detail: runResult({ outcome: lastOutcome, reason, message }) };
+}
+
+/** Omits an outcome that only repeats the badge beside it. */
+export function runResult(run: Parameters<typeof describeRunResult>[0]): string {
+  return capitalise(describeRunResult(run).replace(/^deferred: /, ''));
+}
+
+function expiryOf({ credentialExpiresAt: at }: NodeRecord, view: View): TonedText {
+  if (at === undefined) return { text: '', tone: 'neutral' };
+  const leftMs = at.getTime() - view.now;
+  if (leftMs <= 0) return { text: 'Expired', tone: 'bad' };
+  return { text: `in ${formatRoughSpan(leftMs)}`, tone: 'neutral' };
+}
+
+/** The reason of a retired node's record. */
+export const retired = 'NODE_RETIRED';
+
+/** A retirement and a refusal have reasons too, but are the site's own decisions. */
+export function isFailure(reason: string): boolean {
+  return reason !== retired && reason !== 'NODE_REFUSED';
 }
 
 export function stateNameOf(state: NodeState): StateName {

@@ -79,7 +79,10 @@ test("shows each cluster member's share and problem, and a banner for unowned pa
     { name: 'b', share: 0.25, state: { tone: 'bad' }, problem: expect.stringContaining('no reply') },
     { name: 'c', share: 0, state: { text: 'Down', tone: 'bad' }, problem: '' },
   ]);
-  expect(shown.banners).toMatchObject([{ text: expect.stringContaining('64 partitions') }]);
+  expect(shown.banners).toMatchObject([
+    { text: expect.stringContaining('64 partitions') },
+    { text: expect.stringMatching(/^b: .*no reply. c: down/), tone: 'warning' },
+  ]);
 });
 
 test('has a banner for each failing webhook, which does not hide that the provisioner is not ready', () => {

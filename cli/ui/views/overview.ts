@@ -11,17 +11,19 @@ import { describeReason } from '../../describe/reasons.js';
 import { retryNote } from '../../fleet/lines.js';
 import { sentence } from '../../hosts/why.js';
 import type { Extra } from '../../status/extras.js';
-import { statusFields } from '../../status/lines.js';
 import { count } from '../../text/count.js';
 import { enumName } from '../../text/enum-name.js';
-import { formatClock, formatDistance, formatSpan } from '../../text/time.js';
+import { formatClock, formatSpan } from '../../text/time.js';
 import type { View } from '../../text/view.js';
 import type { Member, Overview, Progress } from '../protocol.js';
+import { attentionOf, type Lists, listed } from './attention.js';
 import { bannersOf, webhookBanners } from './banners.js';
-import { stateNameOf } from './nodes.js';
-import { capitalise, factsOf, labelOf } from './tones.js';
+import { retired, stateNameOf } from './nodes.js';
+import { rolloutRow } from './rollouts.js';
+import { statusSummary } from './services.js';
+import { ago, capitalise, labelOf } from './tones.js';
 
-export interface Snapshot {
+export interface Snapshot extends Lists {
   readonly status: GetStatusResponse;
   readonly totals: GetFleetTotalsResponse;
   /** Set if `totals` are from an earlier poll. */
@@ -34,28 +36,24 @@ export interface Snapshot {
   readonly isGrowing: boolean;
 }
 
+const shownRefusals = 5;
 const doneStates = [NodeState.CONFIRMED, NodeState.SHUT_DOWN];
 const activeStates = [NodeState.AWAITING_CONFIRMATION, NodeState.RUNNING, NodeState.WAITING];
 const blockedStates = [NodeState.DEFERRED, NodeState.REFUSED, NodeState.FAILED];
 
-/** Fields of `slipway status` that another part of the overview shows. */
-const shownElsewhere = new Set([
-  'paused',
-  'hosts',
-  'per second',
-  'confirmed',
-  'failed',
-  'refused',
-  'cluster',
-]);
-
-export function overviewOf(snapshot: Snapshot, view: View): Overview {
+export function overviewOf(snapshot: Snapshot, view: View, allowActions = true): Overview {
   const { status, totals, webhooks } = snapshot;
-  const { site, caller, version, startedAt } = status;
-  const up = startedAt === undefined ? '' : `, up for ${formatDistance(startedAt, view)}`;
+  const { site, caller } = status;
+  const isOperator = caller?.roles.includes('operator') ?? false;
+  const reasons = totals.reasons.filter(({ reason }) => reason !== retired);
+  const running = listed(snapshot.rollouts)?.rollouts.filter(({ endedAt }) => endedAt === undefined);
   return {
     site: printable(site),
-    caller: { name: printable(caller?.name ?? ''), canOperate: caller?.roles.includes('operator') ?? false },
+    caller: { name: printable(caller?.name ?? ''), canOperate: isOperator && allowActions },
+    hasNodeKeys: status.nodeKeys !== undefined,
+    attention: attentionOf(snapshot, view),
+    pendingMachines: listed(snapshot.pending)?.machines.length ?? 0,
+    runningRollouts: (running ?? []).map((rollout) => rolloutRow(rollout, view)),
     paused: status.pause?.byOperator ?? false,
     banners: [...bannersOf(status, snapshot.totalsError, view), ...webhookBanners(webhooks)],
     totals: [...doneStates, ...activeStates, ...blockedStates].map((state) => ({
@@ -63,19 +61,16 @@ export function overviewOf(snapshot: Snapshot, view: View): Overview {
       count: countIn(totals, [state]),
     })),
     progress: progressOf(snapshot, view),
-    failures: totals.reasons.map(({ reason, count, advice }) => ({
+    failures: reasons.map(({ reason, count, advice }) => ({
       reason: printable(reason),
       count,
       meaning: capitalise(describeReason(reason)) || printable(reason),
       advice: advice && sentence(printable(advice)),
     })),
-    failuresNote: retryNote(totals),
+    failuresNote: retryNote({ ...totals, reasons }),
     refused: refusedOf(snapshot, view),
     members: membersOf(status),
-    status: factsOf([
-      ['version', `${printable(version)}${up}`],
-      ...statusFields(status, view, { webhooks }).filter(([name]) => !shownElsewhere.has(name)),
-    ]),
+    status: statusSummary(status, listed(webhooks), view),
   };
 }
 
@@ -103,8 +98,12 @@ function estimateOf({ status, totals, confirmedPerSecond, isGrowing }: Snapshot,
 }
 
 function refusedOf({ refusals: response }: Snapshot, view: View): Overview['refused'] {
-  const { refusals = [], summary } = response ?? {};
-  const omitted = (summary?.reasons ?? []).reduce((sum, { nodes }) => sum + nodes, 0) - refusals.length;
+  const { refusals: all = [], summary } = response ?? {};
+  // The identities page lists the machines that wait for approval.
+  const isShown = ({ reason }: { readonly reason: string }) => reason !== 'APPROVAL_REQUIRED';
+  const refusals = all.filter(isShown).slice(0, shownRefusals);
+  const total = (summary?.reasons ?? []).filter(isShown).reduce((sum, { nodes }) => sum + nodes, 0);
+  const omitted = total - refusals.length;
   const notes = [
     ...(omitted > 0 ? [`${omitted} more in the last hour. Run "slipway nodes --refused" to list them.`] : []),
     ...(summary?.unavailable ?? []).map((why) => sentence(`Not included: ${printable(why)}`)),
@@ -119,7 +118,7 @@ function refusedOf({ refusals: response }: Snapshot, view: View): Overview['refu
         .map((text) => sentence(capitalise(printable(text))))
         .join(' '),
       count: Number(count),
-      last: `${formatDistance(lastAt, view)} ago`,
+      last: ago(lastAt, view),
     })),
     note: notes.join(' '),
   };

@@ -2,6 +2,8 @@
 
 import type { Field } from '../../text/fields.js';
 import { plainText, type Style, type StyledText } from '../../text/style.js';
+import { formatRoughSpan } from '../../text/time.js';
+import type { View } from '../../text/view.js';
 import type { Fact, Tone, TonedText } from '../protocol.js';
 
 const tones: Readonly<Record<Style, Tone>> = {
@@ -37,4 +39,16 @@ export function capitalise(text: string): string {
 /** Turns an enum name such as `SHUT_DOWN` into `Shut down`. */
 export function labelOf(name: string): string {
   return capitalise(name.toLowerCase().replaceAll('_', ' '));
+}
+
+/** Returns `4 min ago`, or an empty string if the date is unset. */
+export function ago(date: Date | undefined, view: View): string {
+  if (date === undefined) return '';
+  const ms = view.now - date.getTime();
+  return ms < 5000 ? 'just now' : `${formatRoughSpan(ms)} ago`;
+}
+
+/** Returns `1 node` or `2,500 nodes`. */
+export function counted(amount: number, noun: string): string {
+  return `${amount.toLocaleString('en')} ${noun}${amount === 1 ? '' : 's'}`;
 }

@@ -2,17 +2,23 @@
 
 import type { JSX } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
-import type { Banner } from '../protocol.js';
-import { apiUrl } from './api.js';
-import { ActionDialog, type PendingAction } from './components/action-dialog.js';
+import type { Banner, PageName } from '../protocol.js';
+import { apiUrl, isService } from './api.js';
+import { ActionDialog } from './components/action-dialog.js';
+import { Prose } from './components/basics.js';
 import { Header } from './components/header.js';
 import { Icon } from './components/icon.js';
 import { type Connection, useLive } from './live.js';
 import { EventsPage, isLiveList } from './pages/events.js';
+import { IdentitiesPage } from './pages/identities.js';
 import { NodePage } from './pages/node.js';
 import { NodesPage } from './pages/nodes.js';
 import { OverviewPage } from './pages/overview.js';
-import { type PageName, type Route, useRoute } from './route.js';
+import { PlanPage } from './pages/plan.js';
+import { RolloutPage, RolloutsPage } from './pages/rollouts.js';
+import { ServicesPage } from './pages/services.js';
+import type { Prompt } from './prompts.js';
+import { href, type Route, useRoute } from './route.js';
 import { asSentence } from './text.js';
 import { useTheme } from './theme.js';
 
@@ -21,21 +27,27 @@ const titles: Record<PageName, string> = {
   overview: 'Overview',
   nodes: 'Nodes',
   node: 'Node',
+  identities: 'Identities',
+  rollouts: 'Rollouts',
+  rollout: 'Rollout',
+  plan: 'Plan',
   events: 'Events',
+  services: 'Services',
 };
 
 export function App(): JSX.Element {
   const route = useRoute();
   const live = useLive(streamUrl(route));
   const [theme, toggleTheme] = useTheme();
-  const [pending, setPending] = useState<PendingAction>();
+  const [prompt, setPrompt] = useState<Prompt>();
   const [notice, setNotice] = useState('');
   const main = useRef<HTMLElement>(null);
   const { overview, connection } = live;
-  const identity = route.page === 'node' ? (route.query.get('id') ?? '') : '';
-  const title = identity || titles[route.page];
+  const { page, query } = route;
+  const id = query.get('id') ?? '';
+  const title = (page === 'node' && id) || titles[page];
   const isLive = connection.state === 'live';
-  const onAction = isLive && overview?.caller.canOperate ? setPending : undefined;
+  const onAction = isLive && overview?.caller.canOperate ? setPrompt : undefined;
 
   useEffect(() => {
     document.title = [title, overview?.site, 'Slipway'].filter(Boolean).join(' · ');
@@ -55,37 +67,56 @@ export function App(): JSX.Element {
   }, [notice]);
 
   const outage = connectionBanner(connection, overview !== undefined);
-  const banners = outage === undefined ? (overview?.banners ?? []) : [outage];
+  // The overview lists the problems that have a link under "Needs attention".
+  const problems = (overview?.banners ?? []).filter(({ link }) => page !== 'overview' || link === undefined);
+  const banners = outage === undefined ? problems : [outage];
   return (
     <>
       <button type="button" class="skip button" onClick={() => main.current?.focus()}>
         Skip to content
       </button>
-      <Header page={route.page} live={live} theme={theme} onToggleTheme={toggleTheme} onAction={onAction} />
+      <Header page={page} live={live} theme={theme} onToggleTheme={toggleTheme} onAction={onAction} />
       <main ref={main} tabIndex={-1}>
         <div class="banners">
-          {banners.map(({ title, text, tone }, index) => (
+          {banners.map(({ title, text, tone, advice, link }, index) => (
             <div key={index} class={`banner ${tone}`}>
               <Icon name="alert" />
-              <p>
-                <strong role="alert">{title}</strong> {text}
-              </p>
+              <div>
+                <p>
+                  <strong role="alert">{title}</strong> {text}{' '}
+                  {link && link.page !== page && <a href={href(link.page)}>{link.label}</a>}
+                </p>
+                {advice && link?.page === page && (
+                  <p>
+                    <strong>What to do:</strong> <Prose text={advice} />
+                  </p>
+                )}
+              </div>
             </div>
           ))}
         </div>
         <div class={outage === undefined ? 'page' : 'page stale'}>
-          {route.page === 'overview' && <OverviewPage live={live} theme={theme} />}
-          {route.page === 'nodes' && <NodesPage query={route.query} overview={overview} />}
-          {route.page === 'node' && <NodePage key={identity} identity={identity} onAction={onAction} />}
-          {route.page === 'events' && <EventsPage query={route.query} live={live} />}
+          {page === 'overview' && <OverviewPage live={live} theme={theme} />}
+          {page === 'nodes' && (
+            <NodesPage query={query} overview={overview} onAction={onAction} onNotice={setNotice} />
+          )}
+          {page === 'node' && <NodePage key={id} identity={id} onAction={onAction} />}
+          {page === 'identities' && (
+            <IdentitiesPage query={query} hasNodeKeys={overview?.hasNodeKeys ?? true} onAction={onAction} />
+          )}
+          {page === 'rollouts' && <RolloutsPage canPlan={onAction !== undefined} />}
+          {page === 'rollout' && <RolloutPage key={id} id={id} onAction={onAction} />}
+          {page === 'plan' && <PlanPage query={query} onAction={onAction} />}
+          {page === 'events' && <EventsPage query={query} live={live} />}
+          {page === 'services' && <ServicesPage members={overview?.members ?? []} onAction={onAction} />}
         </div>
       </main>
-      {pending !== undefined && (
+      {prompt !== undefined && (
         <ActionDialog
-          pending={pending}
+          prompt={prompt}
           paused={overview?.paused ?? false}
           onDone={setNotice}
-          onClose={() => setPending(undefined)}
+          onClose={() => setPrompt(undefined)}
         />
       )}
       <div role="status">{notice !== '' && <p class="toast">{notice}</p>}</div>
@@ -115,7 +146,7 @@ function connectionBanner(connection: Connection, hasData: boolean): Banner | un
     case 'expired':
       return {
         title: connection.state === 'lost' ? 'slipway ui is not responding.' : 'This URL has expired.',
-        text: `Each start of slipway ui prints a new URL. Open that one to continue.${stale}`,
+        text: `${isService ? 'Retrying.' : 'Each start of slipway ui prints a new URL. Open that one to continue.'}${stale}`,
         tone: 'bad',
       };
   }

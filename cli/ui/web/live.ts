@@ -9,6 +9,9 @@ import {
   type Overview,
   type Sample,
 } from '../protocol.js';
+import { checkSession, isService } from './api.js';
+
+const reconnectMs = 2000;
 
 export type Connection =
   | { readonly state: 'connecting' | 'live' }
@@ -16,7 +19,7 @@ export type Connection =
   | { readonly state: 'unavailable'; readonly message: string }
   /** The server is down. */
   | { readonly state: 'lost' }
-  /** Another server, with another token, is using the port. */
+  /** Another server, with another token, is using the port. Does not occur with a service. */
   | { readonly state: 'expired' };
 
 export interface Live {
@@ -24,7 +27,7 @@ export interface Live {
   /** The last one received, which is kept during an outage. */
   readonly overview?: Overview;
   readonly samples: readonly Sample[];
-  readonly eventTypes: readonly string[];
+  readonly eventTypes: Extract<LiveMessage, { kind: 'eventTypes' }>['types'];
   /** Newest first. Undefined until the first arrive. */
   readonly events?: readonly EventRow[] | undefined;
   readonly eventsError?: string | undefined;
@@ -69,11 +72,26 @@ export function useLive(url: string): Live {
   useEffect(() => {
     if (!visible) return;
     dispatch({ kind: 'opening' });
-    const source = new EventSource(url);
-    source.onmessage = ({ data }) => dispatch(JSON.parse(data) as LiveMessage);
-    // EventSource reconnects after a network error, and closes after an error status.
-    source.onerror = () => dispatch({ kind: source.readyState === EventSource.CLOSED ? 'expired' : 'lost' });
-    return () => source.close();
+    let source: EventSource;
+    let timer: number | undefined;
+    const connect = () => {
+      source = new EventSource(url);
+      source.onmessage = ({ data }) => dispatch(JSON.parse(data) as LiveMessage);
+      source.onerror = () => {
+        // EventSource reconnects after a network error, and closes after an error status.
+        const isClosed = source.readyState === EventSource.CLOSED;
+        dispatch({ kind: isClosed && !isService ? 'expired' : 'lost' });
+        if (!isService) return;
+        // It does not expose the status: 401 at the end of the session, or a proxy's 502 during a restart.
+        checkSession();
+        if (isClosed) timer = setTimeout(connect, reconnectMs);
+      };
+    };
+    connect();
+    return () => {
+      source.close();
+      clearTimeout(timer);
+    };
   }, [url, visible]);
   return live;
 }

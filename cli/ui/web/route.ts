@@ -1,19 +1,16 @@
 // Keeps the current page and its filters in the URL fragment, such as `#/nodes?state=failed`.
 
 import { useEffect, useState } from 'preact/hooks';
-
-export type PageName = 'overview' | 'nodes' | 'node' | 'events';
+import { type PageName, pageNames } from '../protocol.js';
 
 export interface Route {
   readonly page: PageName;
   readonly query: URLSearchParams;
 }
 
-const pages: readonly PageName[] = ['overview', 'nodes', 'node', 'events'];
-
 function currentRoute(): Route {
   const [, name, query] = /^#\/([^?]*)\??(.*)$/s.exec(location.hash) ?? [];
-  return { page: pages.find((page) => page === name) ?? 'overview', query: new URLSearchParams(query) };
+  return { page: pageNames.find((page) => page === name) ?? 'overview', query: new URLSearchParams(query) };
 }
 
 export function useRoute(): Route {
@@ -27,7 +24,7 @@ export function useRoute(): Route {
 }
 
 /** Returns the link to a page. Empty parameters are omitted. */
-export function href(page: PageName, query: Record<string, string> | URLSearchParams = {}): string {
+export function href(page: PageName, query: Readonly<Record<string, string>> | URLSearchParams = {}): string {
   const text = String(
     new URLSearchParams([...new URLSearchParams(query)].filter(([, value]) => value !== '')),
   );

@@ -11,3 +11,8 @@ export function asSentence(message: string): string {
   const text = message.startsWith('slipway') ? message : message.charAt(0).toUpperCase() + message.slice(1);
   return /[.!?]$/.test(text) ? text : `${text}.`;
 }
+
+/** Returns `1 node` or `2,500 nodes`. */
+export function count(amount: number, noun: string): string {
+  return `${formatNumber(amount)} ${noun}${amount === 1 ? '' : 's'}`;
+}

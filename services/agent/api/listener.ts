@@ -14,6 +14,8 @@ import type { BootCertificate } from '../../../shared/agent/reports/boot-certifi
 import type { Clock } from '../../../shared/async/clock.js';
 import { errorCode, messageOf } from '../../../shared/errors.js';
 import { NodeAgentServiceService } from '../../../shared/gen/slipway/node/v1/node.js';
+import { SiteCaServiceService } from '../../../shared/gen/slipway/node/v1/site_ca.js';
+import { TpmServiceService } from '../../../shared/gen/slipway/node/v1/tpm.js';
 import { RpcError } from '../../../shared/grpc/errors.js';
 import { certificateAuthenticator } from '../../../shared/grpc/server/certificate-authenticator.js';
 import { type RunningServer, startServer } from '../../../shared/grpc/server/server.js';
@@ -22,6 +24,10 @@ import {
   verifyingServerCredentials,
 } from '../../../shared/grpc/server/server-credentials.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
+import type { SiteCa } from '../site-ca.js';
+import type { Tpm } from '../tpm/tpm.js';
+import { createSiteCaApi } from './site-ca-service.js';
+import { createTpmApi } from './tpm-service.js';
 
 /** The boot that serves calls. */
 export interface ServedBoot {
@@ -34,8 +40,11 @@ export interface ListenerOptions {
   readonly listen: string | undefined;
   /** Returns undefined between boots and during activation. */
   readonly currentBoot: () => ServedBoot | undefined;
-  /** Returns undefined while the CA is unknown. Until then only Identify can be called. */
-  readonly caPem: () => string | undefined;
+  /** While the CA is unknown, only Identify can be called. */
+  readonly ca: SiteCa;
+  /** Called after the node has accepted a CA statement. */
+  readonly onCaChange: () => void;
+  readonly tpm: Tpm;
   readonly provisionerNames: readonly string[];
   readonly clock: Clock;
   readonly log: Logger;
@@ -53,7 +62,7 @@ const drainMs = 1_000;
 
 /** @throws ListenError */
 export async function startListener(options: ListenerOptions): Promise<RunningServer> {
-  const { listen, currentBoot, caPem, provisionerNames, clock, log } = options;
+  const { listen, currentBoot, provisionerNames, clock, log } = options;
   let cached:
     | { certificate: BootCertificate; ca: string | undefined; credentials: ServerCredentials }
     | undefined;
@@ -61,7 +70,7 @@ export async function startListener(options: ListenerOptions): Promise<RunningSe
   const credentialsFor = (): ServerCredentials | undefined => {
     const certificate = currentBoot()?.certificate;
     if (certificate === undefined) return undefined;
-    const ca = caPem();
+    const ca = options.ca.pem;
     if (cached?.certificate !== certificate || cached.ca !== ca) {
       if (cached !== undefined) server.release(cached.credentials, drainMs);
       const { certificatePem, keyPem } = certificate;
@@ -74,6 +83,13 @@ export async function startListener(options: ListenerOptions): Promise<RunningSe
     return cached.credentials;
   };
 
+  const onCaChange = () => {
+    // This closes the open connections, which a dropped CA may have verified.
+    if (cached !== undefined) server.release(cached.credentials, drainMs);
+    cached = undefined;
+    options.onCaChange();
+  };
+
   const server = await startServer({
     listen,
     services: [
@@ -82,6 +98,16 @@ export async function startListener(options: ListenerOptions): Promise<RunningSe
         implementation: createNodeAgentApi(createDispatcher(currentBoot), log),
         access: provisionerOnlyAccess,
         limits: agentLimits,
+      },
+      {
+        definition: SiteCaServiceService,
+        implementation: createSiteCaApi(options.ca, onCaChange, log),
+        access: { ApplyCaStatements: ['provisioner'] },
+      },
+      {
+        definition: TpmServiceService,
+        implementation: createTpmApi(options.tpm, () => currentBoot()?.agent, log),
+        access: { GetTpmKeys: ['provisioner'], ActivateCredential: ['provisioner'] },
       },
     ],
     credentialsFor,

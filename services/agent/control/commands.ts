@@ -2,20 +2,37 @@
 
 import { statSync } from 'node:fs';
 import { manifestPath } from '../../../shared/agent/state/layout.js';
+import { messageOf } from '../../../shared/errors.js';
 import { StartError } from '../../../shared/process/start-error.js';
 import { printableJson } from '../../../shared/telemetry/printable.js';
+import { Tpm } from '../tpm/tpm.js';
 import { ControlSocket, send } from './socket.js';
 import { readState, readStatus, resetState } from './state-dir.js';
-import { formatStatus } from './status.js';
+import { type AgentStatus, formatStatus } from './status.js';
 
 interface Settings {
   readonly state_dir: string;
 }
 
 /** Returns the text to print. */
-export async function statusCommand({ state_dir: stateDir }: Settings, json: boolean): Promise<string> {
-  const status = (await send(stateDir, 'status'))?.result ?? (await readStatus(stateDir));
+export async function statusCommand(
+  { state_dir: stateDir, tpm_tcti: tcti }: Settings & { readonly tpm_tcti: string },
+  json: boolean,
+  env: NodeJS.ProcessEnv,
+): Promise<string> {
+  const status = {
+    ...((await send(stateDir, 'status'))?.result ?? (await readStatus(stateDir))),
+    ...(await readTpm(new Tpm(tcti, env))),
+  };
   return json ? `${printableJson(JSON.stringify(status, null, 2))}\n` : formatStatus(status);
+}
+
+async function readTpm(tpm: Tpm): Promise<Pick<AgentStatus, 'tpm' | 'tpmError'>> {
+  if (tpm.isAbsent) return {};
+  return await tpm.hashes().then(
+    (hashes) => ({ tpm: hashes }),
+    (error) => ({ tpmError: messageOf(error) }),
+  );
 }
 
 /**

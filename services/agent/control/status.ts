@@ -1,5 +1,6 @@
 // Builds and formats the result of `slipway agent status`.
 
+import { renewalDelayMs } from '../../../shared/agent/state/credential-times.js';
 import type { NodeKey } from '../../../shared/agent/state/node-key.js';
 import type { ActivationFailure, NodeState } from '../../../shared/agent/state/node-state.js';
 import { printable } from '../../../shared/telemetry/printable.js';
@@ -23,25 +24,40 @@ export interface ProcessStatus {
   /** Whether discovery holds the node's stream. Undefined unless the node calls home. */
   readonly streamOpen?: boolean | undefined;
   readonly lastReport: LastReport | undefined;
+  /** The hex SHA-256 of each trusted site CA's public key, and the number of the last accepted CA statement. */
+  readonly trustedCas?: readonly string[];
+  readonly caStatement?: number;
   /** Why the node cannot start, if it cannot. */
   readonly error: string | undefined;
 }
 
 /** The output of `--json`. Fields that do not apply are omitted. */
-export interface AgentStatus {
+export interface AgentStatus extends Pick<ProcessStatus, 'trustedCas' | 'caStatement'> {
   readonly running: boolean;
   readonly identity: string | undefined;
   /** The fingerprint. Undefined until the agent has started once. */
   readonly nodeKey?: string | undefined;
   /** True if a provisioner has said that the name is bound to the node key. */
   readonly enrolled?: boolean | undefined;
+  /** The hash of each endorsement key, by algorithm. Absent, like `tpmError`, if the machine has no TPM. */
+  readonly tpm?: Readonly<Record<string, string>>;
+  readonly tpmError?: string;
   /** `activating`: a configuration is committed but has not passed its check yet. */
   readonly mode: 'provisioning' | 'activating' | 'configured';
   readonly version: string;
   readonly runId: string | undefined;
   readonly configurationDigest: string | undefined;
   readonly files: readonly string[];
+  /** In the mode `configured`, this is the last update or renewal, which was rolled back. */
   readonly activationFailure: ActivationFailure | undefined;
+  /** The last update or renewal that was activated. */
+  readonly updateRunId?: string | undefined;
+  /** When the first credential expires. RFC 3339, like `renewalDueAt`. */
+  readonly credentialsExpireAt?: string;
+  /** Present only if it is true. */
+  readonly credentialsExpired?: true | undefined;
+  /** Absent unless the node is enrolled. */
+  readonly renewalDueAt?: string | undefined;
   readonly listen?: string;
   readonly streamOpen?: boolean | undefined;
   readonly lastReport?: LastReport | undefined;
@@ -69,7 +85,22 @@ export function statusOf(
     configurationDigest: configuration?.digest,
     files: configuration?.files.map(({ path }) => path) ?? [],
     activationFailure: state?.activationFailure,
+    updateRunId: configuration?.updateRunId,
+    ...(state && configuration && credentialStatus(state, key?.enrolment?.isBound === true)),
     ...process,
+  };
+}
+
+function credentialStatus(state: NodeState, isEnrolled: boolean): Partial<AgentStatus> {
+  const times = state.configuration?.credentials;
+  if (!times) return {};
+  const now = Date.now();
+  const delayMs = renewalDelayMs(state, now);
+  const dueAt = delayMs > 0 ? Math.max(times.renewAt, now + delayMs) : times.renewAt;
+  return {
+    credentialsExpireAt: new Date(times.expiresAt).toISOString(),
+    credentialsExpired: times.expiresAt <= now || undefined,
+    renewalDueAt: isEnrolled ? new Date(dueAt).toISOString() : undefined,
   };
 }
 
@@ -77,22 +108,33 @@ export function statusOf(
 export function formatStatus(status: AgentStatus): string {
   const { lastReport: report, activationFailure: failure } = status;
   const result = report?.error === undefined ? 'accepted' : `failed: ${report.error}`;
+  const { credentialsExpireAt: expiry, renewalDueAt: renewal } = status;
   const rows = [
     ['Identity', status.identity],
     ['Node key', status.nodeKey && `${status.nodeKey}${status.enrolled ? ' (enrolled)' : ''}`],
+    ['Site CAs', status.trustedCas?.map((key) => key.slice(0, 12)).join(', ') || undefined],
+    ['Statement', status.caStatement ? String(status.caStatement) : undefined],
+    ...Object.entries(status.tpm ?? {}).map(([algorithm, hash]) => ['TPM', `${hash} (${algorithm})`]),
+    ['TPM', status.tpmError && `cannot be read: ${status.tpmError}`],
     ['Mode', status.mode],
     ['Agent', status.running ? `running, ${describeRoute(status)}` : 'not running'],
     ['Error', status.error],
     ['Version', status.version],
     ['Run', status.runId],
+    ['Last update', status.updateRunId],
     ['Files', status.runId && String(status.files.length)],
+    ['Credentials', expiry && `${status.credentialsExpired ? 'expired at' : 'valid until'} ${expiry}`],
+    ['Renewal', expiry && (renewal ? `due at ${renewal}` : 'none, because the node is not enrolled')],
     ['Last report', report && `${report.type} to ${report.discovery} at ${report.time}, ${result}`],
   ];
   const lines = rows.flatMap(([name, value]) =>
     value === undefined ? [] : [`${`${name}:`.padEnd(13)}${value}`],
   );
   if (failure !== undefined) {
-    lines.push('', `Activation of run ${failure.runId} failed:`);
+    lines.push(
+      '',
+      `Activation of ${status.mode === 'configured' ? 'update' : 'run'} ${failure.runId} failed:`,
+    );
     lines.push(...failure.message.split(/\r?\n/).map((line) => `  ${line.replaceAll('\t', '  ')}`));
   }
   return lines.map((line) => `${printable(line)}\n`).join('');

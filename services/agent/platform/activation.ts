@@ -1,4 +1,4 @@
-// Activates a committed configuration: installs its files, runs the hooks, and rolls back if either fails.
+// Activates a committed configuration or an update: installs its files, runs the hooks, and rolls back if either fails.
 // The journal records each step, so the next start continues wherever a crash or a reboot interrupted it.
 
 import { rmSync } from 'node:fs';
@@ -6,10 +6,12 @@ import { stagingDirectory } from '../../../shared/agent/state/layout.js';
 import {
   type CommittedConfiguration,
   type NodeState,
+  type PendingUpdate,
   withStage,
 } from '../../../shared/agent/state/node-state.js';
 import type { NodeStore } from '../../../shared/agent/state/node-store.js';
 import { completeStart } from '../../../shared/agent/state/start.js';
+import { acceptedUpdate, promoteUpdate } from '../../../shared/agent/state/update.js';
 import { messageOf } from '../../../shared/errors.js';
 import { rollbackFailedPrefix, rollbackIncompletePrefix } from '../../../shared/model/activation-failure.js';
 import { clip } from '../../../shared/text.js';
@@ -57,7 +59,7 @@ export class Activation {
     this.#store = store;
     this.#stateDir = options.directories.state_dir;
     this.#progress = new ProgressFile(this.#stateDir);
-    this.#runner = new HookRunner(options);
+    this.#runner = new HookRunner(options, this.#variablesOf);
     this.#journal = readJournal(this.#stateDir);
   }
 
@@ -73,18 +75,29 @@ export class Activation {
     if (restoring !== undefined)
       await this.#finishRestoring(restoring, await this.#checkRestoredWorkload(restoring));
     if (transaction !== undefined) {
-      const status = configuration?.runId === transaction.run_id ? configuration.status : undefined;
-      if (status === 'INSTALLED') this.#commit(transaction);
-      else if (status !== 'COMMITTED' || !this.#progress.exists) await this.#rollBack(transaction);
+      const installed = configuration?.status === 'INSTALLED' ? configuration : undefined;
+      if ((installed?.updateRunId ?? installed?.runId) === transaction.run_id) this.#commit(transaction);
+      else if (this.#next?.runId !== transaction.run_id || !this.#progress.exists)
+        await this.#rollBack(transaction);
     }
     if (this.#journal.renamed) await this.#retireFormerNode();
     await this.#deactivateServices();
-    const next = this.#store.state.configuration;
-    if (next?.status === 'COMMITTED') await this.#activate(next);
+    if (this.#next !== undefined) await this.#activate(this.#next);
     rmSync(this.#progress.path, { force: true });
     this.#clearServiceProgress();
     rmSync(backupDirectory(this.#stateDir), { recursive: true, force: true });
   }
+
+  /** The configuration or update that awaits activation. */
+  get #next(): CommittedConfiguration | PendingUpdate | undefined {
+    const { state } = this.#store;
+    return state.configuration?.status === 'COMMITTED' ? state.configuration : acceptedUpdate(state);
+  }
+
+  readonly #variablesOf = (runId: string): NodeJS.ProcessEnv => ({
+    SLIPWAY_RUN_ID: runId,
+    SLIPWAY_RUN_KIND: this.#journal.run_kind ?? 'provision',
+  });
 
   /** A service keeps a key in memory after its file is removed, so a hook must stop or restart it. */
   async #retireFormerNode(): Promise<void> {
@@ -114,9 +127,11 @@ export class Activation {
     }
   }
 
-  async #activate(configuration: CommittedConfiguration): Promise<void> {
+  async #activate(configuration: CommittedConfiguration | PendingUpdate): Promise<void> {
     const { clock, log } = this.#options;
     const { runId } = configuration;
+    const kind = 'kind' in configuration ? configuration.kind : undefined;
+    this.#journal = { ...this.#journal, run_kind: kind };
     const isInstalled = this.#journal.transaction?.phase === 'ACTIVATED';
     log.info(
       { event: isInstalled ? 'activation_resumed' : 'activation_started', run_id: runId },
@@ -130,7 +145,9 @@ export class Activation {
     if (transaction === undefined) {
       await this.#recordFailure(configuration, failure ?? '');
     } else if (failure === undefined) {
-      await this.#store.save((state) => completeStart(state, false, clock.now()));
+      await this.#store.save((state) =>
+        kind ? promoteUpdate(state, clock.now()) : completeStart(state, false, clock.now()),
+      );
       this.#commit(transaction);
       log.info({ event: 'activation_succeeded', run_id: runId }, 'activation succeeded');
     } else {
@@ -148,10 +165,13 @@ export class Activation {
   #install(configuration: CommittedConfiguration): string | undefined {
     try {
       const policy = new WritePolicy(this.#options.directories);
-      const targets = new Targets(policy, this.#journal, configuration.directories ?? []);
+      const isRenewal = this.#journal.run_kind === 'renewal';
+      const declared = (isRenewal ? this.#store.state.configuration : configuration)?.directories;
+      const targets = new Targets(policy, this.#journal, declared ?? []);
       this.#clearServiceProgress();
       this.#progress.begin();
-      let transaction = this.#journal.transaction ?? this.#save(planTransaction(configuration, targets));
+      let transaction =
+        this.#journal.transaction ?? this.#save(planTransaction(configuration, targets, isRenewal));
       if (transaction.phase === 'PREPARING') {
         prepareFiles(transaction, configuration, {
           stateDir: this.#stateDir,
@@ -196,7 +216,7 @@ export class Activation {
     const ownDirectories = new Set([...(this.#journal.created_directories ?? []), ...directories]);
     const journal = {
       ...this.#journal,
-      created,
+      created: this.#journal.run_kind === 'renewal' ? [...new Set([...before, ...created])] : created,
       created_directories: [...ownDirectories].filter((path) => lstatIfExists(path)?.isDirectory()),
       machine_id: readMachineId(),
       has_activated: true,
@@ -214,8 +234,8 @@ export class Activation {
     } = transaction;
     const unrestored = restoreFiles(transaction, this.#stateDir, this.#warnAbout);
     const problems = unrestored.map(({ description }) => description);
-    const { configuration } = this.#store.state;
-    if (configuration?.runId === runId && configuration.status === 'COMMITTED') {
+    const configuration = this.#next;
+    if (configuration?.runId === runId) {
       // On a full disk, this frees the space that recording the failure needs.
       rmSync(stagingDirectory(this.#stateDir, configuration.staging), { recursive: true, force: true });
       const note =
@@ -267,7 +287,7 @@ export class Activation {
     const service = this.#options.services.find((each) => each.name === name);
     if (!this.#hasWorkedBefore(service)) return undefined;
     const { hooks } = service ?? this.#options;
-    const result = await hooks.check({ SLIPWAY_RUN_ID: runId }, this.#options.signal);
+    const result = await hooks.check(this.#variablesOf(runId), this.#options.signal);
     return result.failure && describeFailure(hooks, 'check', result);
   }
 
@@ -310,7 +330,7 @@ export class Activation {
     await this.#store.save(
       (state): NodeState => ({
         ...withStage(state, runId, 'FAILED', clock.now()),
-        configuration: undefined,
+        ...(state.pending === undefined ? { configuration: undefined } : { pending: undefined }),
         activationFailure: { runId, message, ...(isIncomplete && { rollbackFailed: true }) },
       }),
     );

@@ -5,7 +5,7 @@ import { dirname, resolve } from 'node:path';
 import type { FilePlan, FilePlanRequest } from '../../../shared/agent/core/platform.js';
 import { RefusedError, type Violation } from '../../../shared/agent/core/refusal.js';
 import type { DirectoryPlan, FileContent } from '../../../shared/agent/state/files.js';
-import { csrFile, csrKeyFile, seedFile } from '../../../shared/agent/state/layout.js';
+import { keyFilesOf } from '../../../shared/agent/state/key-files.js';
 import { messageOf } from '../../../shared/errors.js';
 import { findPathConflict, type NodeDirectory } from '../../../shared/model/node-files.js';
 import { Accounts } from './accounts.js';
@@ -54,7 +54,11 @@ export async function planFiles(request: FilePlanRequest, directories: Directori
     }
   }
   const planned = [...declared.values()];
-  const targets = new Targets(policy, readJournal(directories.state_dir), planned);
+  const targets = new Targets(
+    policy,
+    readJournal(directories.state_dir),
+    request.renewed?.directories ?? planned,
+  );
   for (const [field, plan] of declared)
     await attempt(`${field}.path`, () => targets.check(plan, 'directory'));
 
@@ -75,7 +79,7 @@ export async function planFiles(request: FilePlanRequest, directories: Directori
     if (plan !== undefined)
       await attempt(`files[${index}].path`, () => add({ ...plan, content: file.content }));
   }
-  if (violations.length === 0) await attempt('files', () => targets.obsoleteFiles(files));
+  if (violations.length === 0 && !request.renewed) await attempt('files', () => targets.obsoleteFiles(files));
   const conflict = findPathConflict(
     files.map(({ path }) => path),
     planned.map(({ path }) => path),
@@ -90,18 +94,8 @@ export async function planFiles(request: FilePlanRequest, directories: Directori
 
 /** Returns the node's own keys, then the settings, credentials and policies, in Choria Server's layout. */
 async function standardFiles({ standardFiles: files, readOwnKeys }: FilePlanRequest): Promise<FileContent[]> {
-  const { seed, csrKeyPem, csrPem } = await readOwnKeys();
-  const keys: FileContent[] = [];
-  if (seed !== undefined) keys.push({ path: seedFile, content: seed, mode: 0o600 });
-  // A private key from the helper replaces the one that the node generated.
-  if (csrKeyPem !== undefined && csrPem !== undefined && !files.some(({ path }) => path === csrKeyFile)) {
-    keys.push(
-      { path: csrKeyFile, content: csrKeyPem, mode: 0o600 },
-      { path: csrFile, content: csrPem, mode: 0o644 },
-    );
-  }
   return [
-    ...keys,
+    ...keyFilesOf(await readOwnKeys(), files),
     ...files.map((file) => ({ ...file, path: file.path.replace(/^opa\//, 'policies/rego/') })),
   ];
 }

@@ -42,11 +42,13 @@ export type WarnAbout = (path: string) => Warn;
 /**
  * Lists the changes that install a configuration. Changes nothing.
  *
+ * @param keepsOthers true if the files that the configuration lacks are not obsolete
  * @throws Error if a target may no longer be written
  */
 export function planTransaction(
   { runId, files, directories = [] }: CommittedConfiguration,
   targets: Targets,
+  keepsOthers = false,
 ): Transaction {
   for (const { path } of [...files, ...directories]) {
     if (targets.policy.resolve(path) !== path) throw new Error(`${path} now leads through a symbolic link`);
@@ -59,8 +61,7 @@ export function planTransaction(
   const writes = files.map(
     ({ path }) => ({ path, action: lstatIfExists(path)?.isFile() ? 'REPLACE' : 'CREATE' }) as const,
   );
-  const removals = targets
-    .obsoleteFiles(files)
+  const removals = (keepsOthers ? [] : targets.obsoleteFiles(files))
     .filter((path) => !displaced.some((obstacle) => isWithin(path, obstacle)))
     .map((path) => ({ path, action: 'REMOVE' }) as const);
   const needed = [...files.map(({ path }) => dirname(path)), ...directories.map(({ path }) => path)];

@@ -30,9 +30,12 @@ const orphanPollMs = 100;
 
 export class HookRunner {
   readonly #options: HookRunnerOptions;
+  readonly #variablesOf: (runId: string) => NodeJS.ProcessEnv;
 
-  constructor(options: HookRunnerOptions) {
+  /** @param variablesOf returns the environment variables that describe a run to its hooks */
+  constructor(options: HookRunnerOptions, variablesOf: (runId: string) => NodeJS.ProcessEnv) {
     this.#options = options;
+    this.#variablesOf = variablesOf;
   }
 
   /**
@@ -56,7 +59,7 @@ export class HookRunner {
   /** Runs a hook after a rollback, and returns a description of its failure, or undefined. */
   async restore(hooks: Hooks, hook: 'rollback' | 'activate', runId: string): Promise<string | undefined> {
     const { signal, clock } = this.#options;
-    const result = await hooks.run(hook, { SLIPWAY_RUN_ID: runId }, signal);
+    const result = await hooks.run(hook, this.#variablesOf(runId), signal);
     if (result.failure === undefined) return undefined;
     await sleep(clock, rebootSignalWaitMs, signal);
     await this.#waitIfShuttingDown();
@@ -90,7 +93,7 @@ export class HookRunner {
   }
 
   async #check({ hooks }: Workload, runId: string, activated: HookResult): Promise<string | undefined> {
-    const checked = await hooks.check({ SLIPWAY_RUN_ID: runId }, this.#options.signal);
+    const checked = await hooks.check(this.#variablesOf(runId), this.#options.signal);
     if (checked.failure === undefined) return undefined;
     await this.#waitIfShuttingDown();
     // Many reload commands print an error and still exit with 0, so their output often holds the cause.
@@ -102,7 +105,7 @@ export class HookRunner {
     const { signal, clock } = this.#options;
     if (!hooks.has('activate')) return { failure: undefined, timedOut: false, output: '' };
     if (progress.read(runId).state === 'NOT_STARTED') {
-      const variables = { SLIPWAY_RUN_ID: runId, SLIPWAY_PROGRESS_FILE: progress.path };
+      const variables = { ...this.#variablesOf(runId), SLIPWAY_PROGRESS_FILE: progress.path };
       const result = await hooks.run('activate', variables, signal, recordProgress);
       if (result.failure !== undefined) await sleep(clock, rebootSignalWaitMs, signal);
       await this.#waitIfShuttingDown();

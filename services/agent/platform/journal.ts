@@ -43,6 +43,8 @@ const journalSchema = z.object({
   machine_id: z.string().optional(),
   /** True once an activation has succeeded on this machine. */
   has_activated: z.boolean().default(false),
+  /** The kind of the last activation's run. Unset if that run provisioned the node. */
+  run_kind: z.enum(['update', 'renewal']).optional(),
   /** The run whose rollback hook is due or running. */
   restoring: z.string().optional(),
   /** The service whose rollback hook is running. If unset, `restoring` refers to hooks.rollback. */

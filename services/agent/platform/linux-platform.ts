@@ -105,14 +105,14 @@ export class LinuxPlatform implements Platform {
     return planFiles(request, this.#options.config);
   }
 
-  async activate(store: NodeStore): Promise<boolean> {
+  async activate(store: NodeStore, _provisioningByDefault?: boolean, isEnrolled = false): Promise<boolean> {
     const { config, signal, clock, log } = this.#options;
     await this.#discardOtherIdentity(store);
     // If an upgrade replaced the agent itself, its own version is the one to report from now on.
     await store.save((state) =>
       state.release === productVersion() ? { ...state, release: undefined } : state,
     );
-    const reason = this.#findReasonToReprovision(store);
+    const reason = this.#findReasonToReprovision(store, isEnrolled);
     if (reason !== undefined) {
       log.warn(
         { event: 'provisioning_mode_entered', why: reason },
@@ -157,12 +157,16 @@ export class LinuxPlatform implements Platform {
     );
   }
 
-  #findReasonToReprovision({ state: { configuration } }: NodeStore): string | undefined {
-    const { identity, clock, log } = this.#options;
+  #findReasonToReprovision({ state }: NodeStore, isEnrolled: boolean): string | undefined {
+    const { identity, config, clock, log } = this.#options;
+    const { configuration, pending } = state;
     if (configuration?.enablesProvisioning) return 'the committed configuration enables provisioning';
     if (configuration?.status !== 'INSTALLED') return undefined;
-    const now = isClockSet(clock.now()) ? clock.now() : undefined;
-    if (now === undefined)
+    // An interrupted update may have left a mix of old and new files, which its activation resolves.
+    if (pending !== undefined && readJournal(config.state_dir).transaction !== undefined) return undefined;
+    const checksExpiry = !isEnrolled && pending === undefined;
+    const now = checksExpiry && isClockSet(clock.now()) ? clock.now() : undefined;
+    if (checksExpiry && now === undefined)
       log.warn(
         { event: 'clock_not_set' },
         'the clock is not set, so the expiry of credentials is not checked',

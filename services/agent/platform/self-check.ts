@@ -15,7 +15,7 @@ import { canonicalPath, isWithin } from './paths.js';
 export interface SelfCheckOptions {
   readonly identity: Identity;
   readonly configDir: string;
-  /** Unix milliseconds. Undefined if the clock is not set; expiry is then not checked. */
+  /** Unix milliseconds. If undefined, expiry is not checked. */
   readonly now: number | undefined;
 }
 

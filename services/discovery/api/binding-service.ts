@@ -33,5 +33,13 @@ function toBinding(wire: WireBinding, index: number): NameBinding {
   if (nodeKey === undefined && wire.nodeKey !== '')
     throw invalid(`bindings.${index}.node_key`, `expected ${fingerprintFormat}`);
   const { retired, announce } = wire;
-  return { identity, nodeKey, retired, announce, rebindableForMs: fromDuration(wire.rebindableFor) };
+  const expiresInMs = wire.expiresIn && fromDuration(wire.expiresIn);
+  return {
+    identity,
+    nodeKey,
+    retired,
+    announce,
+    rebindableForMs: fromDuration(wire.rebindableFor),
+    expiresInMs,
+  };
 }

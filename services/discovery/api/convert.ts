@@ -20,6 +20,7 @@ const emptyBuffer = Buffer.alloc(0);
 
 /** Converts a node to its protobuf form. */
 export function wireNode(node: Node): WireNode {
+  const { checkIn } = node;
   return {
     identity: node.identity,
     address: node.address,
@@ -34,12 +35,17 @@ export function wireNode(node: Node): WireNode {
     activationFailure: node.activationFailure,
     nodeKey: node.nodeKey,
     enrolled: node.enrolled || undefined,
+    checkIn: checkIn && {
+      ...checkIn,
+      updateRunId: checkIn.updateRunId ?? '',
+      trustedCas: [...checkIn.trustedCas],
+    },
     ...(isCallHome(node.address) && { callHome: true }),
   };
 }
 
 function wireEvent(epoch: string, revision: number, event: NodeEvent): WireEvent {
-  const provisioned = event.type === 'PROVISIONED' ? event : undefined;
+  const provisioned = event.type === 'PROVISIONED' || event.type === 'CHECKED_IN' ? event : undefined;
   return {
     epoch,
     revision: BigInt(revision),

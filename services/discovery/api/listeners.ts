@@ -115,6 +115,7 @@ export class Listeners {
     const reports: RegistryServiceOptions = {
       intake,
       trust,
+      holderOf: (identity) => registry.leaseOf(identity),
       log,
       accepted: (report, peerIp) => discovery.accepted(report, peerIp),
       refused: (...refusal) => discovery.refused(...refusal),

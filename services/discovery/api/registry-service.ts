@@ -14,11 +14,12 @@ import type { StreamProof } from '../../../shared/trust/report-envelope.js';
 import type { RefusalReason, Refused, Reply, Report } from '../model/announcement.js';
 import type { Intake } from '../reports/intake.js';
 import type { ReportTrust } from '../reports/trust.js';
-import { claimedIdentity, oversizedParts, parseReport, type Violation } from './report.js';
+import { claimedIdentity, type HolderOf, oversizedParts, parseReport, type Violation } from './report.js';
 
 export interface RegistryServiceOptions {
   readonly intake: Intake;
   readonly trust: ReportTrust;
+  readonly holderOf: HolderOf;
   readonly log: Logger;
   /** Called for each accepted report. */
   readonly accepted: (report: Report, peerIp: string) => void;
@@ -72,6 +73,7 @@ export async function acceptReport(
     request.report,
     signed.sender?.certificateSha256 ?? '',
     stream ? 'call-home' : 'direct',
+    options.holderOf,
   );
   const claimant = parsed.ok ? parsed.report : undefined;
   const trusted = await trust.authorise(signed, authorization, claimant);

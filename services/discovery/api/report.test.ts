@@ -1,6 +1,8 @@
+import { generateKeyPairSync } from 'node:crypto';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { NodeReport, ReportType } from '../../../shared/gen/slipway/discovery/v1/registry.js';
+import { keyFingerprint, proveNodeKey } from '../../../shared/trust/node-key.js';
 import { oversizedParts, parseReport } from './report.js';
 
 const boot = '0b2b8a3e-8f43-4d2c-9a76-5f6f3c1d2e01';
@@ -144,5 +146,72 @@ describe('an activation failure', () => {
       'activation_failure.run_id',
       'activation_failure.message',
     ]);
+  });
+});
+
+describe('a check-in', () => {
+  const checkIn = {
+    updateRunId: '',
+    renewalDue: true,
+    routine: false,
+    trustedCas: ['a'.repeat(64)],
+    caStatement: 3,
+  };
+
+  it('counts only in a PROVISIONED report with a node key', () => {
+    const certificateSha256 = 'ab'.repeat(32);
+    const { privateKey } = generateKeyPairSync('ed25519');
+    const nodeKey = proveNodeKey({ identity: 'node1.example', certificateSha256 }, privateKey);
+    const type = ReportType.PROVISIONED;
+    expect(
+      [{ type, nodeKey }, { type }, { nodeKey }].map((fields) =>
+        parse({ checkIn, ...fields }, certificateSha256),
+      ),
+    ).toMatchObject(
+      [{ ...checkIn, updateRunId: undefined }, undefined, undefined].map((parsed) => ({
+        report: { checkIn: parsed },
+      })),
+    );
+  });
+
+  it.each([
+    ['check_in.update_run_id', { updateRunId: 'x' }],
+    ['check_in.trusted_cas.0', { trustedCas: ['x'] }],
+    ['check_in.trusted_cas', { trustedCas: Array(9).fill('a'.repeat(64)) }],
+  ])('is refused if %s is invalid', (field, changes) => {
+    expect(invalidFields({ checkIn: { ...checkIn, ...changes } })).toEqual([field]);
+  });
+});
+
+describe("a node key's proof", () => {
+  const [certificate, otherCertificate] = ['ab'.repeat(32), 'cd'.repeat(32)];
+  const newProof = () =>
+    proveNodeKey(
+      { identity: 'node1.example', certificateSha256: certificate },
+      generateKeyPairSync('ed25519').privateKey,
+    );
+  const proof = newProof();
+  const holder = { certificateSha256: certificate, nodeKey: keyFingerprint(proof.publicKey) };
+  const unsigned = { ...proof, signature: Buffer.alloc(64) };
+  const parseWithHolder = (changes: Partial<NodeReport>, certificateSha256: string) =>
+    parseReport(
+      NodeReport.encode({ ...valid, ...changes }).finish(),
+      certificateSha256,
+      'direct',
+      (identity) => (identity === 'node1.example' ? holder : undefined),
+    );
+
+  it('is not verified again for the lease holder', () => {
+    expect(parseWithHolder({ nodeKey: unsigned }, certificate)).toMatchObject({ report: holder });
+  });
+
+  it.each([
+    ['certificate', { nodeKey: proof }, otherCertificate],
+    ['name', { nodeKey: proof, identity: 'node2.example' }, certificate],
+    ['key', { nodeKey: { ...unsigned, publicKey: newProof().publicKey } }, certificate],
+  ])("is verified if the %s is not the holder's", (_, changes, certificateSha256) => {
+    expect(parseWithHolder(changes, certificateSha256)).toMatchObject({
+      violations: [{ field: 'node_key' }],
+    });
   });
 });

@@ -8,9 +8,9 @@ import {
   ReportType as WireType,
 } from '../../../shared/gen/slipway/discovery/v1/registry.js';
 import { maxActivationMessageBytes } from '../../../shared/model/activation-failure.js';
-import { parseBootId, parseIdentity, parseRunId } from '../../../shared/model/identity.js';
+import { type Identity, parseBootId, parseIdentity, parseRunId } from '../../../shared/model/identity.js';
 import { callHomePort, type Route } from '../../../shared/model/route.js';
-import { verifyNodeKey } from '../../../shared/trust/node-key.js';
+import { keyFingerprint, verifyNodeKey } from '../../../shared/trust/node-key.js';
 import { TrustError } from '../../../shared/trust/trust-error.js';
 import type { Report, ReportType } from '../model/announcement.js';
 import { defaultComponent, type Labels } from '../model/node.js';
@@ -26,9 +26,13 @@ export type ParsedReport =
   | { readonly ok: true; readonly report: Report }
   | { readonly ok: false; readonly violations: readonly Violation[] };
 
+/** Returns the boot certificate and the node key of a name's lease holder, whose proof has been verified. */
+export type HolderOf = (identity: Identity) => Pick<Report, 'certificateSha256' | 'nodeKey'> | undefined;
+
 const maxEnvelopeBytes = { report: 16_384, certificate: 8192, signature: 1024 } as const;
 
 const maxLabels = 16;
+const maxTrustedCas = 8;
 const digestBytes = 32;
 const maxSequence = 2n ** 64n - 1n;
 
@@ -40,11 +44,13 @@ const noLabels: Labels = {};
  *
  * @param bytes the report exactly as it was signed
  * @param certificateSha256 hex hash of the signer's certificate; empty if the report is unsigned
+ * @param holderOf saves verifying the same key's proof for the same name and certificate in every report
  */
 export function parseReport(
   bytes: Uint8Array,
   certificateSha256: string,
   route: Route = 'direct',
+  holderOf: HolderOf = () => undefined,
 ): ParsedReport {
   let message: NodeReport;
   try {
@@ -57,8 +63,13 @@ export function parseReport(
   const digest = hash('sha256', bytes, 'base64');
   try {
     const boot = { identity: parsed.data.identity, certificateSha256 };
-    const nodeKey = message.nodeKey && verifyNodeKey(message.nodeKey, boot);
-    return { ok: true, report: { digest, ...parsed.data, certificateSha256, nodeKey } };
+    const holder = holderOf(boot.identity);
+    const proven = holder?.certificateSha256 === certificateSha256 ? holder.nodeKey : undefined;
+    const proof = message.nodeKey;
+    const nodeKey =
+      proof && (keyFingerprint(proof.publicKey) === proven ? proven : verifyNodeKey(proof, boot));
+    const checkIn = nodeKey && parsed.data.type === 'PROVISIONED' ? parsed.data.checkIn : undefined;
+    return { ok: true, report: { digest, ...parsed.data, certificateSha256, nodeKey, checkIn } };
   } catch (error) {
     if (!(error instanceof TrustError)) throw error;
     return refused('node_key', error.message);
@@ -132,6 +143,20 @@ const activationFailureSchema = z.object({
   rollbackFailed: z.boolean().optional(),
 });
 
+const optionalRunId = parsedBy(z.string(), 'a UUID or an empty string', (text) =>
+  text === '' ? noRun : parseRunId(text),
+).transform((runId) => (runId === noRun ? undefined : runId));
+
+const checkInSchema = z.object({
+  updateRunId: optionalRunId,
+  renewalDue: z.boolean(),
+  routine: z.boolean(),
+  trustedCas: z
+    .array(z.string().regex(/^[0-9a-f]{64}$/, 'expected a SHA-256 hash in lower-case hex'))
+    .max(maxTrustedCas, `expected at most ${maxTrustedCas} CAs`),
+  caStatement: z.number(),
+});
+
 const reportSchema = z.object({
   type: parsedBy(z.number(), 'a REPORT_TYPE other than UNSPECIFIED', (type) => wireTypes.get(type)),
   eventId: uuid,
@@ -150,9 +175,7 @@ const reportSchema = z.object({
   port: z.number().min(1, 'expected a port from 1 to 65535').max(65_535, 'expected a port from 1 to 65535'),
   host: z.string().regex(/^[\w.:-]{0,253}$/, 'expected a host name or an IP address'),
   labels: labelsSchema,
-  runId: parsedBy(z.string(), 'a UUID or an empty string', (text) =>
-    text === '' ? noRun : parseRunId(text),
-  ).transform((runId) => (runId === noRun ? undefined : runId)),
+  runId: optionalRunId,
   configurationDigest: z
     .instanceof(Uint8Array)
     .refine((digest) => digest.length === 0 || digest.length === digestBytes, {
@@ -161,6 +184,7 @@ const reportSchema = z.object({
     .transform((digest) => Buffer.from(digest).toString('hex')),
   activationFailure: activationFailureSchema.optional(),
   enrolled: z.boolean().optional(),
+  checkIn: checkInSchema.optional(),
 });
 
 /** The port is signed, so a report that was made for one route cannot be replayed on the other. */

@@ -22,6 +22,10 @@ export interface Caller extends Boot {
   idleUntil: number;
   /** A provisioner has tried to reach the configured node, which may therefore hold a stream until this time. */
   wantedUntil: number;
+  /** Ticks skip the node until this time, unless it reports or its lease has an event. */
+  dormantUntil: number;
+  /** True if the last report asked for a renewal. */
+  renewalDue: boolean;
   /** The sighting to emit when the node next holds a stream. */
   withheld: Sighting['type'] | undefined;
   /** True if watchers have received a sighting of this boot. */
@@ -45,6 +49,8 @@ export function newCaller(
     usedAt: 0,
     idleUntil: 0,
     wantedUntil: 0,
+    dormantUntil: 0,
+    renewalDue: false,
     withheld: undefined,
     offered: false,
     stopping: false,

@@ -1,5 +1,6 @@
 // Checks whether a call-home node is alive when another boot claims its identity. Its stream is bound to its boot
-// key, so an echoed heartbeat proves as much as Identify would. A node without a stream has until its next report.
+// key, so an echoed heartbeat proves as much as Identify would. A node without a stream has until its next report,
+// unless the claim comes from its own next boot.
 
 import { type Clock, sleep } from '../../../shared/async/clock.js';
 import { isCallHome } from '../../../shared/model/route.js';
@@ -28,7 +29,7 @@ export function routingProber(options: RoutingProberOptions): Prober {
 
 async function probe(
   { switchboard, timeoutMs, clock }: RoutingProberOptions,
-  { identity, bootId }: Incumbent,
+  { identity, bootId, hasSuccessor }: Incumbent,
   certificateSha256: string,
   signal: AbortSignal,
 ): Promise<ProbeResult> {
@@ -42,6 +43,7 @@ async function probe(
       if (caller.reports > reports || stream?.hasEchoed(heartbeat)) {
         return { kind: 'ANSWERED', ...boot, provisioning: !caller.stopping, version: '' };
       }
+      if (hasSuccessor && caller.stream === undefined) break;
       if (clock.monotonic() >= (caller.stream === undefined ? caller.dueAt : echoDueAt)) break;
       await sleep(clock, pollMs, signal);
     }

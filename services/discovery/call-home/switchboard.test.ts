@@ -1,7 +1,9 @@
 import { expect, onTestFinished, test } from 'vitest';
-import { newBootId, parseIdentity } from '../../../shared/model/identity.js';
+import type { CheckIn } from '../../../shared/model/check-in.js';
+import { newBootId, newRunId, parseIdentity } from '../../../shared/model/identity.js';
 import { silentLogger } from '../../../shared/telemetry/logger.js';
 import { Metrics } from '../../../shared/telemetry/metrics.js';
+import { keyFingerprint } from '../../../shared/trust/node-key.js';
 import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
 import { FakeProber } from '../../../test/support/fakes/fake-prober.js';
 import { discoverySchema } from '../config.js';
@@ -58,11 +60,11 @@ async function start(settings: Readonly<Record<string, unknown>>) {
       isHeld: () => stream !== undefined,
       report: async (
         type: ReportType = 'ALIVE',
-        { keepOpen = false, from = '192.0.2.1', onNewStream = false } = {},
+        { keepOpen = false, from = '192.0.2.1', onNewStream = false, extra = {} as Partial<Report> } = {},
       ) => {
         const texts = { component: '', version: '', host: '', digest: '', configurationDigest: '' };
         const fields = { eventId: newBootId(), sequence: ++sequence, port: 0, labels: {}, runId: undefined };
-        const report: Report = { ...id, ...texts, ...fields, type };
+        const report: Report = { ...id, ...texts, ...fields, type, ...extra };
         const outcome = await intake.submit(report, from);
         if (outcome.kind !== 'ACCEPTED') throw new Error(outcome.message);
         last = report;
@@ -248,4 +250,82 @@ test('a wanted node does not take the place of a node that waits to be provision
   wanted.tunnel();
   await wanted.report('PROVISIONED');
   expect([wanted.isHeld(), waiting.isHeld()]).toEqual([false, true]);
+});
+
+const enrolled = { updateRunId: undefined, renewalDue: false, routine: true, trustedCas: [], caStatement: 0 };
+const nodeKey = keyFingerprint(Buffer.alloc(32));
+const checkingIn = (changes: Partial<CheckIn> = {}) => ({
+  extra: { nodeKey, checkIn: { ...enrolled, ...changes } },
+});
+
+test('repeated reports become CHECKED_IN, and keep the retained event current', async () => {
+  const { clock, events, registry, boot } = await start({});
+  const node = boot('n1');
+  const activationFailure = { runId: newRunId(), message: 'failed' };
+  await node.report('PROVISIONED', { extra: { nodeKey, activationFailure } });
+  await node.report('PROVISIONED', { extra: { nodeKey, activationFailure } });
+  expect([...registry.provisionedEvents()]).toMatchObject([{ node: { activationFailure } }]);
+  await clock.advance(20_000);
+  expect(await node.report('PROVISIONED', checkingIn())).toEqual({ held: false, nextReportMs: 300_000 });
+  expect(events).toEqual(['PROVISIONED n1', 'CHECKED_IN n1']);
+  const current = { checkIn: enrolled, activationFailure: undefined };
+  expect([...registry.provisionedEvents()]).toMatchObject([{ type: 'PROVISIONED', node: current }]);
+});
+
+test('spreads a burst of routine check-ins, which do not slow other nodes', async () => {
+  const { boot } = await start({ max_reports_per_second: 10 });
+  const seconds = new Set<number>();
+  for (let index = 0; index < 600; index++)
+    seconds.add((await boot(`n${index}`).report('PROVISIONED', checkingIn())).nextReportMs / 1000);
+  expect([Math.min(...seconds), seconds.size > 200, Math.max(...seconds) < 600]).toEqual([300, true, true]);
+  expect((await boot('new').report('STARTUP')).nextReportMs).toBe(10_000);
+});
+
+test('a node that is due holds a spare place for a while, and gives way to a new node', async () => {
+  const { clock, boot } = await start({ max_streams: 1 });
+  const [due, fresh] = [boot('n1'), boot('n2')];
+  const report = () => due.report('PROVISIONED', checkingIn({ renewalDue: true }));
+  await report();
+  await clock.advance(59_000);
+  expect(due.isHeld()).toBe(true);
+  await clock.advance(2_000);
+  expect(due.isHeld()).toBe(false);
+  await report();
+  await clock.advance(1_000);
+  await fresh.report('STARTUP');
+  await report();
+  expect([due.isHeld(), fresh.isHeld()]).toEqual([false, true]);
+});
+
+test.each([
+  ['the same key replaces a streamless', nodeKey, false, true],
+  ['the same key does not replace a connected', nodeKey, true, false],
+  ['another key does not replace a streamless', keyFingerprint(Buffer.alloc(32, 1)), false, false],
+])('a boot with %s configured node at once', async (_name, key, keepOpen, replaces) => {
+  const { clock, registry, boot } = await start({});
+  const [first, second] = [boot('n1'), boot('n1')];
+  await first.report('PROVISIONED', { ...checkingIn(), keepOpen });
+  await second.report('PROVISIONED', { extra: { nodeKey: key } });
+  await clock.advance(replaces ? 0 : 10_000);
+  expect(registry.leaseOf(first.identity)?.bootId).toBe((replaces ? second : first).bootId);
+});
+
+test('forgets a configured node without a stream after its lease has ended', async () => {
+  const { switchboard, boot, pass } = await start({});
+  const node = boot('n1');
+  await node.report('PROVISIONED');
+  await pass(20);
+  expect(switchboard.find(node)).toBeDefined();
+  await pass(50);
+  expect(switchboard.find(node)).toBeUndefined();
+});
+
+test('keeps the lease of a configured node that gets a stream after a time without one', async () => {
+  const { registry, boot, pass } = await start({});
+  const node = boot('n1');
+  await node.report('PROVISIONED');
+  await pass(10);
+  await node.report('PROVISIONED', { keepOpen: true });
+  await pass(90);
+  expect([node.isHeld(), registry.configuredCount]).toEqual([true, 1]);
 });

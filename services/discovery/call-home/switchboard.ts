@@ -54,6 +54,11 @@ const lateBy = (delayMs: number) => delayMs * 1.1 + reconnectMs;
 const minRetryMs = 1000;
 /** How long a provisioner has to retry once the configured node that it wanted has called. */
 const wantedMs = 30_000;
+/** How long a report that asks for a renewal holds a spare place. A tunnel extends it. */
+const renewalMs = 60_000;
+
+/** Most configured nodes have no place, and then need a tick only to be forgotten after their lease. */
+const dormantMs = 60_000;
 
 /** A boot that contests a lease retries quickly at first, because the contest usually ends within seconds. */
 const quickAttempts = 5n;
@@ -82,6 +87,8 @@ export class Switchboard {
   /** Passes on a registry event, but withholds the sighting of a call-home node until it holds a stream. */
   publish(event: NodeEvent): void {
     const { type, node } = event;
+    const known = this.#callers.get(node.identity);
+    if (known !== undefined) known.dormantUntil = 0;
     if (isCallHome(node.address)) {
       if (type === 'STARTUP' || type === 'SIGHTED' || type === 'UPGRADED') {
         const caller = this.#callerFor(node);
@@ -133,6 +140,9 @@ export class Switchboard {
     }
     const caller = this.#callerFor(lease);
     caller.reports++;
+    caller.dormantUntil = 0;
+    caller.renewalDue = report.checkIn?.renewalDue === true;
+    if (caller.renewalDue) caller.wantedUntil = Math.max(caller.wantedUntil, this.#now() + renewalMs);
     const hadPlace = this.#pool.has(caller);
     if (!this.#takePlace(caller, lease, keepOpen)) {
       if (caller.stream === stream) caller.stream = undefined;
@@ -210,7 +220,9 @@ export class Switchboard {
   tick(): void {
     const { registry } = this.#options;
     this.#pool.tick();
+    const now = this.#now();
     for (const caller of this.#callers.values()) {
+      if (now < caller.dormantUntil) continue;
       const lease = registry.leaseOf(caller.identity);
       const { stream } = caller;
       const isBusy = stream !== undefined && stream.tunnels > 0;
@@ -220,13 +232,15 @@ export class Switchboard {
         this.#forget(caller);
       } else if (stream !== undefined) {
         if (isBusy) caller.usedAt = this.#now();
-        // A configured node stops reporting after a while. Its heartbeats then show that it is alive.
+        // A configured node reports rarely or not at all. Its heartbeats show that it is alive.
         if (lease?.phase === 'CONFIGURED') registry.keepAlive(lease);
         this.#updateIdle(caller);
         stream.tick();
         if (lease?.phase === 'CONFIGURED' && !isBusy) this.#dismissIfUnwanted(caller);
-      } else if (this.#now() > caller.dueAt && this.#hasPlace(caller)) {
-        this.#vacate(caller);
+      } else if (this.#hasPlace(caller)) {
+        if (now > caller.dueAt) this.#vacate(caller);
+      } else if (lease?.phase === 'CONFIGURED') {
+        caller.dormantUntil = now + dormantMs;
       }
     }
   }
@@ -304,7 +318,7 @@ export class Switchboard {
     const cutoff = this.#now() - this.#options.idleTimeoutMs;
     // A node in a slow queue must not lose its turn, so the timeout applies only if it was passed over or nothing moves.
     const isQueued = caller.placedAt > this.#progress.placedAt && this.#progress.at >= cutoff;
-    const isUnused = this.#isReleased(caller) || (caller.usedAt < cutoff && !isQueued);
+    const isUnused = caller.renewalDue || this.#isReleased(caller) || (caller.usedAt < cutoff && !isQueued);
     this.#pool.setIdle(caller, isUnused && (caller.stream?.tunnels ?? 0) === 0);
   }
 

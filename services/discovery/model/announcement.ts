@@ -1,6 +1,7 @@
 // Reports and announcements. An announcement is a boot's claim to an identity, from a report or a probe response.
 
 import type { ActivationFailure } from '../../../shared/model/activation-failure.js';
+import type { CheckIn } from '../../../shared/model/check-in.js';
 import type { Identity } from '../../../shared/model/identity.js';
 import type { KeyFingerprint } from '../../../shared/trust/node-key.js';
 import type { ProvisioningClaims } from '../../../shared/trust/provisioning-token.js';
@@ -41,6 +42,8 @@ interface Statement extends Boot, Configured {
   readonly nodeKey?: KeyFingerprint | undefined;
   /** True if the node considers itself enrolled. */
   readonly enrolled?: boolean | undefined;
+  /** Set only for PROVISIONED, by a node that has a node key. */
+  readonly checkIn?: CheckIn | undefined;
   /** The token that authorised the report. Undefined for a probe response or a bound key, or if tokens are not verified. */
   readonly token?: ProvisioningClaims | undefined;
 }

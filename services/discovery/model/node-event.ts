@@ -25,6 +25,11 @@ export interface ProvisionedEvent extends Configured {
   readonly node: Node;
 }
 
+/** An enrolled node repeated its PROVISIONED report. */
+export interface CheckedInEvent extends Omit<ProvisionedEvent, 'type'> {
+  readonly type: 'CHECKED_IN';
+}
+
 /** A second machine claimed the identity of a known node. */
 export interface Conflict {
   readonly type: 'CONFLICT';
@@ -34,4 +39,4 @@ export interface Conflict {
   readonly newcomer: Node;
 }
 
-export type NodeEvent = Sighting | NodeGoneEvent | ProvisionedEvent | Conflict;
+export type NodeEvent = Sighting | NodeGoneEvent | ProvisionedEvent | CheckedInEvent | Conflict;

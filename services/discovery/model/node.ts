@@ -1,6 +1,7 @@
 // An immutable snapshot of a node, as discovery publishes it.
 
 import type { ActivationFailure } from '../../../shared/model/activation-failure.js';
+import type { CheckIn } from '../../../shared/model/check-in.js';
 import type { Identity, RunId } from '../../../shared/model/identity.js';
 import type { KeyFingerprint } from '../../../shared/trust/node-key.js';
 import type { Boot } from './boot.js';
@@ -29,6 +30,8 @@ export interface Node extends Boot {
   readonly activationFailure?: ActivationFailure | undefined;
   readonly nodeKey?: KeyFingerprint | undefined;
   readonly enrolled?: boolean | undefined;
+  /** From the last report. */
+  readonly checkIn?: CheckIn | undefined;
 }
 
 /** The configuration that a node reports having started with. */

@@ -22,6 +22,8 @@ export type ProbeResult =
 
 /** The boot that holds a contested lease. */
 export interface Incumbent {
+  /** True if the incumbent is configured and the claimant has its node key, which suggests a reboot. */
+  readonly hasSuccessor?: boolean;
   readonly identity: Identity;
   readonly bootId: BootId;
 }

@@ -111,3 +111,31 @@ test('an entry expires an hour after it was last sent', async () => {
   await harness.clock.advance(2_000);
   expect(access()).toEqual(['OPEN', 'OPEN', 'OPEN']);
 });
+
+test('an entry with a shorter TTL frees the name when that ends', async () => {
+  const { harness, bind, access } = start();
+  bind({ expiresInMs: 5_000 });
+  await harness.clock.advance(4_999);
+  expect(access()).toEqual(['BOUND', 'KEY_MISMATCH', 'KEY_MISMATCH']);
+  await harness.clock.advance(1);
+  expect(access()).toEqual(['OPEN', 'OPEN', 'OPEN']);
+});
+
+test.each([
+  [{}, 3_600_000],
+  [{ expiresInMs: 5_000 }, 5_000],
+])("an enrolled node's lease ends as soon as the entry %j expires", async (change, ttlMs) => {
+  const { harness, registry, bind, node } = start();
+  bind();
+  harness.report(node, 'PROVISIONED', { ...own, enrolled: true });
+  registry.removeWithdrawn(() => false);
+  bind(change);
+  for (const [ms, left] of [
+    [ttlMs - 1, 1],
+    [1, 0],
+  ] as const) {
+    await harness.clock.advance(ms);
+    registry.removeWithdrawn(() => false);
+    expect(registry.configuredCount).toBe(left);
+  }
+});

@@ -11,6 +11,8 @@ export interface NameBinding {
   readonly identity: Identity;
   readonly nodeKey: KeyFingerprint | undefined;
   readonly rebindableForMs: number;
+  /** Shortens the entry's TTL. */
+  readonly expiresInMs?: number | undefined;
   readonly retired: boolean;
   /** Whether watchers should receive the node's current state again. */
   readonly announce: boolean;
@@ -27,6 +29,8 @@ export type NameAccess = 'BOUND' | 'OPEN' | 'KEY_MISMATCH' | 'NODE_RETIRED';
 interface Entry extends Pick<NameBinding, 'nodeKey' | 'retired'> {
   /** Monotonic milliseconds. */
   readonly rebindableUntil: number;
+  /** Monotonic milliseconds. */
+  readonly expiresAt: number;
 }
 
 /** The provisioner repeats every binding six times within the TTL. Expiry removes those that it has lost. */
@@ -41,18 +45,26 @@ export class Bindings {
     this.#entries = new TtlCache(clock, cacheOptions);
   }
 
-  set({ identity, nodeKey, retired, rebindableForMs }: NameBinding): void {
+  set({ identity, nodeKey, retired, rebindableForMs, expiresInMs }: NameBinding): void {
     const rebindableUntil = rebindableForMs > 0 ? this.#clock.monotonic() + rebindableForMs : 0;
+    const expiresAt =
+      this.#clock.monotonic() + Math.min(expiresInMs ?? cacheOptions.ttlMs, cacheOptions.ttlMs);
     if (nodeKey === undefined && !retired) this.#entries.delete(identity);
-    else this.#entries.set(identity, { nodeKey, retired, rebindableUntil });
+    else this.#entries.set(identity, { nodeKey, retired, rebindableUntil, expiresAt });
   }
 
   accessOf({ identity, nodeKey }: Machine): NameAccess {
     const entry = this.#entries.get(identity);
     if (entry === undefined) return 'OPEN';
+    if (entry.expiresAt <= this.#clock.monotonic()) return 'OPEN';
     if (entry.retired) return 'NODE_RETIRED';
     if (entry.nodeKey === nodeKey) return 'BOUND';
     return nodeKey !== undefined && this.#clock.monotonic() < entry.rebindableUntil ? 'OPEN' : 'KEY_MISMATCH';
+  }
+
+  /** Returns the monotonic time at which the name's entry expires, or 0 if it has none. */
+  expiryOf(identity: Identity): number {
+    return this.#entries.get(identity)?.expiresAt ?? 0;
   }
 
   /** Returns undefined if the machine may use its name. The message omits the bound key, because the node reads it. */

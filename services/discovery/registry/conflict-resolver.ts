@@ -139,11 +139,16 @@ export class ConflictResolver {
     const { prober, limiter, signal } = this.#options;
     const { bootId, address, certificateSha256 } = lease;
     const probed = { bootId, address, certificateSha256 };
+    const hasSuccessor = isSuccessor(lease, contest.candidate);
     contest.state = 'PROBING';
     // The signal is not passed to the semaphore: adding a listener is O(n), and all probes share one signal.
     const answers = limiter.use(() => {
       signal.throwIfAborted();
-      return prober.identify(address, certificateSha256, signal, { identity: contest.identity, bootId });
+      return prober.identify(address, certificateSha256, signal, {
+        identity: contest.identity,
+        bootId,
+        hasSuccessor,
+      });
     });
     answers.then(
       (result) => {
@@ -192,7 +197,7 @@ export class ConflictResolver {
    */
   #isProtected(lease: Lease, candidate: Announcement): boolean {
     const isReboot = candidate.address === lease.address && !isCallHome(lease.address);
-    if (isReboot || isSameBoot(lease, candidate)) return false;
+    if (isReboot || isSameBoot(lease, candidate) || isSuccessor(lease, candidate)) return false;
     return !this.#handler.hasMissedReport(lease);
   }
 
@@ -247,6 +252,11 @@ type Holder = Pick<Lease, 'bootId' | 'certificateSha256' | 'address'>;
  */
 function isSameNode(lease: Lease, candidate: Announcement): boolean {
   return candidate.source === 'PROBED' && isSameBoot(candidate, lease);
+}
+
+/** The next report of a configured node may be minutes away, which a boot with the same node key must not wait for. */
+function isSuccessor({ phase, nodeKey }: Lease, candidate: Announcement | undefined): boolean {
+  return phase === 'CONFIGURED' && nodeKey !== undefined && nodeKey === candidate?.nodeKey;
 }
 
 function holds(lease: Lease, candidate: Holder): boolean {

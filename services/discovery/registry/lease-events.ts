@@ -1,4 +1,5 @@
-// Emits lease events to watchers, and deduplicates STARTUP, UPGRADED and PROVISIONED.
+// Emits lease events to watchers, and deduplicates STARTUP, UPGRADED and PROVISIONED. A duplicate that has a
+// check-in becomes CHECKED_IN.
 
 import type { Clock } from '../../../shared/async/clock.js';
 import type { Announcement } from '../model/announcement.js';
@@ -76,7 +77,10 @@ export class LeaseEvents {
     const retained = entry?.isDisplaced ? undefined : entry;
     const repeated = lease.provisionedEventId === eventId || retained?.eventId === eventId;
     lease.provisionedEventId = eventId;
-    if (repeated || (retained !== undefined && hasSameContent(retained.provisionedEvent, from))) return;
+    if (repeated || (retained !== undefined && hasSameContent(retained.provisionedEvent, from))) {
+      this.#emitCheckedIn(lease, from);
+      return;
+    }
     const time = this.#clock.now();
     const node = nodeOf(lease);
     const provisionedEvent: ProvisionedEvent = {
@@ -88,6 +92,15 @@ export class LeaseEvents {
     };
     this.#provisioned.add(eventId, provisionedEvent);
     this.#emit(provisionedEvent);
+  }
+
+  #emitCheckedIn(lease: Lease, { checkIn, runId, configurationDigest }: Announcement): void {
+    if (checkIn === undefined) return;
+    const node = nodeOf(lease);
+    const retained = this.#provisioned.get(lease.identity);
+    if (retained !== undefined && isSameBoot(retained.provisionedEvent.node, node))
+      retained.provisionedEvent = { ...retained.provisionedEvent, node };
+    this.#emit({ type: 'CHECKED_IN', time: this.#clock.now(), node, runId, configurationDigest });
   }
 }
 

@@ -11,6 +11,7 @@ export class LeaseTable {
   readonly #origins = new Map<string, number>();
   readonly #slots: SightingSlots;
   #reporting = 0;
+  #checkingIn = 0;
 
   constructor(slots: SightingSlots) {
     this.#slots = slots;
@@ -56,9 +57,14 @@ export class LeaseTable {
     return this.#phases[phase];
   }
 
-  /** The number of nodes that send reports, excluding probed nodes. */
+  /** The number of nodes that send reports, excluding probed nodes and those whose check-ins are routine. */
   get reporting(): number {
     return this.#reporting;
+  }
+
+  /** The number of nodes whose check-ins are routine. */
+  get checkingIn(): number {
+    return this.#checkingIn;
   }
 
   /** Returns the number of reporting nodes from one source. */
@@ -73,7 +79,8 @@ export class LeaseTable {
       else this.#slots.remove(lease);
     }
     if (lease.phase === 'GONE' || lease.source === 'PROBED') return;
-    this.#reporting += by;
+    if (lease.checkIn?.routine) this.#checkingIn += by;
+    else this.#reporting += by;
     const fromOrigin = this.countFrom(lease.origin) + by;
     if (fromOrigin === 0) this.#origins.delete(lease.origin);
     else this.#origins.set(lease.origin, fromOrigin);

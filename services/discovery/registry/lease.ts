@@ -1,5 +1,6 @@
 // The lease record: the boot that holds an identity, and its last known state.
 
+import { isDeepStrictEqual } from 'node:util';
 import type { ActivationFailure } from '../../../shared/model/activation-failure.js';
 import type { BootId, Identity } from '../../../shared/model/identity.js';
 import type { Announcement, Reply } from '../model/announcement.js';
@@ -34,8 +35,11 @@ export interface Lease extends Expiring {
   token: Announcement['token'];
   nodeKey: Announcement['nodeKey'];
   enrolled: Announcement['enrolled'];
+  checkIn: Announcement['checkIn'];
   /** True once the name has been bound to the holder's key. */
   wasBound: boolean;
+  /** The monotonic time until which the name stays bound to the node's key, unless a new binding arrives. */
+  boundUntil: number;
   reply: Reply;
   /** Unix milliseconds. */
   firstSeen: number;
@@ -71,7 +75,9 @@ export function newLease(from: Announcement, phase: LeasePhase, now: number): Le
     token: from.token,
     nodeKey: from.nodeKey,
     enrolled: from.enrolled,
+    checkIn: from.checkIn,
     wasBound: false,
+    boundUntil: 0,
     reply: from.reply,
     firstSeen: now,
     lastSeen: now,
@@ -116,6 +122,7 @@ export function refresh(lease: Lease, from: Announcement, now: number): void {
   lease.digest = from.digest;
   lease.token = from.token ?? lease.token;
   lease.enrolled = from.enrolled;
+  if (!isDeepStrictEqual(lease.checkIn, from.checkIn)) lease.checkIn = from.checkIn;
   lease.reply = from.reply;
 }
 
@@ -143,7 +150,7 @@ function sameLabels(left: Labels, right: Labels): boolean {
 
 /** Returns an immutable snapshot of the lease's node. */
 export function nodeOf(lease: Lease): Node {
-  return {
+  const node = {
     identity: lease.identity,
     address: lease.address,
     bootId: lease.bootId,
@@ -158,6 +165,8 @@ export function nodeOf(lease: Lease): Node {
     nodeKey: lease.nodeKey,
     enrolled: lease.enrolled,
   };
+  // Events retain their snapshots, so those of other nodes do not get the extra property.
+  return lease.checkIn === undefined ? node : { ...node, checkIn: lease.checkIn };
 }
 
 /** Describes a node that holds no lease. `now` is in Unix milliseconds. */

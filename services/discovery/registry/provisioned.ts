@@ -7,7 +7,8 @@ import type { ProvisionedEvent } from '../model/node-event.js';
 
 interface Entry {
   readonly eventId: string;
-  readonly provisionedEvent: ProvisionedEvent;
+  /** Replaced at each check-in, which does not extend the retention. */
+  provisionedEvent: ProvisionedEvent;
   /** Set when another boot has started with the identity since. */
   isDisplaced?: true;
 }

@@ -183,7 +183,9 @@ export class Registry {
   removeWithdrawn(isWithdrawn: (token: ProvisioningClaims | undefined) => boolean): void {
     // Most leases share a token with the one before them.
     let valid: ProvisioningClaims | undefined;
+    const now = this.#clock.monotonic();
     for (const lease of this.#leases.all()) {
+      if (now < lease.boundUntil) continue;
       const { token } = lease;
       if (this.#review(lease) !== 'OPEN') continue;
       // Without a token, the lease rested on a binding that is now gone, or belongs to a static target.
@@ -234,7 +236,12 @@ export class Registry {
     return this.#leases.count('CONFIGURED');
   }
 
-  /** The number of nodes that send reports. */
+  /** The number of nodes whose check-ins are routine. */
+  get checkingIn(): number {
+    return this.#leases.checkingIn;
+  }
+
+  /** The number of other nodes that send reports. */
   get reporting(): number {
     return this.#leases.reporting;
   }
@@ -243,6 +250,7 @@ export class Registry {
   #review(lease: Lease): NameAccess | 'REMOVED' {
     const access = this.bindings.accessOf(lease);
     if (access === 'BOUND') lease.wasBound = true;
+    lease.boundUntil = access === 'BOUND' ? this.bindings.expiryOf(lease.identity) : 0;
     if (mayStay(access, lease)) return access;
     this.#remove(lease, 'EXPIRED');
     return 'REMOVED';

@@ -7,7 +7,7 @@ import type { LeasePhase } from './lease.js';
 export interface Transition {
   readonly phase: LeasePhase;
   /** Undefined if no event is emitted. */
-  readonly event: Exclude<NodeEvent['type'], 'EXPIRED' | 'CONFLICT'> | undefined;
+  readonly event: Exclude<NodeEvent['type'], 'EXPIRED' | 'CONFLICT' | 'CHECKED_IN'> | undefined;
 }
 
 /** NEW means that the boot does not hold the lease yet. */

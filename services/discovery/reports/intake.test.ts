@@ -7,6 +7,7 @@ import {
 } from '../../../test/support/harnesses/registry-harness.js';
 import type { Report } from '../model/announcement.js';
 import { CapacityEstimator } from './capacity-estimator.js';
+import { CheckInPacer } from './check-in-pacer.js';
 import { Intake, type IntakeOptions } from './intake.js';
 import { ReportRateLimiter } from './report-rate-limiter.js';
 import { SourceRateLimiter } from './source-rates.js';
@@ -28,6 +29,7 @@ function setUp(
       { reportIntervalMs: 10_000, maxReportsPerSecond: options.rate ?? 500 },
       estimator,
     ),
+    checkIns: new CheckInPacer(harness.clock, 300_000),
     estimator,
     sourceLimiter: new SourceRateLimiter(harness.clock, options.perSource ?? 0),
     trustAdvertisedHost: false,

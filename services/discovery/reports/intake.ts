@@ -5,15 +5,17 @@ import { callHomePort } from '../../../shared/model/route.js';
 import { formatHostPort } from '../../../shared/net/addresses.js';
 import { type Cidr, type Lookup, resolveDialable } from '../../../shared/net/dial-policy.js';
 import { callHomeAddress } from '../call-home/address.js';
-import type { Outcome, Refused, Report } from '../model/announcement.js';
+import type { Outcome, Refused, Reply, Report } from '../model/announcement.js';
 import type { Registry } from '../registry/registry.js';
 import type { CapacityEstimator } from './capacity-estimator.js';
+import type { CheckInPacer } from './check-in-pacer.js';
 import type { ReportRateLimiter } from './report-rate-limiter.js';
 import { originOf, type SourceRateLimiter } from './source-rates.js';
 
 export interface IntakeOptions {
   readonly registry: Registry;
   readonly rateLimiter: ReportRateLimiter;
+  readonly checkIns: CheckInPacer;
   readonly estimator: Pick<CapacityEstimator, 'recordReport'>;
   readonly sourceLimiter: SourceRateLimiter;
   readonly trustAdvertisedHost: boolean;
@@ -52,7 +54,7 @@ export class Intake {
     const defaultReply = rateLimiter.defaultReply(registry.reporting);
     const precheck = registry.precheck({ reply: defaultReply, ...report, origin });
     if (precheck.kind !== 'NEW') return precheck;
-    // Configured nodes repeat PROVISIONED for a while. The repeats must not use up the rate limit for new nodes.
+    // Configured nodes repeat PROVISIONED. The repeats must not use up the rate limit for new nodes.
     const retryAfterMs = report.type === 'PROVISIONED' ? undefined : rateLimiter.admit(precheck.urgent);
     if (retryAfterMs !== undefined) {
       const message = 'the report rate limit of discovery was exceeded (max_reports_per_second)';
@@ -80,7 +82,12 @@ export class Intake {
       address: target.address,
       origin,
       // A node that is shutting down needs no slot for a next report.
-      reply: report.type === 'SHUTDOWN' ? defaultReply : rateLimiter.reply(registry.reporting),
+      reply: report.type === 'SHUTDOWN' ? defaultReply : this.#reserveNext(report),
     });
+  }
+
+  #reserveNext({ checkIn }: Report): Reply {
+    const { registry, rateLimiter, checkIns } = this.#options;
+    return checkIn?.routine ? checkIns.reply(registry.checkingIn) : rateLimiter.reply(registry.reporting);
   }
 }

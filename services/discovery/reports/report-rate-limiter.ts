@@ -27,7 +27,12 @@ const maxLoadIntervalMs = 600_000;
 const maxOverloadIntervalMs = 300_000;
 
 /** Fleets up to this size are not spread out by the scheduler. */
-const smallFleetSize = 100;
+export const smallFleetSize = 100;
+
+/** Returns the reply for an interval in whole milliseconds. The lease covers three intervals. */
+export function replyOf(nextReportMs: number): Reply {
+  return { nextReportMs, leaseMs: Math.max(3 * nextReportMs, minLeaseMs) };
+}
 
 export class ReportRateLimiter {
   readonly #clock: Clock;
@@ -110,9 +115,7 @@ export class ReportRateLimiter {
 
   #replyOf(ms: number): Reply {
     const nextReportMs = Math.ceil(ms);
-    if (nextReportMs !== this.#last.nextReportMs) {
-      this.#last = { nextReportMs, leaseMs: Math.max(3 * nextReportMs, minLeaseMs) };
-    }
+    if (nextReportMs !== this.#last.nextReportMs) this.#last = replyOf(nextReportMs);
     return this.#last;
   }
 

@@ -6,9 +6,17 @@ import type { Facts } from '../../../shared/agent/core/inventory.js';
 import type { FilePlan, FilePlanRequest, Platform, SslFolder } from '../../../shared/agent/core/platform.js';
 import type { Release } from '../../../shared/agent/core/release.js';
 import type { Files } from '../../../shared/agent/state/files.js';
-import { settingsFile } from '../../../shared/agent/state/layout.js';
+import {
+  certificateName,
+  csrKeyFile,
+  seedFile,
+  serverTokenFile,
+  settingsFile,
+  sslFolder,
+} from '../../../shared/agent/state/layout.js';
 import type { NodeStore } from '../../../shared/agent/state/node-store.js';
 import { enablesProvisioning, parseSettings } from '../../../shared/agent/state/settings.js';
+import { acceptedUpdate, promoteUpdate } from '../../../shared/agent/state/update.js';
 import { type Clock, sleep } from '../../../shared/async/clock.js';
 import type { Identity } from '../../../shared/model/identity.js';
 import { defaultFileMode } from '../../../shared/model/node-files.js';
@@ -33,6 +41,12 @@ export interface MockPlatformOptions {
 export interface IneffectiveRelease extends Release {
   readonly ineffective: true;
 }
+
+/** The credential that each of the node's own keys belongs to. */
+const credentialsOfKey: Readonly<Record<string, readonly string[]>> = {
+  [seedFile]: [serverTokenFile],
+  [csrKeyFile]: [`${sslFolder}/${certificateName}`],
+};
 
 export class MockPlatform implements Platform {
   readonly #options: MockPlatformOptions;
@@ -87,6 +101,7 @@ export class MockPlatform implements Platform {
 
   async activate(store: NodeStore, provisioningByDefault: boolean): Promise<boolean> {
     const { directory, files } = this.#options;
+    await this.#activateUpdate(store);
     const present = await files.list(directory);
     if (present.length === 0) return true;
     const { configuration } = store.state;
@@ -98,5 +113,17 @@ export class MockPlatform implements Platform {
     const settings = await files.read(join(directory, settingsFile));
     if (settings === undefined) return !hasHelperFiles;
     return enablesProvisioning(parseSettings(settings.toString()), { provisioningByDefault, hasHelperFiles });
+  }
+
+  /** A mock node has no hook that could fail, so an interrupted update is always completed. */
+  async #activateUpdate(store: NodeStore): Promise<void> {
+    const { directory, files, clock } = this.#options;
+    const update = acceptedUpdate(store.state);
+    if (update === undefined) return;
+    const placement = new Placement(directory, files);
+    await store.installPendingKeys((key) => credentialsOfKey[key] ?? []);
+    if (update.kind === 'update') await placement.removeAllBut(update, await files.list(directory));
+    await placement.install(update, update.kind === 'renewal');
+    await store.save((state) => promoteUpdate(state, clock.now()));
   }
 }

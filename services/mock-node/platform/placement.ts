@@ -29,11 +29,14 @@ export class Placement {
   /**
    * Moves a committed configuration's files into place. After a crash, the next start repeats this safely.
    */
-  async install({ staging, files, directories = [] }: CommittedConfiguration): Promise<void> {
+  async install(
+    { staging, files, directories = [] }: CommittedConfiguration,
+    keepsOthers = false,
+  ): Promise<void> {
     // A file that is no longer staged was already moved by an interrupted start.
     const staged = new Set(await this.#files.list(stagingDirectory(this.#directory, staging)));
     // A new file may take the name of an old folder. Clear the old files unless a new one has been moved in.
-    if (staged.has(String(files.findIndex(isHelperFile)))) {
+    if (!keepsOthers && staged.has(String(files.findIndex(isHelperFile)))) {
       await this.#files.remove(join(this.#directory, helperFilesFolder));
     }
     const folders = new Set([this.#directory]);

@@ -39,5 +39,7 @@ export function callerOf({ peerName, peerHost }: Pick<CallContext, 'peerName' | 
 
 /** Returns the caller's name and roles. Without an authenticator, all RPCs are open, so the caller has every role. */
 export function describeCaller(context: CallContext, authenticator: Authenticator | undefined): Caller {
-  return { name: callerOf(context), roles: [...(authenticator?.rolesOf(context.auth) ?? roles)] };
+  // Only the provisioner's calls to itself pass the access check without a certificate.
+  const granted = context.auth.sslPeerCertificate && authenticator?.rolesOf(context.auth);
+  return { name: callerOf(context), roles: [...(authenticator ? (granted ?? []) : roles)] };
 }

@@ -10,7 +10,7 @@ import {
   QueueCause,
   ReleaseCause,
 } from '../../../shared/gen/slipway/provisioner/v1/events.js';
-import { HostState, Outcome, Step } from '../../../shared/gen/slipway/provisioner/v1/host.js';
+import { HostState, Outcome, Step, UpdateState } from '../../../shared/gen/slipway/provisioner/v1/host.js';
 import { toDuration, toTimestamp } from '../../../shared/grpc/time.js';
 import { activationReason } from '../../../shared/model/activation-failure.js';
 import type { EncodeEvent } from '../events/log/event-log.js';
@@ -131,6 +131,22 @@ function detailsOf(event: ProvisioningEvent, at: number): Details {
         value: { change: BindingChange[change], nodeKey, previousNodeKey, token, by },
       };
     }
+    case 'UPDATE_STARTED': {
+      const { renewal, by, force, revision } = event;
+      const deadline = toTimestamp(event.deadline);
+      return { $case: 'updateStarted', value: { renewal, by: truncate(by), force, revision, deadline } };
+    }
+    case 'UPDATE_FINISHED': {
+      const value = { ...event, state: UpdateState[event.state], message: truncate(event.message) };
+      return { $case: 'updateFinished', value };
+    }
+    case 'UPDATE_CONFIRMED': {
+      const { credentialExpiresAt: expiresAt } = event;
+      const credentialExpiresAt = expiresAt === undefined ? undefined : toTimestamp(expiresAt);
+      return { $case: 'updateConfirmed', value: { ...event, credentialExpiresAt } };
+    }
+    case 'UPDATE_FAILED':
+      return { $case: 'updateFailed', value: { ...event, message: truncate(event.message) } };
     case 'ENROLMENT_OPENED':
       return { $case: 'enrolmentOpened', value: { by: event.by } };
     case 'PAUSED':
@@ -177,6 +193,8 @@ function runFinished(event: Extract<ProvisioningEvent, { type: 'RUN_FINISHED' }>
     bootId: event.bootId,
     upgradedFrom: event.upgradedFrom && truncate(event.upgradedFrom),
     incomplete: event.incomplete && IncompleteState[event.incomplete],
+    profile: event.profile,
+    revision: event.revision,
   };
 }
 

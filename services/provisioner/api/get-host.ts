@@ -2,6 +2,7 @@
 
 import { status } from '@grpc/grpc-js';
 import { z } from 'zod';
+import { type Clock, systemClock } from '../../../shared/async/clock.js';
 import type { Binding as WireBinding } from '../../../shared/gen/slipway/provisioner/v1/identity.js';
 import type {
   GetHostRequest,
@@ -12,6 +13,7 @@ import { toTimestamp } from '../../../shared/grpc/time.js';
 import type { Identity } from '../../../shared/model/identity.js';
 import { retiredMessage } from '../model/binding.js';
 import type { HistoryLoader } from '../records/history.js';
+import { problemsOf } from '../status/node-problems.js';
 import type { Overview } from '../status/overview.js';
 import type { ProvisionerStatus } from '../status/status.js';
 import { identityArgument, parseRequest } from './arguments.js';
@@ -26,6 +28,7 @@ export async function getHost(
   loadHistory: HistoryLoader,
   request: GetHostRequest,
   bindingOf?: (identity: Identity) => WireBinding | undefined,
+  clock: Clock = systemClock,
 ): Promise<GetHostResponse> {
   const { identity } = parseRequest(requestSchema, request);
   const account = overview.hosts.of(identity, await loadHistory(identity));
@@ -38,6 +41,7 @@ export async function getHost(
     runs: runs.map(toRun),
     record: record && toWireRecord(record),
     ...(binding && { binding }),
+    problems: record === undefined ? [] : problemsOf(record, Boolean(binding?.nodeKey), clock.now()),
     provisionerStartedAt: toTimestamp(overview.about.startedAt),
   };
 }

@@ -1,7 +1,14 @@
 // Handlers for the operator's commands for one node: provision, reprovision, restart, shutdown and release.
 
 import { z } from 'zod';
-import type { RestartNodeRequest } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
+import type { Clock } from '../../../shared/async/clock.js';
+import type {
+  CancelUpdateRequest,
+  CancelUpdateResponse,
+  RestartNodeRequest,
+  UpdateNodeRequest,
+  UpdateNodeResponse,
+} from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { HostState, Outcome } from '../../../shared/gen/slipway/provisioner/v1/host.js';
 import type {
   ProvisionHostRequest,
@@ -10,16 +17,28 @@ import type {
   ReleaseHostResponse,
 } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import type { CallContext } from '../../../shared/grpc/server/handler.js';
+import { fromDuration } from '../../../shared/grpc/time.js';
 import type { StopAction } from '../model/event.js';
+import { maxDeferralMs } from '../model/outcome.js';
 import type { OperatorControl } from '../operator/operator-control.js';
 import type { StopResult } from '../operator/stop-node.js';
+import type { ProfileSource } from '../profiles/profile-source.js';
+import { defaultUpdateWaitMs, type Updater } from '../updates/updater.js';
 import { identityArgument, parseRequest } from './arguments.js';
 import { callerOf, withRpcErrors } from './control-status.js';
 import { toHost } from './convert-host.js';
 
 const releaseSchema = z.object({ identity: identityArgument });
-const stopSchema = releaseSchema.extend({ address: z.string() });
-const provisionSchema = stopSchema.extend({ force: z.boolean() });
+const addressSchema = releaseSchema.extend({ address: z.string() });
+const stopSchema = addressSchema.extend({ ifBootId: z.string().optional() });
+const provisionSchema = addressSchema.extend({ force: z.boolean() });
+
+const cancelSchema = releaseSchema.extend({ runId: z.string() });
+const updateSchema = releaseSchema.extend({
+  force: z.boolean(),
+  revision: z.string().regex(/^[\w-]{0,64}$/, 'is not a revision of the profiles'),
+  wait: z.number().min(0, 'must not be negative').max(maxDeferralMs, 'must be at most a day'),
+});
 
 const stopMessages: Readonly<Record<StopAction, string>> = {
   REPROVISION: 'node returned to provisioning mode by an operator',
@@ -54,6 +73,36 @@ export async function stopNode(
   const fields = { identity, run_id: result.runId, by, ...(address !== '' && { address }) };
   context.log.info({ event: `${action.toLowerCase()}_requested`, ...fields }, stopMessages[action]);
   return result;
+}
+
+export interface UpdateNodeOptions {
+  readonly updater: Pick<Updater, 'request' | 'cancel'>;
+  readonly profiles: Pick<ProfileSource, 'awaitReload'> | undefined;
+  readonly clock: Clock;
+}
+
+/** @throws RpcError */
+export async function updateNode(
+  { updater, profiles, clock }: UpdateNodeOptions,
+  request: UpdateNodeRequest,
+  context: CallContext,
+): Promise<UpdateNodeResponse> {
+  const waitMs = request.wait === undefined ? defaultUpdateWaitMs : fromDuration(request.wait);
+  const { identity, force, revision, wait } = parseRequest(updateSchema, { ...request, wait: waitMs });
+  // An update often follows an edit within a second, and each member reloads the profiles at its own moment.
+  await profiles?.awaitReload();
+  const update = { by: callerOf(context), force, revision, deadline: Math.round(clock.now() + wait) };
+  return { runId: await withRpcErrors(() => updater.request(identity, update)) };
+}
+
+/** @throws RpcError */
+export async function cancelUpdate(
+  { updater }: UpdateNodeOptions,
+  request: CancelUpdateRequest,
+  context: CallContext,
+): Promise<CancelUpdateResponse> {
+  const { identity, runId } = parseRequest(cancelSchema, request);
+  return { cancelled: await updater.cancel(identity, runId, callerOf(context)) };
 }
 
 /** The release completes even if the caller cancels. @throws RpcError */

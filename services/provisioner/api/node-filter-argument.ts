@@ -46,6 +46,7 @@ export const nodeFilterArgument = z
     match: glob,
     labels,
     identities: choices(identityArgument, maxIdentities),
+    expiresBy: z.date('is not a valid time').optional(),
   })
   .optional()
   .transform(
@@ -58,6 +59,7 @@ export const nodeFilterArgument = z
             match: unlessEmpty(filter.match),
             labels: filter.labels,
             identities: unlessEmpty(filter.identities),
+            expiresBy: filter.expiresBy?.getTime(),
           },
   );
 

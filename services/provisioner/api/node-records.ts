@@ -9,26 +9,31 @@ import {
   type ListNodeRecordsRequest,
   type ListNodeRecordsResponse,
   NodeState,
+  type UpdateStatus,
   NodeRecord as WireRecord,
 } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
-import { Outcome } from '../../../shared/gen/slipway/provisioner/v1/host.js';
+import { Outcome, UpdateState } from '../../../shared/gen/slipway/provisioner/v1/host.js';
 import { RpcError } from '../../../shared/grpc/errors.js';
-import { countFitting, encodePageToken } from '../../../shared/grpc/pages.js';
+import { countFitting } from '../../../shared/grpc/pages.js';
 import { toTimestamp } from '../../../shared/grpc/time.js';
-import { lastFinishedRun, type NodeRecord, nodeStates, type RecordReason } from '../model/node-record.js';
+import {
+  lastFinishedRun,
+  type NodeRecord,
+  nodeStates,
+  type RecordedUpdate,
+  type RecordReason,
+} from '../model/node-record.js';
 import { adviceFor } from '../status/waits/format.js';
 import type { NodeRecordStore } from '../store/node-record-store.js';
-import { identityPageToken, pageSizeArgument, parseRequest } from './arguments.js';
+import { pageSizeArgument, parseRequest } from './arguments.js';
 import { nodeFilterArgument } from './node-filter-argument.js';
+import { isDefaultOrder, pageTokenAfter, parseOrder, parsePageToken } from './node-order-argument.js';
 
-export type RecordReader = Pick<NodeRecordStore, 'list' | 'count'>;
+export type RecordReader = Pick<NodeRecordStore, 'list' | 'listSorted' | 'count'>;
 
 const totalsSchema = z.object({ filter: nodeFilterArgument });
 
-const listSchema = totalsSchema.extend({
-  pageSize: pageSizeArgument,
-  pageToken: identityPageToken('ListNodeRecords'),
-});
+const listSchema = totalsSchema.extend({ pageSize: pageSizeArgument });
 
 const recordAdvice: ReadonlyMap<string, string> = new Map<RecordReason, string>([
   [
@@ -51,15 +56,26 @@ export async function listNodeRecords(
   reader: RecordReader,
   request: ListNodeRecordsRequest,
 ): Promise<ListNodeRecordsResponse> {
-  const { filter, pageSize, pageToken: after } = parseRequest(listSchema, request);
-  const found = await reader.list(filter, after, pageSize + 1).catch(throwUnavailable);
+  const { filter, pageSize } = parseRequest(listSchema, request);
+  const order = parseOrder(request);
+  const after = parsePageToken(request.pageToken, order);
+  const sorted = !isDefaultOrder(order);
+  const listing = sorted
+    ? reader.listSorted(filter, order, after, pageSize + 1)
+    : reader.list(filter, after?.identity ?? '', pageSize + 1);
+  const found = await listing.catch(throwUnavailable);
   const page = found.slice(0, pageSize).map(toWireRecord);
   const records = page.slice(
     0,
     countFitting(page, (record) => WireRecord.encode(record).finish().length),
   );
-  const isLast = records.length === found.length;
-  return { records, nextPageToken: isLast ? '' : encodePageToken(records.at(-1)?.identity ?? '') };
+  const last = records.length < found.length ? found[records.length - 1] : undefined;
+  return {
+    records,
+    nextPageToken: last === undefined ? '' : pageTokenAfter(last, order),
+    ...(filter.expiresBy !== undefined && { expiryFiltered: true }),
+    ...(sorted && { sorted }),
+  };
 }
 
 /** @throws RpcError INVALID_ARGUMENT, UNAVAILABLE */
@@ -67,7 +83,8 @@ export async function getFleetTotals(
   reader: RecordReader,
   request: GetFleetTotalsRequest,
 ): Promise<GetFleetTotalsResponse> {
-  const counts = await reader.count(parseRequest(totalsSchema, request).filter).catch(throwUnavailable);
+  const { filter } = parseRequest(totalsSchema, request);
+  const counts = await reader.count(filter).catch(throwUnavailable);
   const sum = (isIncluded: (entry: (typeof counts)[number]) => boolean) =>
     counts.filter(isIncluded).reduce((total, { count }) => total + count, 0);
   const reasons = [...new Set(counts.map(({ reason }) => reason))]
@@ -85,6 +102,7 @@ export async function getFleetTotals(
       count: sum((entry) => entry.state === state),
     })),
     reasons: reasons.sort((a, b) => b.count - a.count),
+    ...(filter.expiresBy !== undefined && { expiryFiltered: true }),
   };
 }
 
@@ -122,7 +140,18 @@ export function toWireRecord(record: NodeRecord): WireRecord {
     labels,
     credentialExpiresAt: timeOf(record.credentialExpiresAt),
     unexpectedReturnAt: timeOf(record.unexpectedReturnAt),
+    profile: record.profile,
+    revision: record.revision,
+    lastSeenAt: timeOf(record.checkIn?.at),
+    trustedCas: [...(record.checkIn?.trustedCas ?? [])],
+    caStatement: record.checkIn?.caStatement,
+    update: record.update && toWireUpdate(record.update),
+    renewal: record.renewal && toWireUpdate(record.renewal),
   };
+}
+
+function toWireUpdate({ runId, state, since, reason, message, by }: RecordedUpdate): UpdateStatus {
+  return { runId, state: UpdateState[state], since: toTimestamp(since), reason, message, by };
 }
 
 function timeOf(ms: number | undefined): Date | undefined {

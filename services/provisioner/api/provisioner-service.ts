@@ -61,7 +61,6 @@ export interface ProvisionerServiceOptions {
   readonly refusals?: RefusalReader;
   readonly nodeKeys?: Pick<NodeKeys, 'bindings' | 'status'>;
   readonly log: Logger;
-  /** Used to time-slice ListHosts calls. */
   readonly clock?: Clock;
 }
 
@@ -93,7 +92,7 @@ export function provisionerService(options: ProvisionerServiceOptions): ServedSe
     ),
     getHost: unary(log, (request: GetHostRequest) =>
       hostWithRefusals(options.refusals, request.identity, () =>
-        getHost(overview, loadHistory, request, bindingOf),
+        getHost(overview, loadHistory, request, bindingOf, clock),
       ),
     ),
     pause: pauseHandler((by, message) => pause.pause(by, message)),

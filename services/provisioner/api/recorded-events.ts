@@ -9,7 +9,7 @@ import {
   QueueCause,
   ReleaseCause,
 } from '../../../shared/gen/slipway/provisioner/v1/events.js';
-import { HostState, Outcome, Step } from '../../../shared/gen/slipway/provisioner/v1/host.js';
+import { HostState, Outcome, Step, UpdateState } from '../../../shared/gen/slipway/provisioner/v1/host.js';
 import { fromDuration } from '../../../shared/grpc/time.js';
 import type { BootId, Identity, RunId } from '../../../shared/model/identity.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
@@ -151,6 +151,8 @@ function toDomainEvent(wire: Event, at: number, configurationDigest: string): Pr
         bootId: value.bootId as BootId | undefined,
         upgradedFrom: value.upgradedFrom,
         incomplete: nameOf(IncompleteState, value.incomplete),
+        profile: value.profile,
+        revision: value.revision,
       };
     }
     case 'nodeConfirmed': {
@@ -176,6 +178,24 @@ function toDomainEvent(wire: Event, at: number, configurationDigest: string): Pr
       const change = nameOf(BindingChange, value.change);
       return change && { type: 'BINDING_CHANGED', ...host, ...value, change, enrolmentToken };
     }
+    case 'updateStarted':
+      return {
+        type: 'UPDATE_STARTED',
+        ...run,
+        ...details.value,
+        deadline: details.value.deadline?.getTime() ?? 0,
+      };
+    case 'updateFinished': {
+      const state = nameOf(UpdateState, details.value.state);
+      if (state === undefined || state === 'PENDING' || state === 'CONFIRMED') return undefined;
+      return { type: 'UPDATE_FINISHED', ...run, ...details.value, state };
+    }
+    case 'updateConfirmed': {
+      const credentialExpiresAt = details.value.credentialExpiresAt?.getTime();
+      return { type: 'UPDATE_CONFIRMED', ...run, ...details.value, credentialExpiresAt };
+    }
+    case 'updateFailed':
+      return { type: 'UPDATE_FAILED', ...run, ...details.value };
     case 'confirmationMissed':
       return { type: 'CONFIRMATION_MISSED', ...run, timeoutMs: msOf(details.value.timeout) };
     case 'activationFailed': {

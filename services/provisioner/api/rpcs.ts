@@ -6,7 +6,10 @@ import { PeerServiceService } from '../../../shared/gen/slipway/provisioner/v1/c
 import { ProvisioningEventServiceService } from '../../../shared/gen/slipway/provisioner/v1/events.js';
 import { FleetServiceService } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { IdentityServiceService } from '../../../shared/gen/slipway/provisioner/v1/identity.js';
+import { InspectionServiceService } from '../../../shared/gen/slipway/provisioner/v1/inspection.js';
+import { PlanServiceService } from '../../../shared/gen/slipway/provisioner/v1/plan.js';
 import { ProvisionerServiceService } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
+import { RolloutServiceService } from '../../../shared/gen/slipway/provisioner/v1/rollouts.js';
 import { WebhookServiceService } from '../../../shared/gen/slipway/provisioner/v1/webhooks.js';
 import type { Access } from '../../../shared/grpc/server/access.js';
 import type { MethodLimits } from '../../../shared/grpc/server/call-limits.js';
@@ -17,7 +20,7 @@ export type Route<Request, Response = unknown> =
   /** The member that received the call answers it, from the shared stores. */
   | { readonly to: 'ANY' }
   /** Every member takes part, and `merge` names the function that coordinates them. */
-  | { readonly to: 'ALL'; readonly merge: 'STATUS' | 'HOSTS' | 'PAUSE' | 'WEBHOOKS' | 'PENDING' }
+  | { readonly to: 'ALL'; readonly merge: 'STATUS' | 'HOSTS' | 'PAUSE' | 'WEBHOOKS' | 'PENDING' | 'PROBLEMS' }
   /**
    * The host's owner executes the call. A call that `changes` something needs the owner's lease, and is not repeated
    * if it may have been executed. If `identity` returns undefined, any member answers.
@@ -94,6 +97,21 @@ export const rpcs: ReadonlyMap<string, Rpc> = new Map([
     getFleetTotals: { access: readers, limits: paged, route: any },
     restartNode: { access: operators, limits: dialling, route: change },
     shutdownNode: { access: operators, limits: dialling, route: change },
+    updateNode: { access: operators, limits: dialling, route: change },
+    cancelUpdate: { access: operators, limits: dialling, route: change },
+  }),
+  ...declare(InspectionServiceService, {
+    listNodeProblems: { access: readers, limits: paged, route: { to: 'ALL', merge: 'PROBLEMS' } },
+    getDelivery: { access: readers, limits: paged, route: any },
+  }),
+  ...declare(PlanServiceService, { planNodes: { access: operators, limits: { maxCalls: 16 }, route: any } }),
+  ...declare(RolloutServiceService, {
+    startRollout: { access: operators, limits: { maxCalls: 64, maxRequestBytes: 16 << 20 }, route: any },
+    getRollout: { access: readers, limits: paged, route: any },
+    listRollouts: { access: readers, limits: paged, route: any },
+    listUntouchedNodes: { access: readers, limits: paged, route: any },
+    stopRollout: { access: operators, limits: dialling, route: any },
+    resumeRollout: { access: operators, limits: dialling, route: any },
   }),
   ...declare(IdentityServiceService, {
     listIdentities: { access: readers, limits: paged, route: any },

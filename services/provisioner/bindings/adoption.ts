@@ -8,9 +8,11 @@ import { messageOf } from '../../../shared/errors.js';
 import { type Identity, newRunId } from '../../../shared/model/identity.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
 import type { Secret } from '../../../shared/trust/secret.js';
+import { needsTpm, tpmListChanged } from '../model/binding.js';
 import { type Dial, type NodeAgent, NodeCallError } from '../model/node-agent.js';
 import type { NodeEvent, SightedNode } from '../model/node-event.js';
 import type { RecordOf } from '../model/node-record.js';
+import { attestationTimeoutMs } from '../model/tpm.js';
 import type { Fences } from '../run/fences.js';
 import { isTransient, showsAnotherCertificate } from '../run/retry/retry-policy.js';
 import { Session } from '../run/session.js';
@@ -59,12 +61,15 @@ export class Adoption {
     const { bindings, enroller, recordOf } = this.#options;
     const { identity, enrolled } = event.node;
     // An approved node has a binding already, but does not know it.
+    const binding = bindings.get(identity);
     const isDue =
-      bindings.get(identity) === undefined
+      binding === undefined
         ? enroller.mode !== 'off' &&
           event.runId !== undefined &&
           recordOf(identity)?.confirmed?.runId === event.runId
-        : enrolled !== true;
+        : enrolled !== true || needsTpm(binding, identity, enroller);
+    // A running node has now used its approval, so it needs no TPM if its name is listed later.
+    if (!isDue && binding?.unusedApproval) void enroller.settle(event.node);
     if (!isDue) return;
     this.#inProgress.get(identity)?.abort();
     const attempts = new AbortController();
@@ -138,7 +143,14 @@ export class Adoption {
     const limits = { timeoutMs: rpcTimeoutMs, signal };
     const { jwt } = await session.withEachSecret(() => agent.getJwt(session.caller(found), limits));
     signal.throwIfAborted();
-    const result = await enroller.enrol({ identity, nodeKey, address }, jwt, true);
+    let result = await enroller.enrol({ identity, nodeKey, address }, jwt, true);
+    if (result.kind === 'ATTESTATION_DUE') {
+      const subject = { identity, nodeKey, runId: session.runId };
+      const attestation = await enroller.attest(agent, subject, { timeoutMs: attestationTimeoutMs, signal });
+      signal.throwIfAborted();
+      result = await enroller.enrol({ identity, nodeKey, address, attestation }, jwt, true);
+    }
+    if (result.kind === 'ATTESTATION_DUE') result = tpmListChanged;
     if (result.kind !== 'BOUND')
       return {
         why: result.message,

@@ -210,6 +210,12 @@ export async function listBindings(
   return (await store.list(space, after, limit)).map((entry) => [entry.key as Identity, toBinding(entry)]);
 }
 
+/** Returns a name's stored binding, also if another member owns it. @throws the store's error */
+export async function readBinding(store: KeyedStore, identity: Identity): Promise<Binding | undefined> {
+  const entry = await store.get(space, identity);
+  return entry && toBinding(entry);
+}
+
 /** Returns a name that is bound and not retired, if the store has one. @throws the store's error */
 export async function findBoundName(store: KeyedStore): Promise<Identity | undefined> {
   for (let after: string | undefined = ''; after !== undefined; ) {

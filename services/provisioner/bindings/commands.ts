@@ -29,6 +29,7 @@ export interface BindingCommandsOptions {
   readonly fleet: Pick<Fleet, 'hostReader' | 'requests'>;
   readonly confirmations: Pick<Confirmations, 'forget'>;
   readonly records: Pick<NodeRecords, 'get' | 'flushBriefly'>;
+  readonly deliveries: { forget(identity: Identity): Promise<void> };
   readonly events: EventSink;
   readonly clock: Clock;
 }
@@ -61,10 +62,18 @@ export class BindingCommands {
       if (current === undefined && bindings.isFull)
         throw new ControlError('NOT_NOW', 'BINDINGS_LIMIT', bindingsLimitMessage);
       if (current?.nodeKey === nodeKey && !current.provisional) return current;
+      const replaced = current?.provisional
+        ? undefined
+        : current?.unusedApproval
+          ? current.unusedApproval.replaced
+          : current;
+      const approved = { nodeKey, boundAt: clock.now(), approvedBy: by, provisional: undefined };
+      // This undoes an approval that was never used, so the node needs no TPM.
+      if (replaced?.nodeKey === nodeKey) return { ...replaced, ...approved };
       // A replacement inherits the node's claims, but not those of a machine that was never configured.
       const claims = current?.provisional ? undefined : current?.claims;
       const kept = current?.nodeKey === nodeKey ? current : { claims };
-      return { ...kept, nodeKey, boundAt: clock.now(), approvedBy: by, provisional: undefined };
+      return { ...kept, ...approved, unusedApproval: { replaced } };
     });
     const { before, after } = updated;
     const host = fleet.hostReader.get(identity);
@@ -103,6 +112,7 @@ export class BindingCommands {
     await this.#evict(identity, by);
     events.publish(bindingChanged(identity, 'FORGOTTEN', updated, by));
     await records.flushBriefly();
+    await this.#options.deliveries.forget(identity);
   }
 
   /** @param ms 0 closes an open window */

@@ -1,18 +1,20 @@
 // Drops the discovery events of machines that may not use their name, before anything else sees them.
 
 import type { Clock } from '../../../shared/async/clock.js';
+import type { Identity } from '../../../shared/model/identity.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
 import type { Metrics } from '../../../shared/telemetry/metrics.js';
 import { ThrottledWarning } from '../../../shared/telemetry/throttled-warning.js';
-import { accessOf, keyMismatch, type NodeKeysMode } from '../model/binding.js';
+import { accessOf, keyMismatch, type NamePolicy } from '../model/binding.js';
 import type { Conflict, HostEvent, NodeEvent, SightedNode } from '../model/node-event.js';
 import { returnRequester } from '../model/node-past.js';
 import { findRun, type RecordOf } from '../model/node-record.js';
 import type { Bindings } from './bindings.js';
 import type { KeyRefusals } from './key-refusals.js';
+import type { Reservations } from './reservations.js';
 
-export interface GateOptions {
-  readonly mode: NodeKeysMode;
+export interface GateOptions extends NamePolicy {
+  readonly reservations: Pick<Reservations, 'reserve'>;
   readonly bindings: Pick<Bindings, 'get'>;
   readonly recordOf: RecordOf;
   readonly refusals: Pick<KeyRefusals, 'record'>;
@@ -40,6 +42,7 @@ export class Gate {
   /** Returns false if the event must be dropped, and lists its machine as refused. */
   admits(event: NodeEvent): boolean {
     const access = this.#accessOf(event.node);
+    if (event.type === 'CONFLICT' && access !== 'BOUND') this.#reserveForNewcomer(event);
     if (event.type === 'CONFLICT') return typeof access === 'string' && this.#admitsNewcomer(event);
     if (access === 'BOUND') return true;
     const { node } = event;
@@ -60,8 +63,8 @@ export class Gate {
   }
 
   #accessOf(node: Pick<SightedNode, 'identity' | 'nodeKey'>) {
-    const { bindings, mode, clock } = this.#options;
-    return accessOf(bindings.get(node.identity), node, mode, clock.now());
+    const { bindings, clock } = this.#options;
+    return accessOf(bindings.get(node.identity), node, this.#options, clock.now());
   }
 
   /** A key for an unbound name must not displace a confirmed node, or be confirmed without having enrolled. */
@@ -79,11 +82,23 @@ export class Gate {
         ? undefined
         : 'the name is not bound, and the node runs a configuration that is not on record';
     }
-    const isExpected =
-      !record?.expectConfigured || record.returnRequested || returnRequester(record) !== undefined;
-    return isExpected
+    return this.#isExpected(event.node.identity)
       ? undefined
       : 'the name belongs to a confirmed node that has no binding, and this may be another machine';
+  }
+
+  /** Reserves a listed name so that the newcomer's TPM can be checked, unless an unbound, confirmed node has it. */
+  #reserveForNewcomer({ node: { identity }, newcomerKey: nodeKey }: Conflict): void {
+    const { tpms, reservations } = this.#options;
+    if (nodeKey === undefined || tpms?.hashOf(identity) === undefined) return;
+    const access = this.#accessOf({ identity, nodeKey });
+    if (access === 'UNBOUND' ? this.#isExpected(identity) : typeof access === 'string')
+      reservations.reserve(identity, nodeKey);
+  }
+
+  #isExpected(identity: Identity): boolean {
+    const record = this.#options.recordOf(identity);
+    return !record?.expectConfigured || record.returnRequested || returnRequester(record) !== undefined;
   }
 
   #admitsNewcomer({ node: { identity }, newcomerAddress: address, newcomerKey: nodeKey }: Conflict): boolean {

@@ -6,6 +6,7 @@ import { parseHostPort } from '../../../shared/net/addresses.js';
 import type { Refusal } from '../../../shared/refusals/recent-refusals.js';
 import type { Metrics } from '../../../shared/telemetry/metrics.js';
 import type { Machine } from '../model/binding.js';
+import { tpmReasons } from '../model/tpm.js';
 import type { SiteRefusals } from '../sightings/site-refusals.js';
 import type { Bindings } from './bindings.js';
 
@@ -40,6 +41,7 @@ const reasons = [
   'NAME_CONTESTED',
   'NODE_RETIRED',
   'TOKEN_EXHAUSTED',
+  ...tpmReasons,
 ] as const;
 
 export const maxPendingMachines = 1_000;

@@ -12,14 +12,16 @@ import type { TokenTrust } from '../run/token-check.js';
 import type { SiteRefusals } from '../sightings/site-refusals.js';
 import type { KeyedStore } from '../store/keyed-store.js';
 import { Bindings, findBoundName } from './bindings.js';
-import { Enroller } from './enroller.js';
+import { Enroller, type EnrollerOptions } from './enroller.js';
 import { EnrolmentSwitch } from './enrolment-switch.js';
 import { Gate } from './gate.js';
 import { KeyRefusals } from './key-refusals.js';
 import { BindingPublisher } from './publisher.js';
+import { Reservations } from './reservations.js';
 
 export interface NodeKeysOptions {
   readonly mode: NodeKeysMode;
+  readonly tpms?: EnrollerOptions['tpms'];
   readonly store: KeyedStore;
   readonly maxCount: number;
   /** Set in a cluster. */
@@ -36,7 +38,9 @@ export interface NodeKeysOptions {
 
 export class NodeKeys {
   readonly mode: NodeKeysMode;
+  readonly tpms: EnrollerOptions['tpms'];
   readonly bindings: Bindings;
+  readonly reservations: Reservations;
   readonly publisher: BindingPublisher;
   readonly enrolmentSwitch: EnrolmentSwitch;
   readonly keyRefusals: KeyRefusals;
@@ -45,12 +49,14 @@ export class NodeKeys {
 
   constructor(options: NodeKeysOptions) {
     const { mode, membership, eventLog, refusals, metrics } = options;
+    const reservations = new Reservations(options.clock, (identity) => this.publisher.changed(identity));
     const bindings: Bindings = new Bindings({
       ...options,
       hasLease: () => membership?.hasLease ?? true,
       onChange: (identity) => {
         const { nodeKey, retired } = bindings.get(identity) ?? {};
         if (nodeKey !== undefined && retired === undefined) refusals.own.remove(identity, nodeKey);
+        reservations.release(identity);
         this.publisher.changed(identity);
       },
     });
@@ -59,18 +65,21 @@ export class NodeKeys {
     // A commit checks the log's head. A single provisioner's log changes its ID only at start.
     const verifyStore = async () => membership && (await eventLog.committed());
     this.mode = mode;
+    this.tpms = options.tpms;
     this.bindings = bindings;
+    this.reservations = reservations;
     this.enrolmentSwitch = enrolmentSwitch;
     this.keyRefusals = keyRefusals;
-    this.publisher = new BindingPublisher({ ...options, bindings, isRequired: mode !== 'off' });
+    this.publisher = new BindingPublisher({ ...options, bindings, reservations, isRequired: mode !== 'off' });
     this.enroller = new Enroller({
       ...options,
       bindings,
+      reservations,
       enrolmentSwitch,
       verifyStore,
       refusals: keyRefusals,
     });
-    this.gate = new Gate({ ...options, bindings, refusals: keyRefusals });
+    this.gate = new Gate({ ...options, bindings, reservations, refusals: keyRefusals });
     let { logId } = eventLog.position();
     eventLog.onCommitted(() => {
       if (logId === eventLog.position().logId) return;
@@ -102,6 +111,7 @@ export class NodeKeys {
 
   close(): void {
     this.enrolmentSwitch.stop();
+    this.reservations.close();
     this.bindings.close();
   }
 }

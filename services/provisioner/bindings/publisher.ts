@@ -8,14 +8,17 @@ import { RpcError } from '../../../shared/grpc/errors.js';
 import type { Identity } from '../../../shared/model/identity.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
 import { rebindableForMs } from '../model/binding.js';
+import { attestationTimeoutMs } from '../model/tpm.js';
 import type { PublishedBinding } from '../sightings/discovery-client.js';
 import type { BindingFeed } from '../sightings/watch.js';
 import type { Bindings } from './bindings.js';
+import type { Reservations } from './reservations.js';
 
 export interface PublisherOptions {
   /** If true, a discovery service that cannot take bindings is not watched. */
   readonly isRequired: boolean;
   readonly bindings: Pick<Bindings, 'get' | 'holds' | 'all'>;
+  readonly reservations: Pick<Reservations, 'get'>;
   readonly clock: Clock;
   readonly log: Pick<Logger, 'warn'>;
 }
@@ -105,8 +108,21 @@ export class BindingPublisher implements BindingFeed {
   }
 
   #entryOf(identity: Identity, announce: boolean): PublishedBinding[] {
-    const { bindings, clock } = this.#options;
+    const { bindings, reservations, clock } = this.#options;
     if (!bindings.holds(identity)) return [];
+    const nodeKey = reservations.get(identity);
+    // A reservation is not stored, so nothing else would end it after a restart or a takeover.
+    if (nodeKey !== undefined)
+      return [
+        {
+          identity,
+          nodeKey,
+          retired: false,
+          rebindableForMs: 0,
+          expiresInMs: attestationTimeoutMs,
+          announce,
+        },
+      ];
     const binding = bindings.get(identity);
     const windowMs = Math.min(binding ? rebindableForMs(binding, clock.now()) : 0, maxWindowMs);
     return [

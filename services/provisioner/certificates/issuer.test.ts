@@ -8,6 +8,7 @@ import {
 import { expect, test } from 'vitest';
 import { newCsr } from '../../../shared/agent/core/own-keys.js';
 import type { Identity } from '../../../shared/model/identity.js';
+import { parseCertificates } from '../../../shared/tls/certificate-chain.js';
 import { issueCertificate, type NewCertificate } from '../../../shared/trust/issue-certificate.js';
 import { formatSshKey, parseSshKey } from '../../../shared/trust/ssh.js';
 import { BasicConstraintsExtension, X509CertificateGenerator } from '../../../shared/trust/x509.js';
@@ -15,7 +16,7 @@ import { defaultDenyPatterns, parseDenyList } from '../enrolment/deny-list.js';
 import { CertificateIssuer, type IssuerOptions } from './issuer.js';
 import { LocalSigner, parseAuthority } from './local-signer.js';
 import type { Signer, SigningRequest } from './signer.js';
-import { parseCertificates, verifyIssued } from './verify.js';
+import { verifyIssued } from './verify.js';
 
 const [now, dayMs] = [Math.floor(Date.now() / 1000) * 1000, 86_400_000];
 const clock = { now: () => now };
@@ -82,6 +83,18 @@ test.each([
   expect(certificates?.map((each) => each.subject)).toEqual(['CN=*.example.net', 'CN=intermediate']);
   expect(certificates?.[0]?.checkIP('2001:db8::1')).toBeDefined();
   expect(roots?.map((each) => each.subject)).toEqual(['CN=root']);
+});
+
+test("delivers the file's other roots after the issuing one, except those of tls.ca", async () => {
+  const site = await issueCertificate({ commonName: 'site', ca: true, ...days(100) });
+  const pem = [other, site, root].map(({ certificatePem }) => certificatePem).join('');
+  const current = await parseAuthority([pem, root.keyPem], parseCertificates(site.certificatePem), now);
+  const result = await issuerWith({ signer: new LocalSigner({ current }, clock) }).issue();
+  const [, bundle] = 'files' in result ? result.files : [];
+  expect(parseCertificates(`${bundle?.content}`).map((each) => each.subject)).toEqual([
+    'CN=root',
+    'CN=other',
+  ]);
 });
 
 test('signs names that cannot be a common name', async () => {
@@ -194,4 +207,18 @@ test.each([
   expect(() =>
     verifyIssued(parseCertificates(leaf.certificatePem + root.certificatePem), request, [], now),
   ).toThrow(message);
+});
+
+test("rejects a CA's certificate that also contains the bytes of an ordinary one's constraints", async () => {
+  const algorithm = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };
+  const { rawData } = new BasicConstraintsExtension(false, undefined, true);
+  const leaf = await X509CertificateGenerator.createSelfSigned({
+    serialNumber: Buffer.from(rawData).toString('hex'),
+    keys: await webcrypto.subtle.generateKey(algorithm, true, ['sign', 'verify']),
+    signingAlgorithm: algorithm,
+    extensions: [new BasicConstraintsExtension(true, undefined, true)],
+  });
+  const publicKeyPem = leaf.toString('pem');
+  const request = { csrPem: '', publicKeyPem, names: [], lifetimeMs: dayMs };
+  expect(() => verifyIssued(parseCertificates(publicKeyPem), request, [], now)).toThrow('is that of a CA');
 });

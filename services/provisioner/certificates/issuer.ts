@@ -147,7 +147,8 @@ export class CertificateIssuer {
     const chain = verifyIssued(await signer.sign(request), request, trusted(), clock.now());
     this.outage = undefined;
     this.authorityExpiresAt = expiryOf(chain.slice(1));
-    const [certificate, ca] = [chain.slice(0, -1).join(''), chain.slice(-1).join('')];
+    const certificate = chain.slice(0, -1).join('');
+    const ca = [...chain.slice(-1), ...(signer.otherRoots ?? [])].join('');
     const violation = guard?.({ certificate, ca });
     if (violation !== undefined) return failed('CERTIFICATE_DENIED', violation);
     const files = tlsFiles(tls, certificate, ca);

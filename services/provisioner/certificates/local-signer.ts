@@ -1,17 +1,22 @@
 // The built-in signer: a root or an intermediate CA whose certificate and key are files.
 
-import { createPrivateKey, createPublicKey, type KeyObject, webcrypto, X509Certificate } from 'node:crypto';
+import { createPrivateKey, type KeyObject, webcrypto, X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
 import type { Clock } from '../../../shared/async/clock.js';
+import { isSelfSigned, parseCertificates } from '../../../shared/tls/certificate-chain.js';
 import { authorityKeyIdOf, newSerial } from '../../../shared/trust/issue-certificate.js';
 import * as x509 from '../../../shared/trust/x509.js';
 import { clockSkewMs, type Signer, type SigningRequest } from './signer.js';
-import { expiryOf, parseCertificates, verifyAuthority } from './verify.js';
+import { expiryOf, verifyAuthority } from './verify.js';
 
 export interface LocalAuthority {
   /** The CA's certificate, then its issuers. */
   readonly chain: readonly X509Certificate[];
-  readonly certificate: x509.X509Certificate;
+  /** The file's other roots, which nodes must trust while the CA is being replaced. */
+  readonly otherRoots: readonly X509Certificate[];
+  readonly name: x509.Name;
+  /** The authority key identifier of the certificates that it signs. */
+  readonly keyId: x509.Extension;
   readonly key: webcrypto.CryptoKey;
   readonly algorithm: Algorithm;
 }
@@ -33,6 +38,16 @@ const algorithms: Readonly<Record<string, Algorithm>> = {
 /** The limit of X.520. A longer name appears only as an alternative name. */
 const maxCommonNameLength = 64;
 
+// These extensions are shared, because encoding one takes longer than signing the certificate.
+const { digitalSignature, keyEncipherment } = x509.KeyUsageFlags;
+const noAuthority = new x509.BasicConstraintsExtension(false, undefined, true);
+const signingUsage = new x509.KeyUsagesExtension(digitalSignature, true);
+const rsaUsage = new x509.KeyUsagesExtension(digitalSignature | keyEncipherment, true);
+const serverAndClient = new x509.ExtendedKeyUsageExtension([
+  x509.ExtendedKeyUsage.serverAuth,
+  x509.ExtendedKeyUsage.clientAuth,
+]);
+
 /**
  * @param certificatesPem the CA's certificate and its issuers, in any order
  * @param trusted the certificates of tls.ca
@@ -53,9 +68,15 @@ export async function parseAuthority(
   if (algorithm === undefined || modulusLength < 2048)
     throw new Error('the key must be RSA with 2048 bits or more, ECDSA P-256, P-384 or P-521, or Ed25519');
   const pkcs8 = key.export({ format: 'der', type: 'pkcs8' });
+  const chain = verifyAuthority([own, ...certificates], trusted, now);
+  const isOther = (root: X509Certificate) =>
+    ![...chain, ...trusted].some(({ publicKey }) => publicKey.equals(root.publicKey));
+  const parsed = new x509.X509Certificate(own.raw);
   return {
-    chain: verifyAuthority([own, ...certificates], trusted, now),
-    certificate: new x509.X509Certificate(own.raw),
+    chain,
+    otherRoots: certificates.filter((each) => each.ca && isSelfSigned(each) && isOther(each)),
+    name: parsed.subjectName,
+    keyId: await authorityKeyIdOf(parsed),
     key: await webcrypto.subtle.importKey('pkcs8', pkcs8, algorithm, false, ['sign']),
     algorithm,
   };
@@ -82,43 +103,39 @@ export class LocalSigner implements Signer {
     this.#clock = clock;
   }
 
+  get otherRoots(): readonly X509Certificate[] {
+    return this.#authority.current.otherRoots;
+  }
+
   async authorities(): Promise<readonly X509Certificate[]> {
     return this.#authority.current.chain;
   }
 
   async sign({ publicKeyPem, names, lifetimeMs }: SigningRequest): Promise<readonly X509Certificate[]> {
-    const { chain, certificate: issuer, key, algorithm } = this.#authority.current;
+    const { chain, name: issuer, keyId, key, algorithm } = this.#authority.current;
     const now = this.#clock.now();
-    const nodeKey = createPublicKey(publicKeyPem);
-    const publicKey = nodeKey.export({ format: 'der', type: 'spki' });
+    const publicKey = new x509.PublicKey(publicKeyPem);
     const commonName = names.find((name) => isIP(name) === 0 && name.length <= maxCommonNameLength);
-    const { digitalSignature, keyEncipherment } = x509.KeyUsageFlags;
     const issued = await x509.X509CertificateGenerator.create({
       serialNumber: newSerial(),
       subject: commonName === undefined ? [] : [{ CN: [commonName] }],
-      issuer: issuer.subjectName,
+      issuer,
       notBefore: new Date(now - clockSkewMs),
       notAfter: new Date(Math.min(now + lifetimeMs, expiryOf(chain))),
       publicKey,
       signingKey: key,
       signingAlgorithm: algorithm,
       extensions: [
-        new x509.BasicConstraintsExtension(false, undefined, true),
-        new x509.KeyUsagesExtension(
-          digitalSignature | (nodeKey.asymmetricKeyType === 'rsa' ? keyEncipherment : 0),
-          true,
-        ),
-        new x509.ExtendedKeyUsageExtension([
-          x509.ExtendedKeyUsage.serverAuth,
-          x509.ExtendedKeyUsage.clientAuth,
-        ]),
+        noAuthority,
+        publicKey.algorithm.name.startsWith('RSA') ? rsaUsage : signingUsage,
+        serverAndClient,
         // RFC 5280 requires the extension to be critical if the subject is empty.
         new x509.SubjectAlternativeNameExtension(
           names.map((value): x509.JsonGeneralName => ({ type: isIP(value) === 0 ? 'dns' : 'ip', value })),
           commonName === undefined,
         ),
         await x509.SubjectKeyIdentifierExtension.create(publicKey),
-        await authorityKeyIdOf(issuer),
+        keyId,
       ],
     });
     return [new X509Certificate(Buffer.from(issued.rawData)), ...chain];

@@ -15,6 +15,8 @@ export interface SigningRequest {
 export interface Signer {
   /** The setting that selects this signer, for messages. */
   readonly setting: string;
+  /** The roots that nodes receive in ca.pem after that of their own certificate. */
+  readonly otherRoots?: readonly X509Certificate[];
   /** Returns the CA's certificate, then its issuers. @throws SignerError */
   authorities(): Promise<readonly X509Certificate[]>;
   /** Returns the new certificate, then its issuers in any order. The caller verifies them. @throws SignerError */

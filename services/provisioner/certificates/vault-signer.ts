@@ -9,9 +9,9 @@ import { formatDuration } from '../../../shared/config/durations.js';
 import { errorCode, messageOf } from '../../../shared/errors.js';
 import { maxFileBytes, readTextFileAsync, readTextStream } from '../../../shared/files/text-file.js';
 import { clip } from '../../../shared/text.js';
+import { parseCertificates } from '../../../shared/tls/certificate-chain.js';
 import type { VaultSettings } from '../model/certificate-settings.js';
 import { type Signer, SignerError, type SigningRequest } from './signer.js';
-import { parseCertificates } from './verify.js';
 
 const maxReplyBytes = 256 * 1024;
 const maxErrorBytes = 300;

@@ -1,22 +1,13 @@
 // Verifies a node CA's chain, and the certificates that a signer returns.
 
-import { createPublicKey, X509Certificate } from 'node:crypto';
-import {
-  buildCertificatePath,
-  isSelfSigned,
-  pemCertificates,
-} from '../../../shared/tls/certificate-chain.js';
+import { createPublicKey, type X509Certificate } from 'node:crypto';
+import { buildCertificatePath, isSelfSigned } from '../../../shared/tls/certificate-chain.js';
 import {
   BasicConstraintsExtension,
   X509Certificate as ParsedCertificate,
 } from '../../../shared/trust/x509.js';
 import { canonicalName } from '../model/certificate-name.js';
 import { clockSkewMs, minRemainingMs, SignerError, type SigningRequest } from './signer.js';
-
-/** Returns every certificate in a PEM text. @throws Error if one is malformed */
-export function parseCertificates(text: string): X509Certificate[] {
-  return pemCertificates(text).map((pem) => new X509Certificate(pem));
-}
 
 /** Returns when the first of the certificates expires, in Unix milliseconds. */
 export function expiryOf(certificates: readonly X509Certificate[]): number {
@@ -88,8 +79,15 @@ export function verifyIssued(
   return [leaf, ...issuers];
 }
 
+/** The object identifier of basicConstraints, and the whole extension as CAs encode it for other certificates. */
+const constraintsId = Buffer.from('551d13', 'hex');
+const noAuthority = Buffer.from('0603551d130101ff04023000', 'hex');
+
 /** `ca` of node:crypto is false if the key usage forbids signing, but not every client checks the key usage. */
 function isAuthority({ raw }: X509Certificate): boolean {
+  // Parsing takes a millisecond, and is needless if no other bytes can be the extension.
+  if (raw.includes(noAuthority) && raw.indexOf(constraintsId) === raw.lastIndexOf(constraintsId))
+    return false;
   return new ParsedCertificate(raw).getExtension(BasicConstraintsExtension)?.ca === true;
 }
 

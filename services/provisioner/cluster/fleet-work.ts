@@ -17,6 +17,10 @@ export interface FleetWorkOptions {
   readonly membership: Pick<Membership, 'hasLease' | 'isAssigned' | 'partitions'>;
   readonly fleet: Pick<Fleet, 'dropUnassigned' | 'leaving' | 'leaseChanged'>;
   readonly confirmations: Pick<Confirmations, 'forget'>;
+  readonly updater?: {
+    forget(matches: (identity: Identity) => boolean): void;
+    readonly leaving: Iterable<Identity>;
+  };
   readonly staleness: Pick<StalenessPolicy, 'isStale'>;
   /** The state that one owner stores for the next. */
   readonly state: Pick<PartitionHandler, 'restore' | 'flush' | 'forget'>;
@@ -101,10 +105,12 @@ export class FleetWork implements MemberWork {
     const isStopped = (identity: Identity) => stopped.has(partitionOf(identity));
     this.#options.fleet.dropUnassigned(isStopped);
     this.#options.confirmations.forget(isStopped);
+    this.#options.updater?.forget(isStopped);
   }
 
   busy(): ReadonlySet<number> {
-    return new Set([...this.#options.fleet.leaving].map(partitionOf));
+    const { fleet, updater } = this.#options;
+    return new Set([...fleet.leaving, ...(updater?.leaving ?? [])].map(partitionOf));
   }
 
   flush(): Promise<void> {

@@ -3,6 +3,7 @@
 
 import { X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
+import { memoizeLast } from '../../../shared/memoize-last.js';
 import { parseIp } from '../../../shared/net/addresses.js';
 import {
   buildCertificatePath,
@@ -10,7 +11,7 @@ import {
   isSelfSigned,
   pemCertificates,
 } from '../../../shared/tls/certificate-chain.js';
-import { readCertificate } from '../../../shared/tls/certificate-facts.js';
+import { type CertificateFacts, readAccessFacts } from '../../../shared/tls/certificate-facts.js';
 import { compileRoles, type RolePatterns, type RolesOf } from '../../../shared/tls/roles.js';
 import type { TlsMaterial } from '../../../shared/tls/tls-material.js';
 import type { HelperReply } from '../model/helper.js';
@@ -52,13 +53,10 @@ export function createCertificateGuard({
   discoveryHosts,
 }: CertificateGuardOptions): CertificateGuard {
   const rolesOf = compileRoles(roles);
-  let cached: { readonly material: object; readonly site: Site } | undefined;
+  const siteFor = memoizeLast((material: typeof files.current) => siteOf(material, discoveryHosts, rolesOf));
   return (reply) => {
     const delivered = certificatesIn(reply);
-    if (delivered.length === 0) return undefined;
-    const material = files.current;
-    if (cached?.material !== material) cached = { material, site: siteOf(material, discoveryHosts, rolesOf) };
-    return findViolation(delivered, cached.site);
+    return delivered.length === 0 ? undefined : findViolation(delivered, siteFor(files.current));
   };
 }
 
@@ -155,9 +153,9 @@ function parse(der: Buffer): X509Certificate | undefined {
   }
 }
 
-function factsOf(certificate: X509Certificate): ReturnType<typeof readCertificate> | undefined {
+function factsOf(certificate: X509Certificate): Pick<CertificateFacts, 'names' | 'usages'> | undefined {
   try {
-    return readCertificate(certificate.raw);
+    return readAccessFacts(certificate);
   } catch {
     return undefined;
   }

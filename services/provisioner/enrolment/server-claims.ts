@@ -4,7 +4,7 @@ import type { ServerTokenClaims } from '../../../shared/trust/server-token.js';
 import type { HelperReply } from '../model/helper.js';
 
 /** An `exp` below this is seconds from now, as in Choria's sample helper. Any other `exp` is Unix seconds. */
-const minAbsoluteExp = 1_000_000_000;
+export const minAbsoluteExp = 1_000_000_000;
 /** A token that expires sooner would be useless to the node. */
 const minValiditySeconds = 60;
 
@@ -50,13 +50,18 @@ export function serverClaimsOf(reply: HelperReply, context: ServerClaimsContext)
   };
 }
 
+/** Returns true if a reply's `exp` is a point in time, as opposed to a lifetime. */
+export function isAbsoluteExp(exp: number | undefined): boolean {
+  return exp !== undefined && exp >= minAbsoluteExp;
+}
+
 function expiryOf(
   exp: number | undefined,
   { now, serverJwtValidityMs }: ServerClaimsContext,
 ): { expiresAt: number; rule: ExpiryRule } {
   if (exp === undefined)
     return { expiresAt: wholeSeconds(now + serverJwtValidityMs / 1000), rule: 'DEFAULT' };
-  if (exp < minAbsoluteExp) return { expiresAt: wholeSeconds(now + exp), rule: 'SECONDS_FROM_NOW' };
+  if (!isAbsoluteExp(exp)) return { expiresAt: wholeSeconds(now + exp), rule: 'SECONDS_FROM_NOW' };
   return { expiresAt: wholeSeconds(exp), rule: 'REPLY' };
 }
 
@@ -73,7 +78,8 @@ function tooSoon(exp: number | undefined, left: number): string {
   );
 }
 
-function collectivesOf({ serverClaims, configuration }: HelperReply): readonly string[] {
+/** Returns the collectives of the claims, or else of the settings, or else the default. */
+export function collectivesOf({ serverClaims, configuration }: HelperReply): readonly string[] {
   if (serverClaims?.collectives && serverClaims.collectives.length > 0) return serverClaims.collectives;
   const configured = configuration.get('collectives');
   // Not trimmed, because nodes do not trim this setting and the token must name the same collectives.

@@ -13,7 +13,8 @@ export function logLines(log: Logger): EventSink {
     publish: (event) => {
       // The code that carries out an operator's command logs it.
       if (event.type === 'OPERATOR_COMMAND' || event.type === 'WEBHOOK_SKIPPED') return;
-      const level = levels[event.type];
+      const level =
+        event.type === 'UPDATE_FINISHED' && event.state === 'FAILED' ? 'warn' : levels[event.type];
       if (log.isLevelEnabled(level)) log[level](fieldsOf(event, nameOf), messageOf(event));
     },
   };
@@ -35,6 +36,10 @@ const levels: Readonly<Record<EventType, 'debug' | 'info' | 'warn' | 'error'>> =
   NODE_CONFLICT: 'warn',
   BINDING_CHANGED: 'info',
   ENROLMENT_OPENED: 'info',
+  UPDATE_STARTED: 'info',
+  UPDATE_FINISHED: 'info',
+  UPDATE_CONFIRMED: 'info',
+  UPDATE_FAILED: 'warn',
   PAUSED: 'info',
   RESUMED: 'info',
   BREAKER_OPENED: 'error',
@@ -73,6 +78,14 @@ function messageOf(event: LoggedEvent): string {
       return `binding changed: ${event.change}`;
     case 'ENROLMENT_OPENED':
       return 'enrolment opened by an operator';
+    case 'UPDATE_STARTED':
+      return `${kindOf(event)} started`;
+    case 'UPDATE_FINISHED':
+      return `${kindOf(event)} finished: ${event.state}`;
+    case 'UPDATE_CONFIRMED':
+      return `${kindOf(event)} confirmed by the node`;
+    case 'UPDATE_FAILED':
+      return `${kindOf(event)} failed on the node`;
     case 'PAUSED':
       return 'paused by an operator';
     case 'RESUMED':
@@ -82,6 +95,10 @@ function messageOf(event: LoggedEvent): string {
     case 'BREAKER_CLOSED':
       return 'the helper works again';
   }
+}
+
+function kindOf({ renewal }: { readonly renewal: boolean }): string {
+  return renewal ? 'renewal' : 'update';
 }
 
 /** Returns the lower-case type as `event`, then the event's non-empty properties, with numbers rounded. */

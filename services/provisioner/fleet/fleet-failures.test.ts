@@ -32,6 +32,19 @@ describe('a failing host', () => {
     expect(harness.sink.of('HOST_QUEUED').at(-1)?.cause).toBe('RETRIED');
   });
 
+  it('does not pass its backoff on to the machine that takes the name after it has gone', async () => {
+    const harness = new FleetHarness();
+    const { fleet } = harness;
+    for (let failures = 0; failures < 3; failures++) {
+      fleet.handle(sighted('a'));
+      await harness.end(failure('TPM_MISMATCH'));
+    }
+    expect(fleet.status.hosts.BACKING_OFF).toBe(1);
+    fleet.handle(gone('a'));
+    fleet.handle(sighted('a', 2));
+    expect(harness.runs.all).toHaveLength(4);
+  });
+
   it('keeps its inventory only if it will still be valid after the backoff', async () => {
     const harness = new FleetHarness();
     const { inventory } = new FakeNode(harness.clock);

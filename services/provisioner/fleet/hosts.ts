@@ -101,14 +101,19 @@ export class Hosts {
     return host;
   }
 
-  /** Queues a host after a hold or backoff. If the queue is full, the host is released and counted as dropped. */
+  /**
+   * Queues a host after a hold or backoff. The host is released instead if its node has left, or if the queue is
+   * full, which counts as a drop.
+   */
   requeue(host: Host, cause: QueueCause): void {
-    if (!this.#queue.hasCapacity) {
+    if (host.left !== undefined) {
+      this.release(host, host.left);
+    } else if (this.#queue.hasCapacity) {
+      this.#enqueue(host, 'TAIL', cause);
+    } else {
       this.#drops.add(host.identity);
       this.release(host, 'QUEUE_FULL');
-      return;
     }
-    this.#enqueue(host, 'TAIL', cause);
   }
 
   /** Queues a host after its run, even if the queue is full. */

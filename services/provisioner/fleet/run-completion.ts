@@ -51,12 +51,13 @@ export class RunCompletionHandler {
     const outdated = !bootedSince && host.node.certificateSha256 !== '';
     const history = { outdated, ...this.#count(host, outcome) };
     const isReleased = host.request?.kind === 'RELEASE';
-    const next: NextState = isReleased
-      ? { state: 'RELEASED' }
-      : afterRun(outcome, history, this.#options.policy(), this.#options.random);
+    const planned = afterRun(outcome, history, this.#options.policy(), this.#options.random);
+    // The record takes HOST_QUEUED as a return to provisioning mode, so a node that has left must not be queued.
+    const releaseCause = isReleased ? 'OPERATOR' : planned.state === 'QUEUED' ? host.left : undefined;
+    const next: NextState = releaseCause === undefined ? planned : { state: 'RELEASED' };
     if (next.state !== 'QUEUED') host.request = undefined;
     this.#publish(host, { ...result, bootId }, next, history, incompleteRun);
-    if (isReleased) this.#options.hosts.release(host, 'OPERATOR');
+    if (releaseCause !== undefined) this.#options.hosts.release(host, releaseCause);
     else this.#transition(host, next, outcome);
     if (bootedSince && host.left === undefined && !isReleased) this.#handleNewBoot(host, next, outcome);
   }
@@ -105,6 +106,8 @@ export class RunCompletionHandler {
       bootId: result.bootId,
       upgradedFrom: outcome.kind === 'UPGRADED' ? outcome.from : undefined,
       incomplete: result.incomplete,
+      ...(result.configurationDigest !== undefined &&
+        result.profile && { profile: result.profile.name, revision: result.profile.revision }),
     });
     if (history.loopCount >= loopThreshold) {
       const backoffMs = 'ms' in next ? next.ms : 0;

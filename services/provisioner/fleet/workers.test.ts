@@ -41,15 +41,6 @@ async function workerThatTakes(change: (host: Host) => void) {
 }
 
 describe('a worker', () => {
-  it('releases a host whose node has left, even if it is provisioned or stale', async () => {
-    const { sink, runs, outcomes } = await workerThatTakes((host) => {
-      host.left = 'GONE';
-      host.provisioned = true;
-    });
-    expect(sink.types).toEqual(['HOST_QUEUED', 'HOST_RELEASED']);
-    expect([runs.all, outcomes]).toEqual([[], []]);
-  });
-
   it('finishes an already provisioned host without an RPC, even if it is stale', async () => {
     const { sink, runs, outcomes } = await workerThatTakes((host) => {
       host.provisioned = true;

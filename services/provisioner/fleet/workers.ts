@@ -69,8 +69,6 @@ export class Workers {
     const { hosts, staleness, isAssigned } = this.#options;
     if (isAssigned?.(host.identity) === false) {
       hosts.drop(host);
-    } else if (host.left !== undefined) {
-      hosts.release(host, host.left);
     } else if (host.provisioned) {
       this.#finishWithoutRpc(host, { kind: 'PROVISIONED', unsettled: false });
     } else if (host.request === undefined && staleness.isStale(host.lastSightedAt)) {

@@ -3,12 +3,13 @@
 import type { HelperInput } from '../model/helper.js';
 import type { Inventory } from '../model/inventory.js';
 import type { NodeCsr, NodeKey } from '../model/node-agent.js';
+import { tpmFields } from '../model/tpm.js';
 
 /**
  * Returns the helper's input. `inventory` is a string that contains JSON, as Choria Provisioner helpers expect. JSON
  * from the node is embedded verbatim to preserve large integers and key order.
  */
-export function encodeInput(input: HelperInput, traceparent?: string): string {
+export function encodeInput(input: HelperInput, traceparent?: string, { dryRun = false } = {}): string {
   const members = [
     member('identity', JSON.stringify(input.identity)),
     member('csr', input.csr === undefined ? 'null' : encodeCsr(input.csr)),
@@ -18,6 +19,8 @@ export function encodeInput(input: HelperInput, traceparent?: string): string {
     member('previous', input.previous === undefined ? 'null' : encodePrevious(input.previous)),
   ];
   if (input.nodeKey !== undefined) members.push(member('node_key', JSON.stringify(input.nodeKey)));
+  if (dryRun) members.push(member('dry_run', 'true'));
+  if (input.tpm !== undefined) members.push(member('tpm', JSON.stringify(tpmFields(input.tpm))));
   if (traceparent !== undefined) members.push(member('traceparent', JSON.stringify(traceparent)));
   return `{${members.join(',')}}\n`;
 }

@@ -19,7 +19,8 @@ export interface IntakeOptions {
   readonly records: Pick<NodeRecords, 'update' | 'upsert'>;
   readonly idleStreams: Pick<IdleStreams, 'sighted' | 'unwanted'>;
   readonly gate?: { admits(event: NodeEvent): boolean };
-  readonly adoption?: { consider(event: NodeEvent): void };
+  /** Each receives the accepted events, after the record has been updated. */
+  readonly followers?: readonly { consider(event: HostEvent): void }[];
   readonly isStillThere: LivenessCheck;
   readonly events: EventSink;
   readonly clock: Clock;
@@ -47,7 +48,7 @@ export class Intake {
   }
 
   #apply(event: HostEvent, isOutdated: boolean, deadBoot?: BootId): void {
-    const { fleet, reports, idleStreams, gate, adoption, log } = this.#options;
+    const { fleet, reports, idleStreams, gate, followers = [], log } = this.#options;
     if (gate?.admits(event) === false) {
       idleStreams.unwanted(event);
       return;
@@ -57,7 +58,7 @@ export class Intake {
     idleStreams.sighted(event);
     const lookup = reports.handle(event, verdict.kind);
     if (verdict.kind === 'ACCEPTED' && lookup === undefined) this.#record(event);
-    if (verdict.kind === 'ACCEPTED') adoption?.consider(event);
+    if (verdict.kind === 'ACCEPTED') for (const follower of followers) follower.consider(event);
     lookup
       ?.then(() => verdict.kind === 'ACCEPTED' && this.#record(event))
       .catch((err) =>

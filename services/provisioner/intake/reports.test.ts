@@ -1,6 +1,11 @@
 import { describe, expect, it, vi } from 'vitest';
 import { newRunId, type RunId } from '../../../shared/model/identity.js';
-import { FleetHarness, failure, provisioned } from '../../../test/support/harnesses/fleet-harness.js';
+import {
+  FleetHarness,
+  failure,
+  provisioned,
+  supersededByBoot,
+} from '../../../test/support/harnesses/fleet-harness.js';
 import { boot, gone, identity, provisionedEvent, sighted } from '../../../test/support/node-events.js';
 import { event } from '../../../test/support/provisioning-events.js';
 import type { ProvisionedEvent } from '../model/node-event.js';
@@ -65,6 +70,60 @@ it.each(['CONFIGURED', 'PERHAPS_CONFIGURED'] as const)(
     expect(node.confirmed).toMatchObject([{ runId, onItsOwnWord: false, afterMs: 3_000_000 }]);
   },
 );
+
+describe('a node that confirms an earlier run while a later one is in progress', () => {
+  const paused: Outcome = { kind: 'CANCELLED', cause: 'PAUSED' };
+  const deferredBriefly: Outcome = { kind: 'DEFERRED', by: 'HELPER', message: '', retryAfterMs: 1_000 };
+
+  async function confirmedDuringRun() {
+    const node = new Node();
+    node.intake.handle(sighted(a));
+    const { runId } = node.runs.last;
+    await node.end(failure('RPC_FAILED'), undefined, 'CONFIGURED');
+    node.intake.handle(sighted(a));
+    await node.report(2, runId);
+    return node;
+  }
+
+  function expectStillConfirmed(node: Node, cause = 'CONFIGURED') {
+    expect(node.record).toMatchObject({ state: 'CONFIRMED', reason: '', expectConfigured: true });
+    expect(node.sink.of('HOST_QUEUED')).toHaveLength(2);
+    expect(node.sink.of('HOST_RELEASED').at(-1)).toMatchObject({ cause });
+  }
+
+  it.each([
+    ['superseded', supersededByBoot, 'RELEASED'],
+    ['cancelled', paused, 'RELEASED'],
+    ['followed by a backoff', deferredBriefly, 'BACKING_OFF'],
+  ])('stays confirmed if that run is %s', async (_name, outcome, nextState) => {
+    const node = await confirmedDuringRun();
+    await node.end(outcome);
+    await node.clock.advance(1_000);
+    expectStillConfirmed(node);
+    expect(node.sink.of('RUN_FINISHED').at(-1)).toMatchObject({ nextState });
+  });
+
+  it('stays confirmed if it stops before that run ends', async () => {
+    const node = await confirmedDuringRun();
+    node.intake.handle(gone(a, 2));
+    await node.end(supersededByBoot);
+    expectStillConfirmed(node, 'GONE');
+  });
+
+  it('stays confirmed if an operator ends the backoff after that run', async () => {
+    const node = await confirmedDuringRun();
+    await node.end(deferredBriefly);
+    node.fleet.requests.provision({ identity: a, by: 'eve', force: false });
+    expectStillConfirmed(node);
+  });
+
+  it('is run again if it returns to provisioning mode before that run ends', async () => {
+    const node = await confirmedDuringRun();
+    node.intake.handle(sighted(a, 3));
+    await node.end(supersededByBoot);
+    expect(node.record).toMatchObject({ state: 'RUNNING', bootId: boot(3), expectConfigured: false });
+  });
+});
 
 describe('a report about a run that the record lacks', () => {
   const logged = (over: Partial<RecordedRun>) => {

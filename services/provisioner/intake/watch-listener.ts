@@ -4,6 +4,7 @@ import type { Clock } from '../../../shared/async/clock.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
 import type { StalenessPolicy } from '../fleet/staleness.js';
 import type { NodeEvent } from '../model/node-event.js';
+import { isCheckIn } from '../model/node-event.js';
 import type { SightingsOptions } from '../sightings/sightings.js';
 import { watchLog } from '../sightings/watch-log.js';
 
@@ -21,7 +22,7 @@ export function watchListener(options: WatchListenerOptions): SightingsOptions['
   const discoveryLog = watchLog(log, clock);
   return {
     event: (event) => {
-      meters.sighted(event.type);
+      if (!isCheckIn(event)) meters.sighted(event.type);
       onEvent(event);
     },
     skipped: (discovery, why) => {

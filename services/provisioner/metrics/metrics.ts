@@ -253,6 +253,10 @@ const reasons: Readonly<Record<FailureReason, true>> = {
   KEY_REQUIRED: true,
   NODE_RETIRED: true,
   BINDINGS_LIMIT: true,
+  TPM_UNAVAILABLE: true,
+  TPM_MISMATCH: true,
+  TPM_CERTIFICATE_INVALID: true,
+  TPM_NOT_LISTED: true,
   KEY_PROOF_INVALID: true,
   KEY_CHANGED: true,
   CSR_INVALID: true,
@@ -278,6 +282,8 @@ const upgradeReasons: Readonly<Record<UpgradeFailureReason, true>> = {
 const rpcs: Readonly<Record<NodeRpc, true>> = {
   Identify: true,
   GetJwt: true,
+  GetTpmKeys: true,
+  ActivateCredential: true,
   GenerateEd25519Key: true,
   GetInventory: true,
   GenerateCsr: true,
@@ -288,6 +294,7 @@ const rpcs: Readonly<Record<NodeRpc, true>> = {
   Shutdown: true,
   Reprovision: true,
   GetRunStatus: true,
+  ApplyCaStatements: true,
 };
 
 const codes: Readonly<Record<CallCode, true>> = {

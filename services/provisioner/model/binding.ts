@@ -2,8 +2,8 @@
 
 import type { Identity } from '../../../shared/model/identity.js';
 import type { KeyFingerprint } from '../../../shared/trust/node-key.js';
-import type { Secret } from '../../../shared/trust/secret.js';
 import type { Outcome } from './outcome.js';
+import type { TpmFailure, TpmPolicy, VerifiedTpm } from './tpm.js';
 
 export const nodeKeysModes = ['off', 'optional', 'required'] as const;
 
@@ -21,6 +21,10 @@ export interface Binding {
   /** That token's claims, as the helper receives them. */
   readonly claims?: string | undefined;
   readonly approvedBy?: string | undefined;
+  /** Set from an approval until the machine uses it. `replaced` is restored if the machine lacks the listed TPM. */
+  readonly unusedApproval?: { readonly replaced?: Binding | undefined } | undefined;
+  /** The TPM that the machine proved to have when it enrolled. */
+  readonly tpm?: VerifiedTpm | undefined;
   /** Set from a first enrolment until the node is sent a configuration. */
   readonly provisional?: boolean | undefined;
   /** Set if a rebindable token enrolled the node. */
@@ -48,23 +52,32 @@ export interface Machine {
 
 /** Why a machine may not use its name, whatever its token. */
 export interface KeyRefusal {
-  readonly reason: 'KEY_MISMATCH' | 'KEY_REQUIRED' | 'NODE_RETIRED';
+  readonly reason: 'KEY_MISMATCH' | 'KEY_REQUIRED' | 'NODE_RETIRED' | 'TPM_UNAVAILABLE';
   readonly message: string;
 }
 
 /** REBIND: the name is bound to another key, which this one may replace. */
 export type KeyAccess = 'BOUND' | 'UNBOUND' | 'REBIND';
 
+/** The settings that restrict which machine can take an unbound name. */
+export interface NamePolicy {
+  readonly mode: NodeKeysMode;
+  /** Undefined if attestation.tpm is not set. */
+  readonly tpms?: TpmPolicy | undefined;
+}
+
 /** Decides whether a machine may use its name. A binding applies in every mode. */
 export function accessOf(
   binding: Binding | undefined,
   { identity, nodeKey }: Machine,
-  mode: NodeKeysMode,
+  { mode, tpms }: NamePolicy,
   now: number,
 ): KeyAccess | KeyRefusal {
   if (binding?.retired !== undefined)
     return { reason: 'NODE_RETIRED', message: retiredMessage(identity, binding.retired) };
   if (binding === undefined) {
+    if (nodeKey === undefined && tpms?.covers(identity))
+      return { reason: 'TPM_UNAVAILABLE', message: 'the name needs a TPM, but the agent has no node key' };
     if (nodeKey !== undefined || mode !== 'required') return 'UNBOUND';
     return { reason: 'KEY_REQUIRED', message: 'the node has no node key, and node_keys is required' };
   }
@@ -72,6 +85,16 @@ export function accessOf(
   return nodeKey !== undefined && rebindableForMs(binding, now) > 0
     ? 'REBIND'
     : keyMismatch({ identity, nodeKey });
+}
+
+/**
+ * Returns true if a machine must prove that it has the listed TPM. A node that holds its name for good never has to.
+ *
+ * @param binding undefined unless it has the machine's key
+ */
+export function needsTpm(binding: Binding | undefined, identity: Identity, { tpms }: NamePolicy): boolean {
+  if (!tpms?.covers(identity) || (binding && !binding.provisional && !binding.unusedApproval)) return false;
+  return binding?.tpm === undefined || binding.tpm.ekSha256 !== tpms.hashOf(identity);
 }
 
 export function keyMismatch({ identity, nodeKey }: Machine): KeyRefusal {
@@ -95,21 +118,16 @@ export function rebindableForMs({ rebindable, rebindUntil = 0 }: Binding, now: n
 export interface Applicant extends Machine {
   readonly nodeKey: KeyFingerprint;
   readonly address: string;
+  /** The result of its attestation, if it was asked for one. */
+  readonly attestation?: VerifiedTpm | TpmFailure;
 }
 
 /** The outcome of a run whose node may not, or not yet, use its name. */
 export type Rejection = Extract<Outcome, { kind: 'FAILED' | 'DEFERRED' }>;
 
-/** The bindings as a run uses them. No method rejects. */
-export interface RunBindings {
-  readonly mode: NodeKeysMode;
-  /** Binds the name if necessary, and returns the claims for the helper. */
-  enrol(
-    node: Applicant,
-    token: Secret | undefined,
-  ): Promise<{ kind: 'BOUND'; claimsJson: string } | Rejection>;
-  /** Checks the binding just before a delivery, and makes a provisional one permanent. */
-  settle(node: Machine): Promise<Rejection | undefined>;
-  /** Deletes the binding if it is provisional. */
-  withdraw(node: Machine): Promise<void>;
-}
+export const tpmListChanged: Rejection = {
+  kind: 'DEFERRED',
+  by: 'ENROLMENT',
+  message: "the name's row in attestation.tpm changed during the run",
+  retryAfterMs: 1_000,
+};

@@ -22,4 +22,6 @@ export interface Configuration {
   readonly directories: readonly NodeDirectory[];
   /** Where the node installs its own TLS key. The content is the public key. */
   readonly tlsKey?: NodeFile | undefined;
+  /** The time until the first credential expires. The digest does not cover it. */
+  readonly credentialsValidForMs?: number | undefined;
 }

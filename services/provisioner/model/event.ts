@@ -61,6 +61,26 @@ export interface FailedAttempt {
   readonly durationMs: number;
 }
 
+/** The options of an update. */
+export interface UpdateRequest {
+  /** Empty for a renewal. */
+  readonly by: string;
+  /** Sends the configuration even if it has not changed. */
+  readonly force: boolean;
+  /** The revision that the profiles must have; empty if any is accepted. */
+  readonly revision: string;
+  /** Until when the provisioner waits for the node to check in, in Unix milliseconds. */
+  readonly deadline: number;
+}
+
+interface UpdateEvent<Type> {
+  readonly type: Type;
+  readonly identity: Identity;
+  readonly runId: RunId;
+  /** True if the run replaces only credentials. */
+  readonly renewal: boolean;
+}
+
 /** The fleet publishes host events, RUN_STARTED and RUN_FINISHED. The run publishes step events. */
 export type ProvisioningEvent =
   | {
@@ -134,6 +154,9 @@ export type ProvisioningEvent =
       readonly upgradedFrom?: string | undefined;
       /** Set if the run configured the node but the restart was not acknowledged. */
       readonly incomplete?: IncompleteState | undefined;
+      /** Set if a profile produced the configuration. */
+      readonly profile?: string | undefined;
+      readonly revision?: string | undefined;
     }
   | {
       readonly type: 'NODE_CONFIRMED';
@@ -220,6 +243,24 @@ export type ProvisioningEvent =
       /** Empty unless an operator made the change. */
       readonly by: string;
     }
+  | (UpdateEvent<'UPDATE_STARTED'> & UpdateRequest)
+  | (UpdateEvent<'UPDATE_FINISHED'> & {
+      readonly state: 'SENT' | 'UNCHANGED' | 'FAILED';
+      /** Empty unless the state is FAILED. */
+      readonly reason: string;
+      readonly message: string;
+      /** Empty unless the state is UNCHANGED and a profile replied. */
+      readonly profile: string;
+      readonly revision: string;
+    })
+  | (UpdateEvent<'UPDATE_CONFIRMED'> & {
+      /** When the first of the new credentials expires, in Unix milliseconds. */
+      readonly credentialExpiresAt: number | undefined;
+      /** Empty if the helper replied. */
+      readonly profile: string;
+      readonly revision: string;
+    })
+  | (UpdateEvent<'UPDATE_FAILED'> & { readonly reason: string; readonly message: string })
   | { readonly type: 'ENROLMENT_OPENED'; readonly by: string }
   | { readonly type: 'PAUSED'; readonly by: string; readonly message: string }
   | { readonly type: 'RESUMED'; readonly by: string; readonly message: string }

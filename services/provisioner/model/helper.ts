@@ -7,6 +7,7 @@ import type { CertificateRequest } from './certificate-request.js';
 import type { Inventory } from './inventory.js';
 import type { NodeCsr, NodeKey } from './node-agent.js';
 import type { HelperFailureReason } from './outcome.js';
+import type { VerifiedTpm } from './tpm.js';
 import type { Span } from './trace.js';
 
 /** The node data passed to the helper. A field is absent if its feature is off. */
@@ -21,6 +22,8 @@ export interface HelperInput {
   readonly claimsJson?: string | undefined;
   /** The fingerprint of the node key, or null if the node has none. Absent if node_keys is off. */
   readonly nodeKey?: string | null | undefined;
+  /** The TPM in the node's binding, or null if it has none. Absent if attestation.tpm is not set. */
+  readonly tpm?: VerifiedTpm | null | undefined;
   /** The node's last confirmation, at `at` in Unix milliseconds, and whether an operator asked for its return. */
   readonly previous?:
     | { readonly at: number; readonly runId: string; readonly requested: boolean }

@@ -8,6 +8,7 @@ import type { SshPublicKey } from '../../../shared/trust/ssh.js';
 import type { KeyRefusal } from './binding.js';
 import type { Configuration } from './configuration.js';
 import type { Inventory } from './inventory.js';
+import type { TpmChallenge, TpmKeys } from './tpm.js';
 
 /** The features that an agent supports. */
 export interface NodeFeatures {
@@ -18,6 +19,7 @@ export interface NodeFeatures {
   readonly files: boolean;
   readonly directories?: boolean | undefined;
   readonly certificates?: boolean | undefined;
+  readonly updates?: boolean | undefined;
 }
 
 /** The result of Identify, which requires no proof. */
@@ -32,6 +34,8 @@ export interface NodeDescription {
   readonly features: NodeFeatures;
   /** Verified against the connection's certificate. */
   readonly nodeKey?: KeyFingerprint | undefined;
+  /** The last update or renewal that the node has activated since it was provisioned. */
+  readonly updateRunId?: RunId | undefined;
   /** The enrolment state that later calls send to the node. Undefined if the site does not use its key. */
   readonly enrolment?: Caller['enrolment'];
   /** True if the name is bound to another key, which this node's may replace. */
@@ -91,6 +95,7 @@ export interface Caller {
   /** The provisioning secret; undefined if the site has none. */
   readonly secret: Secret | undefined;
   readonly enrolment?: NodeMetadata['enrolment'];
+  readonly update?: NodeMetadata['update'];
 }
 
 /** A release to install. */
@@ -153,8 +158,19 @@ export interface NodeAgent {
   reprovision(caller: Caller, limits: CallLimits): Promise<RestartNotice>;
   /** Returns the status of the caller's own run. */
   getRunStatus(caller: Caller, limits: CallLimits): Promise<RunStatus>;
+  /** @returns the number of the last CA statement that the node has accepted */
+  applyCaStatements(statementsJson: string, limits: CallLimits): Promise<number>;
+  /** Absent if the client cannot reach a TPM. */
+  readonly tpm?: NodeTpm;
   /** Closes the connection. */
   close(): void;
+}
+
+/** The calls to a node's TPM. They fail like those of a {@link NodeAgent}. */
+export interface NodeTpm {
+  getKeys(limits: CallLimits): Promise<TpmKeys>;
+  /** @returns the proof, not yet verified */
+  activate(challenge: TpmChallenge, limits: CallLimits): Promise<Buffer>;
 }
 
 /** A node's address and the certificate that it must present. */

@@ -1,6 +1,7 @@
 // Defines the discovery events that the fleet handles.
 
 import type { ActivationFailure } from '../../../shared/model/activation-failure.js';
+import type { CheckIn } from '../../../shared/model/check-in.js';
 import type { BootId, Identity, RunId } from '../../../shared/model/identity.js';
 import type { KeyFingerprint } from '../../../shared/trust/node-key.js';
 
@@ -26,6 +27,8 @@ export interface SightedNode {
   readonly nodeKey?: KeyFingerprint | undefined;
   /** True if the node reports that it is enrolled. */
   readonly enrolled?: boolean | undefined;
+  /** Set by an enrolled, configured node that accepts updates. */
+  readonly checkIn?: CheckIn | undefined;
   /** The release and labels that the node reported. Absent if discovery is not the source. */
   readonly reported?: { readonly version: string; readonly labels: Readonly<Record<string, string>> };
 }
@@ -56,6 +59,10 @@ export interface ProvisionedEvent {
   readonly at?: number | undefined;
   /** Set if the event comes from a snapshot or a cache, so that the boot may have ended since. */
   readonly isReplayed?: true;
+  /** Set if the boot has sent this report before. */
+  readonly isCheckIn?: true;
+  /** Set if the node rolled back its last update or renewal. */
+  readonly updateFailure?: ActivationFailure;
 }
 
 /** A second machine claimed the identity of a live node. */
@@ -73,3 +80,8 @@ export interface Conflict {
 export type HostEvent = Sighting | NodeGoneEvent | ProvisionedEvent;
 
 export type NodeEvent = HostEvent | Conflict;
+
+/** Returns true for a repeated PROVISIONED report, which the counts of node events leave out. */
+export function isCheckIn(event: NodeEvent): boolean {
+  return event.type === 'PROVISIONED' && event.isCheckIn === true;
+}

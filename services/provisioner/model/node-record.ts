@@ -1,7 +1,8 @@
 // Defines the persistent record of a node, and the filter that selects records.
 
+import type { CheckIn } from '../../../shared/model/check-in.js';
 import type { BootId, Identity, RunId } from '../../../shared/model/identity.js';
-import type { ReleaseCause, StepName, StopAction } from './event.js';
+import type { ReleaseCause, StepName, StopAction, UpdateRequest } from './event.js';
 import type { IncompleteState } from './incomplete-run.js';
 import type { NodeSource } from './node-event.js';
 import type { OutcomeKind } from './outcome.js';
@@ -42,6 +43,18 @@ export interface RecordedRun {
   readonly confirmation?: 'CONFIRMED' | 'MISSED' | 'ACTIVATION_FAILED' | undefined;
   readonly confirmationAt?: number | undefined;
   readonly activationMessage?: string | undefined;
+}
+
+export type UpdateState = 'PENDING' | 'SENT' | 'CONFIRMED' | 'UNCHANGED' | 'FAILED';
+
+/** An update or a renewal of a configured node. */
+export interface RecordedUpdate extends UpdateRequest {
+  readonly runId: RunId;
+  readonly state: UpdateState;
+  readonly since: number;
+  /** Empty unless the state is FAILED. */
+  readonly reason: string;
+  readonly message: string;
 }
 
 export interface OperatorCall {
@@ -90,6 +103,8 @@ export interface NodeRecord {
   readonly reprovisionedBy?: string | undefined;
   /** An operator's call that has no event yet. The node can be sighted, or the process can crash, before the reply. */
   readonly callInFlight?: OperatorCall | undefined;
+  /** The boot that an operator has restarted, while the provisioner polls for the next one. */
+  readonly restarted?: Pick<OperatorCall, 'address' | 'bootId'> | undefined;
   readonly unexpectedReturnAt?: number | undefined;
   /** Consecutive runs that failed or whose activation failed. */
   readonly failures: number;
@@ -114,6 +129,18 @@ export interface NodeRecord {
   readonly version: string;
   readonly labels: Readonly<Record<string, string>>;
   readonly credentialExpiresAt?: number | undefined;
+  /** The profile that produced the node's configuration, and the revision of the profiles at that time. */
+  readonly profile?: string | undefined;
+  readonly revision?: string | undefined;
+  /** The last update that an operator requested, and the last renewal, since the node was provisioned. */
+  readonly update?: RecordedUpdate | undefined;
+  readonly renewal?: RecordedUpdate | undefined;
+  /** The last update or renewal that was confirmed since the node was provisioned. */
+  readonly updatedBy?: RunId | undefined;
+  /** When the rollback of an update or renewal failed. It outlasts later attempts, until the node activates one. */
+  readonly rollbackFailedAt?: number | undefined;
+  /** When the node last checked in, and which site CAs it then trusted. */
+  readonly checkIn?: (Pick<CheckIn, 'trustedCas' | 'caStatement'> & { readonly at: number }) | undefined;
   readonly admittedAt?: number | undefined;
   /** Updated when the host is queued or released, not at every sighting. */
   readonly lastSightedAt?: number | undefined;
@@ -131,6 +158,16 @@ export interface NodeRecord {
 
 /** Returns undefined if the node has no record, or another member of the cluster owns it. */
 export type RecordOf = (identity: Identity) => NodeRecord | undefined;
+
+/** Returns the run whose configuration the node has: its last update or renewal, or the run that provisioned it. */
+export function installedRun({ updatedBy, confirmed }: NodeRecord): RunId | undefined {
+  return updatedBy ?? confirmed?.runId;
+}
+
+/** Returns true if the update or renewal has no result yet. */
+export function isOpen(update: RecordedUpdate | undefined): update is RecordedUpdate {
+  return update?.state === 'PENDING' || update?.state === 'SENT';
+}
 
 /** Returns the record's last run that has an outcome. */
 export function lastFinishedRun({ run, previousRun }: NodeRecord): RecordedRun | undefined {
@@ -155,4 +192,6 @@ export interface NodeFilter {
   readonly match?: string | undefined;
   readonly labels?: Readonly<Record<string, string>> | undefined;
   readonly identities?: readonly string[] | undefined;
+  /** The credentials expire at or before this time, and the node is not retired. */
+  readonly expiresBy?: number | undefined;
 }

@@ -28,6 +28,10 @@ export type FailureReason =
   | 'KEY_REQUIRED'
   | 'NODE_RETIRED'
   | 'BINDINGS_LIMIT'
+  | 'TPM_UNAVAILABLE'
+  | 'TPM_MISMATCH'
+  | 'TPM_CERTIFICATE_INVALID'
+  | 'TPM_NOT_LISTED'
   | 'KEY_PROOF_INVALID'
   | 'KEY_CHANGED'
   | 'CSR_INVALID'
@@ -42,6 +46,9 @@ export type FailureReason =
   | 'PROVISIONING_ENABLED'
   | 'RESTARTED_UNCONFIGURED'
   | HelperFailureReason;
+
+/** Why an update or a renewal failed, in addition to the reasons of other runs. */
+export type UpdateFailureReason = 'NOT_UPDATABLE' | 'PROFILES_CHANGED';
 
 /** Why an upgrade that the helper requested did not happen. */
 export type UpgradeFailureReason = 'UPGRADE_REFUSED' | 'UPGRADE_RPC_FAILED' | 'UPGRADE_LOOP';

@@ -4,16 +4,26 @@ import type { Secret } from '../../../shared/trust/secret.js';
 
 export const webhookNamePattern = /^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$/;
 
+export type HeaderSource =
+  | { readonly value: Secret }
+  /** A space separates the prefix from the file's content. */
+  | { readonly file: string; readonly prefix: string | undefined };
+
 export interface WebhookSettings {
   /** Also the key that selects its owner in a cluster. */
   readonly name: string;
   readonly url: Secret;
-  readonly secret_file: string;
-  /** Empty matches all. */
+  readonly format: 'cloudevents' | 'slack';
+  /** Without it, requests are not signed. Only the format `slack` allows that. */
+  readonly secret_file?: string | undefined;
+  readonly headers: Readonly<Record<string, HeaderSource>>;
+  /** Empty matches all. A Slack webhook without types and outcomes has a default filter. */
   readonly types: readonly string[];
   /** Empty matches all. */
   readonly outcomes: readonly string[];
   readonly batch: number;
+  /** The minimum time between two Slack messages, in milliseconds. */
+  readonly interval: number;
   /** Milliseconds. */
   readonly timeout: number;
 }

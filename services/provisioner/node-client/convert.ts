@@ -17,8 +17,8 @@ import {
 import { describeCallFailure } from '../../../shared/grpc/client/describe-failure.js';
 import { pinMismatch } from '../../../shared/grpc/client/node-credentials.js';
 import { type RpcError, statusName } from '../../../shared/grpc/errors.js';
-import { fromDuration } from '../../../shared/grpc/time.js';
-import { parseBootId, parseIdentity } from '../../../shared/model/identity.js';
+import { fromDuration, toDuration } from '../../../shared/grpc/time.js';
+import { parseBootId, parseIdentity, parseRunId } from '../../../shared/model/identity.js';
 import { configurationDigest } from '../../../shared/trust/digest.js';
 import { isLowOrder } from '../../../shared/trust/low-order.js';
 import { verifyNodeKey } from '../../../shared/trust/node-key.js';
@@ -63,9 +63,10 @@ export function toNodeDescription(reply: IdentifyResponse, certificateSha256 = '
   const version = checkVersion(reply.version);
   const { challenge, provisioning } = reply;
   const { jwt = false, ed25519 = false, pki = false, upgrades = false, files = false } = reply.features ?? {};
-  const { directories, certificates } = reply.features ?? {};
-  const features = { jwt, ed25519, pki, upgrades, files, directories, certificates };
-  const description = { identity, bootId, challenge, provisioning, version, features };
+  const { directories, certificates, updates } = reply.features ?? {};
+  const features = { jwt, ed25519, pki, upgrades, files, directories, certificates, updates };
+  const updateRunId = parseRunId(reply.updateRunId ?? '');
+  const description = { identity, bootId, challenge, provisioning, version, features, updateRunId };
   try {
     return reply.nodeKey
       ? { nodeKey: verifyNodeKey(reply.nodeKey, { identity, certificateSha256 }), ...description }
@@ -180,6 +181,9 @@ export function toConfigureRequest(configuration: Configuration): ConfigureReque
     ...(configuration.files.length > 0 && { files: { items: [...configuration.files] } }),
     ...(configuration.directories.length > 0 && { directories: { items: [...configuration.directories] } }),
     ...(configuration.tlsKey && { tlsKey: configuration.tlsKey }),
+    ...(configuration.credentialsValidForMs !== undefined && {
+      credentialsValidFor: toDuration(configuration.credentialsValidForMs),
+    }),
   };
 }
 

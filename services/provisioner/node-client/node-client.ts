@@ -19,6 +19,15 @@ import {
   NodeAgentServiceService as service,
   UpdateReleaseResponse,
 } from '../../../shared/gen/slipway/node/v1/node.js';
+import {
+  ApplyCaStatementsResponse,
+  SiteCaServiceService,
+} from '../../../shared/gen/slipway/node/v1/site_ca.js';
+import {
+  ActivateCredentialResponse,
+  GetTpmKeysResponse,
+  TpmServiceService,
+} from '../../../shared/gen/slipway/node/v1/tpm.js';
 import type { DirectConnection } from '../../../shared/grpc/client/direct/connection.js';
 import { RpcError } from '../../../shared/grpc/errors.js';
 import { writeNodeMetadata } from '../../../shared/grpc/node-metadata.js';
@@ -37,6 +46,7 @@ import {
   type NodeDescription,
   type NodeKey,
   type NodeToken,
+  type NodeTpm,
   type Release,
   type RestartNotice,
   type RunStatus,
@@ -62,6 +72,8 @@ import {
 export type NodeRpc =
   | 'Identify'
   | 'GetJwt'
+  | 'GetTpmKeys'
+  | 'ActivateCredential'
   | 'GenerateEd25519Key'
   | 'GetInventory'
   | 'GenerateCsr'
@@ -71,7 +83,8 @@ export type NodeRpc =
   | 'Restart'
   | 'Shutdown'
   | 'Reprovision'
-  | 'GetRunStatus';
+  | 'GetRunStatus'
+  | 'ApplyCaStatements';
 
 /** Notified after every call attempt. */
 export interface AttemptObserver {
@@ -112,6 +125,21 @@ export class NodeClient implements NodeAgent {
   readonly #certificateSha256: () => string;
   readonly #options: NodeClientOptions;
   readonly #proof = new CallerProof();
+
+  readonly tpm: NodeTpm = {
+    getKeys: (limits) => {
+      const read = (reply: Buffer) => GetTpmKeysResponse.decode(reply);
+      return this.#call(
+        { rpc: 'GetTpmKeys', method: TpmServiceService.getTpmKeys, request: {}, read },
+        limits,
+      );
+    },
+    activate: (request, limits) => {
+      const method = TpmServiceService.activateCredential;
+      const read = (reply: Buffer) => ActivateCredentialResponse.decode(reply).proof;
+      return this.#call({ rpc: 'ActivateCredential', method, request, read }, limits);
+    },
+  };
 
   /**
    * @param certificateSha256 returns the hash of the certificate that the node presents; empty without TLS
@@ -202,6 +230,12 @@ export class NodeClient implements NodeAgent {
     return this.#call({ rpc: 'GetRunStatus', method: service.getRunStatus, request, caller, read }, limits);
   }
 
+  applyCaStatements(statementsJson: string, limits: CallLimits): Promise<number> {
+    const method = SiteCaServiceService.applyCaStatements;
+    const read = (reply: Buffer) => ApplyCaStatementsResponse.decode(reply).caStatement;
+    return this.#call({ rpc: 'ApplyCaStatements', method, request: { statementsJson }, read }, limits);
+  }
+
   close(): void {
     this.#connection.close();
   }
@@ -235,7 +269,7 @@ export class NodeClient implements NodeAgent {
   }
 
   #metadata(caller: Caller): Metadata {
-    const { identity, bootId, runId, fence, enrolment } = caller;
+    const { identity, bootId, runId, fence, enrolment, update } = caller;
     const { site, provisioner } = this.#options;
     const proof = this.#proof.of(caller, this.#certificateSha256());
     return writeNodeMetadata({
@@ -247,6 +281,7 @@ export class NodeClient implements NodeAgent {
       run: runId,
       fence,
       enrolment,
+      update,
     });
   }
 }

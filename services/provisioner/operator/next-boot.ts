@@ -13,7 +13,7 @@ const maxPolls = 300;
 export async function nextBoot(
   options: IdentifyOptions,
   identity: Identity,
-  { address, bootId }: ContactedBoot,
+  { address, bootId }: Pick<ContactedBoot, 'address' | 'bootId'>,
 ): Promise<ContactedBoot | undefined> {
   // The clock's timers do not keep the process alive, so the polling needs no cancellation.
   const { signal } = new AbortController();

@@ -17,7 +17,13 @@ import type { NodeLocation } from './identify-node.js';
 import { nextBoot } from './next-boot.js';
 import { type ProvisionOptions, type ProvisionRequest, provision } from './provision.js';
 import { locationOf } from './recorded-location.js';
-import { type ContactedBoot, type StopOptions, type StopResult, stopNode } from './stop-node.js';
+import {
+  type ContactedBoot,
+  type StopOptions,
+  type StopRequest,
+  type StopResult,
+  stopNode,
+} from './stop-node.js';
 
 export interface ControlOptions extends ProvisionOptions, StopOptions {
   readonly records: NodeRecords;
@@ -29,7 +35,8 @@ export interface ControlOptions extends ProvisionOptions, StopOptions {
 }
 
 /** An operator's command for one node. */
-export type NodeCommand = Pick<ProvisionRequest, 'identity' | 'by' | 'address'>;
+export type NodeCommand = Pick<ProvisionRequest, 'identity' | 'by' | 'address'> &
+  Pick<StopRequest, 'ifBootId'>;
 
 /** Methods throw a ControlError if the request is rejected or fails. */
 export class OperatorControl {
@@ -61,7 +68,7 @@ export class OperatorControl {
    */
   async stop(
     action: StopAction,
-    { identity, by, address }: NodeCommand,
+    { identity, by, address, ifBootId }: NodeCommand,
     signal: AbortSignal,
   ): Promise<StopResult> {
     const { records, bindingOf } = this.#options;
@@ -75,7 +82,11 @@ export class OperatorControl {
       return records.flushBriefly();
     };
     try {
-      const result = await stopNode(this.#options, { action, identity, runId, location, beforeCall }, signal);
+      const result = await stopNode(
+        this.#options,
+        { action, identity, runId, location, ifBootId, beforeCall },
+        signal,
+      );
       this.#publish(identity, call, false);
       if (action === 'SHUTDOWN') records.update(identity, () => result.boot);
       if (action === 'RESTART') this.#followRestart(identity, result.boot);
@@ -90,9 +101,11 @@ export class OperatorControl {
     }
   }
 
-  /** Emits the event for a call that a previous process was making when it stopped. */
-  recover({ identity, callInFlight }: NodeRecord): void {
+  /** Emits the event for a call that a previous process was making when it stopped, and goes on following a restart. */
+  recover({ identity, callInFlight, restarted }: NodeRecord): void {
     this.#publish(identity, callInFlight, true);
+    const boot = callInFlight?.action === 'RESTART' ? callInFlight : restarted;
+    if (boot !== undefined) this.#followRestart(identity, boot);
   }
 
   /** Releases a host, at the end of its run if one is in progress. @throws ControlError if the host is unknown */
@@ -121,12 +134,17 @@ export class OperatorControl {
   }
 
   /** Records the next boot of a node that does not report to discovery. */
-  #followRestart(identity: Identity, boot: ContactedBoot): void {
+  #followRestart(identity: Identity, { address, bootId }: NonNullable<NodeRecord['restarted']>): void {
     const { records } = this.#options;
     const record = records.get(identity);
-    if (record === undefined || record.source === 'REPORTED' || isCallHome(boot.address)) return;
+    if (record === undefined || record.source === 'REPORTED' || isCallHome(address)) return;
+    const boot = { address, bootId };
+    records.update(identity, () => ({ restarted: boot }));
     const store = (next: ContactedBoot | undefined) =>
-      records.update(identity, ({ run }) => (run?.runId === record.run?.runId ? next : undefined));
+      records.update(identity, ({ run }) => ({
+        ...(run?.runId === record.run?.runId && next),
+        restarted: undefined,
+      }));
     // If polling fails, the record keeps the old boot, and the operator sees that the node did not return.
     nextBoot(this.#options, identity, boot).then(store, () => {});
   }

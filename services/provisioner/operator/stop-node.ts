@@ -42,6 +42,8 @@ export interface StopRequest {
   readonly identity: Identity;
   readonly runId: RunId;
   readonly location: NodeLocation;
+  /** If set, any other boot is sent no call. */
+  readonly ifBootId?: string | undefined;
   /** Awaited when the node is identified, before the call is sent. */
   readonly beforeCall: (boot: ContactedBoot) => Promise<void>;
 }
@@ -65,7 +67,7 @@ const rebooted = Symbol('rebooted');
  */
 export async function stopNode(
   options: StopOptions,
-  { action, identity, runId, location, beforeCall }: StopRequest,
+  { action, identity, runId, location, ifBootId, beforeCall }: StopRequest,
   signal: AbortSignal,
 ): Promise<StopResult> {
   const { fences, tokens } = options;
@@ -76,6 +78,8 @@ export async function stopNode(
         const { reason, message } = keyMismatch(identified.found);
         throw new ControlError('NOT_NOW', reason, `${identified.address} was sent no command: ${message}`);
       }
+      if (ifBootId !== undefined && identified.found.bootId !== ifBootId)
+        throw new ControlError('NOT_NOW', 'BOOT_CHANGED', `${identity} was sent no command: it has rebooted`);
       if (action === 'REPROVISION' && identified.found.provisioning) {
         const message = `${identity} is already in provisioning mode`;
         throw new ControlError('NOT_NOW', 'PROVISIONING', message);

@@ -32,10 +32,23 @@ export class ProfileHelper implements Helper, HelperDryRunner {
 
   /** @throws ProfileError, in addition to the errors of the helper */
   async ask(input: HelperInput, signal: AbortSignal, options?: AskOptions): Promise<HelperReply> {
-    const { helper, labelsOf, profiles } = this.#options;
-    const evaluation =
-      profiles && (await this.#evaluate({ ...input, labels: labelsOf(input.identity) }, signal));
-    return evaluation?.reply ?? helper?.ask(input, signal, options) ?? this.#unmatched().reply;
+    const { helper, profiles } = this.#options;
+    const reply = profiles && (await this.askProfiles(input, signal));
+    return reply ?? helper?.ask(input, signal, options) ?? this.#unmatched().reply;
+  }
+
+  /**
+   * Like {@link ask}, but returns undefined instead of calling the helper.
+   *
+   * @throws ProfileError, but never for a node that a profile refuses
+   */
+  async askProfiles(
+    input: HelperInput,
+    signal: AbortSignal,
+    labels = this.#options.labelsOf(input.identity),
+  ): Promise<HelperReply | undefined> {
+    const evaluation = await this.#evaluate({ ...input, labels }, signal);
+    return (evaluation ?? (this.#options.helper ? undefined : this.#unmatched()))?.reply;
   }
 
   async dryRun(input: Buffer, signal: AbortSignal, identity?: Identity): Promise<HelperDryRun> {
@@ -80,6 +93,9 @@ export class ProfileHelper implements Helper, HelperDryRunner {
       identity,
       inventory: { factsJson: JSON.stringify((isMap(inventory) && inventory.facts) || {}) },
       claimsJson: JSON.stringify(input.jwt),
+      tpm: isMap(input.tpm)
+        ? { ekSha256: String(input.tpm.ek_sha256), certified: input.tpm.certified === true }
+        : null,
       labels: this.#options.labelsOf(identity),
     };
   }

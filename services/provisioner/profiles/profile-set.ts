@@ -7,6 +7,7 @@ import { parseReply } from '../helper/reply.js';
 import { HelperError, type HelperInput, type HelperReply } from '../model/helper.js';
 import type { Inventory } from '../model/inventory.js';
 import { ProfileError, type ProfileReply } from '../model/profile.js';
+import { tpmFields } from '../model/tpm.js';
 import { columnName, type DataTable, rowOf } from './data-table.js';
 import type { Match, ProfileSettings } from './schema.js';
 import { RenderBudget, Template, type Variables } from './template.js';
@@ -29,7 +30,7 @@ export interface Profile {
 }
 
 /** The part of a helper's input that profiles read, and the node's labels. */
-export interface ProfileInput extends Pick<HelperInput, 'identity' | 'claimsJson'> {
+export interface ProfileInput extends Pick<HelperInput, 'identity' | 'claimsJson' | 'tpm'> {
   readonly inventory: Pick<Inventory, 'factsJson'>;
   readonly labels: Readonly<Record<string, string>>;
 }
@@ -38,6 +39,16 @@ export interface Evaluation {
   readonly reply: ProfileReply;
   /** The reply as a helper would print it. */
   readonly text: string;
+}
+
+/** The profile that matches a node cannot produce a valid reply for it. */
+export class RenderError extends ProfileError {
+  readonly profile: string;
+
+  constructor(message: string, profile: string, options: ErrorOptions) {
+    super(message, options);
+    this.profile = profile;
+  }
 }
 
 /**
@@ -51,12 +62,17 @@ export function evaluateProfiles(set: ProfileSet, input: ProfileInput): Evaluati
   if (profile === undefined) return undefined;
   const { name } = profile.settings;
   const budget = new RenderBudget();
+  const source = { profile: { name, revision: set.revision } };
   try {
     const { reply, text } = buildReply(profile, (template) => template.render(variables, budget));
-    return { reply: { ...reply, profile: { name, revision: set.revision } }, text };
+    return { reply: { ...reply, ...source }, text };
   } catch (cause) {
     if (!(cause instanceof ProfileError)) throw cause;
-    throw new ProfileError(`${cause.message} (profile ${name})`, { cause });
+    const msg = `${cause.message} (profile ${name})`;
+    if (profile.settings.refuse === undefined) throw new RenderError(msg, name, { cause });
+    // A mistake in the reason must not let the node renew its credentials.
+    const text = JSON.stringify({ refuse: true, msg: `the reason cannot be rendered: ${msg}` });
+    return { reply: { ...parseReply(text), ...source }, text };
   }
 }
 
@@ -91,7 +107,7 @@ export function buildReply(
 
 function variablesOf(
   { data }: ProfileSet,
-  { identity, labels, inventory, claimsJson }: ProfileInput,
+  { identity, labels, inventory, claimsJson, tpm }: ProfileInput,
 ): Variables {
   const claims = readJson(claimsJson ?? '', "the token's claims");
   const extensions = (isMap(claims) && claims.extensions) || {};
@@ -100,6 +116,7 @@ function variablesOf(
     identity,
     data: rowOf(data, identity),
     extensions,
+    tpm: tpmFields(tpm) ?? undefined,
     labels,
     // Facts can be large, and a node that goes to the helper may not need them.
     get facts() {
@@ -142,8 +159,8 @@ function toPlain(value: JsonValue): unknown {
 
 function matches(match: Match, variables: Variables): boolean {
   if (match.identity !== undefined && !matchesAny(match.identity, variables.identity)) return false;
-  return (['data', 'extensions', 'labels', 'facts'] as const).every((group) =>
-    Object.entries(match[group] ?? {}).every(([key, globs]) =>
+  return (['data', 'extensions', 'tpm', 'labels', 'facts'] as const).every((group) =>
+    Object.entries(match[group] ?? {}).every(([key, globs = []]) =>
       matchesAny(globs, lookUp(variables[group], group === 'data' ? columnName(key) : key)),
     ),
   );

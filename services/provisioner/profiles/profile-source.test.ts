@@ -55,3 +55,17 @@ test('follows a swapped symbolic link, as in a Kubernetes volume', async () => {
   renameSync(join(folder, 'next'), join(folder, '..data'));
   expect(await contentAfter(2)).toBe('v2');
 });
+
+test('waits for a change to be in use, for a limited time', async () => {
+  const { source, contentAfter, write } = await open(writeProfiles(using('t'), { t: 'old' }));
+  write('t', 'newer');
+  await source.awaitReload(1);
+  let isReloaded = false;
+  const waiting = source.awaitReload(600_000).then(() => {
+    isReloaded = true;
+  });
+  expect([await contentAfter(1), isReloaded]).toEqual(['old', false]);
+  await source.poll();
+  await waiting;
+  expect(await contentAfter(0)).toBe('newer');
+});

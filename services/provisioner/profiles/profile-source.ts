@@ -1,6 +1,6 @@
 // Holds the current profile set, and reloads it when one of its files changes.
 
-import type { Clock, Timer } from '../../../shared/async/clock.js';
+import { type Clock, sleep, type Timer } from '../../../shared/async/clock.js';
 import { ConfigError } from '../../../shared/config-error.js';
 import { messageOf } from '../../../shared/errors.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
@@ -29,6 +29,7 @@ export interface ProfilesStatus {
 const pollIntervalMs = 1_000;
 /** A read error can end without a change to the file. */
 const retryIntervalMs = 30_000;
+export const maxReloadWaitMs = 4_000;
 const maxProblemBytes = 1_024;
 
 export class ProfileSource {
@@ -81,6 +82,14 @@ export class ProfileSource {
       pollIntervalMs,
       () => void this.poll().then(() => this.watch()),
     );
+  }
+
+  /** Waits until a recent change of the files is in use or rejected, for at most `maxMs`. */
+  async awaitReload(maxMs = maxReloadWaitMs): Promise<void> {
+    const { clock } = this.#options;
+    const endsAt = clock.monotonic() + maxMs;
+    while (((await this.#files.hasChanged()) || this.#dueAt === 0) && clock.monotonic() < endsAt)
+      await sleep(clock, pollIntervalMs / 10);
   }
 
   close(): void {

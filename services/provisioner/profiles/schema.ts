@@ -50,6 +50,10 @@ const match = map({
   identity: oneOrMore(identityGlob).optional().describe('Globs for the name of the node.'),
   data: conditions.describe("Globs for columns of the node's row in the data file."),
   extensions: conditions.describe("Globs for extensions of the node's provisioning token."),
+  tpm: map({ ek_sha256: oneOrMore(glob).optional(), certified: oneOrMore(glob).optional() })
+    .refine(isFilled, 'has no condition')
+    .optional()
+    .describe('Globs for the TPM that the node enrolled with. A node without one never matches.'),
   labels: conditions.describe('Globs for labels. A node can report any label.'),
   facts: conditions.describe('Globs for facts, such as os.codename. A node can report any fact.'),
 }).refine(isFilled, 'has no condition; write identity: "*" to match every node');

@@ -25,11 +25,20 @@ export interface Variables {
   /** Undefined if the node has no row. */
   readonly data: Readonly<Record<string, string>> | undefined;
   readonly extensions: unknown;
+  /** Undefined if the node did not enrol with a TPM. */
+  readonly tpm?: unknown;
   readonly labels: Readonly<Record<string, string>>;
   readonly facts: unknown;
 }
 
-const variableNames: readonly (keyof Variables)[] = ['identity', 'data', 'extensions', 'labels', 'facts'];
+const variableNames: readonly (keyof Variables)[] = [
+  'identity',
+  'data',
+  'extensions',
+  'tpm',
+  'labels',
+  'facts',
+];
 
 const controlCharacter = /[^\P{Cc}\t]|[\u2028\u2029]/u;
 
@@ -203,10 +212,10 @@ export class Template {
       column,
       trusted(cell, this.use),
     ]);
-    const { identity, extensions, labels } = variables;
+    const { identity, extensions, tpm, labels } = variables;
     // The first use of the facts parses them, which can take longer than the rendering.
     const facts = this.variables.includes('facts') ? variables.facts : undefined;
-    const scope = { identity, extensions, labels, facts, data: Object.fromEntries(cells) };
+    const scope = { identity, extensions, tpm, labels, facts, data: Object.fromEntries(cells) };
     const startedAt = performance.now();
     const limits = { sync: true, renderLimit: budget.leftMs, memoryLimit: maxAllocation };
     const context = new Context(scope, liquid.options, limits, { liquid });

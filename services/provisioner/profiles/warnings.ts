@@ -44,7 +44,7 @@ function warningsOf({ settings, hasReportedNames }: Profile, features: SiteFeatu
   const { match, certificate, ssh_host_certificate: ssh } = settings;
   const hasAction = [settings.refuse, settings.defer, settings.shutdown].some((each) => each !== undefined);
   const unused = hasAction ? Object.keys(settings).filter((key) => !actionKeys.includes(key)) : [];
-  const isVouchedFor = match.data !== undefined || match.extensions !== undefined;
+  const isVouchedFor = (match.data ?? match.extensions ?? match.tpm) !== undefined;
   const lacks = (feature: keyof SiteFeatures, key: keyof ProfileSettings) =>
     features?.[feature] === false &&
     settings[key] !== undefined &&

@@ -5,6 +5,7 @@ import type { EventOf, ProvisioningEvent } from '../model/event.js';
 import { isLoopReturn } from '../model/node-past.js';
 import type { NodeRecord } from '../model/node-record.js';
 import { confirmed, finished, missed, rolledBack, running, started } from './apply-run-event.js';
+import { updated } from './apply-update-event.js';
 import {
   atBoot,
   type Change,
@@ -33,6 +34,10 @@ const recordedTypes = [
   'NODE_CONFLICT',
   'OPERATOR_COMMAND',
   'BINDING_CHANGED',
+  'UPDATE_STARTED',
+  'UPDATE_FINISHED',
+  'UPDATE_CONFIRMED',
+  'UPDATE_FAILED',
 ] as const;
 
 /** An event that can change a record. */
@@ -66,6 +71,7 @@ export function isForgotten(event: ProvisioningEvent): boolean {
 
 function createsRecord(event: RecordedEvent): boolean {
   if (event.type === 'OPERATOR_COMMAND') return event.action !== 'RESTART' && event.unsettled !== true;
+  if ('renewal' in event) return false;
   return event.type !== 'HOST_RELEASED' && event.type !== 'NODE_CONFLICT' && event.type !== 'BINDING_CHANGED';
 }
 
@@ -112,6 +118,11 @@ function changeOf(record: NodeRecord, event: RecordedEvent, at: number): Change 
       return event.by !== '' && record.confirmed !== undefined
         ? { returnRequested: true, provisioned: undefined }
         : undefined;
+    case 'UPDATE_STARTED':
+    case 'UPDATE_FINISHED':
+    case 'UPDATE_CONFIRMED':
+    case 'UPDATE_FAILED':
+      return updated(record, event, at);
     case 'ACTIVATION_FAILED':
       return rolledBack(record, event, at);
     case 'PROVISION_LOOP': {

@@ -6,6 +6,7 @@ import type { EventOf } from '../model/event.js';
 import { lastUnconfirmedRun, maxConsecutiveUpgrades, recentUpgrades } from '../model/node-past.js';
 import { findRun, lastFinishedRun, type NodeRecord, type RecordedRun } from '../model/node-record.js';
 import { applyToRun, maxMessageLength, startedRun } from './apply-to-run.js';
+import { updatesEnded } from './apply-update-event.js';
 import { type Change, failed, gone, idleState, returned, upgradesEnded } from './record-change.js';
 import { storableText } from './storable-text.js';
 
@@ -52,6 +53,7 @@ export function finished(record: NodeRecord, event: EventOf<'RUN_FINISHED'>, at:
       outcome === 'PROVISIONED' && configurationDigest !== ''
         ? event.credentialExpiresAt
         : (event.credentialExpiresAt ?? record.credentialExpiresAt),
+    ...(configurationDigest !== '' && { profile: event.profile, revision: event.revision }),
   };
   // The node's report can arrive before the run ends, and overrides the run's outcome.
   if (run.confirmation === 'ACTIVATION_FAILED') return { ...change, state: 'FAILED' };
@@ -128,6 +130,7 @@ export function confirmed(record: NodeRecord, event: EventOf<'NODE_CONFIRMED'>, 
     confirmed: { at, runId, bootId, configurationDigest },
     unconfirmedRun: undefined,
     rollbacks: undefined,
+    ...(record.confirmed?.runId !== runId && updatesEnded(record)),
   };
   const hasNewerRun = (record.run?.runId ?? '') > runId && record.state === 'AWAITING_CONFIRMATION';
   const wasReprovisioned = isLatest && record.reprovisionedBy !== undefined && record.state === 'WAITING';

@@ -6,6 +6,7 @@ import { messageOf } from '../../../shared/errors.js';
 import type { Identity, RunId } from '../../../shared/model/identity.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
 import type { EventSink, ProvisioningEvent } from '../model/event.js';
+import type { RecordOrder, SortCursor } from '../model/node-order.js';
 import type { NodeFilter, NodeRecord, RecordedRun, RecordOf } from '../model/node-record.js';
 import { partitionCount, partitionOf } from '../model/partition.js';
 import { StoreError } from '../store/log-store.js';
@@ -66,6 +67,16 @@ export class NodeRecords implements EventSink {
   }
 
   readonly get: RecordOf = (identity) => this.#records.get(identity);
+
+  /** The number of records that this process owns. */
+  get size(): number {
+    return this.#records.size;
+  }
+
+  /** Returns the records of the nodes that this process owns. */
+  all(): Iterable<NodeRecord> {
+    return this.#records.values();
+  }
 
   publish(event: ProvisioningEvent): void {
     if (!isRecorded(event)) return;
@@ -145,6 +156,17 @@ export class NodeRecords implements EventSink {
   async list(filter: NodeFilter, after: string, limit: number): Promise<NodeRecord[]> {
     await this.flushBriefly();
     return await this.#options.store.list(filter, after, limit);
+  }
+
+  /** Lists sorted records in the same way as {@link list}. */
+  async listSorted(
+    filter: NodeFilter,
+    order: RecordOrder,
+    after: SortCursor | undefined,
+    limit: number,
+  ): Promise<NodeRecord[]> {
+    await this.flushBriefly();
+    return await this.#options.store.listSorted(filter, order, after, limit);
   }
 
   /** Counts records in the same way as {@link list}. */

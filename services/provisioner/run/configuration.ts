@@ -34,6 +34,8 @@ export interface ConfigurationInput {
    * The directory of the node's ed25519 seed. Used if neither the CSR reply nor the helper sets a directory.
    */
   readonly keyDirectory: string;
+  /** The time until the first credential expires. */
+  readonly validForMs?: number | undefined;
 }
 
 const nothing = Buffer.alloc(0);
@@ -55,6 +57,7 @@ export function configurationFrom(input: ConfigurationInput): Configuration {
     files: reply.files.concat(certificates?.files ?? []),
     directories: reply.directories,
     ...(certificates?.tlsKey && { tlsKey: certificates.tlsKey }),
+    ...(input.validForMs !== undefined && { credentialsValidForMs: input.validForMs }),
   };
 }
 

@@ -149,6 +149,17 @@ export function deferralOf(reply: HelperReply): Deferral | undefined {
   return { message, retryAfterMs: reply.retryAfterMs };
 }
 
+/** Returns why the reply needs provisioning mode, or undefined if an update can deliver it. */
+export function whyNotUpdatable(
+  reply: HelperReply,
+  version: string,
+  mustUpgrade: boolean,
+): string | undefined {
+  const upgrades = mustUpgrade && reply.upgrade !== '' && !isSameRelease(version, reply.upgrade);
+  if (!reply.shutdown && !upgrades) return undefined;
+  return `an update cannot ${reply.shutdown ? 'shut down' : 'upgrade'} a node; use slipway reprovision`;
+}
+
 /** Returns the reason why the reply cannot be sent to the node, or undefined if it can. */
 export function configurationRefusal(
   reply: HelperReply,

@@ -204,6 +204,22 @@ describe('a confirmation from the node', () => {
     expect((await harness.finish(run)).outcome).toEqual({ kind: 'PROVISIONED', unsettled: false });
   });
 
+  it.each(['configure', 'restart'] as const)(
+    'ends a run that inspects the new boot after a reboot at %s',
+    async (rpc) => {
+      const harness = new RunHarness();
+      harness.node.onCall = (call) => {
+        if (call.rpc !== rpc) return;
+        harness.node.reboot();
+        harness.node.fault('identify', hang);
+      };
+      const run = harness.start();
+      await harness.clock.advance(1_000);
+      run.settle();
+      expect((await harness.finish(run)).outcome).toEqual({ kind: 'PROVISIONED', unsettled: false });
+    },
+  );
+
   it('is ignored before Configure', async () => {
     const harness = new RunHarness();
     const { outcome } = await harness.runAnd('getInventory', (run) => run.settle());

@@ -56,6 +56,7 @@ export interface RunProgress {
 export const rpcOf: Readonly<Partial<Record<StepName, NodeRpc>>> = {
   IDENTIFY: 'Identify',
   GET_JWT: 'GetJwt',
+  ENROL: 'ActivateCredential',
   GENERATE_KEY: 'GenerateEd25519Key',
   GET_INVENTORY: 'GetInventory',
   GENERATE_CSR: 'GenerateCsr',

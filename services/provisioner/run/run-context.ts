@@ -9,21 +9,23 @@ import type { Issuer } from '../certificates/issuer.js';
 import type { CertificateGuard } from '../enrolment/certificate-guard.js';
 import type { DenyList } from '../enrolment/deny-list.js';
 import type { SigningSource } from '../enrolment/signing.js';
-import type { RunBindings } from '../model/binding.js';
 import type { IssuedCertificates } from '../model/certificate-request.js';
+import type { Deliveries, Delivery } from '../model/delivery.js';
 import type { EventSink, FailedAttempt, StepName } from '../model/event.js';
 import type { Helper, HelperReply } from '../model/helper.js';
 import type { IncompleteState } from '../model/incomplete-run.js';
 import type { Inventory } from '../model/inventory.js';
 import type { CertificateKeys, NodeAgent, NodeCsr, NodeDescription, NodeKey } from '../model/node-agent.js';
 import type { Outcome } from '../model/outcome.js';
+import type { RunBindings } from '../model/run-bindings.js';
+import type { VerifiedTpm } from '../model/tpm.js';
 import type { Span } from '../model/trace.js';
 import type { RunCancellation } from './cancellation.js';
 import type { IssuedCredentials } from './configuration.js';
 import type { Confirmations } from './confirmations.js';
 import type { HelperBreaker } from './helper-breaker.js';
 import type { Progress } from './progress.js';
-import type { Fetched, FetchedToken, RunTask } from './run.js';
+import type { Fetched, FetchedToken, RunTask, UpdateVerdict } from './run.js';
 import type { Session } from './session.js';
 
 /** Logs messages that are not provisioning events. A pino logger satisfies this interface. */
@@ -102,7 +104,10 @@ export interface RunDependencies {
   readonly log: RunLog;
   /** Returns the current interval between sightings of a live node, which discovery can change. */
   readonly intervalMs: () => number;
-  readonly confirmations: Confirmations;
+  readonly confirmations: Pick<Confirmations, 'expect' | 'runEnded'>;
+  readonly deliveries?: Deliveries;
+  /** Returns undefined if the site has no profiles. */
+  readonly profilesRevision?: () => string | undefined;
   readonly bindings?: RunBindings;
   /** In a cluster, returns false if this member's lease may have expired. */
   readonly hasLease?: () => boolean;
@@ -129,10 +134,16 @@ export interface RunContext extends RunDependencies {
   inventory?: Inventory;
   /** From GenerateCsr. */
   csr?: NodeCsr;
-  /** From the helper. */
+  /** From the helper. For a renewal, it is reduced to the credentials. */
   reply?: HelperReply;
+  /** The configuration that an updated node has now, and the one that the run sends. */
+  installed?: Delivery | undefined;
+  delivery?: Delivery | undefined;
+  verdict?: UpdateVerdict;
   /** Issued once per pass through the steps. */
   credentials?: IssuedCredentials | undefined;
+  /** From the node's binding. */
+  tpm?: VerifiedTpm | undefined;
   /** From PrepareCertificates. */
   certificateKeys?: CertificateKeys;
   /** Issued once per pass through the steps. */

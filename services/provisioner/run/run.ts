@@ -2,13 +2,13 @@
 
 import type { BootId, RunId } from '../../../shared/model/identity.js';
 import type { Secret } from '../../../shared/trust/secret.js';
-import type { StepName } from '../model/event.js';
-import type { HelperInput } from '../model/helper.js';
+import type { StepName, UpdateRequest } from '../model/event.js';
+import type { HelperInput, HelperReply } from '../model/helper.js';
 import type { IncompleteState } from '../model/incomplete-run.js';
 import type { Inventory } from '../model/inventory.js';
 import type { NodeKey } from '../model/node-agent.js';
 import type { SightedNode } from '../model/node-event.js';
-import type { Interruption, Outcome } from '../model/outcome.js';
+import type { Interruption, Outcome, UpdateFailureReason } from '../model/outcome.js';
 import type { RunProgress } from './progress.js';
 
 /** The result of GetJwt. */
@@ -54,7 +54,21 @@ export interface RunTask {
   readonly previous?: HelperInput['previous'];
   /** True if an operator allows overtaking a fence that is far ahead of the clock. */
   readonly force?: boolean;
+  /** Set if the run changes a configured node in place. */
+  readonly update?: UpdateTask;
 }
+
+export interface UpdateTask extends Pick<UpdateRequest, 'force' | 'revision'> {
+  /** Every attempt of an update has the same ID. */
+  readonly runId: RunId;
+  readonly kind: 'update' | 'renewal';
+}
+
+/** Why an update or a renewal sent nothing. */
+export type UpdateVerdict =
+  /** INSTALLED: an earlier attempt has succeeded. */
+  | { readonly state: 'UNCHANGED' | 'INSTALLED' }
+  | { readonly state: 'FAILED'; readonly reason: UpdateFailureReason; readonly message: string };
 
 export interface RunResult {
   readonly runId: RunId;
@@ -69,6 +83,10 @@ export interface RunResult {
   readonly configurationDigest?: string | undefined;
   /** When the first credential in that configuration expires, in Unix milliseconds. */
   readonly credentialExpiresAt?: number | undefined;
+  /** Set if a profile replied. */
+  readonly profile?: HelperReply['profile'] | undefined;
+  /** If set, it takes the place of the outcome. */
+  readonly verdict?: UpdateVerdict | undefined;
   readonly durationMs: number;
 }
 

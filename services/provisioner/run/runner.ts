@@ -32,7 +32,8 @@ export interface RunnerDependencies extends RunDependencies {
 export function createRunner(dependencies: RunnerDependencies): StartRun {
   const { clock, settings, fences, tokens, newRunId } = dependencies;
   return (task) => {
-    const session = new Session(newRunId(task.node.identity), fences.next(), tokens());
+    const runId = task.update?.runId ?? newRunId(task.node.identity);
+    const session = new Session(runId, fences.next(), tokens(), task.update?.kind);
     const cancellation = new RunCancellation(clock, settings.runTimeoutMs);
     const progress = new Progress(clock);
     return new Run(
@@ -42,6 +43,19 @@ export function createRunner(dependencies: RunnerDependencies): StartRun {
       perform(dependencies, task, { session, cancellation, progress }),
     );
   };
+}
+
+/** Like {@link createRunner}, for updates and renewals. Their own events replace those of steps and confirmations. */
+export function createUpdateRunner(dependencies: RunnerDependencies): StartRun {
+  const ignore = () => {};
+  return createRunner({
+    ...dependencies,
+    settings: { ...dependencies.settings, restartSplayMs: 0 },
+    events: { publish: ignore },
+    confirmations: { expect: ignore, runEnded: ignore },
+    // A helper that fails only for configured nodes must not keep new ones from being provisioned.
+    breaker: { allowsCall: () => true, answered: ignore, failed: (_runId, failure) => failure },
+  });
 }
 
 class Run implements RunInProgress {
@@ -133,6 +147,8 @@ async function perform(dependencies: RunnerDependencies, task: RunTask, parts: R
     incomplete,
     configurationDigest,
     credentialExpiresAt,
+    profile: run?.reply?.profile?.name ? run.reply.profile : undefined,
+    verdict: run?.verdict,
     durationMs,
     lastStep,
   };
@@ -187,8 +203,9 @@ async function executePass(
   run: RunContext,
   runSpan: Span | undefined,
 ): Promise<Extract<StepResult, { kind: 'ENDED' | 'START_OVER' }>> {
-  for (const { name, gate, maxAttempts, execute, delivers } of sequence) {
-    const withdrawn = delivers && gate(run) ? await recheckRight(run) : undefined;
+  for (const { name, gate, maxAttempts, execute, prepare, delivers } of sequence) {
+    const withdrawn =
+      delivers && gate(run) ? ((await prepare?.(run)) ?? (await recheckRight(run))) : undefined;
     // After a freeze, a reply can arrive before the timer that reports the lapsed lease.
     if (run.hasLease?.() === false) run.cancellation.interrupt('NO_LEASE');
     // The step starts synchronously after this check, so it need not repeat it.

@@ -1,7 +1,9 @@
 // The ordered list of a run's steps. Gates skip steps but never reorder them.
 
+import type { Rejection } from '../model/binding.js';
 import type { StepName } from '../model/event.js';
 import type { RunContext, RunFeatures, StepResult } from './run-context.js';
+import { askForRenewal, askForUpdate } from './steps/ask-for-update.js';
 import { askHelper } from './steps/ask-helper.js';
 import { configure } from './steps/configure.js';
 import { enrol, usesNodeKey } from './steps/enrol.js';
@@ -15,6 +17,7 @@ import { makeCredentials } from './steps/make-credentials.js';
 import { prepareCertificates } from './steps/prepare-certificates.js';
 import { restart } from './steps/restart.js';
 import { shutDown } from './steps/shut-down.js';
+import { storeDelivery } from './steps/store-delivery.js';
 import { updateRelease } from './steps/update-release.js';
 
 export interface Step {
@@ -24,6 +27,8 @@ export interface Step {
   readonly maxAttempts: number;
   /** The step sends the helper's decision to the node, so the node's token or binding is checked again first. */
   readonly delivers?: true;
+  /** Slow work that must precede that check. */
+  readonly prepare?: (run: RunContext) => Promise<Rejection | undefined>;
   readonly execute: (run: RunContext, maxAttempts: number) => Promise<StepResult>;
 }
 
@@ -33,8 +38,8 @@ function ifFeature(feature: keyof RunFeatures): Step['gate'] {
   return (run) => run.settings.features[feature];
 }
 
-function requestsUpgrade({ reply, settings }: RunContext): boolean {
-  return settings.features.upgrades && reply?.upgrade !== undefined && reply.upgrade !== '';
+function requestsUpgrade({ reply, settings, task }: RunContext): boolean {
+  return settings.features.upgrades && Boolean(reply?.upgrade) && task.update === undefined;
 }
 
 function requestsCertificates({ reply }: RunContext): boolean {
@@ -53,7 +58,19 @@ export const sequence: readonly Step[] = [
   { name: 'GENERATE_KEY', gate: ifFeature('ed25519'), maxAttempts: 5, execute: generateKey },
   { name: 'GET_INVENTORY', gate: always, maxAttempts: 5, execute: getInventory },
   { name: 'GENERATE_CSR', gate: ifFeature('pki'), maxAttempts: 1, execute: generateCsr },
-  { name: 'HELPER', gate: always, maxAttempts: 1, execute: askHelper },
+  { name: 'HELPER', gate: ({ task }) => task.update === undefined, maxAttempts: 1, execute: askHelper },
+  {
+    name: 'HELPER',
+    gate: ({ task }) => task.update?.kind === 'update',
+    maxAttempts: 1,
+    execute: askForUpdate,
+  },
+  {
+    name: 'HELPER',
+    gate: ({ task }) => task.update?.kind === 'renewal',
+    maxAttempts: 1,
+    execute: askForRenewal,
+  },
   { name: 'SHUTDOWN', gate: (run) => run.reply?.shutdown ?? false, maxAttempts: 3, execute: shutDown },
   { name: 'CREDENTIALS', gate: needsCredentials, maxAttempts: 1, execute: makeCredentials },
   { name: 'UPDATE_RELEASE', gate: requestsUpgrade, maxAttempts: 3, execute: updateRelease, delivers: true },
@@ -65,6 +82,13 @@ export const sequence: readonly Step[] = [
     execute: issueCertificates,
     delivers: true,
   },
-  { name: 'CONFIGURE', gate: always, maxAttempts: 5, execute: configure, delivers: true },
+  {
+    name: 'CONFIGURE',
+    gate: always,
+    maxAttempts: 5,
+    execute: configure,
+    prepare: storeDelivery,
+    delivers: true,
+  },
   { name: 'RESTART', gate: always, maxAttempts: 3, execute: restart },
 ];

@@ -8,13 +8,15 @@ import { NodeCallError } from '../model/node-agent.js';
 export class Session {
   readonly runId: RunId;
   readonly #tokens: readonly Secret[];
+  readonly #update: Caller['update'];
   #fence: bigint;
   #token = 0;
   #node: NodeDescription | undefined;
   #fenceKnown = false;
 
   /** @param tokens the site's provisioning secrets, newest first */
-  constructor(runId: RunId, fence: bigint, tokens: readonly Secret[]) {
+  constructor(runId: RunId, fence: bigint, tokens: readonly Secret[], update?: Caller['update']) {
+    this.#update = update;
     this.runId = runId;
     this.#fence = fence;
     this.#tokens = tokens;
@@ -87,6 +89,7 @@ export class Session {
       fence: this.#fence,
       secret: this.secret,
       enrolment,
+      ...(this.#update && { update: this.#update }),
     };
   }
 }

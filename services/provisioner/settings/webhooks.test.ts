@@ -8,12 +8,15 @@ import { temporaryDirectory } from '../../../test/support/temporary-directory.js
 import { encodings } from '../../../test/support/text-encodings.js';
 import { loadProvisionerConfig } from '../config.js';
 import { openTrust } from '../startup/trust.js';
+import { readHeaders } from '../webhooks/headers.js';
 import { readKeys } from '../webhooks/signing.js';
 
 const url = 'https://robot:hunter2@cmdb.example.net/hook?token=hunter2';
 const key = Buffer.alloc(32, 'hunter2');
 const encoded = key.toString('base64');
 const valid = { name: 'cmdb', url, secret_file: 'secret' };
+const slack = { name: 'chat', url: 'https://chat.example.net/hooks/hunter2', format: 'slack' };
+const withHeaders = (headers: unknown) => [{ ...slack, headers }];
 
 function load(webhooks: unknown, secret: string | Buffer = encoded, env = {}) {
   const folder = temporaryDirectory();
@@ -56,7 +59,33 @@ it.each([
   [[{ ...valid, types: ['paused'], outcomes: ['failed'] }], 'matches no event'],
   [[{ ...valid, batch: 1001 }], 'from 1 to 1000'],
   [Array.from({ length: 33 }, (_, index) => ({ ...valid, name: `w${index}` })), 'at most 32'],
-])('rejects case %# without printing the URL', (webhooks, why) => {
+  [[{ ...slack, format: 'slak' }], 'did you mean slack'],
+  [[{ ...slack, batch: 10 }], 'batch: does not apply to format: slack'],
+  [[{ ...slack, interval: '11m' }], 'at most 10m'],
+  [[{ ...valid, interval: '1m' }], 'interval: applies only to format: slack'],
+  [[{ ...valid, headers: { AUTHORIZATION: 'hunter2' } }], 'conflicts with the user name and password'],
+  [withHeaders('Authorization: hunter2'), 'expected a map of names and values'],
+  [withHeaders(['Authorization: hunter2']), 'expected a map of names and values'],
+  [withHeaders({ A: 'a', 'Authorization:Bearer hunter2': null }), 'header 2 has an invalid name'],
+  [withHeaders({ 'A\r\nB': 'hunter2' }), 'header 1 has an invalid name'],
+  [withHeaders({ 'Content-Length': 'hunter2' }), 'Content-Length is reserved'],
+  [withHeaders({ 'Webhook-Signature': 'hunter2' }), 'is reserved'],
+  [withHeaders({ a: 'hunter2', A: 'hunter2' }), 'A is set twice'],
+  [withHeaders({ A: 'hunter2\r\nB: b' }), 'webhooks[0].headers.A: has a line break'],
+  [withHeaders({ A: 'hunter2\u0000' }), 'not printable ASCII'],
+  [withHeaders({ A: '\u201chunter2\u201d' }), 'not printable ASCII'],
+  [withHeaders({ A: 'hunter2'.repeat(1_200) }), 'the limit is 8192'],
+  [withHeaders({ A: null }), 'webhooks[0].headers.A: is empty'],
+  [withHeaders({ A: 2 }), 'put it in quotes'],
+  [withHeaders({ A: ['hunter2'] }), 'got a list'],
+  [withHeaders({ A: { prefix: 'Bearer' } }), 'expected a string, or a map with file'],
+  [withHeaders({ A: { file: 'secret', prefix: 'Bearer hunter2' } }), 'the token belongs in the file'],
+  [withHeaders({ A: { file: 'secret', hunter2: null } }), 'quote a value that starts with {'],
+  [
+    withHeaders(Object.fromEntries(Array.from({ length: 17 }, (_, index) => [`h${index}`, 'a']))),
+    'limit is 16',
+  ],
+])('rejects case %# without printing the URL or a header value', (webhooks, why) => {
   expect(() => load(webhooks)).toThrow(why);
   expect(() => load(webhooks)).not.toThrow('hunter2');
 });
@@ -85,4 +114,44 @@ it.each([
   const message = await openTrust(config, { clock: systemClock, log: silentLogger() }).then(String, String);
   expect(message).toMatch(new RegExp(`webhooks\\[0\\]\\.secret_file: .*${why}`));
   expect(message).not.toMatch(new RegExp(`hunter2|${encoded.slice(0, 12)}`));
+});
+
+it.each(Object.entries(encodings))('reads a header value from %s', async (_, encode) => {
+  const headers = {
+    Authorization: { file: 'secret', prefix: 'Bearer ' },
+    Key: { file: 'secret' },
+    Team: 'a b',
+  };
+  const { config } = load(withHeaders(headers), encode(' hunter2 \n\n'));
+  expect(await readHeaders(config.webhooks[0]?.headers ?? {})).toEqual({
+    authorization: 'Bearer hunter2',
+    key: 'hunter2',
+    team: 'a b',
+  });
+});
+
+it('does not repeat a prefix that the file has', async () => {
+  const { config } = load(withHeaders({ A: { file: 'secret', prefix: 'Bearer' } }), 'bearer hunter2');
+  expect(await readHeaders(config.webhooks[0]?.headers ?? {})).toEqual({ a: 'bearer hunter2' });
+});
+
+it.each([
+  ['secret', '\n', 'is empty'],
+  ['secret', 'hunter2\nB: b\n', 'has a line break'],
+  ['secret', 'hunter2\u00e9', 'not printable ASCII'],
+  ['secret', 'hunter2'.repeat(1_200), 'the limit is 8192'],
+  ['.', '', 'not a regular file'],
+  ['hunter2', '', 'ENOENT'],
+])('reports the header file of case %# at startup without printing it', async (file, content, why) => {
+  const { config } = load(withHeaders({ A: { file } }), content);
+  const message = await openTrust(config, { clock: systemClock, log: silentLogger() }).then(String, String);
+  expect(message).toMatch(new RegExp(`webhooks\\[0\\]\\.headers\\.A\\.file: .*${why}`));
+  expect(message).not.toContain('hunter2');
+});
+
+it('hides header values, and warns about a variable in one and about CloudEvents for Slack', () => {
+  const headers = { A: '{{ hunter2 }}' };
+  const { config, warnings } = load([{ ...valid, url: 'https://hooks.slack.com/hunter2', headers }]);
+  expect(warnings.join()).toMatch(/the header A is sent as written.*set format: slack/);
+  expect(inspect(config, { depth: null }) + JSON.stringify([config, warnings])).not.toContain('hunter2');
 });

@@ -2,13 +2,15 @@
 
 import { z } from 'zod';
 import { describeKind, expectedButGot } from '../../../shared/config/describe.js';
-import { duration, listOf, path, secret, text, wholeNumber } from '../../../shared/config/fields.js';
+import { duration, enumOf, listOf, path, secret, text, wholeNumber } from '../../../shared/config/fields.js';
 import { suggestion } from '../../../shared/config/nearest.js';
 import { eventTypeNames, outcomeNames } from '../api/event-names.js';
 import { type WebhookSettings, webhookNamePattern } from '../model/webhook.js';
+import { headersField } from './webhook-headers.js';
 
 const maxWebhooks = 32;
 const maxUrlLength = 4096;
+const defaultIntervalMs = 60_000;
 
 const webhook = z
   .object(
@@ -18,10 +20,14 @@ const webhook = z
         const message = urlProblem(url.reveal());
         if (message !== undefined) context.addIssue({ code: 'custom', message });
       }),
-      secret_file: path(),
+      format: enumOf(['cloudevents', 'slack']).default('cloudevents'),
+      secret_file: path().optional(),
+      headers: headersField,
       types: enumNames(eventTypeNames, /^(?:EVENT_TYPE_|SLIPWAY\.)/),
       outcomes: enumNames(outcomeNames, /^OUTCOME_/),
       batch: wholeNumber(1, 1_000).default(1),
+      // A longer interval would raise the alert about the lag.
+      interval: duration({ min: '1s', max: '10m' }).optional(),
       timeout: duration({ min: '100ms', max: '1m' }).prefault('10s'),
     },
     {
@@ -29,10 +35,26 @@ const webhook = z
         expectedButGot('a map with name, url and secret_file in the file', input, describeKind(input)),
     },
   )
-  .refine(
-    ({ types, outcomes }) => outcomes.length === 0 || types.length === 0 || types.includes('RUN_FINISHED'),
-    { path: ['outcomes'], error: 'matches no event: only run-finished has an outcome, and types omits it' },
-  );
+  .transform((settings, context) => {
+    const { url, format, secret_file: secretFile, headers, types, outcomes, batch, interval } = settings;
+    const reject = (key: string, message: string) =>
+      context.addIssue({ code: 'custom', path: [key], message });
+    const { username, password } = new URL(url.reveal());
+    if (outcomes.length > 0 && types.length > 0 && !types.includes('RUN_FINISHED'))
+      reject('outcomes', 'matches no event: only run-finished has an outcome, and types omits it');
+    if (format === 'cloudevents' && secretFile === undefined)
+      reject('secret_file', 'is required unless format is slack: expected a path');
+    if (format === 'cloudevents' && interval !== undefined)
+      reject('interval', 'applies only to format: slack');
+    if (format === 'slack' && batch > 1)
+      reject(
+        'batch',
+        'does not apply to format: slack, which summarises all waiting events; set interval instead',
+      );
+    if (username + password !== '' && Object.keys(headers).some((name) => /^authorization$/i.test(name)))
+      reject('headers', 'Authorization conflicts with the user name and password in url; remove one of them');
+    return { ...settings, interval: interval ?? defaultIntervalMs };
+  });
 
 export const webhooksField = listOf(webhook)
   .max(maxWebhooks, `expected at most ${maxWebhooks} webhooks`)
@@ -78,14 +100,22 @@ function urlProblem(url: string): string | undefined {
   }
 }
 
+const variableReference = /\$\{\w+\}|\{\{/;
+
 export function webhookWarnings(webhooks: readonly WebhookSettings[]): string[] {
-  return webhooks.flatMap(({ name, url, types, outcomes }) => {
+  return webhooks.flatMap(({ name, url, format, headers, types, outcomes }) => {
     const { protocol, hostname } = new URL(url.reveal());
     const warnings: string[] = [];
     if (protocol === 'http:' && !/^(?:localhost|127(?:\.\d+){3}|\[::1\])$/.test(hostname))
       warnings.push('url uses http, so events and credentials are sent unencrypted');
-    if (/\$\{\w+\}|\{\{/.test(url.reveal()))
+    if (variableReference.test(url.reveal()))
       warnings.push('variables are not expanded, so url is used as written');
+    for (const [key, header] of Object.entries(headers)) {
+      if ('value' in header && variableReference.test(header.value.reveal()))
+        warnings.push(`variables are not expanded, so the header ${key} is sent as written; use a file`);
+    }
+    if (hostname === 'hooks.slack.com' && format !== 'slack')
+      warnings.push("Slack's incoming webhooks reject CloudEvents; set format: slack");
     if (outcomes.length > 0 && types.some((type) => type !== 'RUN_FINISHED'))
       warnings.push('outcomes excludes every type except run-finished; add a second webhook for the others');
     return warnings.map((warning) => `webhook ${name}: ${warning}`);

@@ -5,11 +5,13 @@ import {
   type NodeEvent as WireEvent,
   NodeSource as WireSource,
 } from '../../../shared/gen/slipway/discovery/v1/discovery.js';
+import type { CheckIn as WireCheckIn } from '../../../shared/gen/slipway/discovery/v1/registry.js';
 import {
   activationReason,
   maxActivationMessageBytes,
   rollbackFailedPrefix,
 } from '../../../shared/model/activation-failure.js';
+import type { CheckIn } from '../../../shared/model/check-in.js';
 import { parseBootId, parseIdentity, parseRunId } from '../../../shared/model/identity.js';
 import { callHomePort } from '../../../shared/model/route.js';
 import { parseHostPort, parseIp } from '../../../shared/net/addresses.js';
@@ -41,13 +43,18 @@ export function toNodeEvent(event: WireEvent, discovery: string, discoveryAddres
     case NodeEventType.EXPIRED:
       return { type: 'EXPIRED', node };
     case NodeEventType.PROVISIONED:
+    case NodeEventType.CHECKED_IN: {
+      const updateFailure = activationFailureOf(event).activationFailure;
       return {
         type: 'PROVISIONED',
         node,
+        ...(event.type === NodeEventType.CHECKED_IN && { isCheckIn: true }),
+        ...(updateFailure && { updateFailure }),
         at: event.time?.getTime() || undefined,
         runId: parseRunId(event.runId),
         configurationDigest: event.configurationDigest.length === 32 ? hex(event.configurationDigest) : '',
       };
+    }
     case NodeEventType.CONFLICT:
       return {
         type: 'CONFLICT',
@@ -94,8 +101,14 @@ function toNode({ node, epoch }: WireEvent, discovery: string, discoveryAddress?
     ...(discoveryAddress !== undefined && { discoveryAddress }),
     epoch,
     ...(node.nodeKey !== undefined && { nodeKey: parseFingerprint(node.nodeKey), enrolled: node.enrolled }),
+    ...(node.checkIn && { checkIn: toCheckIn(node.checkIn) }),
     reported: { version: node.version, labels: node.labels },
   };
+}
+
+function toCheckIn({ updateRunId, trustedCas, ...rest }: WireCheckIn): CheckIn {
+  const isHash = (text: string) => /^[0-9a-f]{64}$/.test(text);
+  return { ...rest, updateRunId: parseRunId(updateRunId), trustedCas: trustedCas.slice(0, 8).filter(isHash) };
 }
 
 function isIpAndPort(address: string, callsHome: boolean): boolean {

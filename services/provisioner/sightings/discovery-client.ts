@@ -22,8 +22,9 @@ import { instanceChannelOptions } from './instance-channel.js';
 export type WatchMessage = WatchNodesResponse | { readonly message: undefined };
 
 /** A name's binding as discovery needs it. Without a key or a retirement, it frees the name. */
-export interface PublishedBinding extends Omit<NameBinding, 'rebindableFor'> {
+export interface PublishedBinding extends Omit<NameBinding, 'rebindableFor' | 'expiresIn'> {
   readonly rebindableForMs: number;
+  readonly expiresInMs?: number;
 }
 
 const setBindingsTimeoutMs = 10_000;
@@ -81,7 +82,11 @@ export class DiscoveryClient {
 
   /** @throws RpcError; the signal's reason */
   async setBindings(entries: readonly PublishedBinding[], signal: AbortSignal): Promise<void> {
-    const bindings = entries.map((each) => ({ ...each, rebindableFor: toDuration(each.rebindableForMs) }));
+    const bindings = entries.map((each) => ({
+      ...each,
+      rebindableFor: toDuration(each.rebindableForMs),
+      expiresIn: each.expiresInMs === undefined ? undefined : toDuration(each.expiresInMs),
+    }));
     await callUnary(
       this.#bindings.setBindings.bind(this.#bindings),
       { bindings },

@@ -4,12 +4,14 @@ import { createHash, createHmac } from 'node:crypto';
 import type { RevocationList } from '../../../shared/trust/revoked-tokens.js';
 import { type SettingDigests, webhookPrefix } from '../cluster/peer-settings.js';
 import type { ProvisionerConfig } from '../config.js';
+import { readHeaders } from '../webhooks/headers.js';
 import { readKeys } from '../webhooks/signing.js';
 import type { Trust } from './trust.js';
 
 /** Capacities, timeouts and paths are left out, because they may depend on the machine. */
 const plainSettings = [
   'helper',
+  'helper_dry_run',
   'interval',
   'hold',
   'backoff_max',
@@ -36,15 +38,19 @@ const unorderedSettings = [
  */
 export async function digestSettings(
   config: ProvisionerConfig,
-  trust: Pick<Trust, 'tokens' | 'verificationKey' | 'revoked'>,
+  trust: Pick<Trust, 'tokens' | 'verificationKey' | 'revoked' | 'tpms'>,
   key: string,
   profilesRevision: string | undefined,
 ): Promise<SettingDigests> {
-  const webhooks = config.webhooks.map(async ({ name, url, types, outcomes, secret_file: file }) => {
+  const webhooks = config.webhooks.map(async (webhook) => {
+    const { name, url, format, interval, types, outcomes, secret_file: file } = webhook;
     const keys = (await readKeys(file).catch(() => [])).map((each) => each.toString('hex'));
+    const headers = Object.entries(await readHeaders(webhook.headers).catch(() => ({}))).sort();
+    // Empty for a webhook that an earlier release accepts, so that both releases compute the same digest.
+    const extras = [...headers, ...(format === 'slack' ? [format, interval] : [])];
     return [
       webhookPrefix + name,
-      [url.reveal(), types.toSorted(), outcomes.toSorted(), keys.sort()],
+      [url.reveal(), types.toSorted(), outcomes.toSorted(), keys.sort(), ...extras],
     ] as const;
   });
   const values: (readonly [string, unknown])[] = [
@@ -54,6 +60,8 @@ export async function digestSettings(
       Object.entries(config[group]).map(([name, value]) => [`${group}.${name}`, value] as const),
     ),
     ['profiles', profilesRevision],
+    ['digest_key_file', config.digestKey?.reveal()],
+    ['attestation', trust.tpms?.fingerprints],
     ['cluster.synchronous_failover', config.cluster.synchronous_failover],
     [
       'token',

@@ -4,16 +4,18 @@ import type { Clock } from '../../../shared/async/clock.js';
 import { ConfigError, type Problem } from '../../../shared/config-error.js';
 import { warnIfWorldReadable } from '../../../shared/files/world-readable.js';
 import { loadTls, type Tls } from '../../../shared/grpc/server/load-tls.js';
+import { memoizeLast } from '../../../shared/memoize-last.js';
 import { parseHostPort } from '../../../shared/net/addresses.js';
 import { type Logger, silentLogger } from '../../../shared/telemetry/logger.js';
+import { parseCertificates } from '../../../shared/tls/certificate-chain.js';
 import { type RevocationList, RevokedTokens } from '../../../shared/trust/revoked-tokens.js';
 import type { Secret } from '../../../shared/trust/secret.js';
 import { TokenVerifier } from '../../../shared/trust/token-verifier.js';
 import { TrustError } from '../../../shared/trust/trust-error.js';
 import type { VerificationKey } from '../../../shared/trust/verification-key.js';
 import { VerificationKeySource } from '../../../shared/trust/verification-key-source.js';
+import { TpmList } from '../attestation/tpm-list.js';
 import { type Certificates, openCertificates } from '../certificates/open.js';
-import { parseCertificates } from '../certificates/verify.js';
 import type { ProvisionerConfig } from '../config.js';
 import { createCertificateGuard, serviceHostsOf } from '../enrolment/certificate-guard.js';
 import { defaultDenyPatterns, parseDenyList } from '../enrolment/deny-list.js';
@@ -21,8 +23,9 @@ import { isSameKeyText, SigningFiles } from '../enrolment/signing.js';
 import { TokenFile } from '../enrolment/token-file.js';
 import type { CredentialName } from '../metrics/metrics.js';
 import type { Enrolment } from '../run/run-context.js';
+import { openStatementFile, type StatementFile } from '../site-ca/statement-file.js';
 import type { StaleFile } from '../status/credentials.js';
-import { checkSecretFiles } from '../webhooks/signing.js';
+import { checkSecretFiles } from '../webhooks/secret-files.js';
 
 export interface Trust {
   /** Undefined if tls.mode is insecure. */
@@ -37,6 +40,9 @@ export interface Trust {
   readonly signing: SigningFiles | undefined;
   /** Returns the state of the authorities that sign certificates for nodes. */
   readonly authorities?: Certificates['states'] | undefined;
+  readonly caStatements?: StatementFile | undefined;
+  /** Undefined if attestation.tpm is not set. */
+  readonly tpms?: TpmList | undefined;
   /** Returns the files in which a withdrawal may not have taken effect, because they are invalid. */
   readonly staleFiles: () => readonly StaleFile[];
   /** Stops watching the files. */
@@ -63,6 +69,7 @@ export async function openTrust(config: ProvisionerConfig, options: TrustOptions
   if (urlFile !== undefined) await warnIfWorldReadable('cluster.url_file', urlFile, options.log);
   const problems: Problem[] = [];
   const revoked = await collectProblems(problems, RevokedTokens.open(config.revoked_tokens, options));
+  const caStatements = await collectProblems(problems, openStatementFile(config.ca_statements, options));
   const [tls, key, signing] = await Promise.all([
     collectProblems(problems, loadTls(config.tls, { service: 'provisioner', ...options })),
     collectProblems(problems, openVerificationKey(config, options)),
@@ -72,20 +79,26 @@ export async function openTrust(config: ProvisionerConfig, options: TrustOptions
   const denyList = parseDenyList(config.cert_deny_list ?? defaultDenyPatterns);
   const discoveryHosts = config.discovery.map((address) => parseHostPort(address).host);
   const guard = tls && createCertificateGuard({ files: tls.files, roles: config.tls.roles, discoveryHosts });
+  // Each issued certificate is compared with these, and parsing them takes longer than signing it.
+  const hostsOf = memoizeLast((pem: string | undefined) => serviceHostsOf(pem, discoveryHosts));
+  const authoritiesOf = memoizeLast(parseCertificates);
   const certificates = await collectProblems(
     problems,
     openCertificates(config.certificates, {
       ...options,
       denyList,
       guard,
-      serviceHosts: () => serviceHostsOf(tls?.files.current.chainToRootPem, discoveryHosts),
-      trusted: () => parseCertificates(tls?.files.current.caPem ?? ''),
+      serviceHosts: () => hostsOf(tls?.files.current.chainToRootPem),
+      trusted: () => authoritiesOf(tls?.files.current.caPem ?? ''),
     }),
   );
+  const tpms = await collectProblems(problems, TpmList.open(config.attestation, options));
   if (problems.length > 0) {
+    tpms?.close();
     tls?.files.close();
     certificates?.close();
     revoked?.close();
+    caStatements?.close();
     throw new ConfigError(source, problems);
   }
   signing?.watch();
@@ -107,16 +120,22 @@ export async function openTrust(config: ProvisionerConfig, options: TrustOptions
     },
     authorities: certificates?.states,
     signing,
+    caStatements,
+    tpms,
     staleFiles: () =>
-      Object.entries({ token_file: tokenFile, revoked_tokens: revoked }).flatMap(([name, watched]) =>
-        watched?.problem === undefined ? [] : { name, problem: watched.problem },
-      ),
+      Object.entries({ token_file: tokenFile, revoked_tokens: revoked })
+        .flatMap(([name, watched]) =>
+          watched?.problem === undefined ? [] : { name, problem: watched.problem },
+        )
+        .concat(tpms?.staleFiles ?? []),
     close: () => {
       tls?.files.close();
       revoked?.close();
       signing?.close();
       certificates?.close();
       tokenFile?.close();
+      caStatements?.close();
+      tpms?.close();
     },
   };
 }

@@ -1,6 +1,7 @@
 // Defines the storage interface for node records.
 
 import type { Identity } from '../../../shared/model/identity.js';
+import type { RecordOrder, SortCursor } from '../model/node-order.js';
 import type { NodeFilter, NodeRecord, NodeState } from '../model/node-record.js';
 
 /** A position in the event log. Records include the effects of all events up to and including `sequence`. */
@@ -40,6 +41,13 @@ export interface NodeRecordStore {
   write(batch: RecordBatch): Promise<void>;
   /** Returns up to `limit` matching records whose identity is greater than `after`, in byte order of the identity. */
   list(filter: NodeFilter, after: string, limit: number): Promise<NodeRecord[]>;
+  /** Returns up to `limit` matching records after the cursor, in the given order. Unlike `list`, it reads all records. */
+  listSorted(
+    filter: NodeFilter,
+    order: RecordOrder,
+    after: SortCursor | undefined,
+    limit: number,
+  ): Promise<NodeRecord[]>;
   /** Counts the matching records, in any order. Combinations without records are omitted. */
   count(filter: NodeFilter): Promise<RecordCount[]>;
   /**

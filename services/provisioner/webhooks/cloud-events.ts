@@ -45,6 +45,12 @@ export function sampleEvent(site: string, webhook: string, now: number): CloudEv
   return envelope(site, randomUUID(), 'test', { time: new Date(now).toISOString(), data: { site, webhook } });
 }
 
+/** Stands for the events from `first` to the sequence number `last`. Only its text is sent. */
+export function summaryEvent(site: string, first: CloudEvent, last: number, text: string): CloudEvent {
+  const time = first.time === undefined ? {} : { time: first.time };
+  return envelope(site, `summary_${first.id}_${last}`, 'summary', { ...time, data: { text } });
+}
+
 function envelope(
   site: string,
   id: string,

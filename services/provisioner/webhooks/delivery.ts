@@ -12,16 +12,17 @@ import { nothingPending, type WebhookCursor, type WebhookSettings } from '../mod
 import { StoreError } from '../store/log-store.js';
 import type { ClaimedCursor, WebhookStore } from '../store/webhook-store.js';
 import type { CloudEvent } from './cloud-events.js';
-import { type Message, type MessageSource, nextMessage } from './next-message.js';
+import { type Message, type MessageSource, type NextMessage, nextMessage } from './next-message.js';
+import { nextSummary } from './next-summary.js';
 import type { Sender, SendResult } from './sender.js';
 
 export interface DeliveryObserver {
   attempted(result: SendResult): void;
-  settled(events: readonly CloudEvent[], result: 'DELIVERED' | 'SKIPPED'): void;
+  settled(counts: Message['counts'], result: 'DELIVERED' | 'SKIPPED'): void;
 }
 
 export interface DeliveryOptions {
-  readonly settings: Pick<WebhookSettings, 'name' | 'batch' | 'secret_file'>;
+  readonly settings: WebhookSettings;
   readonly source: MessageSource;
   readonly store: WebhookStore;
   readonly sender: Sender;
@@ -50,6 +51,9 @@ const backoff = { initialMs: 500, maxMs: 60_000 } as const;
 
 /** With these statuses, the receiver refuses the content, so it has not processed the batch. */
 const rejectionStatuses = [400, 413, 422];
+
+/** The shortest wait before a summary, so that events that occur together share it. */
+const gatherMs = 2_000;
 
 export class Delivery {
   readonly #options: DeliveryOptions;
@@ -117,20 +121,41 @@ export class Delivery {
   }
 
   async #step(signal: AbortSignal): Promise<void> {
-    const { source, settings, clock } = this.#options;
-    const before = this.#cursor;
-    const { start, message } = await nextMessage(source, before, this.#singles > 0 ? 1 : settings.batch);
+    const { source, settings } = this.#options;
+    const { start, message } =
+      settings.format === 'slack'
+        ? await this.#summaryWhenDue(signal)
+        : await nextMessage(source, this.#cursor, this.#singles > 0 ? 1 : settings.batch);
     if (message === undefined) {
       this.#update({ ...start, ...nothingPending });
       this.#skip?.finish({ kind: 'NOT_FAILING' });
       await this.#save();
       return this.#untilLogChanges(signal);
     }
-    const { time } = message.events[0];
-    const pendingSince = time === undefined ? before.pendingSince || clock.now() : Date.parse(time);
-    this.#update({ ...start, pendingThrough: message.end.sequence, pendingSince });
+    this.#update({ ...start, pendingThrough: message.end.sequence, pendingSince: this.#timeOf(message) });
     await this.#save();
     await this.#settle(message, signal);
+  }
+
+  /** Events wait in the log, and the interval starts at the stored last delivery, so both survive a restart. */
+  async #summaryWhenDue(signal: AbortSignal): Promise<NextMessage> {
+    const { source, settings, clock } = this.#options;
+    const { pendingThrough, failures, lastDeliveredAt } = this.#cursor;
+    const isRetry = pendingThrough > 0 || failures > 0;
+    if (!isRetry) {
+      const next = await nextMessage(source, this.#cursor, 1);
+      if (next.message === undefined) return next;
+      this.#update({ ...next.start, pendingSince: this.#timeOf(next.message) });
+      await this.#save();
+      const dueInMs = Math.max(lastDeliveredAt + settings.interval - clock.now(), gatherMs);
+      // The previous owner's clock may have been ahead.
+      await sleep(clock, Math.min(dueInMs, settings.interval), signal);
+    }
+    return nextSummary(source, this.#cursor, signal);
+  }
+
+  #timeOf({ events: [{ time }] }: Message): number {
+    return time === undefined ? this.#cursor.pendingSince || this.#options.clock.now() : Date.parse(time);
   }
 
   /** Returns when the message has been delivered, skipped or split. */
@@ -164,7 +189,7 @@ export class Delivery {
     if (failures > 0) log.info({ event: 'webhook_recovered', failures }, 'the receiver accepts events again');
     this.#advance(message);
     this.#update({ lastDeliveredAt: clock.now() });
-    observer.settled(message.events, 'DELIVERED');
+    observer.settled(message.counts, 'DELIVERED');
     if (this.#singles === 0) this.#skip?.finish({ kind: 'DELIVERED' });
   }
 
@@ -197,7 +222,7 @@ export class Delivery {
       'an operator skipped a webhook event',
     );
     await this.#save();
-    observer.settled(message.events, 'SKIPPED');
+    observer.settled(message.counts, 'SKIPPED');
     request.finish({ kind: 'SKIPPED', event, position: message.end });
   }
 

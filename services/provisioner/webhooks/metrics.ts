@@ -43,9 +43,9 @@ export function registerWebhookMetrics(
   return (webhook) => ({
     attempted: ({ delivered, status }) =>
       requests.inc({ webhook, result: delivered ? 'DELIVERED' : status > 0 ? 'REJECTED' : 'NO_RESPONSE' }),
-    settled: (settled, result) => {
-      const isGap = result === 'DELIVERED' && settled[0]?.type === 'slipway.gap';
-      events.inc({ webhook, result: isGap ? 'GAP' : result }, settled.length);
+    settled: (counts, result) => {
+      events.inc({ webhook, result }, counts.events);
+      events.inc({ webhook, result: result === 'DELIVERED' ? 'GAP' : result }, counts.gaps);
     },
   });
 }

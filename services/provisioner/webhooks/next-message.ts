@@ -9,9 +9,11 @@ import type { EventLogReader } from '../model/log-reader.js';
 import type { WebhookCursor } from '../model/webhook.js';
 import { type CloudEvent, fromGap, fromLogEvent } from './cloud-events.js';
 
-/** One gap, or consecutive matching events. */
+/** One gap, consecutive matching events, or one summary. */
 export interface Message {
   readonly events: readonly [CloudEvent, ...CloudEvent[]];
+  /** The events and gaps of the log that the message covers. */
+  readonly counts: { readonly events: number; readonly gaps: number };
   /** The position after the delivery. */
   readonly end: Position;
 }
@@ -20,6 +22,8 @@ export interface MessageSource {
   readonly log: EventLogReader;
   readonly site: string;
   readonly filter: EventFilter;
+  /** A further condition on the events that match the filter. */
+  readonly accepts?: (event: CloudEvent) => boolean;
   readonly timeSlicer: TimeSlicer;
 }
 
@@ -32,6 +36,8 @@ export interface NextMessage {
 
 /** The smallest read, so that a filter that skips many events does not need one read for each. */
 const minReadItems = 32;
+
+const oneGap = { events: 0, gaps: 1 } as const;
 
 /**
  * Returns the same message again for a cursor with `pendingThrough`, as long as the log has its events.
@@ -49,14 +55,14 @@ export async function nextMessage(
   // A cursor is beyond the end if the log was restored without its high-water mark.
   if (cursor.logId !== logId || cursor.sequence > log.last) {
     const gap = fromGap(site, cursor.logId, logReplaced(start));
-    return { start, message: { events: [gap], end: { logId, sequence: 0 } } };
+    return { start, message: { events: [gap], counts: oneGap, end: { logId, sequence: 0 } } };
   }
   const next = await scan(source, cursor, maxEvents);
   return log.logId === logId ? next : nextMessage(source, cursor, maxEvents);
 }
 
 async function scan(source: MessageSource, cursor: WebhookCursor, maxEvents: number): Promise<NextMessage> {
-  const { log, site, filter, timeSlicer } = source;
+  const { log, site, filter, accepts, timeSlicer } = source;
   const { logId, sequence, pendingThrough } = cursor;
   const through = Math.min(pendingThrough || sequence + maxScanned, log.last);
   const readSize = Math.min(Math.max(maxEvents, minReadItems), maxBatchEvents);
@@ -64,7 +70,8 @@ async function scan(source: MessageSource, cursor: WebhookCursor, maxEvents: num
   let [start, end, at, bytes] = [sequence, sequence, sequence, 0];
   const result = (): NextMessage => {
     const [first, ...rest] = events;
-    const message = first && { events: [first, ...rest] as const, end: { logId, sequence: end } };
+    const counts = first?.type === 'slipway.gap' ? oneGap : { events: events.length, gaps: 0 };
+    const message = first && { events: [first, ...rest] as const, counts, end: { logId, sequence: end } };
     return { start: { logId, sequence: start }, message };
   };
   while (at < through) {
@@ -82,11 +89,12 @@ async function scan(source: MessageSource, cursor: WebhookCursor, maxEvents: num
       at = item.sequence;
       // If a receiver rejected this type, each skip would add another event that it rejects.
       const isUnwanted = item.header.type === 'WEBHOOK_SKIPPED' && filter.types.size === 0;
-      if (isUnwanted || !matches(filter, item.header)) {
+      const isMatch = !isUnwanted && matches(filter, item.header);
+      const event = isMatch && (await timeSlicer.run(() => fromLogEvent(site, logId, item)));
+      if (!event || accepts?.(event) === false) {
         if (events.length === 0) start = at;
         continue;
       }
-      const event = await timeSlicer.run(() => fromLogEvent(site, logId, item));
       bytes += Buffer.byteLength(JSON.stringify(event)) + 1;
       if (events.length > 0 && bytes >= maxBatchBytes) return result();
       end = at;

@@ -1,4 +1,4 @@
-// Sends one signed HTTP request to a webhook's receiver, within limits on time and response size.
+// Sends one HTTP request to a webhook's receiver, within limits on time and response size.
 
 import http, { type IncomingMessage } from 'node:http';
 import https from 'node:https';
@@ -10,7 +10,9 @@ import { productVersion } from '../../../shared/telemetry/version.js';
 import type { WebhookSettings } from '../model/webhook.js';
 import { type CloudEvent, type Payload, toPayload } from './cloud-events.js';
 import { excerptOf } from './excerpt.js';
+import { readHeaders } from './headers.js';
 import { readKeys, SecretFileError, signatureHeaders } from './signing.js';
+import { toSlackPayload } from './slack-payload.js';
 
 export type SendResult =
   | { readonly delivered: true; readonly status: number }
@@ -18,7 +20,7 @@ export type SendResult =
       readonly delivered: false;
       /** 0 if there was no response. */
       readonly status: number;
-      /** Safe to print: it has no control characters and no part of the URL. */
+      /** Safe to print: it has no control characters, no part of the URL and no header value. */
       readonly error: string;
       readonly retryAfterMs?: number;
     };
@@ -61,7 +63,7 @@ export class HttpSender implements Sender {
   }
 
   async send(events: readonly [CloudEvent, ...CloudEvent[]], signal: AbortSignal): Promise<SendResult> {
-    const { secret_file: secretFile, batch, timeout } = this.#settings;
+    const { secret_file: secretFile, format, batch, timeout } = this.#settings;
     signal.throwIfAborted();
     const limit = new AbortController();
     const abort = () => limit.abort();
@@ -69,8 +71,11 @@ export class HttpSender implements Sender {
     signal.addEventListener('abort', abort);
     try {
       const keys = await readKeys(secretFile);
-      const response = await this.#post(toPayload(events, batch > 1), keys, limit.signal);
-      return this.#resultOf(response, excerptOf(await readStart(response), this.#url, keys));
+      const headers = await readHeaders(this.#settings.headers);
+      const payload = format === 'slack' ? toSlackPayload(events[0]) : toPayload(events, batch > 1);
+      const response = await this.#post(payload, keys, headers, limit.signal);
+      const text = await readStart(response);
+      return this.#resultOf(response, () => excerptOf(text, this.#url, keys, Object.values(headers)));
     } catch (error) {
       signal.throwIfAborted();
       const why = limit.signal.aborted ? `no response within ${formatDuration(timeout)}` : explain(error);
@@ -85,12 +90,18 @@ export class HttpSender implements Sender {
     this.#agent.destroy();
   }
 
-  #post({ id, contentType, body }: Payload, keys: readonly Buffer[], signal: AbortSignal) {
+  #post(
+    { id, contentType, body }: Payload,
+    keys: readonly Buffer[],
+    configured: Readonly<Record<string, string>>,
+    signal: AbortSignal,
+  ) {
     const headers = {
       'content-type': contentType,
       'content-length': body.length,
       'user-agent': `slipway/${productVersion()}`,
-      ...signatureHeaders(keys, id, body, this.#clock.now()),
+      ...configured,
+      ...(keys.length > 0 && signatureHeaders(keys, id, body, this.#clock.now())),
     };
     return new Promise<IncomingMessage>((resolve, reject) => {
       this.#transport
@@ -102,10 +113,10 @@ export class HttpSender implements Sender {
     });
   }
 
-  #resultOf({ statusCode: status = 0, headers }: IncomingMessage, excerpt: string): SendResult {
+  #resultOf({ statusCode: status = 0, headers }: IncomingMessage, excerpt: () => string): SendResult {
     if (status >= 200 && status < 300) return { delivered: true, status };
     // A redirect's text names its target, which may be as secret as the URL.
-    const detail = status >= 300 && status < 400 ? 'redirects are not followed; change the url' : excerpt;
+    const detail = status >= 300 && status < 400 ? 'redirects are not followed; change the url' : excerpt();
     const error = detail === '' ? `HTTP ${status}` : `HTTP ${status}: ${detail}`;
     const retryAfterMs = parseRetryAfter(headers['retry-after'] ?? '', this.#clock.now());
     return { delivered: false, status, error, retryAfterMs };
@@ -138,7 +149,7 @@ function parseRetryAfter(value: string, now: number): number {
 
 /** Uses only the code of a network error, because its message may quote the URL. */
 function explain(error: unknown): string {
-  if (error instanceof SecretFileError) return `secret_file: ${error.message}`;
+  if (error instanceof SecretFileError) return `${error.setting}: ${error.message}`;
   const code = errorCode(error) ?? 'UNKNOWN';
   return `${explanations.find(([pattern]) => pattern.test(code))?.[1] ?? 'the request failed'} (${code})`;
 }

@@ -1,39 +1,46 @@
 // Reads webhook secrets, and signs requests according to Standard Webhooks.
 
 import { createHmac } from 'node:crypto';
-import { ConfigError } from '../../../shared/config-error.js';
 import { errorCode } from '../../../shared/errors.js';
 import { maxFileBytes, readTextFileAsync, TextFileError } from '../../../shared/files/text-file.js';
-import { warnIfWorldReadable } from '../../../shared/files/world-readable.js';
-import type { Logger } from '../../../shared/telemetry/logger.js';
-import type { WebhookSettings } from '../model/webhook.js';
 
 /** The message never quotes the file's content. */
 export class SecretFileError extends Error {
   override readonly name = 'SecretFileError';
   readonly reason = 'WEBHOOK_SECRET_INVALID';
+  /** The setting within the webhook that names the file. */
+  readonly setting: string;
+
+  constructor(setting: string, message: string, options?: ErrorOptions) {
+    super(message, options);
+    this.setting = setting;
+  }
 }
 
+const setting = 'secret_file';
 const maxKeys = 4;
 const keyBytes = { min: 16, max: 256 } as const;
 const secretPattern = /^(?:whsec_)?([A-Za-z0-9+/]+)={0,2}$/;
 const remedy = 'create a secret with: echo "whsec_$(openssl rand -base64 32)"';
 
 /**
- * Returns the key on each line, ignoring blank lines and comments.
+ * Returns the key on each line, ignoring blank lines and comments. Returns none without a path.
  *
  * @throws SecretFileError
  */
-export async function readKeys(path: string): Promise<Buffer[]> {
+export async function readKeys(path: string | undefined): Promise<Buffer[]> {
+  if (path === undefined) return [];
   const text = await readTextFileAsync(path, maxFileBytes.credential, { regularOnly: true }).catch(
     (cause: unknown) => {
-      if (cause instanceof TextFileError) throw new SecretFileError(`${path} ${cause.message}`, { cause });
+      if (cause instanceof TextFileError)
+        throw new SecretFileError(setting, `${path} ${cause.message}`, { cause });
       // An error that named this path would print the secret.
       if (/whsec_[A-Za-z0-9+/]{20}|[A-Za-z0-9+/]{20}==?$/.test(path))
         throw new SecretFileError(
+          setting,
           "expected a path, got a secret; save it to a file and set that file's path",
         );
-      throw new SecretFileError(`cannot read ${path}: ${errorCode(cause)}`, { cause });
+      throw new SecretFileError(setting, `cannot read ${path}: ${errorCode(cause)}`, { cause });
     },
   );
   const keys = text.split('\n').flatMap((line, index) => {
@@ -42,38 +49,22 @@ export async function readKeys(path: string): Promise<Buffer[]> {
       ? []
       : [parseKey(trimmed, `line ${index + 1} of ${path}`)];
   });
-  if (keys.length === 0) throw new SecretFileError(`${path} has no secret; ${remedy}`);
+  if (keys.length === 0) throw new SecretFileError(setting, `${path} has no secret; ${remedy}`);
   if (keys.length > maxKeys)
-    throw new SecretFileError(`${path} has ${keys.length} secrets; the limit is ${maxKeys}`);
+    throw new SecretFileError(setting, `${path} has ${keys.length} secrets; the limit is ${maxKeys}`);
   return keys;
 }
 
 function parseKey(line: string, where: string): Buffer {
   const encoded = secretPattern.exec(line)?.[1];
   if (encoded === undefined || encoded.length % 4 === 1)
-    throw new SecretFileError(`${where} is not base64 with an optional whsec_ prefix; ${remedy}`);
+    throw new SecretFileError(setting, `${where} is not base64 with an optional whsec_ prefix; ${remedy}`);
   const key = Buffer.from(encoded, 'base64');
   if (key.length < keyBytes.min || key.length > keyBytes.max) {
     const expected = `expected ${keyBytes.min} to ${keyBytes.max}`;
-    throw new SecretFileError(`${where} is a secret of ${key.length} bytes: ${expected}; ${remedy}`);
+    throw new SecretFileError(setting, `${where} is a secret of ${key.length} bytes: ${expected}; ${remedy}`);
   }
   return key;
-}
-
-/** @throws ConfigError with a problem for every unusable secret file */
-export async function checkSecretFiles(webhooks: readonly WebhookSettings[], log: Logger): Promise<void> {
-  const problems = [];
-  for (const [index, { secret_file: file }] of webhooks.entries()) {
-    const path = `webhooks[${index}].secret_file`;
-    try {
-      await readKeys(file);
-      await warnIfWorldReadable(path, file, log);
-    } catch (error) {
-      if (!(error instanceof SecretFileError)) throw error;
-      problems.push({ path, message: error.message });
-    }
-  }
-  if (problems.length > 0) throw new ConfigError('the configuration of provisioner', problems);
 }
 
 /** @param now Unix milliseconds */

@@ -8,6 +8,7 @@ import { printable } from '../../../shared/telemetry/printable.js';
 import { newCursor, type WebhookCursor } from '../model/webhook.js';
 import { sampleEvent } from './cloud-events.js';
 import { Delivery, type DeliveryOptions, type SkipResult } from './delivery.js';
+import { secretFilesOf } from './secret-files.js';
 import type { SendResult } from './sender.js';
 
 export interface WebhookStatus {
@@ -28,7 +29,7 @@ const restartBackoff = { initialMs: 250, maxMs: 10_000 } as const;
 export class Webhook {
   readonly name: string;
   readonly #options: DeliveryOptions;
-  readonly #unwatchSecret: () => void;
+  readonly #unwatchFiles: readonly (() => void)[];
   /** The last cursor that this process knows. It applies if the store has none. */
   #known: WebhookCursor;
   #ownership: AbortController | undefined;
@@ -40,7 +41,9 @@ export class Webhook {
   constructor(options: DeliveryOptions) {
     this.name = options.settings.name;
     this.#options = options;
-    this.#unwatchSecret = watchWorldReadable('secret_file', options.settings.secret_file, options.log);
+    this.#unwatchFiles = secretFilesOf(options.settings).map(({ setting, path }) =>
+      watchWorldReadable(setting, path, options.log),
+    );
     this.#known = newCursor(options.source.log.logId, options.source.log.last);
   }
 
@@ -89,7 +92,7 @@ export class Webhook {
   }
 
   async close(): Promise<void> {
-    this.#unwatchSecret();
+    for (const unwatch of this.#unwatchFiles) unwatch();
     this.setOwned(false);
     await this.#running;
     this.#options.sender.close();

@@ -13,8 +13,10 @@ import { newCursor, type WebhookSettings } from '../model/webhook.js';
 import { StoreError } from '../store/log-store.js';
 import type { WebhookStore } from '../store/webhook-store.js';
 import { registerWebhookMetrics } from './metrics.js';
+import type { MessageSource } from './next-message.js';
 import { ReceiverResolver } from './resolver.js';
 import { HttpSender } from './sender.js';
+import { defaultTypes, isNoteworthy } from './slack-topics.js';
 import { Webhook, type WebhookStatus } from './webhook.js';
 
 export interface WebhooksOptions {
@@ -50,10 +52,9 @@ export class Webhooks {
     this.#options = options;
     this.#initial = newCursor(events.logId, events.last);
     this.all = options.settings.map((settings) => {
-      const filter = { ...everyEvent, types: new Set(settings.types), outcomes: new Set(settings.outcomes) };
       return new Webhook({
         settings,
-        source: { log: events, site, filter, timeSlicer },
+        source: { log: events, site, timeSlicer, ...selectionOf(settings) },
         store,
         sender: new HttpSender(settings, clock, resolver.lookup),
         observer: observerOf(settings.name),
@@ -103,4 +104,14 @@ export class Webhooks {
     this.#unsubscribe();
     await Promise.all(this.all.map((webhook) => webhook.close()));
   }
+}
+
+function selectionOf({
+  format,
+  types,
+  outcomes,
+}: WebhookSettings): Pick<MessageSource, 'filter' | 'accepts'> {
+  if (format === 'slack' && types.length + outcomes.length === 0)
+    return { filter: { ...everyEvent, types: new Set(defaultTypes) }, accepts: isNoteworthy };
+  return { filter: { ...everyEvent, types: new Set(types), outcomes: new Set(outcomes) } };
 }

@@ -8,7 +8,7 @@ import {
   type IdentifyResponse,
   RunStage,
 } from '../../gen/slipway/node/v1/node.js';
-import { toTimestamp } from '../../grpc/time.js';
+import { fromDuration, toTimestamp } from '../../grpc/time.js';
 import { configurationDigest } from '../../trust/digest.js';
 import type { Configuration } from '../core/configuration.js';
 import type { Inventory } from '../core/inventory.js';
@@ -32,6 +32,7 @@ export function toConfiguration(request: ConfigureRequest): Configuration {
     files: (request.files?.items ?? []).map((file) => ({ ...file, mode: file.mode })),
     directories: (request.directories?.items ?? []).map((each) => ({ ...each, mode: each.mode })),
     tlsKey: request.tlsKey && { ...request.tlsKey, mode: request.tlsKey.mode },
+    credentialsValidForMs: request.credentialsValidFor && fromDuration(request.credentialsValidFor),
   };
 }
 
@@ -48,6 +49,7 @@ export function fromAgentInfo(info: AgentInfo): IdentifyResponse {
     provisioning: info.provisioning,
     version: info.version,
     nodeKey: info.nodeKey,
+    updateRunId: info.updateRunId,
     features: {
       jwt: info.hasToken,
       ed25519: true,
@@ -56,6 +58,7 @@ export function fromAgentInfo(info: AgentInfo): IdentifyResponse {
       files: true,
       directories: true,
       certificates: true,
+      updates: info.nodeKey && true,
     },
   };
 }

@@ -55,6 +55,7 @@ export class Admission {
       provisioning,
       authenticatesCallers: secret !== undefined || enrolment?.current !== undefined,
       hasNodeKey: enrolment !== undefined,
+      boundSite: enrolment?.current?.isBound ? enrolment.current.site : undefined,
       acceptsProof: (candidate) => this.#acceptsProof(candidate),
       pending: this.pending,
       lockHolder: this.siteLock.current,

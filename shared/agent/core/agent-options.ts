@@ -31,4 +31,6 @@ export interface AgentOptions extends AdmissionOptions {
   readonly onUpgradeFailed: () => void;
   /** Called after a configuration is committed, but not for a repeat of the one that is already committed. */
   readonly onCommitted: () => void;
+  /** Called after a change of the enrolment is persisted. */
+  readonly onEnrolmentChanged?: () => void;
 }

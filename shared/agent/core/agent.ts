@@ -5,14 +5,8 @@ import { join } from 'node:path';
 import type { RunId } from '../../model/identity.js';
 import { signChallenge } from '../../trust/challenge.js';
 import { newX25519Pair, type X25519Pair } from '../../trust/key-transfer.js';
-import {
-  certificateName,
-  csrFile,
-  csrKeyFile,
-  seedFile,
-  serverTokenFile,
-  sslFolder,
-} from '../state/layout.js';
+import { keyFilesOf } from '../state/key-files.js';
+import { certificateName, csrFile, csrKeyFile, serverTokenFile, sslFolder } from '../state/layout.js';
 import {
   findRun,
   type NodeState,
@@ -100,6 +94,7 @@ export class Agent {
       hasToken: token !== undefined || enrolment?.current !== undefined,
       nodeKey: enrolment?.proof,
       upgradable: platform.upgrade !== undefined,
+      updateRunId: provisioning ? undefined : this.#options.store.state.configuration?.updateRunId,
     };
   }
 
@@ -126,7 +121,7 @@ export class Agent {
 
   /**
    * Generates a new ed25519 key. First removes the server token and withdraws a committed configuration,
-   * because both belong to the previous key.
+   * because both belong to the previous key. An update only keeps the key in memory.
    *
    * @param nonce 32 bytes
    * @throws RefusedError, AgentStoppedError; the signal's reason if the caller cancels before anything has
@@ -136,8 +131,9 @@ export class Agent {
     return this.#mutations.run({ rpc: 'GenerateEd25519Key', nonce }, call, async (runId, guard) => {
       const { identity, platform, store } = this.#options;
       const { privateKey, publicKey, seedHex } = newEd25519Key();
-      const seed = { path: seedFile, content: seedHex, mode: 0o600 };
-      await store.replaceKeys([seed], [serverTokenFile], this.#markKeyed(runId), guard);
+      const keys = { seed: seedHex };
+      if (call.caller.update) this.#committer.keepKeys(runId, keys, guard);
+      else await store.replaceKeys(keyFilesOf(keys), [serverTokenFile], this.#markKeyed(runId), guard);
       return {
         publicKey,
         signature: signChallenge({ identity, runId, nonce }, privateKey),
@@ -151,12 +147,10 @@ export class Agent {
     return this.#mutations.run({ rpc: 'GenerateCsr', subject }, call, async (runId, guard) => {
       const { platform, store, newCsr } = this.#options;
       const { privateKeyPem, ...csr } = await newCsr(subject, call.signal);
-      const keys = [
-        { path: csrKeyFile, content: privateKeyPem, mode: 0o600 },
-        { path: csrFile, content: csr.csrPem, mode: 0o644 },
-      ];
+      const keys = { csrKeyPem: privateKeyPem, csrPem: csr.csrPem };
       const obsoletePaths = [`${sslFolder}/${certificateName}`, csrFile, csrKeyFile];
-      await store.replaceKeys(keys, obsoletePaths, this.#markKeyed(runId), guard);
+      if (call.caller.update) this.#committer.keepKeys(runId, keys, guard);
+      else await store.replaceKeys(keyFilesOf(keys), obsoletePaths, this.#markKeyed(runId), guard);
       return { ...csr, sslDirectory: join(platform.configDirectory, sslFolder) };
     });
   }
@@ -217,8 +211,11 @@ export class Agent {
    * @throws RefusedError, AgentStoppedError; the signal's reason if the caller cancels before the commit
    */
   async configure(call: Call, configuration: Configuration): Promise<string> {
-    await this.#mutations.run({ rpc: 'Configure', configuration }, call, (runId, guard) =>
-      this.#committer.commit(runId, configuration, this.#ecdhKeyPair, guard),
+    const { update } = call.caller;
+    await this.#mutations.run({ rpc: 'Configure', configuration, update }, call, (runId, guard) =>
+      update === undefined
+        ? this.#committer.commit(runId, configuration, this.#ecdhKeyPair, guard)
+        : this.#committer.commitUpdate(runId, update, configuration, this.#ecdhKeyPair, guard),
     );
     return configuration.digest;
   }

@@ -17,13 +17,15 @@ const maxFileNameBytes = 255;
 export function checkConfiguration(
   configuration: Configuration,
   platform: Pick<Platform, 'resolveSslDir'>,
+  isRenewal = false,
 ): Violation[] {
   const settings = readSettings(configuration.configurationJson);
   const ssl = platform.resolveSslDir(configuration.sslDir);
   const isEmpty = settings.ok && settings.settings.size === 0 && configuration.files.length === 0;
   return [
     ...(settings.ok ? [] : settings.violations),
-    ...(isEmpty ? [{ field: 'configuration_json', description: 'is empty' }] : []),
+    ...(isRenewal ? checkRenewal(configuration, settings.ok ? settings.settings.size : 0) : []),
+    ...(isEmpty && !isRenewal ? [{ field: 'configuration_json', description: 'is empty' }] : []),
     ...checkNodeFiles(configuration.files.concat(configuration.tlsKey ?? []), configuration.directories),
     ...checkKey(configuration),
     ...checkCredentials(configuration),
@@ -31,6 +33,25 @@ export function checkConfiguration(
     ...checkPolicies('action_policies', configuration.actionPolicies, '.policy'),
     ...checkPolicies('opa_policies', configuration.opaPolicies, '.rego'),
   ];
+}
+
+function checkRenewal(configuration: Configuration, settingCount: number): Violation[] {
+  const { serverJwt, certificatePem, keyPem, files, tlsKey } = configuration;
+  const onlyCredentials = 'must be empty in a renewal';
+  const rules = [
+    [settingCount > 0, 'configuration_json', onlyCredentials],
+    [configuration.actionPolicies.size > 0, 'action_policies', onlyCredentials],
+    [configuration.opaPolicies.size > 0, 'opa_policies', onlyCredentials],
+    [configuration.directories.length > 0, 'directories', onlyCredentials],
+    [keyPem !== '' && certificatePem === '', 'certificate_pem', 'is needed to renew key_pem'],
+    [tlsKey !== undefined && files.length === 0, 'files', 'must have the certificate for tls_key'],
+    [
+      serverJwt === '' && certificatePem === '' && files.length === 0,
+      'files',
+      'the renewal has no credential',
+    ],
+  ] as const;
+  return rules.filter(([isBroken]) => isBroken).map(([, field, description]) => ({ field, description }));
 }
 
 /** Validates the splay of Restart. */

@@ -37,7 +37,7 @@ export type Arguments =
   | { readonly rpc: 'GenerateEd25519Key'; readonly nonce: Uint8Array }
   | { readonly rpc: 'GenerateCsr'; readonly subject: CsrSubject }
   | { readonly rpc: 'UpdateRelease'; readonly release: Release }
-  | { readonly rpc: 'Configure'; readonly configuration: Configuration }
+  | { readonly rpc: 'Configure'; readonly configuration: Configuration; readonly update?: Caller['update'] }
   | { readonly rpc: 'Restart'; readonly splayMs: number }
   | { readonly rpc: 'GetJwt' | 'PrepareCertificates' | 'Shutdown' | 'Reprovision' };
 

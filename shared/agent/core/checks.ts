@@ -16,6 +16,8 @@ export interface AdmissionContext {
   /** False if the node accepts any caller, because it has no secret and is not enrolled. */
   readonly authenticatesCallers: boolean;
   readonly hasNodeKey?: boolean;
+  /** The site that has bound the node's name to its key. */
+  readonly boundSite?: string | undefined;
   acceptsProof(caller: Caller): boolean;
   readonly pending: PendingStop | undefined;
   readonly lockHolder: LockHolder | undefined;
@@ -85,6 +87,11 @@ function checkProof(_rpc: Rpc, caller: Caller, node: AdmissionContext): Refusal 
 }
 
 function checkMode(rpc: Rpc, caller: Caller, node: AdmissionContext): Refusal | undefined {
+  if (caller.update !== undefined) {
+    if (node.provisioning) return { reason: 'PROVISIONING' };
+    const isServed = node.boundSite === caller.site && rpc !== 'UpdateRelease';
+    return isServed ? undefined : { reason: 'NOT_PROVISIONING' };
+  }
   switch (rpc) {
     case 'GetRunStatus':
       return undefined;
@@ -157,7 +164,7 @@ function findViolations(call: Arguments, { platform }: RequestContext): Violatio
     case 'UpdateRelease':
       return checkRelease(call.release);
     case 'Configure':
-      return checkConfiguration(call.configuration, platform);
+      return checkConfiguration(call.configuration, platform, call.update === 'renewal');
     case 'Restart':
       return checkSplay(call.splayMs);
     case 'PrepareCertificates':

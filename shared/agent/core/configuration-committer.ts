@@ -1,15 +1,27 @@
 // Executes Configure: verifies a validated configuration against the node's keys, then commits it.
 
+import { createHash } from 'node:crypto';
+import { isDeepStrictEqual } from 'node:util';
 import type { RunId } from '../../model/identity.js';
 import type { X25519Pair } from '../../trust/key-transfer.js';
+import { planRenewal, validityOf } from '../state/credential-times.js';
+import type { FileContent } from '../state/files.js';
+import { keyFilesOf, type OwnKeys } from '../state/key-files.js';
+import { grantsOfToken } from '../state/keys.js';
 import {
   adoptConfiguration,
+  type CommittedConfiguration,
+  type CredentialTimes,
   commitConfiguration,
   isAlreadyCommitted,
   type NodeState,
+  type PendingUpdate,
+  pathsOf,
+  withStage,
 } from '../state/node-state.js';
-import type { OwnKeys, Staged } from '../state/node-store.js';
+import type { Staged } from '../state/node-store.js';
 import { enablesProvisioning } from '../state/settings.js';
+import { commitUpdate } from '../state/update.js';
 import type { Admission } from './admission.js';
 import type { AgentOptions } from './agent-options.js';
 import { readSettings } from './arguments.js';
@@ -22,7 +34,7 @@ import { RefusedError } from './refusal.js';
 export interface CommitterOptions
   extends Pick<
     AgentOptions,
-    'store' | 'clock' | 'platform' | 'provisioning' | 'provisioningByDefault' | 'onCommitted'
+    'store' | 'clock' | 'random' | 'platform' | 'provisioning' | 'provisioningByDefault' | 'onCommitted'
   > {
   readonly admission: Admission;
   readonly mutations: MutationLock;
@@ -33,6 +45,8 @@ const noKeys: OwnKeys = { seed: undefined, csrKeyPem: undefined };
 
 export class ConfigurationCommitter {
   readonly #options: CommitterOptions;
+  /** The keys of the latest update. They stay off the disk, because the installed credentials need the old ones. */
+  #newKeys: (Partial<OwnKeys> & { readonly runId: RunId }) | undefined;
 
   constructor(options: CommitterOptions) {
     this.#options = options;
@@ -61,7 +75,9 @@ export class ConfigurationCommitter {
       this.#options;
     const { digest, tlsKey } = configuration;
     const keyFile = tlsKey && this.#options.certificateKeys.resolve(tlsKey);
-    const validated = await this.#checkAgainstKeys(configuration, ecdhKeyPair);
+    const hasCredential = configuration.certificatePem !== '' || configuration.serverJwt !== '';
+    const own = hasCredential ? await store.readOwnKeys() : noKeys;
+    const validated = this.#checkAgainstKeys(configuration, ecdhKeyPair, own);
     if (isAlreadyCommitted(store.state, digest)) {
       await mutations.save((state) => adoptConfiguration(state, runId, clock.now()), guard);
       return;
@@ -81,6 +97,7 @@ export class ConfigurationCommitter {
         ...staged,
         ...(directories.length > 0 && { directories }),
         enablesProvisioning: enables || undefined,
+        credentials: this.#credentialTimes(configuration),
       };
       return admission.siteLock.applyTo(commitConfiguration(state, runId, next, clock.now()));
     };
@@ -88,17 +105,123 @@ export class ConfigurationCommitter {
     onCommitted();
   }
 
-  /** @throws RefusedError if the configuration does not match the node's keys */
-  async #checkAgainstKeys(
+  /** Keeps keys that an update has generated until its Configure. @throws errors from the guard */
+  keepKeys(runId: RunId, keys: Partial<OwnKeys>, guard: CommitGuard): void {
+    guard();
+    this.#newKeys = { ...this.#keysOf(runId), ...keys, runId };
+  }
+
+  /** Stages an update or a renewal, with its keys, beside the installed configuration. Otherwise like {@link commit}. */
+  async commitUpdate(
+    runId: RunId,
+    kind: PendingUpdate['kind'],
     configuration: Configuration,
     ecdhKeyPair: X25519Pair | undefined,
-  ): Promise<ValidatedConfiguration> {
-    const { store, platform } = this.#options;
+    guard: CommitGuard,
+  ): Promise<void> {
+    const { store, platform, mutations, certificateKeys, clock, provisioningByDefault } = this.#options;
+    const { digest, tlsKey, serverJwt, certificatePem, keyPem } = configuration;
+    const { configuration: installed, pending } = store.state;
+    if (installed?.status !== 'INSTALLED') throw new RefusedError({ reason: 'NOT_PROVISIONING' });
+    if (pending?.runId === runId && pending.digest === digest)
+      return await mutations.save((state) => withStage(state, runId, 'CONFIGURED', clock.now()), guard);
+    const isRenewal = kind === 'renewal';
+    const own: OwnKeys = {
+      ...(await store.readOwnKeys()),
+      ...this.#keysOf(runId),
+      // A renewal replaces a key only together with its credential.
+      ...(isRenewal && serverJwt === '' && { seed: undefined }),
+      ...(isRenewal && (certificatePem === '' || keyPem !== '') && { csrKeyPem: undefined }),
+    };
+    const validated = this.#checkAgainstKeys(configuration, ecdhKeyPair, own);
+    const hasHelperFiles = configuration.files.length > 0;
+    if (!isRenewal && enablesProvisioning(validated.settings, { provisioningByDefault, hasHelperFiles }))
+      throw new RefusedError({ reason: 'PROVISIONING_ENABLED' });
+    const standardFiles = filesOf(configuration, validated);
+    const { files, directories } = await platform.planFiles({
+      sslFolder: validated.sslFolder,
+      standardFiles,
+      helperFiles: configuration.files.concat(tlsKey ? certificateKeys.resolve(tlsKey) : []),
+      helperDirectories: configuration.directories,
+      readOwnKeys: async () => own,
+      renewed: isRenewal ? installed : undefined,
+    });
+    if (isRenewal) await this.#checkRenewal(installed, files, serverJwt.trim());
+    const replaces = pathsOf(installed);
+    const keys = keyFilesOf(own, standardFiles);
+    const commit = (state: NodeState, staged: Staged) => {
+      const next: PendingUpdate = {
+        ...{ runId, kind, digest, replaces, status: 'COMMITTED', staging: staged.staging },
+        files: staged.files.slice(0, files.length),
+        keys: keys.map(({ path }) => path),
+        directories: directories.length > 0 ? directories : undefined,
+        credentials: this.#credentialTimes(configuration),
+      };
+      return commitUpdate(state, next, clock.now());
+    };
+    await store.saveWithFiles([...files, ...keys], commit, guard);
+    this.#options.onCommitted();
+  }
+
+  /**
+   * The provisioner builds a renewal from the current reply if it has no record of the installed configuration.
+   *
+   * @throws RefusedError if the renewal adds a file or changes the server token's claims
+   */
+  async #checkRenewal(
+    installed: CommittedConfiguration,
+    files: readonly FileContent[],
+    token: string,
+  ): Promise<void> {
+    const refuse = (field: string, description: string) =>
+      new RefusedError({ reason: 'ARGUMENT_INVALID', violations: [{ field, description }] });
+    for (const { path, content } of files) {
+      const old = installed.files.find((file) => file.path === path);
+      if (old === undefined)
+        throw refuse(
+          'files',
+          `${path} is not part of the installed configuration; only an update can add it`,
+        );
+      if (content !== token) continue;
+      const oldToken = await this.#options.store.readInstalled(old);
+      const isIntact = createHash('sha256').update(oldToken).digest('hex') === old.sha256;
+      if (isIntact && !isDeepStrictEqual(grantsOfToken(oldToken), grantsOfToken(token)))
+        throw refuse(
+          'server_jwt',
+          'has other claims than the installed token; only an update can change them',
+        );
+    }
+  }
+
+  #keysOf(runId: RunId): Partial<OwnKeys> {
+    return this.#newKeys?.runId === runId ? this.#newKeys : {};
+  }
+
+  /** Prefers the provisioner's duration to the dates in the credentials, because the node's clock may be wrong. */
+  #credentialTimes(configuration: Configuration): CredentialTimes | null {
+    const { clock, random } = this.#options;
+    const { credentialsValidForMs: validForMs, serverJwt, certificatePem, tlsKey, files } = configuration;
+    const now = clock.now();
+    if (validForMs !== undefined)
+      return planRenewal([{ issuedAt: now, expiresAt: now + validForMs }], random);
+    const issued = tlsKey && files.find(({ path }) => path === tlsKey.path.replace(/key\.pem$/, 'cert.pem'));
+    const texts = [serverJwt, certificatePem, issued?.content.toString() ?? ''].filter((text) => text !== '');
+    return planRenewal(
+      texts.flatMap((text) => validityOf(text, now)),
+      random,
+    );
+  }
+
+  /** @throws RefusedError if the configuration does not match the node's keys */
+  #checkAgainstKeys(
+    configuration: Configuration,
+    ecdhKeyPair: X25519Pair | undefined,
+    own: OwnKeys,
+  ): ValidatedConfiguration {
+    const { platform } = this.#options;
     const read = readSettings(configuration.configurationJson);
     const ssl = platform.resolveSslDir(configuration.sslDir);
     if (!read.ok || !ssl.ok) throw new Error('the configuration reached the commit without validation');
-    const { certificatePem, serverJwt } = configuration;
-    const own = certificatePem === '' && serverJwt === '' ? noKeys : await store.readOwnKeys();
     const match = matchNodeKeys(configuration, ssl.folder, { ecdhKeyPair, ...own });
     if (!match.ok) throw new RefusedError(match.refusal);
     return { settings: read.settings, sslFolder: ssl.folder, privateKeyPem: match.privateKeyPem };

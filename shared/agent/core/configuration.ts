@@ -28,6 +28,8 @@ export interface Configuration {
   readonly directories: readonly NodeDirectory[];
   /** Where to install the node's TLS key. The content is its public key. */
   readonly tlsKey?: NodeFile | undefined;
+  /** The time until the first credential expires. Undefined if none does, or if the provisioner is older. */
+  readonly credentialsValidForMs?: number | undefined;
 }
 
 /** The values that validation derives from a configuration. */

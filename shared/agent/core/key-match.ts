@@ -2,9 +2,9 @@
 
 import { decryptKey, sharedSecret, type X25519Pair } from '../../trust/key-transfer.js';
 import { TrustError } from '../../trust/trust-error.js';
+import type { OwnKeys } from '../state/key-files.js';
 import { matchesPrivateKey, publicKeyOfSeed, publicKeyOfToken, readCertificate } from '../state/keys.js';
 import { sslFolder } from '../state/layout.js';
-import type { OwnKeys } from '../state/node-store.js';
 import type { Configuration } from './configuration.js';
 import type { Refusal } from './refusal.js';
 

@@ -5,15 +5,17 @@ import type { RunId } from '../../model/identity.js';
 import type { Logger } from '../../telemetry/logger.js';
 import { type NodeState, withStage } from '../state/node-state.js';
 import type { NodeStore } from '../state/node-store.js';
-import type { Admission, AdmissionOptions } from './admission.js';
-import type { Arguments, Call, Rpc } from './call.js';
+import type { Admission } from './admission.js';
+import type { AgentOptions } from './agent-options.js';
+import type { Arguments, Call, Caller, Rpc } from './call.js';
 import { checkRequest, type RequestContext } from './checks.js';
 import { RefusedError } from './refusal.js';
 
 /** Called immediately before a commit. Throws to cancel the commit. */
 export type CommitGuard = () => void;
 
-export interface MutationLockOptions extends Pick<AdmissionOptions, 'clock' | 'provisioning' | 'enrolment'> {
+export interface MutationLockOptions
+  extends Pick<AgentOptions, 'clock' | 'provisioning' | 'enrolment' | 'onEnrolmentChanged'> {
   readonly admission: Admission;
   readonly store: NodeStore;
   /** Returns the current state for the argument checks. */
@@ -44,7 +46,7 @@ export class MutationLock {
     admission.admit(request.rpc, call.caller);
     return await this.#mutex.use(async () => {
       const runId = admission.admit(request.rpc, call.caller);
-      if (enrolment?.isChangedBy(call.caller)) await enrolment.record(call.caller);
+      if (enrolment?.isChangedBy(call.caller)) await this.#recordEnrolment(call.caller);
       const refusal = checkRequest(request, requestContext());
       if (refusal !== undefined) {
         await this.#recordFailure(runId);
@@ -76,7 +78,7 @@ export class MutationLock {
   async admitRead(rpc: Rpc, { caller }: Call): Promise<void> {
     const { admission, enrolment } = this.#options;
     admission.admit(rpc, caller);
-    if (enrolment?.isChangedBy(caller)) await this.#mutex.use(() => enrolment.record(caller));
+    if (enrolment?.isChangedBy(caller)) await this.#mutex.use(() => this.#recordEnrolment(caller));
     await this.persistLockHolder();
   }
 
@@ -98,6 +100,11 @@ export class MutationLock {
   /** Runs `work` after all queued mutations have finished. */
   async runAfterPending(work: () => Promise<void>): Promise<void> {
     await this.#mutex.use(work);
+  }
+
+  async #recordEnrolment(caller: Caller): Promise<void> {
+    await this.#options.enrolment?.record(caller);
+    this.#options.onEnrolmentChanged?.();
   }
 
   /**

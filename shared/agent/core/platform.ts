@@ -3,7 +3,9 @@
 
 import type { NodeDirectory, NodeFile } from '../../model/node-files.js';
 import type { DirectoryPlan, FileContent } from '../state/files.js';
-import type { NodeStore, OwnKeys } from '../state/node-store.js';
+import type { OwnKeys } from '../state/key-files.js';
+import type { CommittedConfiguration } from '../state/node-state.js';
+import type { NodeStore } from '../state/node-store.js';
 import type { Facts } from './inventory.js';
 import type { Release } from './release.js';
 
@@ -30,12 +32,14 @@ export interface Platform {
 
   /**
    * Runs at the start of each boot, before the agent serves calls. Installs the configuration that is
-   * committed in the store, if there is one. It must be safe to interrupt at any point and call again.
+   * committed in the store, or the accepted update, if there is one. It must be safe to interrupt at any point and
+   * call again.
    *
    * @param provisioningByDefault the token's `chpd` claim
+   * @param isEnrolled true if the node can renew expired credentials without provisioning mode
    * @returns true if the node starts in provisioning mode
    */
-  activate(store: NodeStore, provisioningByDefault: boolean): Promise<boolean>;
+  activate(store: NodeStore, provisioningByDefault: boolean, isEnrolled?: boolean): Promise<boolean>;
 
   /**
    * Installs another release. Undefined if the node is not upgradable.
@@ -70,4 +74,6 @@ export interface FilePlanRequest {
   readonly helperDirectories: readonly NodeDirectory[];
   /** Reads the keys that the node generated for this configuration. */
   readonly readOwnKeys: () => Promise<OwnKeys>;
+  /** For a renewal: the installed configuration, whose other files and directories stay as they are. */
+  readonly renewed?: CommittedConfiguration | undefined;
 }

@@ -1,6 +1,6 @@
 // Domain types for the agent's replies.
 
-import type { BootId, Identity } from '../../model/identity.js';
+import type { BootId, Identity, RunId } from '../../model/identity.js';
 import type { NodeKeyProof } from '../../trust/node-key.js';
 import type { Secret } from '../../trust/secret.js';
 import type { CsrWithKey } from './own-keys.js';
@@ -16,6 +16,8 @@ export interface AgentInfo {
   readonly hasToken: boolean;
   readonly nodeKey?: NodeKeyProof | undefined;
   readonly upgradable: boolean;
+  /** The last update or renewal that the node has activated since it was provisioned. */
+  readonly updateRunId?: RunId | undefined;
 }
 
 /** The result of GetJwt. */

@@ -120,6 +120,7 @@ export function reportRequest(content: Report, { certificate }: ReportCredential
 }
 
 function encode(report: Report): Buffer {
+  const { checkIn } = report;
   const message: NodeReport = {
     eventId: report.eventId,
     type: ReportType[report.type],
@@ -135,6 +136,11 @@ function encode(report: Report): Buffer {
     activationFailure: report.type === 'SHUTDOWN' ? undefined : report.activationFailure,
     nodeKey: report.nodeKey,
     enrolled: report.enrolled || undefined,
+    checkIn: checkIn && {
+      ...checkIn,
+      updateRunId: checkIn.updateRunId ?? '',
+      trustedCas: [...checkIn.trustedCas],
+    },
     runId: report.provisioned?.runId ?? '',
     configurationDigest: Buffer.from(report.provisioned?.configurationDigest ?? '', 'hex'),
   };

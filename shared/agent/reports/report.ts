@@ -1,5 +1,6 @@
 // Domain types for the reports that a node sends to discovery.
 
+import type { CheckIn } from '../../model/check-in.js';
 import type { BootId, Identity, RunId } from '../../model/identity.js';
 import type { NodeKeyProof } from '../../trust/node-key.js';
 import type { ActivationFailure } from '../state/node-state.js';
@@ -34,6 +35,8 @@ export interface Report {
   readonly nodeKey?: NodeKeyProof | undefined;
   /** True if a provisioner has confirmed that the name is bound to the node key. */
   readonly enrolled?: boolean | undefined;
+  /** Set only for PROVISIONED, by an enrolled node. */
+  readonly checkIn?: CheckIn | undefined;
 }
 
 /** The destination of reports. */

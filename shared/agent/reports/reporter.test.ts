@@ -6,7 +6,7 @@ import { RpcError } from '../../grpc/errors.js';
 import { newBootId, newRunId, parseIdentity } from '../../model/identity.js';
 import { silentLogger } from '../../telemetry/logger.js';
 import type { Provisioned } from './report.js';
-import { Reporter } from './reporter.js';
+import { Reporter, type ReporterOptions } from './reporter.js';
 
 const identity = parseIdentity('web-1') ?? fail();
 
@@ -24,13 +24,19 @@ beforeEach(() => {
   random = 0;
 });
 
-function newReporter(provisioned?: Provisioned, upgraded = false, draw = () => random): Reporter {
+function newReporter(
+  provisioned?: Provisioned,
+  upgraded = false,
+  draw = () => random,
+  checkIn: ReporterOptions['checkIn'] = () => undefined,
+): Reporter {
   let events = 0;
   return new Reporter({
     registry,
     facts: { identity, bootId: newBootId(), version: '1.0', host: '', port: 7430 },
     provisioned,
     upgraded,
+    checkIn,
     newEventId: () => `event-${++events}`,
     clock,
     random: draw,
@@ -224,4 +230,39 @@ test('a refused report is retried with a new sequence number and the same event 
     ['STARTUP', 2, 'event-1'],
     ['STARTUP', 3, 'event-1'],
   ]);
+});
+
+describe('an enrolled, configured node', () => {
+  const state = { updateRunId: undefined, renewalDue: false, trustedCas: [], caStatement: 0 };
+  const provisioned = { runId: newRunId(), configurationDigest: '' };
+
+  test('checks in for ever, and is routine after ten minutes of the same content', async () => {
+    let renewalDue = false;
+    const reporter = newReporter(provisioned, false, undefined, () => ({ ...state, renewalDue }));
+    registry.answer = ({ checkIn }) => (checkIn?.routine ? 300_000 : 10_000);
+    reporter.start();
+    await clock.advance(3_700_000);
+    const routine = () => registry.reports.map(({ checkIn }) => checkIn?.routine);
+    expect(routine()).toEqual([...Array(60).fill(false), ...Array(11).fill(true)]);
+    renewalDue = true;
+    reporter.reportNow();
+    expect(registry.last.checkIn).toMatchObject({ renewalDue: true, routine: false });
+    await clock.advance(600_000);
+    expect(routine().slice(71)).toEqual([...Array(60).fill(false), true]);
+    expect(new Set(registry.reports.map(({ eventId }) => eventId)).size).toBe(1);
+  });
+
+  test('reports again if it is adopted late, but not after it has announced a stop', async () => {
+    let isEnrolled = false;
+    const reporter = newReporter(provisioned, false, undefined, () => (isEnrolled ? state : undefined));
+    reporter.start();
+    await clock.advance(3_600_000);
+    isEnrolled = true;
+    reporter.reportNow();
+    await clock.advance(10_000);
+    reporter.announceStop();
+    reporter.reportNow();
+    await clock.advance(60_000);
+    expect(registry.types.slice(61)).toEqual(['PROVISIONED', 'PROVISIONED', 'SHUTDOWN']);
+  });
 });

@@ -6,6 +6,7 @@ import { type BackoffOptions, backoffMs } from '../../async/backoff.js';
 import { type Clock, sleep } from '../../async/clock.js';
 import type { Random } from '../../async/random.js';
 import { RpcError } from '../../grpc/errors.js';
+import type { CheckIn } from '../../model/check-in.js';
 import type { Logger } from '../../telemetry/logger.js';
 import type { Provisioned, Registry, Report } from './report.js';
 
@@ -17,6 +18,8 @@ export interface ReporterOptions {
     'identity' | 'bootId' | 'version' | 'host' | 'port' | 'labels' | 'activationFailure' | 'nodeKey'
   >;
   readonly isEnrolled?: () => boolean | undefined;
+  /** Returns the current state of a configured node, or undefined while it is not enrolled. */
+  readonly checkIn?: () => (Omit<CheckIn, 'routine'> & Pick<Report, 'activationFailure'>) | undefined;
   /** Undefined if the boot is in provisioning mode. */
   readonly provisioned: Provisioned | undefined;
   /** True for the first boot after an upgrade. */
@@ -36,7 +39,7 @@ const backoff: BackoffOptions = { initialMs: 1_000, maxMs: 60_000, jitter: [0.1,
  */
 const minBackoffCapMs = 5_000;
 
-/** How long a configured node repeats PROVISIONED after discovery first accepts it. */
+/** How long a configured node repeats the same content. It then stops, or marks its check-ins as routine. */
 const repeatProvisionedMs = 600_000;
 
 /** Bounds for the intervals and retry delays that discovery requests. */
@@ -63,6 +66,10 @@ export class Reporter {
   /** The interval that discovery last requested. */
   #intervalMs = backoff.maxMs;
   #closing = false;
+  /** The event that a configured node repeats. Undefined before the start and after an announced stop. */
+  #provisionedEvent: Event | undefined;
+  /** The last check-in, encoded, and the monotonic time at which discovery first accepted it. */
+  #content: { readonly json: string | undefined; acceptedAt?: number } = { json: undefined };
 
   constructor(options: ReporterOptions) {
     this.#options = options;
@@ -70,15 +77,25 @@ export class Reporter {
 
   /** Starts reporting: STARTUP or UPGRADED and then ALIVE in provisioning mode, otherwise PROVISIONED. */
   start(): void {
+    const event = this.#options.provisioned && this.#newEvent('PROVISIONED');
+    this.#provisionedEvent = event;
     this.#startLoop((signal) =>
-      this.#options.provisioned === undefined
+      event === undefined
         ? this.#reportProvisioning(signal, this.#options.upgraded ? 'UPGRADED' : 'STARTUP')
-        : this.#reportProvisioned(signal),
+        : this.#reportProvisioned(signal, event),
     );
+  }
+
+  /** Checks in without waiting for the interval. Does nothing unless the node is configured, enrolled and running. */
+  reportNow(): void {
+    const event = this.#provisionedEvent;
+    if (event === undefined || this.#closing || this.#options.checkIn?.() === undefined) return;
+    this.#startLoop((signal) => this.#reportProvisioned(signal, event));
   }
 
   /** Reports SHUTDOWN and then stops reporting. Sends nothing if no report can have reached discovery. */
   announceStop(): void {
+    this.#provisionedEvent = undefined;
     if (!this.#mayBeRegistered && this.#inFlight === undefined) this.#loopAbort?.abort(abortReason);
     else this.#startLoop((signal) => this.#deliver(this.#newEvent('SHUTDOWN'), signal));
   }
@@ -126,15 +143,28 @@ export class Reporter {
     }
   }
 
-  async #reportProvisioned(signal: AbortSignal): Promise<void> {
-    const { clock } = this.#options;
-    const event = this.#newEvent('PROVISIONED');
-    let intervalMs = await this.#deliver(event, signal);
-    const end = clock.monotonic() + repeatProvisionedMs;
-    while (clock.monotonic() < end) {
+  async #reportProvisioned(signal: AbortSignal, event: Event): Promise<void> {
+    const { clock, checkIn } = this.#options;
+    for (;;) {
+      const intervalMs = await this.#deliver(event, signal);
+      this.#content.acceptedAt ??= clock.monotonic();
+      if (this.#isRoutine() && checkIn?.() === undefined) return;
       await sleep(clock, this.#nextDelayMs(intervalMs), signal);
-      intervalMs = await this.#deliver(event, signal);
     }
+  }
+
+  #isRoutine(): boolean {
+    const now = this.#options.clock.monotonic();
+    return now - (this.#content.acceptedAt ?? now) >= repeatProvisionedMs;
+  }
+
+  #checkInFields(): Pick<Report, 'checkIn' | 'activationFailure'> {
+    const state = this.#options.checkIn?.();
+    if (state === undefined) return {};
+    const json = JSON.stringify(state);
+    if (json !== this.#content.json) this.#content = { json };
+    const { activationFailure, ...checkIn } = state;
+    return { activationFailure, checkIn: { ...checkIn, routine: this.#isRoutine() } };
   }
 
   /** Retries until discovery accepts the report. Returns the interval that discovery requests. */
@@ -183,6 +213,7 @@ export class Reporter {
       enrolled: this.#options.isEnrolled?.(),
       ...facts,
       ...event,
+      ...(event.type === 'PROVISIONED' && this.#checkInFields()),
     };
   }
 

@@ -2,7 +2,33 @@
 
 import { basename, dirname, join } from 'node:path';
 import type { FileContent, Files } from './files.js';
-import { stagedKeyPath } from './layout.js';
+import { csrFile, csrKeyFile, seedFile, stagedKeyPath } from './layout.js';
+
+/** The keys that the node generated. A field is undefined if its file does not exist. */
+export interface OwnKeys {
+  /** The content of server.seed. */
+  readonly seed: string | undefined;
+  /** The private key of the certificate signing request, in PEM. */
+  readonly csrKeyPem: string | undefined;
+  /** The certificate signing request, in PEM. */
+  readonly csrPem?: string | undefined;
+}
+
+/** Returns the files of the keys. A private key among `delivered` replaces the one that the node generated. */
+export function keyFilesOf(
+  { seed, csrKeyPem, csrPem }: Partial<OwnKeys>,
+  delivered: readonly FileContent[] = [],
+): FileContent[] {
+  const keys: FileContent[] = [];
+  if (seed !== undefined) keys.push({ path: seedFile, content: seed, mode: 0o600 });
+  if (csrKeyPem !== undefined && csrPem !== undefined && !delivered.some(({ path }) => path === csrKeyFile)) {
+    keys.push(
+      { path: csrKeyFile, content: csrKeyPem, mode: 0o600 },
+      { path: csrFile, content: csrPem, mode: 0o644 },
+    );
+  }
+  return keys;
+}
 
 /** Writes each key atomically, in order. The keys are durable when the promise resolves. */
 export async function writeKeys(

@@ -27,6 +27,12 @@ export function publicKeyOfToken(token: string): string | undefined {
   }
 }
 
+/** Returns a server token's authorisation claims. @throws if the token is malformed */
+export function grantsOfToken(token: string): unknown[] {
+  const { ou, collectives, pub_subjects: subjects, permissions = {} } = decodeJwt(token);
+  return [ou, collectives, subjects, permissions];
+}
+
 /** Returns the first certificate in a PEM text, or undefined if it cannot be parsed. */
 export function readCertificate(pem: string): X509Certificate | undefined {
   try {

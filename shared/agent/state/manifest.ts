@@ -2,7 +2,7 @@
 
 import { z } from 'zod';
 import { parseIdentity, parseRunId } from '../../model/identity.js';
-import type { NodeState, StoredLockHolder } from './node-state.js';
+import type { CommittedConfiguration, NodeState, StoredLockHolder } from './node-state.js';
 
 /** The manifest is corrupt or has an unknown format. */
 class ManifestError extends Error {
@@ -46,21 +46,26 @@ const entry = z.object({
   gid: z.int().optional(),
 });
 
+const configurationSchema = z.object({
+  digest,
+  run_id: runId,
+  status: z.enum(['COMMITTED', 'INSTALLED', 'WITHDRAWN']),
+  staging: z.string(),
+  files: z.array(entry.extend({ sha256: digest })),
+  directories: z.array(entry).optional(),
+  replaces: z.array(z.string()).default([]),
+  enables_provisioning: z.literal(true).optional(),
+  credentials: z.object({ issued_at: z.number(), renew_at: z.number(), expires_at: z.number() }).nullish(),
+  update_run_id: runId.optional(),
+});
+
 const schema = z.object({
   format: z.literal(1),
   identity,
   configurations: z.int().nonnegative(),
-  configuration: z
-    .object({
-      digest,
-      run_id: runId,
-      status: z.enum(['COMMITTED', 'INSTALLED', 'WITHDRAWN']),
-      staging: z.string(),
-      files: z.array(entry.extend({ sha256: digest })),
-      directories: z.array(entry).optional(),
-      replaces: z.array(z.string()).default([]),
-      enables_provisioning: z.literal(true).optional(),
-    })
+  configuration: configurationSchema.optional(),
+  pending: configurationSchema
+    .extend({ kind: z.enum(['update', 'renewal']), keys: z.array(z.string()) })
     .optional(),
   // The defaults cover manifests that older versions wrote.
   release: z.string().optional(),
@@ -90,21 +95,13 @@ const schema = z.object({
 });
 
 export function encodeManifest(state: NodeState): string {
-  const { configuration, activationFailure: failure } = state;
+  const { configuration, pending, activationFailure: failure } = state;
   const manifest: z.input<typeof schema> = {
     format: 1,
     identity: state.identity,
     configurations: state.configurations,
-    configuration: configuration && {
-      digest: configuration.digest,
-      run_id: configuration.runId,
-      status: configuration.status,
-      staging: configuration.staging,
-      files: configuration.files.map((file) => ({ ...file, mode: formatMode(file.mode) })),
-      directories: configuration.directories?.map((each) => ({ ...each, mode: formatMode(each.mode) })),
-      replaces: [...configuration.replaces],
-      enables_provisioning: configuration.enablesProvisioning,
-    },
+    configuration: configuration && encodeConfiguration(configuration),
+    pending: pending && { ...encodeConfiguration(pending), kind: pending.kind, keys: [...pending.keys] },
     release: state.release,
     upgraded: state.upgraded,
     hold: state.lockHolder && encodeLockHolder(state.lockHolder),
@@ -128,20 +125,12 @@ export function encodeManifest(state: NodeState): string {
 export function decodeManifest(text: string): NodeState {
   const parsed = schema.safeParse(parseJson(text));
   if (!parsed.success) throw new ManifestError(z.prettifyError(parsed.error));
-  const { configuration, runs, activation_failure: failure, ...manifest } = parsed.data;
+  const { configuration, pending, runs, activation_failure: failure, ...manifest } = parsed.data;
   return {
     identity: manifest.identity,
     configurations: manifest.configurations,
-    configuration: configuration && {
-      digest: configuration.digest,
-      runId: configuration.run_id,
-      status: configuration.status,
-      staging: configuration.staging,
-      files: configuration.files.map((file) => ({ ...file, mode: file.mode })),
-      directories: configuration.directories?.map((each) => ({ ...each, mode: each.mode })),
-      replaces: configuration.replaces,
-      enablesProvisioning: configuration.enables_provisioning,
-    },
+    configuration: configuration && decodeConfiguration(configuration),
+    pending: pending && { ...decodeConfiguration(pending), kind: pending.kind, keys: pending.keys },
     release: manifest.release,
     upgraded: manifest.upgraded,
     lockHolder: manifest.hold && decodeLockHolder(manifest.hold),
@@ -157,6 +146,38 @@ export function decodeManifest(text: string): NodeState {
       configurationDigest: run.configuration_digest,
       updatedAt: run.updated_at,
     })),
+  };
+}
+
+function encodeConfiguration(configuration: CommittedConfiguration): z.input<typeof configurationSchema> {
+  const { credentials: times } = configuration;
+  return {
+    digest: configuration.digest,
+    run_id: configuration.runId,
+    status: configuration.status,
+    staging: configuration.staging,
+    files: configuration.files.map((file) => ({ ...file, mode: formatMode(file.mode) })),
+    directories: configuration.directories?.map((each) => ({ ...each, mode: formatMode(each.mode) })),
+    replaces: [...configuration.replaces],
+    enables_provisioning: configuration.enablesProvisioning,
+    credentials: times && { issued_at: times.issuedAt, renew_at: times.renewAt, expires_at: times.expiresAt },
+    update_run_id: configuration.updateRunId,
+  };
+}
+
+function decodeConfiguration(configuration: z.output<typeof configurationSchema>): CommittedConfiguration {
+  const { credentials: times } = configuration;
+  return {
+    digest: configuration.digest,
+    runId: configuration.run_id,
+    status: configuration.status,
+    staging: configuration.staging,
+    files: configuration.files.map((file) => ({ ...file, mode: file.mode })),
+    directories: configuration.directories?.map((each) => ({ ...each, mode: each.mode })),
+    replaces: configuration.replaces,
+    enablesProvisioning: configuration.enables_provisioning,
+    credentials: times && { issuedAt: times.issued_at, renewAt: times.renew_at, expiresAt: times.expires_at },
+    updateRunId: configuration.update_run_id,
   };
 }
 

@@ -63,6 +63,24 @@ export interface CommittedConfiguration {
   readonly replaces: readonly string[];
   /** Set if the settings would keep the node in provisioning mode. */
   readonly enablesProvisioning?: true | undefined;
+  /** Null if no credential expires. Undefined if an older version committed the configuration. */
+  readonly credentials?: CredentialTimes | null | undefined;
+  /** The last update or renewal that was activated. `runId` and `digest` stay those of the provisioning run. */
+  readonly updateRunId?: RunId | undefined;
+}
+
+/** The times of the credential that expires first, in Unix milliseconds. */
+export interface CredentialTimes {
+  readonly issuedAt: number;
+  readonly renewAt: number;
+  readonly expiresAt: number;
+}
+
+/** A staged change to the installed configuration. The files of a renewal are only those that it replaces. */
+export interface PendingUpdate extends CommittedConfiguration {
+  readonly kind: 'update' | 'renewal';
+  /** The paths of the node's own new keys, which are staged after the files. */
+  readonly keys: readonly string[];
 }
 
 /** A configuration that could not be activated and was rolled back. */
@@ -79,6 +97,8 @@ export interface NodeState {
   /** The number of configurations ever committed. A repeat of the committed one does not count. */
   readonly configurations: number;
   readonly configuration: CommittedConfiguration | undefined;
+  /** Set only beside an installed configuration. */
+  readonly pending?: PendingUpdate | undefined;
   /** The version that the last upgrade installed. Undefined if the node has never been upgraded. */
   readonly release: string | undefined;
   /** True between a completed upgrade and the next start. */
@@ -135,7 +155,7 @@ export function commitConfiguration(
   runId: RunId,
   staged: Pick<
     CommittedConfiguration,
-    'digest' | 'staging' | 'files' | 'directories' | 'enablesProvisioning'
+    'digest' | 'staging' | 'files' | 'directories' | 'enablesProvisioning' | 'credentials'
   >,
   now: number,
 ): NodeState {
@@ -160,11 +180,17 @@ export function adoptConfiguration(state: NodeState, runId: RunId, now: number):
   );
 }
 
-/** Marks the configuration for removal at the next start. */
+/** Marks the configuration for removal at the next start, and drops its pending update. */
 export function withdrawConfiguration(state: NodeState): NodeState {
-  const { configuration } = state;
+  const { configuration, pending } = state;
   if (configuration === undefined) return state;
-  return { ...state, configuration: { ...configuration, status: 'WITHDRAWN', staging: '' } };
+  const run = pending?.status === 'COMMITTED' ? findRun(state, pending.runId) : undefined;
+  const next = run === undefined ? state : withRun(state, { ...run, stage: 'FAILED' });
+  return {
+    ...next,
+    pending: undefined,
+    configuration: { ...configuration, status: 'WITHDRAWN', staging: '' },
+  };
 }
 
 /**
@@ -191,7 +217,8 @@ export function withLockHolder(
   return { ...state, lockHolder, formerLockHolders };
 }
 
-function pathsOf(configuration: CommittedConfiguration | undefined): string[] {
+/** Returns the paths that a configuration may have left on disk. */
+export function pathsOf(configuration: CommittedConfiguration | undefined): string[] {
   if (configuration === undefined) return [];
   return [...new Set([...configuration.replaces, ...configuration.files.map(({ path }) => path)])];
 }

@@ -3,11 +3,11 @@
 // configuration and discards all other staged files.
 
 import { createHash } from 'node:crypto';
-import { dirname, join } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 import { Semaphore } from '../../async/semaphore.js';
 import type { Identity } from '../../model/identity.js';
 import type { FileContent, Files } from './files.js';
-import { removeKeys, writeKeys } from './key-files.js';
+import { type OwnKeys, removeKeys, writeKeys } from './key-files.js';
 import {
   csrFile,
   csrKeyFile,
@@ -30,16 +30,6 @@ import { completeStart } from './start.js';
 
 /** A configuration that is staged but not committed. */
 export type Staged = Pick<CommittedConfiguration, 'staging' | 'files'>;
-
-/** The keys that the node generated. A field is undefined if its file does not exist. */
-export interface OwnKeys {
-  /** The content of server.seed. */
-  readonly seed: string | undefined;
-  /** The private key of the certificate signing request, in PEM. */
-  readonly csrKeyPem: string | undefined;
-  /** The certificate signing request, in PEM. */
-  readonly csrPem?: string | undefined;
-}
 
 export interface StartResult {
   readonly provisioning: boolean;
@@ -106,6 +96,7 @@ export class NodeStore {
     await this.load();
     const { upgraded } = this.#state;
     const provisioning = await activate();
+    if (this.#state.pending?.status === 'INSTALLED') await this.installPendingKeys();
     await this.save((state) => completeStart(state, provisioning, now()));
     await this.#exclusively(() => this.#discardAllStaged());
     return { provisioning, upgraded };
@@ -135,7 +126,7 @@ export class NodeStore {
     beforeCommit?: () => void,
   ): Promise<void> {
     const staging = `${stagingPrefix}${++this.#stagingCount}`;
-    const replaced = this.#state.configuration?.staging;
+    const replaced = (this.#state.pending ?? this.#state.configuration)?.staging;
     try {
       const files = await this.#stage(staging, contents);
       await this.save((state) => change(state, { staging, files }), beforeCommit);
@@ -171,6 +162,34 @@ export class NodeStore {
     if (replaced) await this.discardUnlessCommitted(replaced);
   }
 
+  /**
+   * Moves the pending update's keys over the node's own. After a crash, the next start repeats this safely.
+   *
+   * @param dependentsOf returns the files to remove before a key is replaced
+   */
+  installPendingKeys(dependentsOf: (key: string) => readonly string[] = () => []): Promise<void> {
+    return this.#exclusively(async () => {
+      const { pending } = this.#state;
+      if (pending === undefined) return;
+      for (const [index, key] of pending.keys.entries()) {
+        const staged = stagedPath(this.#directory, pending.staging, pending.files.length + index);
+        const target = join(this.#directory, key);
+        await this.#files.makeDirectory(dirname(target));
+        if ((await this.#files.mode(staged)) !== undefined) {
+          await removeKeys(this.#files, this.#directory, dependentsOf(key));
+          await this.#files.rename(staged, target);
+        }
+        for (const folder of new Set([dirname(target), this.#directory])) await this.#files.sync(folder);
+      }
+    });
+  }
+
+  /** Returns the text of an installed file, or an empty string if it cannot be read. */
+  async readInstalled({ path }: ManifestFile): Promise<string> {
+    const reading = this.#exclusively(() => this.#files.read(resolve(this.#directory, path)));
+    return (await reading.catch(() => undefined))?.toString() ?? '';
+  }
+
   readOwnKeys(): Promise<OwnKeys> {
     return this.#exclusively(async () => {
       const [seed, csr, csrKey] = await Promise.all(
@@ -187,7 +206,7 @@ export class NodeStore {
    * @param staging the name of the folder
    */
   async discardUnlessCommitted(staging: string): Promise<void> {
-    if (staging === this.#state.configuration?.staging) return;
+    if (staging === this.#state.configuration?.staging || staging === this.#state.pending?.staging) return;
     await this.#files.remove(stagingDirectory(this.#directory, staging)).catch(() => {});
   }
 

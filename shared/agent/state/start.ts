@@ -1,16 +1,17 @@
 // The state transition at the start of a boot, after the configuration files have been installed.
 
 import { findRun, type NodeState, withRun } from './node-state.js';
+import { dropUpdate } from './update.js';
 
 /**
  * Marks a committed configuration as installed, and confirms its run if the node left provisioning mode.
- * Forgets a withdrawn configuration. Marks an interrupted upgrade as failed.
+ * Forgets a withdrawn configuration and a pending update. Marks an interrupted upgrade as failed.
  *
  * @param now Unix milliseconds
  * @returns the same object if nothing changes
  */
 export function completeStart(state: NodeState, provisioning: boolean, now: number): NodeState {
-  return finalizeUpgrade(finalizeConfiguration(state, provisioning, now), now);
+  return finalizeUpgrade(finalizeConfiguration(dropUpdate(state, now), provisioning, now), now);
 }
 
 function finalizeConfiguration(state: NodeState, provisioning: boolean, now: number): NodeState {

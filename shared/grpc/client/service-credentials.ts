@@ -5,6 +5,7 @@ import { connect, isIP, type Socket } from 'node:net';
 import { createSecureContext, type SecureContext, type TLSSocket } from 'node:tls';
 import type { ChannelCredentials } from '@grpc/grpc-js';
 import { type Clock, systemClock } from '../../async/clock.js';
+import { memoizeLast } from '../../memoize-last.js';
 import { readCertificate } from '../../tls/certificate-facts.js';
 import { clientHandshake, minVersion, peerCertificate } from '../../tls/handshake.js';
 import { PeerMonitor } from '../../tls/peer-monitor.js';
@@ -56,7 +57,12 @@ export function serviceCredentials(
 }
 
 /** The trust anchor with which a node verifies discovery. */
-export type RegistryAnchor =
+export type RegistryAnchor = LocalAnchor & {
+  /** If it returns certificates (PEM), a new connection trusts only those. */
+  readonly replacement?: () => string | undefined;
+};
+
+type LocalAnchor =
   /** PEM, from a file on the node. */
   | { readonly kind: 'CA'; readonly caPem: string }
   /** The pin from the node's token. Discovery presents the certificate. */
@@ -88,13 +94,15 @@ export function registryCredentials(
     contextOf(anchor.caPem);
     return new GuardedCredentials(clock, async (connection) => {
       await prepare?.(connection.socket);
-      return handshake(connection, connection.socket, anchor.caPem);
+      return handshake(connection, connection.socket, anchor.replacement?.() ?? anchor.caPem);
     });
   }
   const pinned = new PinnedCa(anchor);
   return new GuardedCredentials(clock, async (connection) => {
     let { socket } = connection;
     await prepare?.(socket);
+    const replacement = anchor.replacement?.();
+    if (replacement !== undefined) return handshake(connection, socket, replacement);
     let caPem = pinned.pem;
     if (caPem === undefined) {
       const { remoteAddress: host, remotePort: port } = socket;
@@ -117,15 +125,6 @@ export function registryCredentials(
 /** Trusts only the given CAs, which may be intermediates. The system's CAs are not used. */
 function trustOptions(caPem: string) {
   return { ca: caPem, allowPartialTrustChain: true };
-}
-
-/** Caches the result for the most recent input. */
-function memoizeLast<T, Result>(compute: (input: T) => Result): (input: T) => Result {
-  let last: { readonly input: T; readonly result: Result } | undefined;
-  return (input) => {
-    if (last?.input !== input) last = { input, result: compute(input) };
-    return last.result;
-  };
 }
 
 function verifiedHandshake(

@@ -21,6 +21,8 @@ export interface DashboardResult {
   readonly nodesMs: number;
   /** The same for the nodes page with a search that only the last record matches. */
   readonly searchMs: number;
+  /** The same for the nodes page sorted by the time of the last change, newest first. */
+  readonly sortedMs: number;
   /** The provisioner's CPU time per second while the overview is open. */
   readonly provisionerCpuMs: number;
 }
@@ -57,11 +59,12 @@ async function measure(browser: Browser, stack: Stack, records: number): Promise
     const overviewMs = await timePage(browser, url, '.totals');
     const nodesMs = await timePage(browser, `${url}#/nodes`, 'td.identity');
     const searchMs = await timePage(browser, `${url}#/nodes?search=${last}`, 'td.identity');
+    const sortedMs = await timePage(browser, `${url}#/nodes?sort=changed&dir=desc`, 'td.identity');
     await (await browser.newPage()).goto(url);
     const usage = new UsageMeter({ provisioner: () => [pid] });
     await wait(watchSeconds * 1000);
     const provisionerCpuMs = rounded((usage.now.provisioner?.cpuMs ?? 0) / watchSeconds);
-    return { records, startMs, overviewMs, nodesMs, searchMs, provisionerCpuMs };
+    return { records, startMs, overviewMs, nodesMs, searchMs, sortedMs, provisionerCpuMs };
   } finally {
     await stop();
   }

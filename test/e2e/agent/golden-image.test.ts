@@ -12,9 +12,8 @@ import {
 import { join, relative } from 'node:path';
 import { expect, test } from 'vitest';
 import { authorityFiles, createAuthorities } from '../../../cli/init/authorities.js';
-import { until } from '../../../cli/launch/until.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
-import { Site, timeoutMs } from './site.js';
+import { Site } from './site.js';
 
 const privateKey = generateKeyPairSync('ed25519')
   .privateKey.export({ format: 'pem', type: 'pkcs8' })
@@ -109,7 +108,8 @@ test("neither a forgotten disk nor a renamed clone keeps the original's credenti
 
   // The clone has no token, so it cannot be provisioned and get credentials of its own.
   const clone = start('web2', { SLIPWAY_JWT_FILE: join(site.root, 'deleted.jwt') });
-  await until(() => read(join(state, 'node-key.json')).includes('web2'), { what: 'a new key', timeoutMs });
+  await clone.logged(/waiting to be provisioned/);
+  expect(read(join(state, 'node-key.json'))).toContain('web2');
   expect(existsSync(stopped)).toBe(true);
   expectNoCredentials();
   const status = JSON.parse((await site.local('status', '--json')).stdout);

@@ -6,6 +6,8 @@ import { Site } from './site.js';
 
 const preload = new URL('./kill-at.mjs', import.meta.url).href;
 const maxKillPoints = 60;
+/** The distance between the points that are tried. */
+const stride = Number(process.env.KILL_STRIDE ?? 1);
 
 /**
  * Provisions a new node and kills its agent at one point. Then starts the agent again, cut off from discovery.
@@ -65,10 +67,12 @@ test.each([
     const site = await Site.start();
     site.reply({ files: ['a', 'b', 'sub/c'].map((path) => ({ path, content: 'new' })) });
     const results: (string | undefined)[] = [];
-    for (let point = 1; point < maxKillPoints && !results.includes(undefined); point += 3) {
-      results.push(...(await Promise.all([0, 1, 2].map((offset) => killAt(site, point + offset, activate)))));
+    for (let point = 1; point < maxKillPoints && !results.includes(undefined); point += 3 * stride) {
+      results.push(
+        ...(await Promise.all([0, 1, 2].map((offset) => killAt(site, point + offset * stride, activate)))),
+      );
     }
-    expect(results.indexOf(undefined)).toBeGreaterThan(12);
+    expect(results.indexOf(undefined) * stride).toBeGreaterThan(12);
     expect([...new Set(results)]).toEqual([...expected, undefined]);
   },
 );

@@ -26,6 +26,8 @@ export const texts = {
   webhookKey: Canary.text('a webhook secret'),
   webhookPassword: Canary.text("the password in a webhook's URL"),
   webhookToken: Canary.text("the token in a webhook's URL"),
+  webhookHeader: Canary.text("the value of a webhook's header"),
+  webhookHeaderFile: Canary.text("the content of a webhook's header file"),
   broken: Canary.text('the content of an invalid file or value'),
 };
 

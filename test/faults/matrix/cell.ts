@@ -22,7 +22,7 @@ const pauseMs = 90_000;
 /** How long the simulation continues afterwards, to detect unexpected further runs. */
 const quietPeriodMs = 300_000;
 
-const faultPoints: Readonly<Record<FaultStep, FaultPoint>> = {
+export const faultPoints: Readonly<Record<FaultStep, FaultPoint>> = {
   IDENTIFY: 'Identify',
   GET_JWT: 'GetJwt',
   GENERATE_KEY: 'GenerateEd25519Key',
@@ -118,7 +118,12 @@ function plan(
   simulation.faults.at(identity, point, 1, toFault(simulation, node, fault, variant));
 }
 
-function toFault(simulation: Simulation, node: SimulatedNode, fault: FaultName, variant: Variant): Fault {
+export function toFault(
+  simulation: Simulation,
+  node: SimulatedNode,
+  fault: FaultName,
+  variant: Variant,
+): Fault {
   switch (fault) {
     case 'provisioner crash':
       return { kind: 'DO', when: 'DONE', act: () => simulation.crashProvisioner() };

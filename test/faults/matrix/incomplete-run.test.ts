@@ -3,6 +3,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Fault, FaultPoint } from '../simulation/faults.js';
 import { Simulation, type SimulationOptions } from '../simulation/simulation.js';
+import { SimulatedStorage } from '../simulation/storage.js';
 
 const loseRequest: Fault = { kind: 'LOSE_REQUEST' };
 
@@ -95,5 +96,25 @@ describe('a node that becomes unreachable between Configure and Restart', () => 
     simulation.crashProvisioner();
     await simulation.until(() => simulation.confirmed(node), 300_000);
     expect(runs.at(-1)).toMatchObject({ outcome: 'PROVISIONED', message: '', instance: 2 });
+  });
+});
+
+it('keeps a node confirmed that reboots with the configuration of a killed provisioner during the next run', async () => {
+  const simulation = await Simulation.open({ tls: false, storage: new SimulatedStorage() });
+  const node = simulation.addNode('n1.example.net');
+  const { runs } = simulation.history.of(node.identity);
+  const kill: Fault = { kind: 'DO', when: 'DONE', act: () => simulation.crashProvisioner() };
+  const crash: Fault = { kind: 'DO', when: 'ARRIVES', act: () => node.crash({ downMs: 100 }) };
+  simulation.faults.at(node.identity, 'Configure', 1, kill);
+  simulation.faults.at(node.identity, 'GetJwt', 2, crash);
+  // The node's report arrives while the second run retries.
+  simulation.faults.at(node.identity, 'GetJwt', 3, { kind: 'DELAY', ms: 3_000 });
+  node.start();
+  await simulation.advance(60_000);
+  expect(runs).toMatchObject([{ outcome: undefined }, { outcome: 'SUPERSEDED' }]);
+  expect(simulation.provisioner?.records.get(node.identity)).toMatchObject({
+    state: 'CONFIRMED',
+    confirmed: { runId: (await node.onDisk()).runId },
+    unexpectedReturnAt: undefined,
   });
 });

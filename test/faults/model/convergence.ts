@@ -35,10 +35,14 @@ async function unconfirmed({ live, simulation }: ModelRunner): Promise<Simulated
   const waiting: SimulatedNode[] = [];
   for (const node of live) {
     const { confirmations } = simulation.history.of(node.identity);
+    const isConfirmed = (runId = '') => confirmations.some((confirmation) => confirmation.runId === runId);
     const isUp = node.phase === 'CONFIGURED';
-    const { runId, confirmed } = isUp ? await node.onDisk() : { runId: '', confirmed: false };
-    if (!(confirmed && confirmations.some((confirmation) => confirmation.runId === runId)))
-      waiting.push(node);
+    const { runId = '', confirmed } = isUp ? await node.onDisk() : { runId: '', confirmed: false };
+    // A report of an older run never overrides the confirmation of another machine that has used the name since.
+    const clones = simulation.nodes.filter((other) => other !== node && other.identity === node.identity);
+    const disks = await Promise.all(clones.map((other) => other.onDisk()));
+    const isOvertaken = disks.some((disk) => (disk.runId ?? '') > runId && isConfirmed(disk.runId));
+    if (!(confirmed && (isConfirmed(runId) || isOvertaken))) waiting.push(node);
   }
   return waiting;
 }

@@ -9,6 +9,8 @@ import { ModelRunner } from './model-runner.js';
 
 const seconds = process.env.FC_SECONDS === undefined ? undefined : Number(process.env.FC_SECONDS);
 const runs = Number(process.env.FC_RUNS ?? (seconds === undefined ? 20 : Number.MAX_SAFE_INTEGER));
+/** A timed run explores new cases. Any other run is repeatable. */
+const seed = process.env.FC_SEED ?? (seconds === undefined ? 1 : undefined);
 
 const rejections: unknown[] = [];
 const onRejection = (reason: unknown) => rejections.push(reason);
@@ -34,7 +36,7 @@ test(
       {
         numRuns: runs,
         ...(seconds !== undefined && { interruptAfterTimeLimit: seconds * 1_000 }),
-        ...(process.env.FC_SEED !== undefined && { seed: Number(process.env.FC_SEED) }),
+        ...(seed !== undefined && { seed: Number(seed) }),
         ...(process.env.FC_PATH !== undefined && { path: process.env.FC_PATH }),
       },
     );

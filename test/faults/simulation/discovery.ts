@@ -11,6 +11,7 @@ import { Ticker } from '../../../services/discovery/probes/ticker.js';
 import { Registry } from '../../../services/discovery/registry/registry.js';
 import { SightingSlots } from '../../../services/discovery/registry/sighting-slots.js';
 import { CapacityEstimator } from '../../../services/discovery/reports/capacity-estimator.js';
+import { CheckInPacer } from '../../../services/discovery/reports/check-in-pacer.js';
 import { Intake } from '../../../services/discovery/reports/intake.js';
 import { ReportRateLimiter } from '../../../services/discovery/reports/report-rate-limiter.js';
 import { SourceRateLimiter } from '../../../services/discovery/reports/source-rates.js';
@@ -77,6 +78,7 @@ export class SimulatedDiscovery {
       registry: this.registry,
       rateLimiter: new ReportRateLimiter(clock, defaults.rateLimiter, estimator),
       estimator,
+      checkIns: new CheckInPacer(clock, 300_000),
       sourceLimiter: new SourceRateLimiter(clock, 0),
       trustAdvertisedHost: false,
       nodeNetworks: [],
@@ -170,6 +172,8 @@ function reportOf(nodeReport: NodeReport, certificateSha256: string): Report {
     digest: JSON.stringify(nodeReport),
     nodeKey: nodeReport.nodeKey && verifyNodeKey(nodeReport.nodeKey, { identity, certificateSha256 }),
     enrolled: nodeReport.enrolled,
+    checkIn: nodeReport.checkIn,
+    activationFailure: nodeReport.activationFailure,
     runId: provisioned?.runId,
     configurationDigest: provisioned?.configurationDigest ?? '',
   };

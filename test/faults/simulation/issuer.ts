@@ -12,6 +12,15 @@ import type { SimulatedSigningOptions } from './signing.js';
 const timeoutMs = 10_000;
 const sshAuthority = { current: generateKeyPairSync('ed25519').privateKey };
 
+/** All simulations in a process share one CA, because creating it is slow. */
+let authority: ReturnType<typeof parseAuthority> | undefined;
+
+async function newAuthority(now: number): ReturnType<typeof parseAuthority> {
+  const validity = { notBefore: new Date(0), notAfter: new Date(now + 365 * 86_400_000) };
+  const { certificatePem, keyPem } = await issueCertificate({ commonName: 'nodes', ca: true, ...validity });
+  return await parseAuthority([certificatePem, keyPem], [], now);
+}
+
 /** Returns the real issuer, with a signer that is unavailable on LOSE_REQUEST, LOSE_REPLY and HANG. */
 export function simulatedIssuer({
   clock,
@@ -20,12 +29,8 @@ export function simulatedIssuer({
   faults,
 }: Omit<SimulatedSigningOptions, 'issuer'>): CertificateIssuer {
   const open = async () => {
-    const validity = { notBefore: new Date(0), notAfter: new Date(clock.now() + 86_400_000) };
-    const { certificatePem, keyPem } = await issueCertificate({ commonName: 'nodes', ca: true, ...validity });
-    return new LocalSigner(
-      { current: await parseAuthority([certificatePem, keyPem], [], clock.now()) },
-      clock,
-    );
+    authority ??= newAuthority(clock.now());
+    return new LocalSigner({ current: await authority }, clock);
   };
   const signer: Signer = {
     setting: 'certificates.vault',

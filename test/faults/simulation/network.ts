@@ -170,7 +170,7 @@ function metadataOf(
   if (caller === undefined) {
     return { proof: '', identity: '', boot: '', site: '', provisioner: '', run: '', fence: undefined };
   }
-  const { identity, bootId, challenge, runId, fence, secret, enrolment } = caller;
+  const { identity, bootId, challenge, runId, fence, secret, enrolment, update } = caller;
   const callerProof = proof({
     secret: secret?.reveal() ?? '',
     identity,
@@ -178,7 +178,17 @@ function metadataOf(
     challenge,
     certificateSha256,
   });
-  return { proof: callerProof, identity, boot: bootId, site, provisioner, run: runId, fence, enrolment };
+  return {
+    proof: callerProof,
+    identity,
+    boot: bootId,
+    site,
+    provisioner,
+    run: runId,
+    fence,
+    enrolment,
+    update,
+  };
 }
 
 /** Converts an error from the agent into the error that the real node client would throw. */

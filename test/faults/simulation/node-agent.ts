@@ -65,6 +65,7 @@ export function createNodeAgent(transport: Transport): NodeAgent {
         const { csrPem, publicKeyPem, sslDirectory } = await agent.generateCsr(call, subject);
         return toNodeCsr({ csrPem, publicKeyPem, sslDir: sslDirectory });
       }),
+    applyCaStatements: () => Promise.reject(new Error('the agent does not accept CA statements')),
     prepareCertificates: (caller, wanted, limits) =>
       transport('PrepareCertificates', caller, limits, async (agent, call) =>
         toCertificateKeys(await agent.prepareCertificates(call, wanted)),

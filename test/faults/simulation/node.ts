@@ -28,6 +28,7 @@ export interface SimulatedNodeOptions {
   readonly token: Secret | undefined;
   readonly secret: Secret;
   readonly hasNodeKey: boolean;
+  readonly hasTls: boolean;
   readonly version: string;
   /** Makes one attempt to report to discovery, and returns the milliseconds until the next report. */
   readonly report: (report: Report, certificateSha256: string, ip: string) => Promise<number>;
@@ -189,11 +190,12 @@ export class SimulatedNode {
       boots: new Semaphore(1),
       downMs,
       newCredentials: async () => {
-        const certificate = newCertificate();
-        this.#certificate = certificate.sha256;
+        const certificate = this.#options.hasTls ? newCertificate() : undefined;
+        const sha256 = certificate?.sha256 ?? '';
+        this.#certificate = sha256;
         const registry = {
           report: (nodeReport: Report, signal: AbortSignal) =>
-            proc.during(() => unlessAborted(report(nodeReport, certificate.sha256, ip), signal)),
+            proc.during(() => unlessAborted(report(nodeReport, sha256, ip), signal)),
         };
         const credentials = { certificate, token, secret, provisioningByDefault: false, registry };
         return { ...credentials, release: () => {} };

@@ -63,6 +63,8 @@ export class SimulatedProvisioner {
   readonly overview: Overview;
   readonly control: Provisioner['control'];
   readonly records: Provisioner['records'];
+  readonly updater: Provisioner['updater'];
+  readonly bindingCommands: Provisioner['bindingCommands'];
   /** False until the records are restored. A real provisioner serves its API from then on. */
   isServing = false;
   readonly #provisioner: Provisioner;
@@ -133,6 +135,8 @@ export class SimulatedProvisioner {
     this.overview = this.#provisioner.overview;
     this.control = this.#provisioner.control;
     this.records = this.#provisioner.records;
+    this.updater = this.#provisioner.updater;
+    this.bindingCommands = this.#provisioner.bindingCommands;
   }
 
   async start(): Promise<void> {

@@ -33,6 +33,8 @@ export interface SimulationOptions {
   readonly storage?: SimulatedStorage | undefined;
   /** Requires node keys, and gives the nodes a token with one use. */
   readonly nodeKeys?: boolean;
+  /** If false, nodes have no certificates, so a run can reach a later boot than the sighted one. Default: true. */
+  readonly tls?: boolean;
 }
 
 /** The default downtime of a crashed service. */
@@ -130,6 +132,7 @@ export class Simulation {
       random: noJitter,
       token: this.#options.nodeKeys ? this.#site.oneUseToken : this.#site.token,
       hasNodeKey: this.#options.nodeKeys === true,
+      hasTls: this.#options.tls ?? true,
       secret: this.#site.secret,
       version: '1.0.0',
       report: (...args) => sendReport(reporting, identity, ...args),

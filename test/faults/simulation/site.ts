@@ -27,6 +27,7 @@ export class Site {
   readonly oneUseToken: Secret;
   readonly issuer: ServerTokenIssuer;
   readonly #authority: TestCertificate;
+  readonly #notAfter: Date;
 
   private constructor(
     keys: SiteKeys,
@@ -40,6 +41,7 @@ export class Site {
     this.oneUseToken = new Secret(oneUseToken);
     this.issuer = createServerTokenIssuer(keys.seed, undefined, now);
     this.#authority = authority;
+    this.#notAfter = new Date((now + 30 * 86_400) * 1000);
   }
 
   /** @param now Unix seconds */
@@ -63,7 +65,7 @@ export class Site {
     const algorithm = { name: 'ECDSA', namedCurve: 'P-256' };
     const publicKey = await subtle.importKey('spki', spki, algorithm, true, ['verify']);
     const keys = { publicKey, privateKey: this.#authority.keys.privateKey };
-    const made = await makeCertificate({ name, keys, issuer: this.#authority });
+    const made = await makeCertificate({ name, keys, issuer: this.#authority, notAfter: this.#notAfter });
     return new X509Certificate(made.certificatePem).toString();
   }
 }

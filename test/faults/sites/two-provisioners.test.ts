@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { quoteWord } from '../../../cli/launch/quote.js';
 import type { Stack } from '../../../cli/launch/stack.js';
+import { size } from '../../fleets/sizes.js';
 import { startAnotherProvisioner } from '../../support/e2e/another-provisioner.js';
 import { openCompactToken } from '../../support/e2e/compact-tokens.js';
 import { untilCommitted, untilConfigured } from '../../support/e2e/confirmed.js';
@@ -100,7 +101,7 @@ for (const { what, second, killed } of [
   { what: 'for two sites', second: { site: 'elsewhere' }, killed: false },
 ]) {
   test(`two provisioners ${what}: no node gets its key from one and its token from the other`, async () => {
-    const nodes = 200;
+    const nodes = Math.ceil(size('FLEET_NODES', 2_000) / 10);
     const stack = await prepareStack({
       nodes,
       tls: 'required',

@@ -24,7 +24,7 @@ export class ClusterMember {
   readonly address: string;
   readonly logFile: string;
   readonly configFile: string;
-  readonly #monitorPort: number;
+  readonly monitorPort: number;
   #process: ServiceProcess | undefined;
 
   private constructor(prefix: string, name: string, ports: Readonly<Record<'api' | 'monitor', number>>) {
@@ -32,7 +32,7 @@ export class ClusterMember {
     this.address = `127.0.0.1:${ports.api}`;
     this.logFile = `${prefix}.log`;
     this.configFile = `${prefix}.yaml`;
-    this.#monitorPort = ports.monitor;
+    this.monitorPort = ports.monitor;
   }
 
   /** Writes the member's configuration, without starting it. */
@@ -74,11 +74,11 @@ export class ClusterMember {
   }
 
   isReady(): Promise<boolean> {
-    return isReady(this.#monitorPort);
+    return isReady(this.monitorPort);
   }
 
   metrics(): Promise<Samples | undefined> {
-    return scrape(this.#monitorPort);
+    return scrape(this.monitorPort);
   }
 }
 

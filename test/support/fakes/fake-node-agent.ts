@@ -163,6 +163,7 @@ export class FakeNode {
         ),
       generateCsr: (caller, commonName, limits) =>
         this.#call('generateCsr', caller, limits, () => this.keys.generateCsr(commonName)),
+      applyCaStatements: () => Promise.reject(new Error('the agent does not accept CA statements')),
       prepareCertificates: () => Promise.reject(new Error('the fake agent does not announce certificates')),
       getInventory: (caller, limits) => this.#call('getInventory', caller, limits, () => this.inventory),
       updateRelease: (caller, release, limits) =>

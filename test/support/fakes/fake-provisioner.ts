@@ -15,9 +15,17 @@ import {
   FleetServiceService,
 } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
 import {
+  type PlanServiceServer,
+  PlanServiceService,
+} from '../../../shared/gen/slipway/provisioner/v1/plan.js';
+import {
   type ProvisionerServiceServer,
   ProvisionerServiceService,
 } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
+import {
+  type RolloutServiceServer,
+  RolloutServiceService,
+} from '../../../shared/gen/slipway/provisioner/v1/rollouts.js';
 import { unary, unimplemented } from '../../../shared/grpc/server/handler.js';
 import { type RunningServer, type ServedService, startServer } from '../../../shared/grpc/server/server.js';
 import { silentLogger } from '../../../shared/telemetry/logger.js';
@@ -25,6 +33,8 @@ import { silentLogger } from '../../../shared/telemetry/logger.js';
 export interface FakeServices {
   readonly provisioner?: Partial<ProvisionerServiceServer>;
   readonly fleet?: Partial<FleetServiceServer>;
+  readonly plan?: Partial<PlanServiceServer>;
+  readonly rollouts?: Partial<RolloutServiceServer>;
   readonly events?: Partial<ProvisioningEventServiceServer>;
   readonly discovery?: Partial<NodeDiscoveryServiceServer>;
   readonly listen?: string;
@@ -39,6 +49,8 @@ export async function startFakeServices(given: FakeServices): Promise<RunningSer
     services: [
       openService(ProvisionerServiceService, given.provisioner ?? {}),
       openService(FleetServiceService, given.fleet ?? {}),
+      openService(PlanServiceService, given.plan ?? {}),
+      openService(RolloutServiceService, given.rollouts ?? {}),
       openService(ProvisioningEventServiceService, given.events ?? {}),
       openService(NodeDiscoveryServiceService, given.discovery ?? {}),
     ],

@@ -10,12 +10,17 @@ import { type Boot, endBoot, startBoot } from '../../../shared/agent/boot.js';
 import type { Call } from '../../../shared/agent/core/call.js';
 import type { Configuration } from '../../../shared/agent/core/configuration.js';
 import { newCsr } from '../../../shared/agent/core/own-keys.js';
+import { newBootCertificate } from '../../../shared/agent/reports/boot-certificate.js';
+import { diskFiles } from '../../../shared/agent/state/files.js';
+import { NodeKey } from '../../../shared/agent/state/node-key.js';
 import { systemClock } from '../../../shared/async/clock.js';
 import { type Identity, newRunId } from '../../../shared/model/identity.js';
 import type { NodeFile } from '../../../shared/model/node-files.js';
 import { loggerTo } from '../../../shared/telemetry/logger.js';
 import { agentConfiguration } from '../agent-configurations.js';
+import { quickCsr } from '../agent-updates.js';
 import { snapshot } from '../directory-snapshot.js';
+import { FakeRegistry } from '../fakes/fake-registry.js';
 import { temporaryDirectory } from '../temporary-directory.js';
 
 export class LinuxAgentHarness {
@@ -29,6 +34,9 @@ export class LinuxAgentHarness {
   identity = 'web-1.example.net' as Identity;
   hooks: Partial<PlatformSettings['hooks']> = {};
   services: PlatformSettings['services'] = {};
+  /** If true, the node also reports to {@link registry}, and generates ECDSA keys instead of RSA. */
+  hasNodeKey = false;
+  readonly registry = new FakeRegistry();
   now = Date.now;
   stopping = new AbortController();
   #boot: Boot | undefined;
@@ -66,21 +74,24 @@ export class LinuxAgentHarness {
     const ignore = () => {};
     this.#boot = await startBoot(
       {
-        ...{ identity, host: '', port: 1, version: '1.0', platform, newCsr, randomBytes, clock, log },
+        ...{ identity, host: '', port: 1, version: '1.0', platform, randomBytes, clock, log },
+        newCsr: this.hasNodeKey ? quickCsr : newCsr,
+        openNodeKey: () => NodeKey.open(diskFiles, stateDir, identity),
         newStore: () => newStore(stateDir, identity),
         newEventId: randomUUID,
         random: () => 0,
         onCommitted: ignore,
       },
       {
-        certificate: undefined,
+        certificate: this.hasNodeKey ? await newBootCertificate(identity, Date.now()) : undefined,
         token: undefined,
         secret: undefined,
-        registry: undefined,
+        registry: this.hasNodeKey ? this.registry : undefined,
         provisioningByDefault: false,
       },
       { onStopAccepted: ignore, onUpgradeAccepted: ignore, onUpgradeFailed: ignore },
     );
+    this.#boot.reporter?.start();
     return this.#boot.provisioning;
   }
 

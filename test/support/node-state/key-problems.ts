@@ -21,12 +21,20 @@ import {
 /** Reads a file relative to the node's directory. Returns undefined if it does not exist. */
 export type ReadFile = (path: string) => Promise<string | undefined>;
 
+let last: { readonly seed: string; readonly publicKey: string | undefined } | undefined;
+
+/** Simulations check the same seed many times, and deriving its key is slow. */
+function cachedPublicKey(seed: string): string | undefined {
+  if (last?.seed !== seed) last = { seed, publicKey: publicKeyOfSeed(seed) };
+  return last.publicKey;
+}
+
 /** @param certificates the paths at which the node may have certificates */
 export async function findKeyMismatches(read: ReadFile, certificates: readonly string[]): Promise<string[]> {
   const problems: string[] = [];
   const seed = await read(seedFile);
   const token = await read(serverTokenFile);
-  const publicKey = seed === undefined ? undefined : publicKeyOfSeed(seed);
+  const publicKey = seed === undefined ? undefined : cachedPublicKey(seed);
   if (seed !== undefined && publicKey === undefined) problems.push(`${seedFile} is not a valid seed`);
   if (token !== undefined && (publicKey === undefined || publicKeyOfToken(token) !== publicKey)) {
     problems.push(`${serverTokenFile} does not match ${seedFile}`);

@@ -73,8 +73,8 @@ class Parser {
       this.#expect(')');
     } else if (isName(next) && this.#next === '{') this.#selector(next, within);
     else if (isName(next) && (this.#next === '(' || this.#next === 'by')) this.#call(next);
-    else if (isName(next)) this.#selector(next, within);
-    else if (!/^[\d."]/.test(next)) this.#fail('a metric, a function or a number', -1);
+    else if (isName(next) && next !== 'Inf') this.#selector(next, within);
+    else if (!/^(?:[\d."]|Inf$)/.test(next)) this.#fail('a metric, a function or a number', -1);
     if (this.#accept('[')) {
       while (this.#take() !== ']');
     }

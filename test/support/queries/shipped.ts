@@ -92,11 +92,16 @@ export function shippedQueries(): ShippedQuery[] {
   const panels = dashboardPanels().flatMap(({ title, targets }) =>
     targets.map(({ expr, legendFormat }) => ({
       where: `panel ${title}`,
-      expr: expr.replaceAll('$__rate_interval', '1m').replaceAll('$__range', '1h').replaceAll('$site', '.*'),
+      expr: withVariables(expr),
       named: namesIn(legendFormat, /\{\{(\w+)\}\}/g),
     })),
   );
   return [...alerts, ...panels];
+}
+
+/** Substitutes the variables as Grafana does. */
+export function withVariables(expr: string, site = '.*'): string {
+  return expr.replaceAll('$__rate_interval', '10m').replaceAll('$__range', '1h').replaceAll('$site', site);
 }
 
 /** @param path relative to the project */

@@ -2,98 +2,63 @@
 
 import type { JSX } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
-import type { ActionRequest, NodeAction } from '../../protocol.js';
+import type { ActionRequest } from '../../protocol.js';
 import { perform } from '../api.js';
+import { type Prompt, sizeOf } from '../prompts.js';
+import { href } from '../route.js';
 import { asSentence } from '../text.js';
-
-export type PendingAction =
-  | { readonly action: 'pause' | 'resume' }
-  | { readonly action: NodeAction; readonly identity: string };
-
-/** Opens the dialog. Undefined if the user cannot perform actions. */
-export type OnAction = ((pending: PendingAction) => void) | undefined;
-
-export const actionLabels: Record<ActionRequest['action'], string> = {
-  pause: 'Pause',
-  resume: 'Resume',
-  retry: 'Retry now',
-  reprovision: 'Reprovision',
-};
-
-function describe(pending: PendingAction): readonly [question: string, effect: string] {
-  switch (pending.action) {
-    case 'pause':
-      return [
-        'Pause provisioning?',
-        'No new runs start. Runs that have started configuring their node finish, and the others return to the front of the queue.',
-      ];
-    case 'resume':
-      return ['Resume provisioning?', 'The provisioner admits nodes and starts runs again.'];
-    case 'retry':
-      return [`Retry ${pending.identity} now?`, 'This ends any hold or backoff and queues the node.'];
-    case 'reprovision':
-      return [
-        `Reprovision ${pending.identity}?`,
-        'The node restarts into provisioning mode, and then receives a new configuration and new credentials.',
-      ];
-  }
-}
+import { Prose } from './basics.js';
 
 interface ActionDialogProps {
-  readonly pending: PendingAction;
+  readonly prompt: Prompt;
   readonly paused: boolean;
   /** Receives the result of a successful action, or a refusal that arrives after the dialog was closed. */
   readonly onDone: (message: string) => void;
   readonly onClose: () => void;
 }
 
-export function ActionDialog({ pending, paused, onDone, onClose }: ActionDialogProps): JSX.Element {
+export function ActionDialog({ prompt, paused, onDone, onClose }: ActionDialogProps): JSX.Element {
   const dialog = useRef<HTMLDialogElement>(null);
-  const [message, setMessage] = useState('');
   const [error, setError] = useState('');
   const [busy, setBusy] = useState(false);
   useLayoutEffect(() => dialog.current?.showModal(), []);
 
-  const submit = async () => {
+  const submit = async (form: HTMLFormElement) => {
+    const fields = [...form.querySelectorAll('input')].map((input) => [
+      input.name,
+      input.type === 'number' ? input.valueAsNumber : input.value,
+    ]);
     setBusy(true);
     setError('');
     try {
-      onDone((await perform('identity' in pending ? pending : { ...pending, message })).message);
+      const { message, rollout } = await perform({ ...prompt.request, ...Object.fromEntries(fields) });
+      onDone(message);
+      prompt.onDone?.();
+      if (rollout && dialog.current?.open) location.assign(href('rollout', { id: rollout }));
       dialog.current?.close();
     } catch (cause) {
       const text = cause instanceof Error ? cause.message : String(cause);
       if (dialog.current?.open) setError(text);
-      else onDone(`${actionLabels[pending.action]} failed: ${text}`);
+      else onDone(`${prompt.label} failed: ${text}`);
     }
     setBusy(false);
   };
 
-  const [question, effect] = describe(pending);
   return (
     <dialog ref={dialog} aria-labelledby="question" onClose={onClose}>
       <form
         onSubmit={(event) => {
           event.preventDefault();
-          if (!busy) void submit();
+          if (!busy) void submit(event.currentTarget);
         }}
       >
-        <h2 id="question">{question}</h2>
-        <p class="muted">{effect}</p>
-        {paused && pending.action === 'reprovision' && (
-          <p class="banner warning">
-            Provisioning is paused, so the node stays unconfigured until it resumes.
-          </p>
-        )}
-        {!('identity' in pending) && (
-          <label class="field">
-            Message for other operators (optional)
-            <input
-              value={message}
-              maxLength={1024}
-              onInput={(event) => setMessage(event.currentTarget.value)}
-            />
-          </label>
-        )}
+        <h2 id="question">{prompt.question}</h2>
+        <p class="muted">
+          <Prose text={prompt.effect} />
+        </p>
+        {paused && prompt.whilePaused && <p class="banner warning">{prompt.whilePaused}</p>}
+        {prompt.details}
+        <Fields request={prompt.request} />
         {error !== '' && (
           <p class="banner bad" role="alert">
             {asSentence(`the request failed: ${error}`)}
@@ -105,13 +70,60 @@ export function ActionDialog({ pending, paused, onDone, onClose }: ActionDialogP
           </button>
           <button
             type="submit"
-            class={`button ${pending.action === 'reprovision' ? 'danger' : 'primary'}`}
+            class={`button ${prompt.isDangerous ? 'danger' : 'primary'}`}
             aria-disabled={busy}
           >
-            {busy ? 'Sending…' : actionLabels[pending.action]}
+            {busy ? 'Sending…' : prompt.label}
           </button>
         </div>
       </form>
     </dialog>
+  );
+}
+
+/** Each input is named after the property of the request that it replaces. */
+function Fields({ request }: { readonly request: ActionRequest }): JSX.Element | null {
+  if ('message' in request) {
+    return (
+      <label class="field">
+        Message for other operators (optional)
+        <input name="message" maxLength={1024} />
+      </label>
+    );
+  }
+  if ('fingerprint' in request) {
+    return (
+      <label class="field">
+        Fingerprint
+        <input
+          name="fingerprint"
+          placeholder="SHA256:…"
+          maxLength={100}
+          required
+          autocomplete="off"
+          spellcheck={false}
+        />
+      </label>
+    );
+  }
+  if (!('batchSize' in request) || ('selection' in request && sizeOf(request.selection) === 1)) return null;
+  return (
+    <div class="fields">
+      <label class="field">
+        Nodes per batch
+        <input name="batchSize" type="number" min={1} max={1000} required defaultValue={request.batchSize} />
+      </label>
+      <label class="field">
+        Stop after this many failures
+        <input
+          name="maxFailures"
+          type="number"
+          min={1}
+          max={1_000_000}
+          required
+          defaultValue={request.maxFailures}
+        />
+      </label>
+    </div>
   );
 }

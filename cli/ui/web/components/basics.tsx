@@ -80,13 +80,21 @@ export function Pending({
   );
 }
 
-export function Facts({ facts }: { readonly facts: readonly Fact[] }): JSX.Element {
+const codeFacts: ReadonlySet<string> = new Set(['fingerprint', 'revision', 'boot', 'ID']);
+
+export function Facts({
+  facts,
+  children,
+}: {
+  readonly facts: readonly Fact[];
+  readonly children?: ComponentChildren;
+}): JSX.Element {
   return (
     <dl class="facts">
       {facts.map(({ name, lines }) => (
         <div key={name}>
           <dt>{name}</dt>
-          <dd>
+          <dd class={codeFacts.has(name) ? 'code' : undefined}>
             {lines.map(({ text, tone }, index) => (
               <p key={index} class={tone === 'neutral' ? undefined : `toned ${tone}`}>
                 {text}
@@ -95,6 +103,7 @@ export function Facts({ facts }: { readonly facts: readonly Fact[] }): JSX.Eleme
           </dd>
         </div>
       ))}
+      {children}
     </dl>
   );
 }
@@ -109,5 +118,31 @@ export function Labels({ labels }: { readonly labels: readonly string[] }): JSX.
         </a>
       ))}
     </span>
+  );
+}
+
+/** Shows the parts between backticks as code. */
+export function Prose({ text }: { readonly text: string }): JSX.Element {
+  return (
+    <>{text.split('`').map((part, index) => (index % 2 === 0 ? part : <code key={index}>{part}</code>))}</>
+  );
+}
+
+interface CheckboxProps {
+  readonly label: string;
+  readonly checked: boolean;
+  /** Undefined disables it. */
+  readonly onChange: ((checked: boolean) => void) | undefined;
+}
+
+export function Checkbox({ label, checked, onChange }: CheckboxProps): JSX.Element {
+  return (
+    <input
+      type="checkbox"
+      aria-label={label}
+      checked={checked}
+      disabled={onChange === undefined}
+      onChange={(event) => onChange?.(event.currentTarget.checked)}
+    />
   );
 }

@@ -2,7 +2,8 @@
 
 import type { JSX } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { href, type PageName, setFilters } from '../route.js';
+import type { PageName } from '../../protocol.js';
+import { href, setFilters } from '../route.js';
 import { Icon } from './icon.js';
 
 const debounceMs = 200;
@@ -89,6 +90,41 @@ export function RemovableChip({
       <span>{text}</span>
       <Icon name="close" />
     </button>
+  );
+}
+
+/** An input that adds a label to the filters, and a chip for each one. */
+export function LabelFilter({ query }: Pick<FilterProps, 'query'>): JSX.Element {
+  const [text, setText] = useState('');
+  const labels = query.getAll('label');
+  return (
+    <>
+      <form
+        onSubmit={(event) => {
+          event.preventDefault();
+          setFilters({ label: [...new Set([...labels, text.trim()])] });
+          setText('');
+        }}
+      >
+        <input
+          aria-label="Label"
+          placeholder="Label: name=value"
+          title="Type name=value and press Enter"
+          pattern="[^=]+=.*"
+          required
+          spellcheck={false}
+          value={text}
+          onInput={(event) => setText(event.currentTarget.value)}
+        />
+      </form>
+      {labels.map((label) => (
+        <RemovableChip
+          key={label}
+          text={label}
+          onRemove={() => setFilters({ label: labels.filter((each) => each !== label) })}
+        />
+      ))}
+    </>
   );
 }
 

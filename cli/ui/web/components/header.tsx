@@ -1,18 +1,25 @@
 // The top bar: navigation, connection state, the caller, the theme switch, and pause or resume.
 
 import type { JSX } from 'preact';
-import type { Tone } from '../../protocol.js';
+import type { PageName, Tone } from '../../protocol.js';
 import type { Connection, Live } from '../live.js';
-import { href, type PageName } from '../route.js';
+import { type OnAction, pausePrompt, resumePrompt } from '../prompts.js';
+import { href } from '../route.js';
 import type { Theme } from '../theme.js';
-import type { OnAction } from './action-dialog.js';
+import { attentionItems } from './attention.js';
 import { Icon } from './icon.js';
+import { SignOut } from './sign-out.js';
 
 const links = [
   ['overview', 'Overview'],
   ['nodes', 'Nodes'],
+  ['identities', 'Identities'],
+  ['rollouts', 'Rollouts'],
   ['events', 'Events'],
+  ['services', 'Services'],
 ] as const;
+
+const parents: Partial<Record<PageName, PageName>> = { node: 'nodes', rollout: 'rollouts', plan: 'rollouts' };
 
 const connectionLabels: Record<Connection['state'], readonly [string, Tone]> = {
   connecting: ['Connecting', 'neutral'],
@@ -33,7 +40,10 @@ interface HeaderProps {
 export function Header({ page, live, theme, onToggleTheme, onAction }: HeaderProps): JSX.Element {
   const { overview } = live;
   const [label, tone] = connectionLabels[live.connection.state];
-  const current = page === 'node' ? 'nodes' : page;
+  const current = parents[page] ?? page;
+  const counts: Partial<Record<PageName, number>> = overview
+    ? { overview: attentionItems(overview).length, identities: overview.pendingMachines }
+    : {};
   const themeLabel = `Switch to the ${theme === 'dark' ? 'light' : 'dark'} theme`;
   return (
     <header class="top">
@@ -47,13 +57,14 @@ export function Header({ page, live, theme, onToggleTheme, onAction }: HeaderPro
           {links.map(([name, text]) => (
             <a key={name} href={href(name)} aria-current={name === current ? 'page' : undefined}>
               {text}
+              {Boolean(counts[name]) && <span class="badge warning">{counts[name]}</span>}
             </a>
           ))}
         </nav>
         <div class="tools">
           <span class={`connection ${tone}`}>
             <span class="dot" />
-            {label}
+            <span class="label">{label}</span>
           </span>
           {overview !== undefined && (
             <span class="caller" title="The name in your certificate">
@@ -65,7 +76,7 @@ export function Header({ page, live, theme, onToggleTheme, onAction }: HeaderPro
             <button
               type="button"
               class={overview?.paused ? 'button primary' : 'button'}
-              onClick={() => onAction({ action: overview?.paused ? 'resume' : 'pause' })}
+              onClick={() => onAction(overview?.paused ? resumePrompt : pausePrompt)}
             >
               <Icon name={overview?.paused ? 'play' : 'pause'} />
               {overview?.paused ? 'Resume' : 'Pause'}
@@ -80,6 +91,7 @@ export function Header({ page, live, theme, onToggleTheme, onAction }: HeaderPro
           >
             <Icon name={theme === 'dark' ? 'sun' : 'moon'} />
           </button>
+          <SignOut />
         </div>
       </div>
     </header>

@@ -22,16 +22,27 @@ export function EventsPage({
 }): JSX.Element {
   const isLive = isLiveList(query);
   const host = query.get('host');
-  const types = [
-    ['failed-runs', 'Failed runs'] as const,
-    ...live.eventTypes.map((type) => [type, type] as const),
-  ];
+  const types = [['failed-runs', 'Failed runs'] as const, ...live.eventTypes];
   return (
     <>
-      <h1>Events</h1>
+      <div class="title">
+        <h1>Events</h1>
+      </div>
       <div class="toolbar">
         <Search name="prefix" label="Node name starts with" query={query} />
         <Select name="type" label="Type" all="All types" options={types} query={query} />
+        {!query.get('type') && (
+          <label class="switch">
+            <input
+              type="checkbox"
+              role="switch"
+              aria-checked={query.has('routine')}
+              checked={query.has('routine')}
+              onChange={(event) => setFilters({ routine: event.currentTarget.checked ? '1' : '' })}
+            />
+            Show routine events
+          </label>
+        )}
         {host !== null && <RemovableChip text={host} onRemove={() => setFilters({ host: '' })} />}
         <div class="segments">
           <button type="button" aria-pressed={isLive} onClick={() => setFilters({ view: '' })}>
@@ -52,7 +63,7 @@ function LiveList({ live: { events, eventsError } }: { readonly live: Live }): J
   if (events.length === 0) {
     return (
       <Empty icon="search" title="No recent events">
-        Matching events appear here as they happen.
+        Matching events appear here as they happen. History has older ones.
       </Empty>
     );
   }
@@ -91,7 +102,7 @@ function EventTable({ rows }: { readonly rows: readonly EventRow[] }): JSX.Eleme
       <thead>
         <tr>
           <th class="time">Time</th>
-          <th class="type">Type</th>
+          <th class="type">Event</th>
           <th class="identity">Node</th>
           <th>Details</th>
         </tr>

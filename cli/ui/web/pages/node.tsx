@@ -1,11 +1,11 @@
-// The page of one node: the answer of `slipway why`, its record, and the timeline of each recent run.
+// The page of one node: the answer of `slipway why`, its key and configuration, its runs, and operators' actions.
 
 import type { JSX } from 'preact';
-import type { NodeDetails } from '../../protocol.js';
+import type { Fact, NodeDetails } from '../../protocol.js';
 import { apiUrl, useResource } from '../api.js';
-import { actionLabels, type OnAction } from '../components/action-dialog.js';
-import { Card, Empty, Facts, Labels, Pending, StateBadge } from '../components/basics.js';
+import { Badge, Card, Empty, Facts, Labels, Pending, StateBadge } from '../components/basics.js';
 import { Run } from '../components/run-timeline.js';
+import { nodePrompt, type OnAction } from '../prompts.js';
 import { href } from '../route.js';
 import { asSentence } from '../text.js';
 
@@ -29,15 +29,20 @@ export function NodePage({
             <a class="button" href={href('events', { host: node.identity })}>
               View events
             </a>
+            {node.mayBePending && (
+              <a class="button" href={href('identities', { search: node.identity })}>
+                Review approval
+              </a>
+            )}
             {onAction !== undefined &&
               node.actions.map((action) => (
                 <button
                   key={action}
                   type="button"
-                  class={action === 'retry' ? 'button primary' : 'button'}
-                  onClick={() => onAction({ action, identity: node.identity })}
+                  class={action === 'retry' || action === 'update' ? 'button primary' : 'button'}
+                  onClick={() => onAction(nodePrompt(action, node.identity))}
                 >
-                  {actionLabels[action]}
+                  {nodePrompt(action, node.identity).label}
                 </button>
               ))}
           </div>
@@ -57,16 +62,21 @@ export function NodePage({
         <>
           <Why node={node} />
           <div class="columns uneven top-aligned">
-            <Card title="Runs" aside={<span class="muted">Newest first</span>}>
-              {node.runs.length === 0 && <Empty icon="server" title="No runs in the event log" />}
-              {node.runs.map((run, index) => (
-                <Run key={run.id} run={run} isNewest={index === 0} />
-              ))}
-            </Card>
             <div class="stack">
-              <Card title="Details">
-                <Facts facts={node.facts} />
+              <Configuration node={node} />
+              <Card title="Runs" aside={<span class="muted">Newest first</span>}>
+                {node.runs.length === 0 && <Empty icon="server" title="No runs in the event log" />}
+                {node.runs.map((run, index) => (
+                  <Run key={run.id} run={run} isNewest={index === 0} />
+                ))}
               </Card>
+              <Activity rows={node.activity} />
+              <ReportedFacts facts={node.reported} />
+            </div>
+            <div class="stack">
+              <FactsCard title="Details" facts={node.facts} />
+              <FactsCard title="Node key" facts={node.key} />
+              <FactsCard title="Credentials" facts={node.credentials} />
               {node.labels.length > 0 && (
                 <Card title="Labels">
                   <div class="card-body">
@@ -85,7 +95,11 @@ export function NodePage({
 function Why({ node }: { readonly node: NodeDetails }): JSX.Element {
   const { headline, summary, activationFailure, waits, advice, state } = node;
   return (
-    <section class="card why" aria-label="Explanation" data-state={state?.key}>
+    <section
+      class="card why"
+      aria-label="Explanation"
+      data-state={node.hasProblems ? 'deferred' : state?.key}
+    >
       <h2>{headline}</h2>
       {summary !== '' && <p class="muted">{summary}</p>}
       {activationFailure !== null && (
@@ -104,5 +118,78 @@ function Why({ node }: { readonly node: NodeDetails }): JSX.Element {
       ))}
       {advice !== '' && <p class="reason">{advice}</p>}
     </section>
+  );
+}
+
+function FactsCard({
+  title,
+  facts,
+}: {
+  readonly title: string;
+  readonly facts: readonly Fact[];
+}): JSX.Element | null {
+  if (facts.length === 0) return null;
+  return (
+    <Card title={title}>
+      <Facts facts={facts} />
+    </Card>
+  );
+}
+
+function Configuration({ node }: { readonly node: NodeDetails }): JSX.Element {
+  const { configuration, paths, deliveryNote } = node;
+  return (
+    <Card title="Configuration">
+      <Facts facts={configuration}>
+        {paths.length > 0 && (
+          <div>
+            <dt>Files</dt>
+            <dd class="scrolling" tabIndex={paths.length > 10 ? 0 : undefined}>
+              {paths.map((path) => (
+                <p key={path}>
+                  <code>{path}</code>
+                </p>
+              ))}
+            </dd>
+          </div>
+        )}
+      </Facts>
+      {deliveryNote !== '' && <p class="card-body muted">{deliveryNote}</p>}
+    </Card>
+  );
+}
+
+function Activity({ rows }: { readonly rows: NodeDetails['activity'] }): JSX.Element {
+  return (
+    <Card
+      title="Operator actions"
+      aside={<span class="muted">{rows.length === 0 ? 'None among its recent events' : 'Newest first'}</span>}
+    >
+      <ul class="items">
+        {rows.map(({ key, time, type, details }) => (
+          <li key={key} class="activity">
+            <Badge {...type} />
+            <span>{details}</span>
+            <span class="took">{time}</span>
+          </li>
+        ))}
+      </ul>
+    </Card>
+  );
+}
+
+function ReportedFacts({ facts }: { readonly facts: NodeDetails['reported'] }): JSX.Element | null {
+  if (facts.length === 0) return null;
+  return (
+    <Card title="Facts" aside={<span class="muted">Reported by the node</span>}>
+      <dl class="facts reported scrolling" tabIndex={facts.length > 10 ? 0 : undefined}>
+        {facts.map(([name, value], index) => (
+          <div key={index}>
+            <dt>{name}</dt>
+            <dd>{value}</dd>
+          </div>
+        ))}
+      </dl>
+    </Card>
   );
 }

@@ -1,90 +1,183 @@
-// The nodes page: one page of records at a time, searched and filtered by the provisioner.
+// The nodes page: one page of records at a time, which the provisioner filters and sorts, and actions on a selection.
 
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import type { NodePage, NodeRow, Overview } from '../../protocol.js';
-import { apiUrl, useResource } from '../api.js';
-import { Empty, Labels, NodeLink, Pending, StateBadge } from '../components/basics.js';
-import { Pager, RemovableChip, Search, Select } from '../components/filters.js';
-import { href, setFilters } from '../route.js';
-import { formatNumber } from '../text.js';
+import {
+  anyFailure,
+  type ExportRequest,
+  maxNamedNodes,
+  type NodePage,
+  type Overview,
+  problemLabels,
+  rolloutOperations,
+  type Selection,
+} from '../../protocol.js';
+import { apiUrl, download, selectAll, useResource } from '../api.js';
+import { Empty, Pending } from '../components/basics.js';
+import { LabelFilter, Pager, Search, Select } from '../components/filters.js';
+import { Icon } from '../components/icon.js';
+import { columns, NodeTable } from '../components/node-table.js';
+import {
+  type OnAction,
+  operationLabels,
+  type Prompt,
+  retirePrompt,
+  rolloutPrompt,
+  sizeOf,
+} from '../prompts.js';
+import { href } from '../route.js';
+import { count, formatNumber } from '../text.js';
 
-const maxRowLabels = 3;
+const filterNames = ['search', 'state', 'reason', 'problem', 'label'];
+const sortOptions = columns
+  .slice(1)
+  .flatMap(({ sort, title }) => (sort ? [[sort, `Sort by ${title.toLowerCase()}`] as const] : []));
 
 interface NodesPageProps {
   readonly query: URLSearchParams;
   readonly overview: Overview | undefined;
+  readonly onAction: OnAction;
+  readonly onNotice: (message: string) => void;
 }
 
-export function NodesPage({ query, overview }: NodesPageProps): JSX.Element {
+const nothing: Selection = { identities: [] };
+
+export function NodesPage({ query, overview, onAction, onNotice }: NodesPageProps): JSX.Element {
   const { data, error, loading } = useResource<NodePage>(apiUrl('nodes', query));
-  const labels = query.getAll('label');
-  const isFiltered = ['search', 'state', 'reason', 'label'].some((name) => query.has(name));
+  const filters = String(new URLSearchParams([...query].filter(([name]) => filterNames.includes(name))));
+  // A selection applies only while the filters stay the same.
+  const [checked, setChecked] = useState({ filters, selection: nothing });
+  const selection = checked.filters === filters ? checked.selection : nothing;
+  const select = (changed: Selection) => setChecked({ filters, selection: changed });
+  const names = 'identities' in selection ? selection.identities : undefined;
+  const onSelect = (identities: readonly string[], isSelected: boolean) => {
+    const others = (names ?? []).filter((each) => !identities.includes(each));
+    const after = isSelected ? [...others, ...identities] : others;
+    if (after.length <= maxNamedNodes) select({ identities: after });
+    else
+      onNotice(
+        `You can check at most ${count(maxNamedNodes, 'node')}. Use a filter and select all that match.`,
+      );
+  };
+  const onSelectAll = () =>
+    selectAll(filters).then(select, ({ message }: Error) => onNotice(`Cannot select all: ${message}`));
+  const total = data?.total ?? 0;
+  const ask = onAction && ((prompt: Prompt) => onAction({ ...prompt, onDone: () => select(nothing) }));
   const states = (overview?.totals ?? []).map(({ key, label }) => [key, label] as const);
   const reasons = (overview?.failures ?? []).map(({ reason }) => [reason, reason] as const);
+  const size = sizeOf(selection);
   return (
     <>
-      <h1>Nodes</h1>
+      <div class="title">
+        <h1>Nodes</h1>
+        <div class="buttons">
+          {total > 0 && size === 0 && <Export selection={{ query: filters }} onNotice={onNotice} />}
+        </div>
+      </div>
       <div class="toolbar">
         <Search name="search" label="Search by name or glob" query={query} />
         <Select name="state" label="State" all="All states" options={states} query={query} />
-        <Select name="reason" label="Reason" all="All reasons" options={reasons} query={query} />
-        <LabelInput onAdd={(label) => setFilters({ label: [...new Set([...labels, label])] })} />
-        {labels.map((label) => (
-          <RemovableChip
-            key={label}
-            text={label}
-            onRemove={() => setFilters({ label: labels.filter((each) => each !== label) })}
-          />
-        ))}
-        {isFiltered && <a href={href('nodes')}>Clear filters</a>}
+        <Select
+          name="reason"
+          label="Reason"
+          all="All reasons"
+          options={[[anyFailure, 'Any failure'], ...reasons]}
+          query={query}
+        />
+        <Select
+          name="problem"
+          label="Health"
+          all="Any health"
+          options={Object.entries(problemLabels)}
+          query={query}
+        />
+        <span class="narrow-only">
+          <Select name="sort" label="Order" all="Sort by name" options={sortOptions} query={query} />
+        </span>
+        <LabelFilter query={query} />
+        {filters !== '' && <a href={href('nodes')}>Clear filters</a>}
       </div>
+      {data?.note && <p class="banner warning">{data.note}</p>}
       <div class="card" aria-busy={loading}>
         {data === undefined ? (
           <Pending what="nodes" error={error?.message} />
         ) : (
           <>
             {data.rows.length > 0 ? (
-              <NodeTable rows={data.rows} />
+              <NodeTable
+                rows={data.rows}
+                query={query}
+                isSelected={(identity) => names?.includes(identity) ?? true}
+                onSelect={names && onSelect}
+              />
             ) : (
-              <NoNodes isFiltered={isFiltered || query.has('page')} />
+              <NoNodes isFiltered={filters !== '' || query.has('page')} />
             )}
             {data.total > 0 && (
               <Pager
                 page="nodes"
                 query={query}
                 next={data.next}
-                summary={`${data.rows.length} of ${formatNumber(data.total)} ${data.total === 1 ? 'node' : 'nodes'}`}
+                summary={`${data.rows.length} of ${count(data.total, 'node')}`}
               />
             )}
           </>
         )}
       </div>
+      {size > 0 && (
+        <section class="selection" aria-label="Selection">
+          <strong>{count(size, 'node')} selected</strong>
+          {names && size < total && (
+            <button type="button" class="link" onClick={onSelectAll}>
+              Select all {formatNumber(total)}
+            </button>
+          )}
+          <button type="button" class="link" onClick={() => select(nothing)}>
+            Clear
+          </button>
+          <div class="buttons">
+            <Export selection={selection} onNotice={onNotice} />
+            {ask &&
+              rolloutOperations
+                .filter((operation) => operation !== 'update' || overview?.hasNodeKeys)
+                .map((operation) => (
+                  <button
+                    key={operation}
+                    type="button"
+                    class="button"
+                    onClick={() => ask(rolloutPrompt(operation, selection))}
+                  >
+                    {operationLabels[operation]}
+                  </button>
+                ))}
+            {ask && (
+              <button type="button" class="button" onClick={() => ask(retirePrompt(selection))}>
+                Retire
+              </button>
+            )}
+          </div>
+        </section>
+      )}
     </>
   );
 }
 
-function LabelInput({ onAdd }: { readonly onAdd: (label: string) => void }): JSX.Element {
-  const [text, setText] = useState('');
+function Export({
+  selection,
+  onNotice,
+}: { readonly selection: ExportRequest } & Pick<NodesPageProps, 'onNotice'>): JSX.Element {
+  const [busy, setBusy] = useState(false);
+  const save = () => {
+    setBusy(true);
+    download(selection, 'slipway-nodes.csv')
+      .catch((error: Error) => onNotice(`The export failed: ${error.message}`))
+      .finally(() => setBusy(false));
+  };
   return (
-    <form
-      onSubmit={(event) => {
-        event.preventDefault();
-        onAdd(text.trim());
-        setText('');
-      }}
-    >
-      <input
-        aria-label="Label"
-        placeholder="Label: name=value"
-        title="Type name=value and press Enter"
-        pattern="[^=]+=.*"
-        required
-        spellcheck={false}
-        value={text}
-        onInput={(event) => setText(event.currentTarget.value)}
-      />
-    </form>
+    <button type="button" class="button" disabled={busy} onClick={save}>
+      <Icon name="download" />
+      {busy ? 'Exporting…' : 'Export CSV'}
+    </button>
   );
 }
 
@@ -97,66 +190,5 @@ function NoNodes({ isFiltered }: { readonly isFiltered: boolean }): JSX.Element 
     <Empty icon="server" title="No nodes yet">
       A node appears here when it starts the agent and reports to discovery.
     </Empty>
-  );
-}
-
-function NodeTable({ rows }: { readonly rows: readonly NodeRow[] }): JSX.Element {
-  const hasLabels = rows.some(({ labels }) => labels.length > 0);
-  return (
-    <table class="nodes">
-      <thead>
-        <tr>
-          <th class="identity">Node</th>
-          <th class="state">State</th>
-          <th>Last result</th>
-          <th class="changed">Changed</th>
-          <th class="address wide">Address</th>
-          <th class="version wide">Version</th>
-          {hasLabels && <th class="label-list wide">Labels</th>}
-        </tr>
-      </thead>
-      <tbody>
-        {rows.map(
-          ({
-            identity,
-            state,
-            reason,
-            detail,
-            returnedUnrequested,
-            changed,
-            address,
-            callsHome,
-            version,
-            labels,
-          }) => (
-            <tr key={identity}>
-              <td class="identity">
-                <NodeLink identity={identity} />
-              </td>
-              <td class="state">
-                <StateBadge state={state} />
-              </td>
-              <td class="detail muted" title={detail}>
-                {returnedUnrequested && <span class="badge warning">Returned unrequested</span>}{' '}
-                {reason !== '' && <code class="toned bad">{reason}</code>} {detail}
-              </td>
-              <td class="changed muted">{changed}</td>
-              <td class="muted wide">
-                {address} {callsHome && <span class="badge neutral">call-home</span>}
-              </td>
-              <td class="muted wide">{version}</td>
-              {hasLabels && (
-                <td class="wide">
-                  <Labels labels={labels.slice(0, maxRowLabels)} />
-                  {labels.length > maxRowLabels && (
-                    <span class="muted"> +{labels.length - maxRowLabels}</span>
-                  )}
-                </td>
-              )}
-            </tr>
-          ),
-        )}
-      </tbody>
-    </table>
   );
 }

@@ -1,9 +1,12 @@
-// The overview page: progress, totals, charts, failures, refused nodes and the provisioner's status.
+// The overview page: what needs attention, progress, charts, failures, refused nodes and the provisioner's status.
 
 import type { JSX } from 'preact';
-import type { Member, Overview } from '../../protocol.js';
-import { Badge, Card, Empty, Facts, Pending } from '../components/basics.js';
+import type { Overview } from '../../protocol.js';
+import { Attention } from '../components/attention.js';
+import { Card, Empty, Facts, Pending } from '../components/basics.js';
 import { Chart, type Series } from '../components/chart.js';
+import { Members } from '../components/members.js';
+import { RolloutList } from '../components/rollout-progress.js';
 import type { Live } from '../live.js';
 import { href } from '../route.js';
 import { formatNumber } from '../text.js';
@@ -31,7 +34,13 @@ export function OverviewPage({ live, theme }: { readonly live: Live; readonly th
   return (
     <>
       <h1 class="visually-hidden">Overview</h1>
+      <Attention overview={overview} />
       <FleetProgress overview={overview} />
+      {overview.runningRollouts.length > 0 && (
+        <Card title="Rollouts in progress">
+          <RolloutList rollouts={overview.runningRollouts} />
+        </Card>
+      )}
       <div class="columns">
         <Chart title="Throughput" series={throughput} samples={samples} theme={theme} />
         <Chart title="Queue" series={queue} samples={samples} theme={theme} />
@@ -42,8 +51,8 @@ export function OverviewPage({ live, theme }: { readonly live: Live; readonly th
           <Refused refused={overview.refused} />
         </div>
         <div class="stack">
-          {overview.members.length > 0 && <Members members={overview.members} />}
-          <Card title="Provisioner">
+          <Members members={overview.members} />
+          <Card title="Provisioner" aside={<a href={href('services')}>All services</a>}>
             <Facts facts={overview.status} />
           </Card>
         </div>
@@ -102,7 +111,7 @@ function FleetProgress({ overview: { progress, totals } }: { readonly overview: 
 function Failures({ failures, failuresNote }: Pick<Overview, 'failures' | 'failuresNote'>): JSX.Element {
   return (
     <Card title="Failures by reason" aside={failuresNote !== '' && <span class="muted">{failuresNote}</span>}>
-      {failures.length === 0 && <Empty icon="check" title="No failed nodes" />}
+      {failures.length === 0 && <Empty icon="check" title="No failed provisioning runs" />}
       <ul class="items">
         {failures.map(({ reason, count, meaning, advice }) => (
           <li key={reason}>
@@ -143,28 +152,6 @@ function Refused({ refused: { nodes, note } }: Pick<Overview, 'refused'>): JSX.E
           </li>
         ))}
         {note !== '' && <li class="muted">{note}</li>}
-      </ul>
-    </Card>
-  );
-}
-
-function Members({ members }: { readonly members: readonly Member[] }): JSX.Element {
-  return (
-    <Card title="Cluster" aside={<span class="muted">Share of nodes</span>}>
-      <ul class="items">
-        {members.map(({ name, address, state, problem, share }) => (
-          <li key={name} class="member">
-            <strong>
-              {name} <span class="muted">{address}</span>
-            </strong>
-            <Badge {...state} />
-            <span class="track active">
-              {share > 0 && <span class="bar" style={{ width: `${share * 100}%` }} />}
-            </span>
-            <span class="took">{Math.round(share * 100)}%</span>
-            {problem !== '' && <p class="toned bad">{problem}</p>}
-          </li>
-        ))}
       </ul>
     </Card>
   );

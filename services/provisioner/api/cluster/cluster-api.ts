@@ -7,8 +7,8 @@ import type { Logger } from '../../../../shared/telemetry/logger.js';
 import type { OperatorPause } from '../../fleet/pause.js';
 import { type Route, rpcs } from '../rpcs.js';
 import { listClusterHosts } from './cluster-hosts.js';
+import { listClusterPending, listClusterProblems } from './cluster-lists.js';
 import { changeClusterPause, pauseFollower } from './cluster-pause.js';
-import { listClusterPending } from './cluster-pending.js';
 import { getClusterStatus } from './cluster-status.js';
 import { listClusterWebhooks } from './cluster-webhooks.js';
 import type { LocalMethod } from './local-method.js';
@@ -22,6 +22,7 @@ const mergers = {
   PAUSE: changeClusterPause,
   WEBHOOKS: listClusterWebhooks,
   PENDING: listClusterPending,
+  PROBLEMS: listClusterProblems,
 } as const;
 
 /** Returns the services with routing added, and the service through which members call each other. */

@@ -1,8 +1,15 @@
-// Calls this member's own unary handlers on behalf of another call.
+// Calls this member's own unary handlers, on behalf of another call or of an operator.
 
-import type { handleUnaryCall, MethodDefinition, ServerUnaryCall, StatusObject } from '@grpc/grpc-js';
+import {
+  type handleUnaryCall,
+  Metadata,
+  type MethodDefinition,
+  type ServerUnaryCall,
+  type StatusObject,
+} from '@grpc/grpc-js';
 import { fromStatus } from '../../../../shared/grpc/errors.js';
 import type { ServedCall } from '../../../../shared/grpc/server/context.js';
+import type { ServedService } from '../../../../shared/grpc/server/server.js';
 import type { Route } from '../rpcs.js';
 
 /** An RPC that members forward to each other. */
@@ -12,6 +19,10 @@ export interface LocalMethod {
   readonly route: Exclude<Route<unknown>, { to: 'ANY' }>;
 }
 
+export type Carrier = ServedCall & Pick<ServerUnaryCall<unknown, unknown>, 'getDeadline'>;
+
+const ownCallTimeoutMs = 60_000;
+
 /**
  * Runs a handler with the connection and cancellation of `carrier`.
  *
@@ -19,16 +30,17 @@ export interface LocalMethod {
  * @throws RpcError
  */
 export function callLocally(
-  { definition, handler }: LocalMethod,
+  { definition, handler }: Pick<LocalMethod, 'definition' | 'handler'>,
   request: unknown,
-  carrier: ServedCall,
-  forwardedFor?: string,
+  carrier: Carrier,
+  forwardedFor = carrier.forwardedFor,
 ): Promise<unknown> {
-  const call: ServedCall & { readonly request: unknown } = {
+  const call: Carrier & { readonly request: unknown } = {
     request,
     metadata: carrier.metadata,
     ...(forwardedFor !== undefined && { forwardedFor }),
     getPath: () => definition.path,
+    getDeadline: () => carrier.getDeadline(),
     getPeer: () => carrier.getPeer(),
     getHost: () => carrier.getHost(),
     getAuthContext: () => carrier.getAuthContext(),
@@ -40,4 +52,27 @@ export function callLocally(
       failure === null ? resolve(response) : reject(fromStatus(failure as StatusObject)),
     );
   });
+}
+
+/** Returns a function that calls the services in the name of an operator whose role has been checked. */
+export function callOwnApi(services: readonly ServedService[], by: string) {
+  return async <Req, Res>(method: MethodDefinition<Req, Res>, request: NoInfer<Req>): Promise<Res> => {
+    const [handler] = services.flatMap(({ definition, implementation }) =>
+      Object.keys(definition).flatMap((name) =>
+        definition[name]?.path === method.path ? [implementation[name]] : [],
+      ),
+    );
+    const deadline = Date.now() + ownCallTimeoutMs;
+    const carrier: Carrier = {
+      metadata: new Metadata(),
+      getPath: () => method.path,
+      getDeadline: () => deadline,
+      getPeer: () => 'unknown',
+      getHost: () => '',
+      getAuthContext: () => ({}),
+      // The handlers have their own timeouts.
+      once: () => {},
+    };
+    return (await callLocally({ definition: method, handler } as LocalMethod, request, carrier, by)) as Res;
+  };
 }

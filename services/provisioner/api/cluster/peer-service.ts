@@ -10,7 +10,6 @@ import {
   PeerServiceService,
 } from '../../../../shared/gen/slipway/provisioner/v1/cluster.js';
 import { RpcError } from '../../../../shared/grpc/errors.js';
-import type { ServedCall } from '../../../../shared/grpc/server/context.js';
 import { unary } from '../../../../shared/grpc/server/handler.js';
 import type { ServedService } from '../../../../shared/grpc/server/server.js';
 import { encodeDetails } from '../../../../shared/grpc/status-details.js';
@@ -19,7 +18,7 @@ import { printable } from '../../../../shared/telemetry/printable.js';
 import { clip } from '../../../../shared/text.js';
 import { invalid } from '../arguments.js';
 import { served } from '../rpcs.js';
-import { callLocally, type LocalMethod } from './local-method.js';
+import { type Carrier, callLocally, type LocalMethod } from './local-method.js';
 import { isExecutableHere, keyOf } from './owner-call.js';
 import type { Cluster } from './routed-call.js';
 
@@ -40,7 +39,7 @@ export function peerService(
       throw new RpcError(status.UNAVAILABLE, message, { reason: 'WRONG_MEMBER' });
     }
   };
-  const execute = async ({ peerToken, caller, path, request: bytes }: ForwardRequest, call: ServedCall) => {
+  const execute = async ({ peerToken, caller, path, request: bytes }: ForwardRequest, call: Carrier) => {
     checkToken(peerToken);
     const method = methods.get(path);
     if (method === undefined)

@@ -8,7 +8,7 @@ import { unsignedServerClaims } from '../../../../shared/trust/server-token.js';
 import type { SigningSource } from '../../enrolment/signing.js';
 import type { HelperDryRun, HelperDryRunner } from '../../helper/dry-run.js';
 import { encodeInput } from '../../helper/input.js';
-import type { HelperReply } from '../../model/helper.js';
+import type { HelperInput, HelperReply } from '../../model/helper.js';
 import type { DecisionContext } from '../../run/decision.js';
 import type { RunFeatures } from '../../run/run-context.js';
 import { encryptFor } from '../../run/steps/make-credentials.js';
@@ -24,6 +24,8 @@ export interface DryRunOptions {
   /** Limits the total size of pending inputs. */
   readonly budget: ByteBudget;
   readonly inputs: Pick<LastInputs, 'of'>;
+  /** Returns the input that is stored with a node's last delivery. It outlasts a restart. */
+  readonly storedInput?: (identity: Identity) => Promise<HelperInput | undefined>;
   /** Returns the starting versions of a node's recent consecutive upgrades. */
   readonly upgradedFrom: (identity: Identity) => readonly string[];
   /** Returns true if a recent run of the node failed with PROVISIONING_ENABLED. */
@@ -69,7 +71,7 @@ export async function dryRun(
   signal: AbortSignal,
 ): Promise<DryRun> {
   const resolved =
-    input.kind === 'GIVEN' ? { inputJson: input.json } : inputOf(options.inputs, input.identity);
+    input.kind === 'GIVEN' ? { inputJson: input.json } : await inputOf(options, input.identity);
   return options.budget.reserve(Buffer.byteLength(resolved.inputJson), () =>
     dryRunOn(resolved, options, signal),
   );
@@ -137,8 +139,8 @@ async function dryRunOn(
   return { ...common, outcome, reason, message, reply, serverClaimsJson, warnings };
 }
 
-function inputOf(inputs: DryRunOptions['inputs'], identity: Identity): ResolvedInput {
-  const last = inputs.of(identity);
+async function inputOf({ inputs, storedInput }: DryRunOptions, identity: Identity): Promise<ResolvedInput> {
+  const last = inputs.of(identity) ?? (await storedInput?.(identity));
   if (last !== undefined)
     return {
       inputJson: encodeInput(last),

@@ -226,7 +226,10 @@ class RetryLoop<T> {
 
   #resultOf(reconciliation: Reconciliation): CallResult<T> | undefined {
     const { reconciler } = this.#call;
-    if (reconciliation.kind === 'END') return { kind: 'ENDED', outcome: reconciliation.outcome };
+    const { end } = this.#run.cancellation;
+    // A confirmation aborts the inspection of a new boot, which then looks like any other reboot.
+    if (reconciliation.kind === 'END')
+      return { kind: 'ENDED', outcome: end?.kind === 'PROVISIONED' ? end : reconciliation.outcome };
     if (reconciliation.kind !== 'DONE' || reconciler === undefined) return undefined;
     return { kind: 'REPLY', value: reconciler.done, tries: this.#attempt };
   }

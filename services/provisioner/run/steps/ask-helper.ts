@@ -57,7 +57,8 @@ export async function askHelper(run: RunContext): Promise<StepResult> {
   return decided(run.reply);
 }
 
-function inputOf({ task, node, csr, key, inventory, token, bindings }: RunContext): HelperInput {
+/** Returns the helper's input for the run's node. */
+export function inputOf({ task, node, csr, key, inventory, token, tpm, bindings }: RunContext): HelperInput {
   return {
     identity: task.node.identity,
     csr,
@@ -65,6 +66,7 @@ function inputOf({ task, node, csr, key, inventory, token, bindings }: RunContex
     inventory: required(inventory, 'the inventory'),
     claimsJson: token?.claimsJson,
     ...(bindings !== undefined && bindings.mode !== 'off' && { nodeKey: node?.nodeKey ?? null }),
+    ...(bindings?.tpms && { tpm: tpm ?? null }),
     previous: task.previous,
     nodeSupportsFiles: required(node, 'the node').features.files,
     nodeSupportsDirectories: node?.features.directories === true,

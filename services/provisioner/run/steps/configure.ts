@@ -4,11 +4,13 @@
 import { type Caller, type CallLimits, NodeCallError } from '../../model/node-agent.js';
 import { configurationDigestOf } from '../../node-client/convert.js';
 import { configurationFrom } from '../configuration.js';
+import { credentialExpiry } from '../credential-expiry.js';
 import { configurationRefusal } from '../decision.js';
 import { reconcileConfigure } from '../retry/reconcile.js';
 import { asCaller, callNode } from '../retry/retry-loop.js';
 import { describe } from '../retry/retry-policy.js';
 import { failStep, type RunContext, required, type StepResult } from '../run-context.js';
+import { checkExtends, endUpdate } from './update-verdict.js';
 
 export async function configure(run: RunContext, maxAttempts: number): Promise<StepResult> {
   const reply = required(run.reply, "the helper's reply");
@@ -17,8 +19,16 @@ export async function configure(run: RunContext, maxAttempts: number): Promise<S
     required(run.node, 'the node').features,
     run.enrolment.certificateGuard,
   );
-  if (refusal !== undefined) return failStep(run, 'CONFIGURE', refusal, 0);
+  const isRenewal = run.task.update?.kind === 'renewal';
+  if (refusal !== undefined && !(isRenewal && refusal.reason === 'EMPTY_CONFIGURATION'))
+    return failStep(run, 'CONFIGURE', refusal, 0);
+  const expiresAt = credentialExpiry(run.credentials, reply, run.certificates);
+  const futile = isRenewal ? checkExtends(run, expiresAt) : undefined;
+  if (futile !== undefined) return endUpdate(run, futile);
   const configuration = configurationFrom({
+    // An agent that predates this field may hash every field that it receives.
+    validForMs:
+      run.node?.features.updates && expiresAt ? Math.max(0, expiresAt - run.clock.now()) : undefined,
     reply,
     credentials: run.credentials,
     certificates: run.certificates,

@@ -1,8 +1,10 @@
 // ENROL step: binds the name to the node's key, or checks the existing binding. For a node with a key, it takes the
 // place of the token check in GET_JWT.
 
-import type { Rejection } from '../../model/binding.js';
+import { type Rejection, tpmListChanged } from '../../model/binding.js';
 import type { StepName } from '../../model/event.js';
+import { attestationTimeoutMs } from '../../model/tpm.js';
+import { callNode } from '../retry/retry-loop.js';
 import { failStep, type RunContext, required, type StepResult } from '../run-context.js';
 import { recheckToken } from '../token-check.js';
 
@@ -11,14 +13,28 @@ export function usesNodeKey({ node }: RunContext): boolean {
   return node?.enrolment !== undefined;
 }
 
-export async function enrol(run: RunContext): Promise<StepResult> {
+export async function enrol(run: RunContext, maxAttempts: number): Promise<StepResult> {
   const startedAt = run.clock.monotonic();
   const { identity, nodeKey } = required(run.node, 'the node');
   const token = required(run.token, 'the token');
   const applicant = { identity, nodeKey: required(nodeKey, 'the node key'), address: run.task.node.address };
-  const result = await required(run.bindings, 'the bindings').enrol(applicant, token.jwt);
+  const bindings = required(run.bindings, 'the bindings');
+  let result = await bindings.enrol(applicant, token.jwt);
+  if (result.kind === 'ATTESTATION_DUE') {
+    const attested = await callNode(run, {
+      step: 'ENROL',
+      maxAttempts,
+      timeoutMs: attestationTimeoutMs,
+      fenced: false,
+      attempt: (limits) => bindings.attest(run.agent, { ...applicant, runId: run.session.runId }, limits),
+    });
+    if (attested.kind !== 'REPLY') return attested;
+    result = await bindings.enrol({ ...applicant, attestation: attested.value }, token.jwt);
+  }
+  if (result.kind === 'ATTESTATION_DUE') result = tpmListChanged;
   if (result.kind !== 'BOUND') return reject(run, 'ENROL', result, run.clock.monotonic() - startedAt);
   run.token = { ...token, claimsJson: result.claimsJson };
+  run.tpm = result.tpm;
   return { kind: 'COMPLETED', tries: 1 };
 }
 

@@ -15,7 +15,9 @@ export async function restart(run: RunContext, maxAttempts: number): Promise<Ste
     attempt: asCaller(run, (caller, limits) => run.agent.restart(caller, restartSplayMs, limits)),
     reconciler: {
       done: undefined,
-      decide: (answer, sent) => reconcileRestart(answer, { configurationDigest, sent }),
+      // A node drops an update if it reboots before it accepts Restart. The next attempt reads its installed run.
+      decide: (answer, sent) =>
+        reconcileRestart(answer, { configurationDigest, sent: sent && !run.task.update }),
       unsettled: () => ({ kind: 'PROVISIONED', unsettled: true }),
     },
   });

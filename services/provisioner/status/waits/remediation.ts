@@ -1,5 +1,6 @@
 // Defines the advice for each failure reason. Run "npm run docs" after a change, to update the manual.
 
+import { tpmAdvice } from '../../../../shared/refusals/advice.js';
 import type { FailureReason, RefusalReason, UpgradeFailureReason } from '../../model/outcome.js';
 
 export type Reason = FailureReason | UpgradeFailureReason | RefusalReason;
@@ -32,6 +33,7 @@ export const adviceByReason: Readonly<Record<Reason, string>> = {
   KEY_REQUIRED: "Upgrade the node's agent, or set node_keys to optional",
   NODE_RETIRED: 'Nothing. To use the name again, run slipway identity forget NAME',
   BINDINGS_LIMIT: 'Run slipway identity forget for unused names, or increase records.max_count',
+  ...tpmAdvice,
   KEY_PROOF_INVALID:
     "Check the agent's version. If it is correct, investigate which machine responds at that address",
   KEY_CHANGED:
@@ -72,3 +74,18 @@ export const adviceByReason: Readonly<Record<Reason, string>> = {
   HELPER_NOT_FOUND:
     'Check that the helper setting names an executable file and that its interpreter is installed. No restart is needed',
 };
+
+/** The advice for a failed update or renewal, if its reason is not listed above or needs another remedy. */
+export const updateAdvice: ReadonlyMap<string, string> = new Map([
+  ['DEFERRED', 'Check why the helper, the signer or the node deferred the run'],
+  ['NODE_REFUSED', 'If the node is yours, change the profiles or the helper. Otherwise, retire it'],
+  ['NOT_UPDATABLE', 'Check that the node is enrolled and that its agent is current, or reprovision it'],
+  ['PROFILES_CHANGED', 'Review the changed profiles with slipway plan'],
+  ['CANCELLED', 'Unless its rollout was stopped, check that slipway status shows no pause or fault'],
+  ['ACTIVATION_FAILED', "Fix the profile, the helper's reply or the node's hooks"],
+  ['ROLLBACK_FAILED', "Check the node's workload now, because it may be down, and fix the cause"],
+  [
+    'CONFIRMATION_MISSED',
+    "Check the node's log. If the node is up, check that its agent can reach discovery",
+  ],
+]);

@@ -3,6 +3,7 @@
 import { createRequire } from 'node:module';
 import type sortedBtree from 'sorted-btree';
 import type { Identity } from '../../../../shared/model/identity.js';
+import type { RecordOrder, SortCursor } from '../../model/node-order.js';
 import type { NodeFilter, NodeRecord } from '../../model/node-record.js';
 import { partitionCount, partitionOf } from '../../model/partition.js';
 import type {
@@ -13,6 +14,7 @@ import type {
   RecordCount,
 } from '../node-record-store.js';
 import { matcherOf } from './record-filter.js';
+import { firstInOrder } from './record-order.js';
 
 // Node.js and Vitest disagree on the default export of a CommonJS package; require() works in both.
 const { default: BTree }: typeof sortedBtree = createRequire(import.meta.url)('sorted-btree');
@@ -42,6 +44,15 @@ export class MemoryRecordStore implements NodeRecordStore {
       if (record.identity > after && matches(record)) found.push(record);
     }
     return found;
+  }
+
+  async listSorted(
+    filter: NodeFilter,
+    order: RecordOrder,
+    after: SortCursor | undefined,
+    limit: number,
+  ): Promise<NodeRecord[]> {
+    return firstInOrder([...this.#candidates(filter, '')].filter(matcherOf(filter)), order, after, limit);
   }
 
   async count(filter: NodeFilter): Promise<RecordCount[]> {

@@ -1,6 +1,7 @@
 // Stores node records in PostgreSQL. A member's writes skip the partitions that another member owns.
 
 import type { Identity } from '../../../../shared/model/identity.js';
+import type { RecordOrder, SortCursor } from '../../model/node-order.js';
 import type { NodeFilter, NodeRecord } from '../../model/node-record.js';
 import { partitionOf } from '../../model/partition.js';
 import type {
@@ -11,7 +12,7 @@ import type {
   RecordCount,
 } from '../node-record-store.js';
 import type { Database, Queryable } from './database.js';
-import { parseStored, stateColumn, toStored } from './record-format.js';
+import { expiryColumn, parseStored, sortColumns, stateColumn, toStored } from './record-format.js';
 
 /** Keeps each statement far below the timeout, whatever the size of the fleet. */
 export const perStatement = { records: 2_000, partitions: 16 } as const;
@@ -58,6 +59,31 @@ export class PostgresRecordStore implements NodeRecordStore {
     const rows = await this.#database.query<{ record: string }>(
       `select record from ${this.#database.schema}.node_records
        where identity > $1 and ${condition} order by identity limit $2`,
+      values,
+    );
+    return rows.map(({ record }) => parseStored(record));
+  }
+
+  async listSorted(
+    filter: NodeFilter,
+    order: RecordOrder,
+    after: SortCursor | undefined,
+    limit: number,
+  ): Promise<NodeRecord[]> {
+    const { schema } = this.#database;
+    const { condition, values } = toSql(filter, [limit, after?.value ?? null, after?.identity ?? null]);
+    const [beyond, direction] = order.descending ? ['<', 'desc'] : ['>', 'asc'];
+    const orderBy = `order by value ${direction} nulls last, identity`;
+    // "offset 0" keeps the planner from computing the value once for each comparison.
+    const rows = await this.#database.query<{ record: string }>(
+      `select record from (
+         select * from (
+           select identity, ${sortColumns[order.key]} as value from ${schema}.node_records where ${condition} offset 0
+         ) matching
+         where value ${beyond} $2 or (value is null and $2 is not null) or $3::text is null
+           or (value is not distinct from $2 and identity > $3)
+         ${orderBy} limit $1
+       ) page join ${schema}.node_records using (identity) ${orderBy}`,
       values,
     );
     return rows.map(({ record }) => parseStored(record));
@@ -138,7 +164,7 @@ function notOwnedByOthers(schema: string): string {
 
 /** Returns the filter's condition, and `leading` followed by the condition's parameters. */
 function toSql(filter: NodeFilter, leading: readonly unknown[]): { condition: string; values: unknown[] } {
-  const { states, reasons, match, labels, identities } = filter;
+  const { states, reasons, match, labels, identities, expiresBy } = filter;
   // PostgreSQL rejects NUL in text. No record contains it, so such a value matches nothing.
   const storable = (text: string) => !text.includes('\0');
   const values = [...leading];
@@ -154,6 +180,7 @@ function toSql(filter: NodeFilter, leading: readonly unknown[]): { condition: st
     ['identity = any($)', identities?.filter(storable)],
     ['identity like $', pattern],
     ['labels @> $::jsonb', labels && JSON.stringify(labels)],
+    [`reason <> 'NODE_RETIRED' and ${expiryColumn} <= $`, expiresBy],
   ] as const;
   const present = terms.flatMap(([term, value]) =>
     value === undefined ? [] : term.replace('$', () => `$${values.push(value)}`),

@@ -2,11 +2,43 @@
 // a state, outcome or step that they do not know. Such a value is stored as the nearest one that they do know.
 
 import type { StepName } from '../../model/event.js';
+import type { SortKey } from '../../model/node-order.js';
 import type { NodeRecord, RecordedRun } from '../../model/node-record.js';
 import { refusalReason } from '../../model/outcome.js';
 
 /** The SQL expression for a row's real state. */
 export const stateColumn = `(case when state = 'DEFERRED' and reason = '${refusalReason}' then 'REFUSED' else state end)`;
+
+/**
+ * Returns the SQL expression for a time in a row's record. Parsing 500,000 records would exceed the statement timeout,
+ * so it searches the text, in which only a label can have the same key.
+ */
+function timeColumn(key: 'stateSince' | 'credentialExpiresAt'): string {
+  return `(case when labels ? '${key}' then record::json ->> '${key}'
+    else substring(left(split_part(record, ',"${key}":', 2), 20) from '^[0-9]+') end)::float8`;
+}
+
+/** Like {@link timeColumn}, but also parses the record if a nested object has the key or the value has an escape. */
+function textColumn(key: 'profile' | 'version' | 'address'): string {
+  const part = (index: number) => `split_part(record, ',"${key}":"', ${index})`;
+  const found = `split_part(${part(2)}, '"', 1)`;
+  return `nullif(case when labels ? '${key}' or ${part(3)} <> '' or strpos(${found}, chr(92)) > 0
+    then record::json ->> '${key}' else ${found} end, '') collate "C"`;
+}
+
+export const expiryColumn = timeColumn('credentialExpiresAt');
+
+/** The SQL expression for each value that rows can be sorted by. */
+export const sortColumns: Readonly<Record<SortKey, string>> = {
+  identity: 'identity',
+  state: `${stateColumn} collate "C"`,
+  stateSince: timeColumn('stateSince'),
+  reason: `nullif(reason, '') collate "C"`,
+  profile: textColumn('profile'),
+  credentialExpiresAt: expiryColumn,
+  version: textColumn('version'),
+  address: textColumn('address'),
+};
 
 const substituteSteps: Partial<Record<StepName, StepName>> = {
   ENROL: 'GET_JWT',

@@ -162,7 +162,8 @@ export function nameScenarios(scene: Scene): void {
     await node.stop();
     site.reply('lasting', { files });
     await node.start({}, 180_000);
-    await site.confirmed('lasting', 5);
+    await eventually('a renewal', async () => (await site.events('UPDATE_CONFIRMED', 'lasting')).length > 0);
+    expect(await site.events('NODE_CONFIRMED', 'lasting')).toHaveLength(4);
     expect(site.helperCalls('lasting').at(-1)).toMatchObject({
       node_key: node.key,
       jwt: { extensions: { rack: 9 } },

@@ -34,7 +34,8 @@ export class KeySite {
   discovery!: Program;
   provisioner!: Program;
   readonly #programs: Program[] = [];
-  #env: Record<string, string> = {};
+  /** The variables that connect a command as the operator. */
+  env: Record<string, string> = {};
 
   /** Creates the site's files, and starts nothing. */
   static async prepare(provisioner: Settings): Promise<KeySite> {
@@ -63,14 +64,14 @@ export class KeySite {
 
   /** Points the client and the commands at a provisioner. */
   connectTo(port: number): void {
-    this.#env = {
+    this.env = {
       SLIPWAY_PROVISIONER: `127.0.0.1:${port}`,
       SLIPWAY_TLS_CERT: this.path('certs/operator.pem'),
       SLIPWAY_TLS_KEY: this.path('certs/operator-key.pem'),
       SLIPWAY_TLS_CA: this.path('certs/ca.pem'),
     };
     this.client?.close();
-    this.client = connect({ env: this.#env });
+    this.client = connect({ env: this.env });
   }
 
   path(...parts: readonly string[]): string {
@@ -126,7 +127,7 @@ export class KeySite {
 
   /** Runs a command as the operator. */
   cli(...args: readonly string[]): Promise<SlipwayResult> {
-    return slipway(args, { env: this.#env });
+    return slipway(args, { env: this.env });
   }
 
   /** Runs a command that must succeed, and returns its output on one line. */

@@ -43,6 +43,8 @@ export interface NameBinding {
   retired: boolean;
   /** True if discovery should emit the node's sighting or PROVISIONED event again. */
   announce: boolean;
+  /** If set and less than an hour, the entry expires after this time. */
+  expiresIn: Duration | undefined;
 }
 
 /** Acknowledges that the bindings are in effect. */
@@ -105,7 +107,7 @@ export const SetBindingsRequest: MessageFns<SetBindingsRequest> = {
 };
 
 function createBaseNameBinding(): NameBinding {
-  return { identity: "", nodeKey: "", rebindableFor: undefined, retired: false, announce: false };
+  return { identity: "", nodeKey: "", rebindableFor: undefined, retired: false, announce: false, expiresIn: undefined };
 }
 
 export const NameBinding: MessageFns<NameBinding> = {
@@ -124,6 +126,9 @@ export const NameBinding: MessageFns<NameBinding> = {
     }
     if (message.announce !== false) {
       writer.uint32(40).bool(message.announce);
+    }
+    if (message.expiresIn !== undefined) {
+      Duration.encode(message.expiresIn, writer.uint32(50).fork()).join();
     }
     return writer;
   },
@@ -181,6 +186,14 @@ export const NameBinding: MessageFns<NameBinding> = {
             message.announce = reader.bool();
             continue;
           }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.expiresIn = Duration.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -205,6 +218,9 @@ export const NameBinding: MessageFns<NameBinding> = {
       : undefined;
     message.retired = object.retired ?? false;
     message.announce = object.announce ?? false;
+    message.expiresIn = (object.expiresIn !== undefined && object.expiresIn !== null)
+      ? Duration.fromPartial(object.expiresIn)
+      : undefined;
     return message;
   },
 };

@@ -19,7 +19,7 @@ import {
 } from "@grpc/grpc-js";
 import { Duration } from "../../../google/protobuf/duration.js";
 import { Timestamp } from "../../../google/protobuf/timestamp.js";
-import { ActivationFailure } from "./registry.js";
+import { ActivationFailure, CheckIn } from "./registry.js";
 
 export const protobufPackage = "slipway.discovery.v1";
 
@@ -45,6 +45,8 @@ export const NodeEventType = {
   EXPIRED: 6,
   /** CONFLICT - A second machine claimed the identity of a live node. */
   CONFLICT: 7,
+  /** CHECKED_IN - An enrolled, configured node repeated its PROVISIONED report. Snapshots have no such events. */
+  CHECKED_IN: 8,
   UNRECOGNIZED: -1,
 } as const;
 
@@ -59,6 +61,7 @@ export namespace NodeEventType {
   export type SHUTDOWN = typeof NodeEventType.SHUTDOWN;
   export type EXPIRED = typeof NodeEventType.EXPIRED;
   export type CONFLICT = typeof NodeEventType.CONFLICT;
+  export type CHECKED_IN = typeof NodeEventType.CHECKED_IN;
   export type UNRECOGNIZED = typeof NodeEventType.UNRECOGNIZED;
 }
 
@@ -179,7 +182,11 @@ export interface Node {
     | string
     | undefined;
   /** True if the node reports that it is enrolled. */
-  enrolled?: boolean | undefined;
+  enrolled?:
+    | boolean
+    | undefined;
+  /** From the last report of an enrolled, configured node that accepts updates. */
+  checkIn?: CheckIn | undefined;
 }
 
 export interface Node_LabelsEntry {
@@ -209,9 +216,9 @@ export interface NodeEvent {
   node:
     | Node
     | undefined;
-  /** For PROVISIONED: the run that delivered the node's configuration. */
+  /** For PROVISIONED and CHECKED_IN: the run that delivered the node's configuration. */
   runId: string;
-  /** For PROVISIONED: the digest of that configuration, 32 bytes. */
+  /** For PROVISIONED and CHECKED_IN: the digest of that configuration, 32 bytes. */
   configurationDigest: Buffer;
   /** For CONFLICT: the conflicting node, which is not offered for provisioning. */
   newcomer: Node | undefined;
@@ -705,6 +712,7 @@ function createBaseNode(): Node {
     waitingForStream: undefined,
     nodeKey: undefined,
     enrolled: undefined,
+    checkIn: undefined,
   };
 }
 
@@ -754,6 +762,9 @@ export const Node: MessageFns<Node> = {
     }
     if (message.enrolled !== undefined) {
       writer.uint32(264).bool(message.enrolled);
+    }
+    if (message.checkIn !== undefined) {
+      CheckIn.encode(message.checkIn, writer.uint32(274).fork()).join();
     }
     return writer;
   },
@@ -894,6 +905,14 @@ export const Node: MessageFns<Node> = {
             message.enrolled = reader.bool();
             continue;
           }
+          case 34: {
+            if (tag !== 274) {
+              break;
+            }
+
+            message.checkIn = CheckIn.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -936,6 +955,9 @@ export const Node: MessageFns<Node> = {
     message.waitingForStream = object.waitingForStream ?? undefined;
     message.nodeKey = object.nodeKey ?? undefined;
     message.enrolled = object.enrolled ?? undefined;
+    message.checkIn = (object.checkIn !== undefined && object.checkIn !== null)
+      ? CheckIn.fromPartial(object.checkIn)
+      : undefined;
     return message;
   },
 };

@@ -140,7 +140,7 @@ export interface NodeReport {
   configurationDigest: Buffer;
   /**
    * Set if the node rolled back its last configuration. The node repeats it in each STARTUP, ALIVE and
-   * UPGRADED report until it commits another configuration.
+   * UPGRADED report until it commits another configuration, and in each PROVISIONED report after a failed update.
    */
   activationFailure?:
     | ActivationFailure
@@ -150,12 +150,33 @@ export interface NodeReport {
     | NodeKeyProof
     | undefined;
   /** True if a provisioner's last call had "slipway-enrolment: bound". */
-  enrolled?: boolean | undefined;
+  enrolled?:
+    | boolean
+    | undefined;
+  /**
+   * For REPORT_TYPE_PROVISIONED: set by an enrolled node that accepts updates. Such a node repeats the report for as
+   * long as it runs. `run_id` and `configuration_digest` stay those of the run that provisioned it.
+   */
+  checkIn?: CheckIn | undefined;
 }
 
 export interface NodeReport_LabelsEntry {
   key: string;
   value: string;
+}
+
+/** The state of an enrolled, configured node. */
+export interface CheckIn {
+  /** The last update or renewal that the node has activated since it was provisioned (UUID). Empty if there is none. */
+  updateRunId: string;
+  /** True if the node asks for new credentials. */
+  renewalDue: boolean;
+  /** True if the node has repeated the same content for ten minutes. Discovery then replies with its check-in interval. */
+  routine: boolean;
+  /** The hex SHA-256 of the public key of each site CA that the node trusts. At most 8. */
+  trustedCas: string[];
+  /** The number of the last CA statement that the node has accepted, or 0. */
+  caStatement: number;
 }
 
 /** A configuration that the node could not activate, and rolled back. */
@@ -339,6 +360,7 @@ function createBaseNodeReport(): NodeReport {
     activationFailure: undefined,
     nodeKey: undefined,
     enrolled: undefined,
+    checkIn: undefined,
   };
 }
 
@@ -394,6 +416,9 @@ export const NodeReport: MessageFns<NodeReport> = {
     }
     if (message.enrolled !== undefined) {
       writer.uint32(128).bool(message.enrolled);
+    }
+    if (message.checkIn !== undefined) {
+      CheckIn.encode(message.checkIn, writer.uint32(138).fork()).join();
     }
     return writer;
   },
@@ -542,6 +567,14 @@ export const NodeReport: MessageFns<NodeReport> = {
             message.enrolled = reader.bool();
             continue;
           }
+          case 17: {
+            if (tag !== 138) {
+              break;
+            }
+
+            message.checkIn = CheckIn.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -587,6 +620,9 @@ export const NodeReport: MessageFns<NodeReport> = {
       ? NodeKeyProof.fromPartial(object.nodeKey)
       : undefined;
     message.enrolled = object.enrolled ?? undefined;
+    message.checkIn = (object.checkIn !== undefined && object.checkIn !== null)
+      ? CheckIn.fromPartial(object.checkIn)
+      : undefined;
     return message;
   },
 };
@@ -654,6 +690,109 @@ export const NodeReport_LabelsEntry: MessageFns<NodeReport_LabelsEntry> = {
     const message = createBaseNodeReport_LabelsEntry();
     message.key = object.key ?? "";
     message.value = object.value ?? "";
+    return message;
+  },
+};
+
+function createBaseCheckIn(): CheckIn {
+  return { updateRunId: "", renewalDue: false, routine: false, trustedCas: [], caStatement: 0 };
+}
+
+export const CheckIn: MessageFns<CheckIn> = {
+  encode(message: CheckIn, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.updateRunId !== "") {
+      writer.uint32(10).string(message.updateRunId);
+    }
+    if (message.renewalDue !== false) {
+      writer.uint32(16).bool(message.renewalDue);
+    }
+    if (message.routine !== false) {
+      writer.uint32(24).bool(message.routine);
+    }
+    for (const v of message.trustedCas) {
+      writer.uint32(34).string(v!);
+    }
+    if (message.caStatement !== 0) {
+      writer.uint32(40).uint32(message.caStatement);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): CheckIn {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseCheckIn();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.updateRunId = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.renewalDue = reader.bool();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.routine = reader.bool();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.trustedCas.push(reader.string());
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.caStatement = reader.uint32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<CheckIn>): CheckIn {
+    return CheckIn.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<CheckIn>): CheckIn {
+    const message = createBaseCheckIn();
+    message.updateRunId = object.updateRunId ?? "";
+    message.renewalDue = object.renewalDue ?? false;
+    message.routine = object.routine ?? false;
+    message.trustedCas = object.trustedCas?.map((e) => e) || [];
+    message.caStatement = object.caStatement ?? 0;
     return message;
   },
 };

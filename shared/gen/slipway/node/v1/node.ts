@@ -37,6 +37,7 @@ export const protobufFileName = "slipway/node/v1/node.proto";
  *   slipway-fence        the fence (fencing token): a decimal int64 that increases from run to run
  *   slipway-enrolment    sent to a node with a node key if the site uses node keys: "bound" if the name is bound
  *                        to that key and the node has been sent a configuration or was approved, else "pending"
+ *   slipway-update       "update" or "renewal" if the run changes a configured node in place
  *   traceparent          W3C trace context; sent with every call of a run if tracing is on
  *
  * The proof's key is the secret, which is the `cht` claim of the provisioning token. Its input is these UTF-8
@@ -45,6 +46,15 @@ export const protobufFileName = "slipway/node/v1/node.proto";
  *
  * An agent with a node key durably records the caller's site before it answers an admitted call that has
  * slipway-enrolment. From then on, that site's provisioner certificate replaces the proof.
+ *
+ * An enrolled, configured agent that announces Features.updates also serves GenerateEd25519Key, GetInventory,
+ * GenerateCsr, PrepareCertificates and Configure to its own site, if the call has slipway-update. It then keeps new
+ * keys in memory, and Configure stages them with the files beside the installed configuration. Only Restart from
+ * the same run installs them. If the activation fails, the node keeps its old files and keys, and stays configured.
+ * A node in provisioning mode refuses such calls with PROVISIONING.
+ *
+ * The Configure call of a renewal has only credentials, and its configuration_json is "{}". The agent replaces
+ * those files and leaves all others as they are. It refuses a file that the installed configuration lacks.
  *
  * A refusal carries a google.rpc.ErrorInfo with the domain "slipway" and one of these stable reasons. The
  * agent checks them in this order:
@@ -138,7 +148,11 @@ export interface IdentifyResponse {
     | Features
     | undefined;
   /** Set if the node has a node key. */
-  nodeKey?: NodeKeyProof | undefined;
+  nodeKey?:
+    | NodeKeyProof
+    | undefined;
+  /** The last update or renewal that the node has activated since it was provisioned (UUID). Not set if there is none. */
+  updateRunId?: string | undefined;
 }
 
 /** A node's lasting key, with proof that the current boot belongs to it. */
@@ -171,7 +185,11 @@ export interface Features {
     | boolean
     | undefined;
   /** True if the agent implements PrepareCertificates and ConfigureRequest.tls_key. Requires `files`. */
-  certificates?: boolean | undefined;
+  certificates?:
+    | boolean
+    | undefined;
+  /** True if the agent serves calls with slipway-update, and checks in. Requires a node key. */
+  updates?: boolean | undefined;
 }
 
 /** The request for GetJwt. */
@@ -302,7 +320,7 @@ export interface UpdateReleaseResponse {
 /**
  * Everything that a node needs to leave provisioning mode.
  *
- * The configuration digest is the SHA-256 of all fields in field number order. Each length and count is 8
+ * The configuration digest is the SHA-256 of fields 1 to 13 in field number order. Each length and count is 8
  * bytes, big-endian. A string or bytes field is hashed as its length in bytes, then its bytes. A map is
  * hashed as its entry count, then each key and value like a string, sorted by the bytes of the keys.
  *
@@ -356,7 +374,14 @@ export interface ConfigureRequest {
    * (SPKI in PEM format, with 64 characters per line), and the agent writes the private key instead. If it is
    * not the agent's latest key, the call fails with KEY_CHANGED. The certificates are in `files`.
    */
-  tlsKey?: File | undefined;
+  tlsKey?:
+    | File
+    | undefined;
+  /**
+   * The time until the first of the server token and the certificates expires. Not set if there is none. The node
+   * asks for a renewal at a random point between half and two thirds of this time. Sent only with Features.updates.
+   */
+  credentialsValidFor?: Duration | undefined;
 }
 
 export interface ConfigureRequest_ActionPoliciesEntry {
@@ -531,6 +556,7 @@ function createBaseIdentifyResponse(): IdentifyResponse {
     version: "",
     features: undefined,
     nodeKey: undefined,
+    updateRunId: undefined,
   };
 }
 
@@ -556,6 +582,9 @@ export const IdentifyResponse: MessageFns<IdentifyResponse> = {
     }
     if (message.nodeKey !== undefined) {
       NodeKeyProof.encode(message.nodeKey, writer.uint32(58).fork()).join();
+    }
+    if (message.updateRunId !== undefined) {
+      writer.uint32(66).string(message.updateRunId);
     }
     return writer;
   },
@@ -629,6 +658,14 @@ export const IdentifyResponse: MessageFns<IdentifyResponse> = {
             message.nodeKey = NodeKeyProof.decode(reader, reader.uint32());
             continue;
           }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.updateRunId = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -657,6 +694,7 @@ export const IdentifyResponse: MessageFns<IdentifyResponse> = {
     message.nodeKey = (object.nodeKey !== undefined && object.nodeKey !== null)
       ? NodeKeyProof.fromPartial(object.nodeKey)
       : undefined;
+    message.updateRunId = object.updateRunId ?? undefined;
     return message;
   },
 };
@@ -737,6 +775,7 @@ function createBaseFeatures(): Features {
     files: undefined,
     directories: undefined,
     certificates: undefined,
+    updates: undefined,
   };
 }
 
@@ -762,6 +801,9 @@ export const Features: MessageFns<Features> = {
     }
     if (message.certificates !== undefined) {
       writer.uint32(56).bool(message.certificates);
+    }
+    if (message.updates !== undefined) {
+      writer.uint32(64).bool(message.updates);
     }
     return writer;
   },
@@ -835,6 +877,14 @@ export const Features: MessageFns<Features> = {
             message.certificates = reader.bool();
             continue;
           }
+          case 8: {
+            if (tag !== 64) {
+              break;
+            }
+
+            message.updates = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -859,6 +909,7 @@ export const Features: MessageFns<Features> = {
     message.files = object.files ?? undefined;
     message.directories = object.directories ?? undefined;
     message.certificates = object.certificates ?? undefined;
+    message.updates = object.updates ?? undefined;
     return message;
   },
 };
@@ -1776,6 +1827,7 @@ function createBaseConfigureRequest(): ConfigureRequest {
     files: undefined,
     directories: undefined,
     tlsKey: undefined,
+    credentialsValidFor: undefined,
   };
 }
 
@@ -1819,6 +1871,9 @@ export const ConfigureRequest: MessageFns<ConfigureRequest> = {
     }
     if (message.tlsKey !== undefined) {
       File.encode(message.tlsKey, writer.uint32(106).fork()).join();
+    }
+    if (message.credentialsValidFor !== undefined) {
+      Duration.encode(message.credentialsValidFor, writer.uint32(114).fork()).join();
     }
     return writer;
   },
@@ -1946,6 +2001,14 @@ export const ConfigureRequest: MessageFns<ConfigureRequest> = {
             message.tlsKey = File.decode(reader, reader.uint32());
             continue;
           }
+          case 14: {
+            if (tag !== 114) {
+              break;
+            }
+
+            message.credentialsValidFor = Duration.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1997,6 +2060,9 @@ export const ConfigureRequest: MessageFns<ConfigureRequest> = {
       : undefined;
     message.tlsKey = (object.tlsKey !== undefined && object.tlsKey !== null)
       ? File.fromPartial(object.tlsKey)
+      : undefined;
+    message.credentialsValidFor = (object.credentialsValidFor !== undefined && object.credentialsValidFor !== null)
+      ? Duration.fromPartial(object.credentialsValidFor)
       : undefined;
     return message;
   },

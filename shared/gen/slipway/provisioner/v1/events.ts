@@ -19,7 +19,7 @@ import {
 } from "@grpc/grpc-js";
 import { Duration } from "../../../google/protobuf/duration.js";
 import { Timestamp } from "../../../google/protobuf/timestamp.js";
-import { HostState, Outcome, Step } from "./host.js";
+import { HostState, Outcome, Step, UpdateState } from "./host.js";
 
 export const protobufPackage = "slipway.provisioner.v1";
 
@@ -109,6 +109,14 @@ export const EventType = {
   BINDING_CHANGED: 22,
   /** ENROLMENT_OPENED - An operator opened enrolment after a restore or a failover. */
   ENROLMENT_OPENED: 23,
+  /** UPDATE_STARTED - An update or a renewal of a configured node was requested. Such a run emits only the four UPDATE types. */
+  UPDATE_STARTED: 24,
+  /** UPDATE_FINISHED - The provisioner's part of an update or a renewal has ended. */
+  UPDATE_FINISHED: 25,
+  /** UPDATE_CONFIRMED - The node activated an update or a renewal. */
+  UPDATE_CONFIRMED: 26,
+  /** UPDATE_FAILED - The node rolled back an update or a renewal, or did not confirm it in time. */
+  UPDATE_FAILED: 27,
   UNRECOGNIZED: -1,
 } as const;
 
@@ -139,6 +147,10 @@ export namespace EventType {
   export type WEBHOOK_SKIPPED = typeof EventType.WEBHOOK_SKIPPED;
   export type BINDING_CHANGED = typeof EventType.BINDING_CHANGED;
   export type ENROLMENT_OPENED = typeof EventType.ENROLMENT_OPENED;
+  export type UPDATE_STARTED = typeof EventType.UPDATE_STARTED;
+  export type UPDATE_FINISHED = typeof EventType.UPDATE_FINISHED;
+  export type UPDATE_CONFIRMED = typeof EventType.UPDATE_CONFIRMED;
+  export type UPDATE_FAILED = typeof EventType.UPDATE_FAILED;
   export type UNRECOGNIZED = typeof EventType.UNRECOGNIZED;
 }
 
@@ -522,6 +534,18 @@ export interface Event {
     | //
     /** For ENROLMENT_OPENED. */
     { $case: "enrolmentOpened"; value: EnrolmentOpened }
+    | //
+    /** Set if the type is UPDATE_STARTED. */
+    { $case: "updateStarted"; value: UpdateStarted }
+    | //
+    /** Set if the type is UPDATE_FINISHED. */
+    { $case: "updateFinished"; value: UpdateFinished }
+    | //
+    /** Set if the type is UPDATE_CONFIRMED. */
+    { $case: "updateConfirmed"; value: UpdateConfirmed }
+    | //
+    /** Set if the type is UPDATE_FAILED. */
+    { $case: "updateFailed"; value: UpdateFailed }
     | undefined;
 }
 
@@ -654,7 +678,15 @@ export interface RunFinished {
     | string
     | undefined;
   /** Set if the run may have configured the node and did not see it restart. */
-  incomplete?: IncompleteState | undefined;
+  incomplete?:
+    | IncompleteState
+    | undefined;
+  /** The profile that produced the configuration. Not set if the helper did, or if none was built. */
+  profile?:
+    | string
+    | undefined;
+  /** The revision of the profiles. Set together with `profile`. */
+  revision?: string | undefined;
 }
 
 /** A node reported that it started with the configuration of a run. Emitted once per run. */
@@ -800,6 +832,60 @@ export interface BindingChanged {
 export interface EnrolmentOpened {
   /** The caller's name, as in OperatorCommand. */
   by: string;
+}
+
+/** An update or a renewal was requested. */
+export interface UpdateStarted {
+  /** True if only the credentials are replaced. */
+  renewal: boolean;
+  /** The caller's name, as in OperatorCommand. Empty for a renewal. */
+  by: string;
+  /** True if the configuration is sent even if it has not changed. */
+  force: boolean;
+  /** The revision that the profiles must have. Empty if any is accepted. */
+  revision: string;
+  /** Until when the provisioner waits for the node to check in. */
+  deadline: Date | undefined;
+}
+
+/** The provisioner's part of an update or a renewal has ended. The node is untouched unless the state is SENT. */
+export interface UpdateFinished {
+  /** True if only the credentials are replaced. */
+  renewal: boolean;
+  /** SENT, UNCHANGED or FAILED. */
+  state: UpdateState;
+  /** Why the run failed, as in UpdateStatus. Empty otherwise. */
+  reason: string;
+  /** A human-readable message. */
+  message: string;
+  /** For UNCHANGED: the node's profile. Empty if the helper replied. */
+  profile: string;
+  /** For UNCHANGED: the revision of the profiles. Empty if the helper replied. */
+  revision: string;
+}
+
+/** The node activated an update or a renewal. */
+export interface UpdateConfirmed {
+  /** True if only the credentials were replaced. */
+  renewal: boolean;
+  /** When the first of the node's new credentials expires. Not set if it has none. */
+  credentialExpiresAt:
+    | Date
+    | undefined;
+  /** The node's profile. Empty if the helper replied. */
+  profile: string;
+  /** The revision of the profiles that the node's files come from. Empty if the helper replied. */
+  revision: string;
+}
+
+/** The node rolled back an update or a renewal, or did not confirm it in time. */
+export interface UpdateFailed {
+  /** True if only the credentials were to be replaced. */
+  renewal: boolean;
+  /** ACTIVATION_FAILED, ROLLBACK_FAILED or CONFIRMATION_MISSED. */
+  reason: string;
+  /** A human-readable message. It may come from the node, and may contain control characters. */
+  message: string;
 }
 
 /** This provisioner became the leader. Never emitted by this version, which has no leader election. */
@@ -1846,6 +1932,18 @@ export const Event: MessageFns<Event> = {
       case "enrolmentOpened":
         EnrolmentOpened.encode(message.details.value, writer.uint32(306).fork()).join();
         break;
+      case "updateStarted":
+        UpdateStarted.encode(message.details.value, writer.uint32(314).fork()).join();
+        break;
+      case "updateFinished":
+        UpdateFinished.encode(message.details.value, writer.uint32(322).fork()).join();
+        break;
+      case "updateConfirmed":
+        UpdateConfirmed.encode(message.details.value, writer.uint32(330).fork()).join();
+        break;
+      case "updateFailed":
+        UpdateFailed.encode(message.details.value, writer.uint32(338).fork()).join();
+        break;
     }
     return writer;
   },
@@ -2114,6 +2212,38 @@ export const Event: MessageFns<Event> = {
             message.details = { $case: "enrolmentOpened", value: EnrolmentOpened.decode(reader, reader.uint32()) };
             continue;
           }
+          case 39: {
+            if (tag !== 314) {
+              break;
+            }
+
+            message.details = { $case: "updateStarted", value: UpdateStarted.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 40: {
+            if (tag !== 322) {
+              break;
+            }
+
+            message.details = { $case: "updateFinished", value: UpdateFinished.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 41: {
+            if (tag !== 330) {
+              break;
+            }
+
+            message.details = { $case: "updateConfirmed", value: UpdateConfirmed.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 42: {
+            if (tag !== 338) {
+              break;
+            }
+
+            message.details = { $case: "updateFailed", value: UpdateFailed.decode(reader, reader.uint32()) };
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2278,6 +2408,30 @@ export const Event: MessageFns<Event> = {
       case "enrolmentOpened": {
         if (object.details?.value !== undefined && object.details?.value !== null) {
           message.details = { $case: "enrolmentOpened", value: EnrolmentOpened.fromPartial(object.details.value) };
+        }
+        break;
+      }
+      case "updateStarted": {
+        if (object.details?.value !== undefined && object.details?.value !== null) {
+          message.details = { $case: "updateStarted", value: UpdateStarted.fromPartial(object.details.value) };
+        }
+        break;
+      }
+      case "updateFinished": {
+        if (object.details?.value !== undefined && object.details?.value !== null) {
+          message.details = { $case: "updateFinished", value: UpdateFinished.fromPartial(object.details.value) };
+        }
+        break;
+      }
+      case "updateConfirmed": {
+        if (object.details?.value !== undefined && object.details?.value !== null) {
+          message.details = { $case: "updateConfirmed", value: UpdateConfirmed.fromPartial(object.details.value) };
+        }
+        break;
+      }
+      case "updateFailed": {
+        if (object.details?.value !== undefined && object.details?.value !== null) {
+          message.details = { $case: "updateFailed", value: UpdateFailed.fromPartial(object.details.value) };
         }
         break;
       }
@@ -2845,6 +2999,8 @@ function createBaseRunFinished(): RunFinished {
     bootId: undefined,
     upgradedFrom: undefined,
     incomplete: undefined,
+    profile: undefined,
+    revision: undefined,
   };
 }
 
@@ -2888,6 +3044,12 @@ export const RunFinished: MessageFns<RunFinished> = {
     }
     if (message.incomplete !== undefined) {
       writer.uint32(104).int32(message.incomplete);
+    }
+    if (message.profile !== undefined) {
+      writer.uint32(114).string(message.profile);
+    }
+    if (message.revision !== undefined) {
+      writer.uint32(122).string(message.revision);
     }
     return writer;
   },
@@ -3009,6 +3171,22 @@ export const RunFinished: MessageFns<RunFinished> = {
             message.incomplete = reader.int32() as any;
             continue;
           }
+          case 14: {
+            if (tag !== 114) {
+              break;
+            }
+
+            message.profile = reader.string();
+            continue;
+          }
+          case 15: {
+            if (tag !== 122) {
+              break;
+            }
+
+            message.revision = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3041,6 +3219,8 @@ export const RunFinished: MessageFns<RunFinished> = {
     message.bootId = object.bootId ?? undefined;
     message.upgradedFrom = object.upgradedFrom ?? undefined;
     message.incomplete = object.incomplete ?? undefined;
+    message.profile = object.profile ?? undefined;
+    message.revision = object.revision ?? undefined;
     return message;
   },
 };
@@ -3995,6 +4175,394 @@ export const EnrolmentOpened: MessageFns<EnrolmentOpened> = {
   fromPartial(object: DeepPartial<EnrolmentOpened>): EnrolmentOpened {
     const message = createBaseEnrolmentOpened();
     message.by = object.by ?? "";
+    return message;
+  },
+};
+
+function createBaseUpdateStarted(): UpdateStarted {
+  return { renewal: false, by: "", force: false, revision: "", deadline: undefined };
+}
+
+export const UpdateStarted: MessageFns<UpdateStarted> = {
+  encode(message: UpdateStarted, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.renewal !== false) {
+      writer.uint32(8).bool(message.renewal);
+    }
+    if (message.by !== "") {
+      writer.uint32(18).string(message.by);
+    }
+    if (message.force !== false) {
+      writer.uint32(24).bool(message.force);
+    }
+    if (message.revision !== "") {
+      writer.uint32(34).string(message.revision);
+    }
+    if (message.deadline !== undefined) {
+      Timestamp.encode(toTimestamp(message.deadline), writer.uint32(42).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): UpdateStarted {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseUpdateStarted();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.renewal = reader.bool();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.by = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.force = reader.bool();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.revision = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.deadline = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<UpdateStarted>): UpdateStarted {
+    return UpdateStarted.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<UpdateStarted>): UpdateStarted {
+    const message = createBaseUpdateStarted();
+    message.renewal = object.renewal ?? false;
+    message.by = object.by ?? "";
+    message.force = object.force ?? false;
+    message.revision = object.revision ?? "";
+    message.deadline = object.deadline ?? undefined;
+    return message;
+  },
+};
+
+function createBaseUpdateFinished(): UpdateFinished {
+  return { renewal: false, state: 0, reason: "", message: "", profile: "", revision: "" };
+}
+
+export const UpdateFinished: MessageFns<UpdateFinished> = {
+  encode(message: UpdateFinished, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.renewal !== false) {
+      writer.uint32(8).bool(message.renewal);
+    }
+    if (message.state !== 0) {
+      writer.uint32(16).int32(message.state);
+    }
+    if (message.reason !== "") {
+      writer.uint32(26).string(message.reason);
+    }
+    if (message.message !== "") {
+      writer.uint32(34).string(message.message);
+    }
+    if (message.profile !== "") {
+      writer.uint32(42).string(message.profile);
+    }
+    if (message.revision !== "") {
+      writer.uint32(50).string(message.revision);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): UpdateFinished {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseUpdateFinished();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.renewal = reader.bool();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.state = reader.int32() as any;
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.reason = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.message = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.profile = reader.string();
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.revision = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<UpdateFinished>): UpdateFinished {
+    return UpdateFinished.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<UpdateFinished>): UpdateFinished {
+    const message = createBaseUpdateFinished();
+    message.renewal = object.renewal ?? false;
+    message.state = object.state ?? 0;
+    message.reason = object.reason ?? "";
+    message.message = object.message ?? "";
+    message.profile = object.profile ?? "";
+    message.revision = object.revision ?? "";
+    return message;
+  },
+};
+
+function createBaseUpdateConfirmed(): UpdateConfirmed {
+  return { renewal: false, credentialExpiresAt: undefined, profile: "", revision: "" };
+}
+
+export const UpdateConfirmed: MessageFns<UpdateConfirmed> = {
+  encode(message: UpdateConfirmed, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.renewal !== false) {
+      writer.uint32(8).bool(message.renewal);
+    }
+    if (message.credentialExpiresAt !== undefined) {
+      Timestamp.encode(toTimestamp(message.credentialExpiresAt), writer.uint32(18).fork()).join();
+    }
+    if (message.profile !== "") {
+      writer.uint32(26).string(message.profile);
+    }
+    if (message.revision !== "") {
+      writer.uint32(34).string(message.revision);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): UpdateConfirmed {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseUpdateConfirmed();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.renewal = reader.bool();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.credentialExpiresAt = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.profile = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.revision = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<UpdateConfirmed>): UpdateConfirmed {
+    return UpdateConfirmed.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<UpdateConfirmed>): UpdateConfirmed {
+    const message = createBaseUpdateConfirmed();
+    message.renewal = object.renewal ?? false;
+    message.credentialExpiresAt = object.credentialExpiresAt ?? undefined;
+    message.profile = object.profile ?? "";
+    message.revision = object.revision ?? "";
+    return message;
+  },
+};
+
+function createBaseUpdateFailed(): UpdateFailed {
+  return { renewal: false, reason: "", message: "" };
+}
+
+export const UpdateFailed: MessageFns<UpdateFailed> = {
+  encode(message: UpdateFailed, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.renewal !== false) {
+      writer.uint32(8).bool(message.renewal);
+    }
+    if (message.reason !== "") {
+      writer.uint32(18).string(message.reason);
+    }
+    if (message.message !== "") {
+      writer.uint32(26).string(message.message);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): UpdateFailed {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseUpdateFailed();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.renewal = reader.bool();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.reason = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.message = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<UpdateFailed>): UpdateFailed {
+    return UpdateFailed.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<UpdateFailed>): UpdateFailed {
+    const message = createBaseUpdateFailed();
+    message.renewal = object.renewal ?? false;
+    message.reason = object.reason ?? "";
+    message.message = object.message ?? "";
     return message;
   },
 };

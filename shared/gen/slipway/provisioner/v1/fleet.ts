@@ -15,8 +15,9 @@ import {
   type ServiceError,
   type UntypedServiceImplementation,
 } from "@grpc/grpc-js";
+import { Duration } from "../../../google/protobuf/duration.js";
 import { Timestamp } from "../../../google/protobuf/timestamp.js";
-import { Outcome } from "./host.js";
+import { Outcome, UpdateState } from "./host.js";
 
 export const protobufPackage = "slipway.provisioner.v1";
 
@@ -62,6 +63,44 @@ export namespace NodeState {
   export type UNRECOGNIZED = typeof NodeState.UNRECOGNIZED;
 }
 
+/**
+ * The order of records. Text is compared by its bytes, so 1.10 comes before 1.9. Records with equal values are
+ * ordered by identity, and records without a value come last.
+ */
+export const NodeOrder = {
+  /** UNSPECIFIED - By identity. */
+  UNSPECIFIED: 0,
+  /** STATE - By the name of `state`. */
+  STATE: 1,
+  /** STATE_SINCE - By `state_since`. */
+  STATE_SINCE: 2,
+  /** REASON - By `reason`. */
+  REASON: 3,
+  /** PROFILE - By `profile`. */
+  PROFILE: 4,
+  /** EXPIRY - By `credential_expires_at`. */
+  EXPIRY: 5,
+  /** VERSION - By `version`. */
+  VERSION: 6,
+  /** ADDRESS - By `address`. */
+  ADDRESS: 7,
+  UNRECOGNIZED: -1,
+} as const;
+
+export type NodeOrder = typeof NodeOrder[keyof typeof NodeOrder];
+
+export namespace NodeOrder {
+  export type UNSPECIFIED = typeof NodeOrder.UNSPECIFIED;
+  export type STATE = typeof NodeOrder.STATE;
+  export type STATE_SINCE = typeof NodeOrder.STATE_SINCE;
+  export type REASON = typeof NodeOrder.REASON;
+  export type PROFILE = typeof NodeOrder.PROFILE;
+  export type EXPIRY = typeof NodeOrder.EXPIRY;
+  export type VERSION = typeof NodeOrder.VERSION;
+  export type ADDRESS = typeof NodeOrder.ADDRESS;
+  export type UNRECOGNIZED = typeof NodeOrder.UNRECOGNIZED;
+}
+
 /** Selects records. A record must match every field that is set. */
 export interface NodeFilter {
   /** The record's state must be one of these. At most 100. */
@@ -77,6 +116,11 @@ export interface NodeFilter {
   labels: { [key: string]: string };
   /** The identity must be one of these. At most 1000. */
   identities: string[];
+  /**
+   * The node's credentials must expire, or have expired, at or before this time, and the node must not be retired.
+   * An older provisioner ignores this field, so check `expiry_filtered` in the response.
+   */
+  expiresBy?: Date | undefined;
 }
 
 export interface NodeFilter_LabelsEntry {
@@ -155,12 +199,59 @@ export interface NodeRecord {
    * When the node last returned to provisioning mode after a confirmation without an operator's request. Not
    * set if it never did, or if an operator has reprovisioned it since.
    */
-  unexpectedReturnAt: Date | undefined;
+  unexpectedReturnAt:
+    | Date
+    | undefined;
+  /** The profile that produced the node's configuration. Not set if the helper did. */
+  profile?:
+    | string
+    | undefined;
+  /** The revision of the profiles at that time. Set together with `profile`. */
+  revision?:
+    | string
+    | undefined;
+  /** When the node last checked in. Not set if it never has. */
+  lastSeenAt?:
+    | Date
+    | undefined;
+  /** The last update that an operator requested since the node was provisioned. */
+  update?:
+    | UpdateStatus
+    | undefined;
+  /** The last renewal since the node was provisioned. */
+  renewal?:
+    | UpdateStatus
+    | undefined;
+  /** The hex SHA-256 of the public key of each site CA that the node trusted when it last checked in. */
+  trustedCas: string[];
+  /** The number of the last CA statement that the node had then accepted, or 0. Not set if it never checked in. */
+  caStatement?: number | undefined;
 }
 
 export interface NodeRecord_LabelsEntry {
   key: string;
   value: string;
+}
+
+/** An update or a renewal of a configured node. */
+export interface UpdateStatus {
+  /** The run's ID (UUIDv7). */
+  runId: string;
+  /** The run's state. */
+  state: UpdateState;
+  /** When the run entered this state. */
+  since:
+    | Date
+    | undefined;
+  /**
+   * For FAILED: a failure reason from host.proto, DEFERRED, NODE_REFUSED, NOT_UPDATABLE, PROFILES_CHANGED,
+   * CANCELLED, ACTIVATION_FAILED, ROLLBACK_FAILED or CONFIRMATION_MISSED.
+   */
+  reason: string;
+  /** A human-readable message, like the record's. */
+  message: string;
+  /** The operator who requested the update. Empty for a renewal. */
+  by: string;
 }
 
 /** The request for ListNodeRecords. */
@@ -176,14 +267,29 @@ export interface ListNodeRecordsRequest {
   pageSize: number;
   /** The next_page_token of the previous page. Empty for the first page. */
   pageToken: string;
+  /**
+   * The order, which must be the same for all pages. A record whose value changes between two pages may be
+   * skipped or repeated. An older provisioner ignores this field and `descending`, so check `sorted` in the response.
+   */
+  order?:
+    | NodeOrder
+    | undefined;
+  /** Reverses the order of the values. Records without a value still come last, and ties are not reversed. */
+  descending?: boolean | undefined;
 }
 
 /** One page of records. */
 export interface ListNodeRecordsResponse {
-  /** The records, ordered by identity. */
+  /** The records, in the requested order. */
   records: NodeRecord[];
   /** The token for the next page. Empty on the last page. */
   nextPageToken: string;
+  /** True if the filter's `expires_by` was applied. */
+  expiryFiltered?:
+    | boolean
+    | undefined;
+  /** True if the request's `order` or `descending` was applied. Not set for the default order. */
+  sorted?: boolean | undefined;
 }
 
 /** The request for GetFleetTotals. */
@@ -200,6 +306,8 @@ export interface GetFleetTotalsResponse {
   states: NodeStateCount[];
   /** One entry for each reason that a matching record has, most frequent first. */
   reasons: NodeReasonCount[];
+  /** True if the filter's `expires_by` was applied. */
+  expiryFiltered?: boolean | undefined;
 }
 
 /** The number of records in one state. */
@@ -226,6 +334,11 @@ export interface RestartNodeRequest {
   identity: string;
   /** The agent's host and port, with an IPv6 address in brackets. Empty selects the recorded address. */
   address: string;
+  /**
+   * If set, the call fails with FAILED_PRECONDITION and the reason BOOT_CHANGED unless the node is in this boot.
+   * This makes it safe to repeat a call whose reply was lost.
+   */
+  ifBootId?: string | undefined;
 }
 
 /** Acknowledges that the node accepted the restart. */
@@ -244,6 +357,11 @@ export interface ShutdownNodeRequest {
   identity: string;
   /** The agent's host and port, with an IPv6 address in brackets. Empty selects the recorded address. */
   address: string;
+  /**
+   * If set, the call fails with FAILED_PRECONDITION and the reason BOOT_CHANGED unless the node is in this boot.
+   * This makes it safe to repeat a call whose reply was lost.
+   */
+  ifBootId?: string | undefined;
 }
 
 /** Acknowledges that the node accepted the shutdown. */
@@ -256,8 +374,40 @@ export interface ShutdownNodeResponse {
   bootId: string;
 }
 
+/** The request for UpdateNode. */
+export interface UpdateNodeRequest {
+  /** The node's identity. */
+  identity: string;
+  /** Sends the configuration and new credentials even if nothing has changed. */
+  force: boolean;
+  /** If set, the update fails with PROFILES_CHANGED unless the profiles have this revision. */
+  revision: string;
+  /** How long to wait for a node that is reachable only when it checks in. Not set means 15 minutes. At most a day. */
+  wait: Duration | undefined;
+}
+
+/** Acknowledges that the update is requested. */
+export interface UpdateNodeResponse {
+  /** The run ID that the record's `update` has (UUIDv7). */
+  runId: string;
+}
+
+/** The request for CancelUpdate. */
+export interface CancelUpdateRequest {
+  /** The node's identity. */
+  identity: string;
+  /** The run ID from UpdateNode. */
+  runId: string;
+}
+
+/** The response of CancelUpdate. */
+export interface CancelUpdateResponse {
+  /** True if this call ended the update. */
+  cancelled: boolean;
+}
+
 function createBaseNodeFilter(): NodeFilter {
-  return { states: [], reasons: [], match: "", labels: {}, identities: [] };
+  return { states: [], reasons: [], match: "", labels: {}, identities: [], expiresBy: undefined };
 }
 
 export const NodeFilter: MessageFns<NodeFilter> = {
@@ -280,6 +430,9 @@ export const NodeFilter: MessageFns<NodeFilter> = {
     });
     for (const v of message.identities) {
       writer.uint32(42).string(v!);
+    }
+    if (message.expiresBy !== undefined) {
+      Timestamp.encode(toTimestamp(message.expiresBy), writer.uint32(50).fork()).join();
     }
     return writer;
   },
@@ -350,6 +503,14 @@ export const NodeFilter: MessageFns<NodeFilter> = {
             message.identities.push(reader.string());
             continue;
           }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.expiresBy = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -380,6 +541,7 @@ export const NodeFilter: MessageFns<NodeFilter> = {
       {},
     );
     message.identities = object.identities?.map((e) => e) || [];
+    message.expiresBy = object.expiresBy ?? undefined;
     return message;
   },
 };
@@ -473,6 +635,13 @@ function createBaseNodeRecord(): NodeRecord {
     labels: {},
     credentialExpiresAt: undefined,
     unexpectedReturnAt: undefined,
+    profile: undefined,
+    revision: undefined,
+    lastSeenAt: undefined,
+    update: undefined,
+    renewal: undefined,
+    trustedCas: [],
+    caStatement: undefined,
   };
 }
 
@@ -537,6 +706,27 @@ export const NodeRecord: MessageFns<NodeRecord> = {
     }
     if (message.unexpectedReturnAt !== undefined) {
       Timestamp.encode(toTimestamp(message.unexpectedReturnAt), writer.uint32(162).fork()).join();
+    }
+    if (message.profile !== undefined) {
+      writer.uint32(170).string(message.profile);
+    }
+    if (message.revision !== undefined) {
+      writer.uint32(178).string(message.revision);
+    }
+    if (message.lastSeenAt !== undefined) {
+      Timestamp.encode(toTimestamp(message.lastSeenAt), writer.uint32(186).fork()).join();
+    }
+    if (message.update !== undefined) {
+      UpdateStatus.encode(message.update, writer.uint32(194).fork()).join();
+    }
+    if (message.renewal !== undefined) {
+      UpdateStatus.encode(message.renewal, writer.uint32(202).fork()).join();
+    }
+    for (const v of message.trustedCas) {
+      writer.uint32(242).string(v!);
+    }
+    if (message.caStatement !== undefined) {
+      writer.uint32(248).uint32(message.caStatement);
     }
     return writer;
   },
@@ -717,6 +907,62 @@ export const NodeRecord: MessageFns<NodeRecord> = {
             message.unexpectedReturnAt = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
             continue;
           }
+          case 21: {
+            if (tag !== 170) {
+              break;
+            }
+
+            message.profile = reader.string();
+            continue;
+          }
+          case 22: {
+            if (tag !== 178) {
+              break;
+            }
+
+            message.revision = reader.string();
+            continue;
+          }
+          case 23: {
+            if (tag !== 186) {
+              break;
+            }
+
+            message.lastSeenAt = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 24: {
+            if (tag !== 194) {
+              break;
+            }
+
+            message.update = UpdateStatus.decode(reader, reader.uint32());
+            continue;
+          }
+          case 25: {
+            if (tag !== 202) {
+              break;
+            }
+
+            message.renewal = UpdateStatus.decode(reader, reader.uint32());
+            continue;
+          }
+          case 30: {
+            if (tag !== 242) {
+              break;
+            }
+
+            message.trustedCas.push(reader.string());
+            continue;
+          }
+          case 31: {
+            if (tag !== 248) {
+              break;
+            }
+
+            message.caStatement = reader.uint32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -762,6 +1008,17 @@ export const NodeRecord: MessageFns<NodeRecord> = {
     );
     message.credentialExpiresAt = object.credentialExpiresAt ?? undefined;
     message.unexpectedReturnAt = object.unexpectedReturnAt ?? undefined;
+    message.profile = object.profile ?? undefined;
+    message.revision = object.revision ?? undefined;
+    message.lastSeenAt = object.lastSeenAt ?? undefined;
+    message.update = (object.update !== undefined && object.update !== null)
+      ? UpdateStatus.fromPartial(object.update)
+      : undefined;
+    message.renewal = (object.renewal !== undefined && object.renewal !== null)
+      ? UpdateStatus.fromPartial(object.renewal)
+      : undefined;
+    message.trustedCas = object.trustedCas?.map((e) => e) || [];
+    message.caStatement = object.caStatement ?? undefined;
     return message;
   },
 };
@@ -833,8 +1090,123 @@ export const NodeRecord_LabelsEntry: MessageFns<NodeRecord_LabelsEntry> = {
   },
 };
 
+function createBaseUpdateStatus(): UpdateStatus {
+  return { runId: "", state: 0, since: undefined, reason: "", message: "", by: "" };
+}
+
+export const UpdateStatus: MessageFns<UpdateStatus> = {
+  encode(message: UpdateStatus, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.runId !== "") {
+      writer.uint32(10).string(message.runId);
+    }
+    if (message.state !== 0) {
+      writer.uint32(16).int32(message.state);
+    }
+    if (message.since !== undefined) {
+      Timestamp.encode(toTimestamp(message.since), writer.uint32(26).fork()).join();
+    }
+    if (message.reason !== "") {
+      writer.uint32(34).string(message.reason);
+    }
+    if (message.message !== "") {
+      writer.uint32(42).string(message.message);
+    }
+    if (message.by !== "") {
+      writer.uint32(50).string(message.by);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): UpdateStatus {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseUpdateStatus();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.runId = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.state = reader.int32() as any;
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.since = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.reason = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.message = reader.string();
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.by = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<UpdateStatus>): UpdateStatus {
+    return UpdateStatus.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<UpdateStatus>): UpdateStatus {
+    const message = createBaseUpdateStatus();
+    message.runId = object.runId ?? "";
+    message.state = object.state ?? 0;
+    message.since = object.since ?? undefined;
+    message.reason = object.reason ?? "";
+    message.message = object.message ?? "";
+    message.by = object.by ?? "";
+    return message;
+  },
+};
+
 function createBaseListNodeRecordsRequest(): ListNodeRecordsRequest {
-  return { filter: undefined, pageSize: 0, pageToken: "" };
+  return { filter: undefined, pageSize: 0, pageToken: "", order: undefined, descending: undefined };
 }
 
 export const ListNodeRecordsRequest: MessageFns<ListNodeRecordsRequest> = {
@@ -847,6 +1219,12 @@ export const ListNodeRecordsRequest: MessageFns<ListNodeRecordsRequest> = {
     }
     if (message.pageToken !== "") {
       writer.uint32(26).string(message.pageToken);
+    }
+    if (message.order !== undefined) {
+      writer.uint32(32).int32(message.order);
+    }
+    if (message.descending !== undefined) {
+      writer.uint32(40).bool(message.descending);
     }
     return writer;
   },
@@ -888,6 +1266,22 @@ export const ListNodeRecordsRequest: MessageFns<ListNodeRecordsRequest> = {
             message.pageToken = reader.string();
             continue;
           }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.order = reader.int32() as any;
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.descending = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -910,12 +1304,14 @@ export const ListNodeRecordsRequest: MessageFns<ListNodeRecordsRequest> = {
       : undefined;
     message.pageSize = object.pageSize ?? 0;
     message.pageToken = object.pageToken ?? "";
+    message.order = object.order ?? undefined;
+    message.descending = object.descending ?? undefined;
     return message;
   },
 };
 
 function createBaseListNodeRecordsResponse(): ListNodeRecordsResponse {
-  return { records: [], nextPageToken: "" };
+  return { records: [], nextPageToken: "", expiryFiltered: undefined, sorted: undefined };
 }
 
 export const ListNodeRecordsResponse: MessageFns<ListNodeRecordsResponse> = {
@@ -925,6 +1321,12 @@ export const ListNodeRecordsResponse: MessageFns<ListNodeRecordsResponse> = {
     }
     if (message.nextPageToken !== "") {
       writer.uint32(18).string(message.nextPageToken);
+    }
+    if (message.expiryFiltered !== undefined) {
+      writer.uint32(24).bool(message.expiryFiltered);
+    }
+    if (message.sorted !== undefined) {
+      writer.uint32(32).bool(message.sorted);
     }
     return writer;
   },
@@ -958,6 +1360,22 @@ export const ListNodeRecordsResponse: MessageFns<ListNodeRecordsResponse> = {
             message.nextPageToken = reader.string();
             continue;
           }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.expiryFiltered = reader.bool();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.sorted = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -977,6 +1395,8 @@ export const ListNodeRecordsResponse: MessageFns<ListNodeRecordsResponse> = {
     const message = createBaseListNodeRecordsResponse();
     message.records = object.records?.map((e) => NodeRecord.fromPartial(e)) || [];
     message.nextPageToken = object.nextPageToken ?? "";
+    message.expiryFiltered = object.expiryFiltered ?? undefined;
+    message.sorted = object.sorted ?? undefined;
     return message;
   },
 };
@@ -1039,7 +1459,7 @@ export const GetFleetTotalsRequest: MessageFns<GetFleetTotalsRequest> = {
 };
 
 function createBaseGetFleetTotalsResponse(): GetFleetTotalsResponse {
-  return { total: 0, states: [], reasons: [] };
+  return { total: 0, states: [], reasons: [], expiryFiltered: undefined };
 }
 
 export const GetFleetTotalsResponse: MessageFns<GetFleetTotalsResponse> = {
@@ -1052,6 +1472,9 @@ export const GetFleetTotalsResponse: MessageFns<GetFleetTotalsResponse> = {
     }
     for (const v of message.reasons) {
       NodeReasonCount.encode(v!, writer.uint32(26).fork()).join();
+    }
+    if (message.expiryFiltered !== undefined) {
+      writer.uint32(32).bool(message.expiryFiltered);
     }
     return writer;
   },
@@ -1093,6 +1516,14 @@ export const GetFleetTotalsResponse: MessageFns<GetFleetTotalsResponse> = {
             message.reasons.push(NodeReasonCount.decode(reader, reader.uint32()));
             continue;
           }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.expiryFiltered = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1113,6 +1544,7 @@ export const GetFleetTotalsResponse: MessageFns<GetFleetTotalsResponse> = {
     message.total = object.total ?? 0;
     message.states = object.states?.map((e) => NodeStateCount.fromPartial(e)) || [];
     message.reasons = object.reasons?.map((e) => NodeReasonCount.fromPartial(e)) || [];
+    message.expiryFiltered = object.expiryFiltered ?? undefined;
     return message;
   },
 };
@@ -1264,7 +1696,7 @@ export const NodeReasonCount: MessageFns<NodeReasonCount> = {
 };
 
 function createBaseRestartNodeRequest(): RestartNodeRequest {
-  return { identity: "", address: "" };
+  return { identity: "", address: "", ifBootId: undefined };
 }
 
 export const RestartNodeRequest: MessageFns<RestartNodeRequest> = {
@@ -1274,6 +1706,9 @@ export const RestartNodeRequest: MessageFns<RestartNodeRequest> = {
     }
     if (message.address !== "") {
       writer.uint32(18).string(message.address);
+    }
+    if (message.ifBootId !== undefined) {
+      writer.uint32(26).string(message.ifBootId);
     }
     return writer;
   },
@@ -1307,6 +1742,14 @@ export const RestartNodeRequest: MessageFns<RestartNodeRequest> = {
             message.address = reader.string();
             continue;
           }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.ifBootId = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1326,6 +1769,7 @@ export const RestartNodeRequest: MessageFns<RestartNodeRequest> = {
     const message = createBaseRestartNodeRequest();
     message.identity = object.identity ?? "";
     message.address = object.address ?? "";
+    message.ifBootId = object.ifBootId ?? undefined;
     return message;
   },
 };
@@ -1410,7 +1854,7 @@ export const RestartNodeResponse: MessageFns<RestartNodeResponse> = {
 };
 
 function createBaseShutdownNodeRequest(): ShutdownNodeRequest {
-  return { identity: "", address: "" };
+  return { identity: "", address: "", ifBootId: undefined };
 }
 
 export const ShutdownNodeRequest: MessageFns<ShutdownNodeRequest> = {
@@ -1420,6 +1864,9 @@ export const ShutdownNodeRequest: MessageFns<ShutdownNodeRequest> = {
     }
     if (message.address !== "") {
       writer.uint32(18).string(message.address);
+    }
+    if (message.ifBootId !== undefined) {
+      writer.uint32(26).string(message.ifBootId);
     }
     return writer;
   },
@@ -1453,6 +1900,14 @@ export const ShutdownNodeRequest: MessageFns<ShutdownNodeRequest> = {
             message.address = reader.string();
             continue;
           }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.ifBootId = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1472,6 +1927,7 @@ export const ShutdownNodeRequest: MessageFns<ShutdownNodeRequest> = {
     const message = createBaseShutdownNodeRequest();
     message.identity = object.identity ?? "";
     message.address = object.address ?? "";
+    message.ifBootId = object.ifBootId ?? undefined;
     return message;
   },
 };
@@ -1555,13 +2011,281 @@ export const ShutdownNodeResponse: MessageFns<ShutdownNodeResponse> = {
   },
 };
 
+function createBaseUpdateNodeRequest(): UpdateNodeRequest {
+  return { identity: "", force: false, revision: "", wait: undefined };
+}
+
+export const UpdateNodeRequest: MessageFns<UpdateNodeRequest> = {
+  encode(message: UpdateNodeRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.identity !== "") {
+      writer.uint32(10).string(message.identity);
+    }
+    if (message.force !== false) {
+      writer.uint32(16).bool(message.force);
+    }
+    if (message.revision !== "") {
+      writer.uint32(26).string(message.revision);
+    }
+    if (message.wait !== undefined) {
+      Duration.encode(message.wait, writer.uint32(34).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): UpdateNodeRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseUpdateNodeRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.identity = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.force = reader.bool();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.revision = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.wait = Duration.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<UpdateNodeRequest>): UpdateNodeRequest {
+    return UpdateNodeRequest.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<UpdateNodeRequest>): UpdateNodeRequest {
+    const message = createBaseUpdateNodeRequest();
+    message.identity = object.identity ?? "";
+    message.force = object.force ?? false;
+    message.revision = object.revision ?? "";
+    message.wait = (object.wait !== undefined && object.wait !== null) ? Duration.fromPartial(object.wait) : undefined;
+    return message;
+  },
+};
+
+function createBaseUpdateNodeResponse(): UpdateNodeResponse {
+  return { runId: "" };
+}
+
+export const UpdateNodeResponse: MessageFns<UpdateNodeResponse> = {
+  encode(message: UpdateNodeResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.runId !== "") {
+      writer.uint32(10).string(message.runId);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): UpdateNodeResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseUpdateNodeResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.runId = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<UpdateNodeResponse>): UpdateNodeResponse {
+    return UpdateNodeResponse.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<UpdateNodeResponse>): UpdateNodeResponse {
+    const message = createBaseUpdateNodeResponse();
+    message.runId = object.runId ?? "";
+    return message;
+  },
+};
+
+function createBaseCancelUpdateRequest(): CancelUpdateRequest {
+  return { identity: "", runId: "" };
+}
+
+export const CancelUpdateRequest: MessageFns<CancelUpdateRequest> = {
+  encode(message: CancelUpdateRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.identity !== "") {
+      writer.uint32(10).string(message.identity);
+    }
+    if (message.runId !== "") {
+      writer.uint32(18).string(message.runId);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): CancelUpdateRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseCancelUpdateRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.identity = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.runId = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<CancelUpdateRequest>): CancelUpdateRequest {
+    return CancelUpdateRequest.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<CancelUpdateRequest>): CancelUpdateRequest {
+    const message = createBaseCancelUpdateRequest();
+    message.identity = object.identity ?? "";
+    message.runId = object.runId ?? "";
+    return message;
+  },
+};
+
+function createBaseCancelUpdateResponse(): CancelUpdateResponse {
+  return { cancelled: false };
+}
+
+export const CancelUpdateResponse: MessageFns<CancelUpdateResponse> = {
+  encode(message: CancelUpdateResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.cancelled !== false) {
+      writer.uint32(8).bool(message.cancelled);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): CancelUpdateResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseCancelUpdateResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.cancelled = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<CancelUpdateResponse>): CancelUpdateResponse {
+    return CancelUpdateResponse.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<CancelUpdateResponse>): CancelUpdateResponse {
+    const message = createBaseCancelUpdateResponse();
+    message.cancelled = object.cancelled ?? false;
+    return message;
+  },
+};
+
 /**
  * Node records and node actions. ListNodeRecords and GetFleetTotals require the viewer or operator role. The
  * other RPCs require the operator role.
  */
 export type FleetServiceService = typeof FleetServiceService;
 export const FleetServiceService = {
-  /** Lists the records that match a filter, ordered by identity. */
+  /** Lists the records that match a filter, in the requested order. */
   listNodeRecords: {
     path: "/slipway.provisioner.v1.FleetService/ListNodeRecords" as const,
     requestStream: false as const,
@@ -1612,10 +2336,37 @@ export const FleetServiceService = {
       Buffer.from(ShutdownNodeResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ShutdownNodeResponse => ShutdownNodeResponse.decode(value),
   },
+  /**
+   * Starts to send an enrolled, configured node its current configuration, and returns at once. The record's `update`
+   * shows the result. If an operator's update of the node has no result yet, returns that one.
+   *
+   * Fails with NOT_FOUND if the node has no record, and with FAILED_PRECONDITION and one of the reasons PAUSED,
+   * PROVISIONING (the node is not confirmed), NODE_RETIRED and NOT_ENROLLED.
+   */
+  updateNode: {
+    path: "/slipway.provisioner.v1.FleetService/UpdateNode" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: UpdateNodeRequest): Buffer => Buffer.from(UpdateNodeRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): UpdateNodeRequest => UpdateNodeRequest.decode(value),
+    responseSerialize: (value: UpdateNodeResponse): Buffer => Buffer.from(UpdateNodeResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): UpdateNodeResponse => UpdateNodeResponse.decode(value),
+  },
+  /** Fails an update with CANCELLED if it still waits for its node. An attempt in progress goes on, but is not repeated. */
+  cancelUpdate: {
+    path: "/slipway.provisioner.v1.FleetService/CancelUpdate" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: CancelUpdateRequest): Buffer => Buffer.from(CancelUpdateRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): CancelUpdateRequest => CancelUpdateRequest.decode(value),
+    responseSerialize: (value: CancelUpdateResponse): Buffer =>
+      Buffer.from(CancelUpdateResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): CancelUpdateResponse => CancelUpdateResponse.decode(value),
+  },
 } as const;
 
 export interface FleetServiceServer extends UntypedServiceImplementation {
-  /** Lists the records that match a filter, ordered by identity. */
+  /** Lists the records that match a filter, in the requested order. */
   listNodeRecords: handleUnaryCall<ListNodeRecordsRequest, ListNodeRecordsResponse>;
   /** Counts the records that match a filter, by state and by reason. */
   getFleetTotals: handleUnaryCall<GetFleetTotalsRequest, GetFleetTotalsResponse>;
@@ -1629,10 +2380,20 @@ export interface FleetServiceServer extends UntypedServiceImplementation {
   restartNode: handleUnaryCall<RestartNodeRequest, RestartNodeResponse>;
   /** Stops a node's agent. Fails in the same ways as RestartNode. */
   shutdownNode: handleUnaryCall<ShutdownNodeRequest, ShutdownNodeResponse>;
+  /**
+   * Starts to send an enrolled, configured node its current configuration, and returns at once. The record's `update`
+   * shows the result. If an operator's update of the node has no result yet, returns that one.
+   *
+   * Fails with NOT_FOUND if the node has no record, and with FAILED_PRECONDITION and one of the reasons PAUSED,
+   * PROVISIONING (the node is not confirmed), NODE_RETIRED and NOT_ENROLLED.
+   */
+  updateNode: handleUnaryCall<UpdateNodeRequest, UpdateNodeResponse>;
+  /** Fails an update with CANCELLED if it still waits for its node. An attempt in progress goes on, but is not repeated. */
+  cancelUpdate: handleUnaryCall<CancelUpdateRequest, CancelUpdateResponse>;
 }
 
 export interface FleetServiceClient extends Client {
-  /** Lists the records that match a filter, ordered by identity. */
+  /** Lists the records that match a filter, in the requested order. */
   listNodeRecords(
     request: ListNodeRecordsRequest,
     callback: (error: ServiceError | null, response: ListNodeRecordsResponse) => void,
@@ -1701,6 +2462,44 @@ export interface FleetServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ShutdownNodeResponse) => void,
+  ): ClientUnaryCall;
+  /**
+   * Starts to send an enrolled, configured node its current configuration, and returns at once. The record's `update`
+   * shows the result. If an operator's update of the node has no result yet, returns that one.
+   *
+   * Fails with NOT_FOUND if the node has no record, and with FAILED_PRECONDITION and one of the reasons PAUSED,
+   * PROVISIONING (the node is not confirmed), NODE_RETIRED and NOT_ENROLLED.
+   */
+  updateNode(
+    request: UpdateNodeRequest,
+    callback: (error: ServiceError | null, response: UpdateNodeResponse) => void,
+  ): ClientUnaryCall;
+  updateNode(
+    request: UpdateNodeRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: UpdateNodeResponse) => void,
+  ): ClientUnaryCall;
+  updateNode(
+    request: UpdateNodeRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: UpdateNodeResponse) => void,
+  ): ClientUnaryCall;
+  /** Fails an update with CANCELLED if it still waits for its node. An attempt in progress goes on, but is not repeated. */
+  cancelUpdate(
+    request: CancelUpdateRequest,
+    callback: (error: ServiceError | null, response: CancelUpdateResponse) => void,
+  ): ClientUnaryCall;
+  cancelUpdate(
+    request: CancelUpdateRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: CancelUpdateResponse) => void,
+  ): ClientUnaryCall;
+  cancelUpdate(
+    request: CancelUpdateRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: CancelUpdateResponse) => void,
   ): ClientUnaryCall;
 }
 

@@ -520,7 +520,26 @@ export interface GetHostResponse {
     | HostRefusals
     | undefined;
   /** Set if the name is bound to a node key, or is retired. */
-  binding?: Binding | undefined;
+  binding?:
+    | Binding
+    | undefined;
+  /** What needs attention on a confirmed node, the most urgent first. */
+  problems: NodeProblem[];
+}
+
+/** A problem of a confirmed node. */
+export interface NodeProblem {
+  /**
+   * CREDENTIALS_EXPIRED, CREDENTIALS_EXPIRING or NOT_CHECKING_IN, or, for an update or a renewal, UPDATE_FAILED,
+   * UPDATE_UNCONFIRMED or, after a later attempt that activated nothing, ROLLBACK_FAILED.
+   */
+  reason: string;
+  /** Human-readable text that continues a sentence after the node's name. */
+  summary: string;
+  /** The message of the update or renewal. It may come from the node or the helper, and may contain control characters. */
+  message: string;
+  /** Human-readable advice on the next step. */
+  advice: string;
 }
 
 /** A condition that a host is waiting for. */
@@ -641,6 +660,11 @@ export interface ReprovisionHostRequest {
    * certificate presented at this address is trusted on first use for that boot, as for a static target.
    */
   address: string;
+  /**
+   * If set, the call fails with FAILED_PRECONDITION and the reason BOOT_CHANGED unless the node is in this boot.
+   * This makes it safe to repeat a call whose reply was lost.
+   */
+  ifBootId?: string | undefined;
 }
 
 /** Acknowledges that the node accepted the request. */
@@ -3100,6 +3124,7 @@ function createBaseGetHostResponse(): GetHostResponse {
     record: undefined,
     refusals: undefined,
     binding: undefined,
+    problems: [],
   };
 }
 
@@ -3125,6 +3150,9 @@ export const GetHostResponse: MessageFns<GetHostResponse> = {
     }
     if (message.binding !== undefined) {
       Binding.encode(message.binding, writer.uint32(250).fork()).join();
+    }
+    for (const v of message.problems) {
+      NodeProblem.encode(v!, writer.uint32(258).fork()).join();
     }
     return writer;
   },
@@ -3198,6 +3226,14 @@ export const GetHostResponse: MessageFns<GetHostResponse> = {
             message.binding = Binding.decode(reader, reader.uint32());
             continue;
           }
+          case 32: {
+            if (tag !== 258) {
+              break;
+            }
+
+            message.problems.push(NodeProblem.decode(reader, reader.uint32()));
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3228,6 +3264,98 @@ export const GetHostResponse: MessageFns<GetHostResponse> = {
     message.binding = (object.binding !== undefined && object.binding !== null)
       ? Binding.fromPartial(object.binding)
       : undefined;
+    message.problems = object.problems?.map((e) => NodeProblem.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseNodeProblem(): NodeProblem {
+  return { reason: "", summary: "", message: "", advice: "" };
+}
+
+export const NodeProblem: MessageFns<NodeProblem> = {
+  encode(message: NodeProblem, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.reason !== "") {
+      writer.uint32(10).string(message.reason);
+    }
+    if (message.summary !== "") {
+      writer.uint32(18).string(message.summary);
+    }
+    if (message.message !== "") {
+      writer.uint32(26).string(message.message);
+    }
+    if (message.advice !== "") {
+      writer.uint32(34).string(message.advice);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): NodeProblem {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseNodeProblem();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.reason = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.summary = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.message = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.advice = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<NodeProblem>): NodeProblem {
+    return NodeProblem.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<NodeProblem>): NodeProblem {
+    const message = createBaseNodeProblem();
+    message.reason = object.reason ?? "";
+    message.summary = object.summary ?? "";
+    message.message = object.message ?? "";
+    message.advice = object.advice ?? "";
     return message;
   },
 };
@@ -3901,7 +4029,7 @@ export const ProvisionHostResponse: MessageFns<ProvisionHostResponse> = {
 };
 
 function createBaseReprovisionHostRequest(): ReprovisionHostRequest {
-  return { identity: "", address: "" };
+  return { identity: "", address: "", ifBootId: undefined };
 }
 
 export const ReprovisionHostRequest: MessageFns<ReprovisionHostRequest> = {
@@ -3911,6 +4039,9 @@ export const ReprovisionHostRequest: MessageFns<ReprovisionHostRequest> = {
     }
     if (message.address !== "") {
       writer.uint32(18).string(message.address);
+    }
+    if (message.ifBootId !== undefined) {
+      writer.uint32(26).string(message.ifBootId);
     }
     return writer;
   },
@@ -3944,6 +4075,14 @@ export const ReprovisionHostRequest: MessageFns<ReprovisionHostRequest> = {
             message.address = reader.string();
             continue;
           }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.ifBootId = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3963,6 +4102,7 @@ export const ReprovisionHostRequest: MessageFns<ReprovisionHostRequest> = {
     const message = createBaseReprovisionHostRequest();
     message.identity = object.identity ?? "";
     message.address = object.address ?? "";
+    message.ifBootId = object.ifBootId ?? undefined;
     return message;
   },
 };

@@ -3,7 +3,7 @@
 
 /* eslint-disable */
 import type { Duration } from "../../../../../grpc/duration-ms.js";
-import type { HostState, Outcome, Step } from "./host.js";
+import type { HostState, Outcome, Step, UpdateState } from "./host.js";
 
 /**
  * The provisioner's event API, for other services, the CLI and dashboards.
@@ -89,6 +89,14 @@ export const EventType = {
   BINDING_CHANGED: "BINDING_CHANGED",
   /** ENROLMENT_OPENED - An operator opened enrolment after a restore or a failover. */
   ENROLMENT_OPENED: "ENROLMENT_OPENED",
+  /** UPDATE_STARTED - An update or a renewal of a configured node was requested. Such a run emits only the four UPDATE types. */
+  UPDATE_STARTED: "UPDATE_STARTED",
+  /** UPDATE_FINISHED - The provisioner's part of an update or a renewal has ended. */
+  UPDATE_FINISHED: "UPDATE_FINISHED",
+  /** UPDATE_CONFIRMED - The node activated an update or a renewal. */
+  UPDATE_CONFIRMED: "UPDATE_CONFIRMED",
+  /** UPDATE_FAILED - The node rolled back an update or a renewal, or did not confirm it in time. */
+  UPDATE_FAILED: "UPDATE_FAILED",
   UNRECOGNIZED: "UNRECOGNIZED",
 } as const;
 
@@ -119,6 +127,10 @@ export namespace EventType {
   export type WEBHOOK_SKIPPED = typeof EventType.WEBHOOK_SKIPPED;
   export type BINDING_CHANGED = typeof EventType.BINDING_CHANGED;
   export type ENROLMENT_OPENED = typeof EventType.ENROLMENT_OPENED;
+  export type UPDATE_STARTED = typeof EventType.UPDATE_STARTED;
+  export type UPDATE_FINISHED = typeof EventType.UPDATE_FINISHED;
+  export type UPDATE_CONFIRMED = typeof EventType.UPDATE_CONFIRMED;
+  export type UPDATE_FAILED = typeof EventType.UPDATE_FAILED;
   export type UNRECOGNIZED = typeof EventType.UNRECOGNIZED;
 }
 
@@ -518,7 +530,23 @@ export interface Event {
     | BindingChanged
     | undefined;
   /** For ENROLMENT_OPENED. */
-  enrolmentOpened?: EnrolmentOpened | undefined;
+  enrolmentOpened?:
+    | EnrolmentOpened
+    | undefined;
+  /** Set if the type is UPDATE_STARTED. */
+  updateStarted?:
+    | UpdateStarted
+    | undefined;
+  /** Set if the type is UPDATE_FINISHED. */
+  updateFinished?:
+    | UpdateFinished
+    | undefined;
+  /** Set if the type is UPDATE_CONFIRMED. */
+  updateConfirmed?:
+    | UpdateConfirmed
+    | undefined;
+  /** Set if the type is UPDATE_FAILED. */
+  updateFailed?: UpdateFailed | undefined;
 }
 
 /** A host was added to the queue. */
@@ -650,7 +678,15 @@ export interface RunFinished {
     | string
     | undefined;
   /** Set if the run may have configured the node and did not see it restart. */
-  incomplete?: IncompleteState | undefined;
+  incomplete?:
+    | IncompleteState
+    | undefined;
+  /** The profile that produced the configuration. Not set if the helper did, or if none was built. */
+  profile?:
+    | string
+    | undefined;
+  /** The revision of the profiles. Set together with `profile`. */
+  revision?: string | undefined;
 }
 
 /** A node reported that it started with the configuration of a run. Emitted once per run. */
@@ -796,6 +832,60 @@ export interface BindingChanged {
 export interface EnrolmentOpened {
   /** The caller's name, as in OperatorCommand. */
   by: string;
+}
+
+/** An update or a renewal was requested. */
+export interface UpdateStarted {
+  /** True if only the credentials are replaced. */
+  renewal: boolean;
+  /** The caller's name, as in OperatorCommand. Empty for a renewal. */
+  by: string;
+  /** True if the configuration is sent even if it has not changed. */
+  force: boolean;
+  /** The revision that the profiles must have. Empty if any is accepted. */
+  revision: string;
+  /** Until when the provisioner waits for the node to check in. */
+  deadline?: Date | undefined;
+}
+
+/** The provisioner's part of an update or a renewal has ended. The node is untouched unless the state is SENT. */
+export interface UpdateFinished {
+  /** True if only the credentials are replaced. */
+  renewal: boolean;
+  /** SENT, UNCHANGED or FAILED. */
+  state: UpdateState;
+  /** Why the run failed, as in UpdateStatus. Empty otherwise. */
+  reason: string;
+  /** A human-readable message. */
+  message: string;
+  /** For UNCHANGED: the node's profile. Empty if the helper replied. */
+  profile: string;
+  /** For UNCHANGED: the revision of the profiles. Empty if the helper replied. */
+  revision: string;
+}
+
+/** The node activated an update or a renewal. */
+export interface UpdateConfirmed {
+  /** True if only the credentials were replaced. */
+  renewal: boolean;
+  /** When the first of the node's new credentials expires. Not set if it has none. */
+  credentialExpiresAt?:
+    | Date
+    | undefined;
+  /** The node's profile. Empty if the helper replied. */
+  profile: string;
+  /** The revision of the profiles that the node's files come from. Empty if the helper replied. */
+  revision: string;
+}
+
+/** The node rolled back an update or a renewal, or did not confirm it in time. */
+export interface UpdateFailed {
+  /** True if only the credentials were to be replaced. */
+  renewal: boolean;
+  /** ACTIVATION_FAILED, ROLLBACK_FAILED or CONFIRMATION_MISSED. */
+  reason: string;
+  /** A human-readable message. It may come from the node, and may contain control characters. */
+  message: string;
 }
 
 /** This provisioner became the leader. Never emitted by this version, which has no leader election. */

@@ -2,7 +2,8 @@
 // source: slipway/provisioner/v1/fleet.proto
 
 /* eslint-disable */
-import type { Outcome } from "./host.js";
+import type { Duration } from "../../../../../grpc/duration-ms.js";
+import type { Outcome, UpdateState } from "./host.js";
 
 /** The API for the persistent record of each node, and for restarting and stopping nodes. */
 
@@ -44,6 +45,44 @@ export namespace NodeState {
   export type UNRECOGNIZED = typeof NodeState.UNRECOGNIZED;
 }
 
+/**
+ * The order of records. Text is compared by its bytes, so 1.10 comes before 1.9. Records with equal values are
+ * ordered by identity, and records without a value come last.
+ */
+export const NodeOrder = {
+  /** UNSPECIFIED - By identity. */
+  UNSPECIFIED: "UNSPECIFIED",
+  /** STATE - By the name of `state`. */
+  STATE: "STATE",
+  /** STATE_SINCE - By `state_since`. */
+  STATE_SINCE: "STATE_SINCE",
+  /** REASON - By `reason`. */
+  REASON: "REASON",
+  /** PROFILE - By `profile`. */
+  PROFILE: "PROFILE",
+  /** EXPIRY - By `credential_expires_at`. */
+  EXPIRY: "EXPIRY",
+  /** VERSION - By `version`. */
+  VERSION: "VERSION",
+  /** ADDRESS - By `address`. */
+  ADDRESS: "ADDRESS",
+  UNRECOGNIZED: "UNRECOGNIZED",
+} as const;
+
+export type NodeOrder = typeof NodeOrder[keyof typeof NodeOrder];
+
+export namespace NodeOrder {
+  export type UNSPECIFIED = typeof NodeOrder.UNSPECIFIED;
+  export type STATE = typeof NodeOrder.STATE;
+  export type STATE_SINCE = typeof NodeOrder.STATE_SINCE;
+  export type REASON = typeof NodeOrder.REASON;
+  export type PROFILE = typeof NodeOrder.PROFILE;
+  export type EXPIRY = typeof NodeOrder.EXPIRY;
+  export type VERSION = typeof NodeOrder.VERSION;
+  export type ADDRESS = typeof NodeOrder.ADDRESS;
+  export type UNRECOGNIZED = typeof NodeOrder.UNRECOGNIZED;
+}
+
 /** Selects records. A record must match every field that is set. */
 export interface NodeFilter {
   /** The record's state must be one of these. At most 100. */
@@ -59,6 +98,11 @@ export interface NodeFilter {
   labels: { [key: string]: string };
   /** The identity must be one of these. At most 1000. */
   identities: string[];
+  /**
+   * The node's credentials must expire, or have expired, at or before this time, and the node must not be retired.
+   * An older provisioner ignores this field, so check `expiry_filtered` in the response.
+   */
+  expiresBy?: Date | undefined;
 }
 
 export interface NodeFilter_LabelsEntry {
@@ -137,12 +181,59 @@ export interface NodeRecord {
    * When the node last returned to provisioning mode after a confirmation without an operator's request. Not
    * set if it never did, or if an operator has reprovisioned it since.
    */
-  unexpectedReturnAt?: Date | undefined;
+  unexpectedReturnAt?:
+    | Date
+    | undefined;
+  /** The profile that produced the node's configuration. Not set if the helper did. */
+  profile?:
+    | string
+    | undefined;
+  /** The revision of the profiles at that time. Set together with `profile`. */
+  revision?:
+    | string
+    | undefined;
+  /** When the node last checked in. Not set if it never has. */
+  lastSeenAt?:
+    | Date
+    | undefined;
+  /** The last update that an operator requested since the node was provisioned. */
+  update?:
+    | UpdateStatus
+    | undefined;
+  /** The last renewal since the node was provisioned. */
+  renewal?:
+    | UpdateStatus
+    | undefined;
+  /** The hex SHA-256 of the public key of each site CA that the node trusted when it last checked in. */
+  trustedCas: string[];
+  /** The number of the last CA statement that the node had then accepted, or 0. Not set if it never checked in. */
+  caStatement?: number | undefined;
 }
 
 export interface NodeRecord_LabelsEntry {
   key: string;
   value: string;
+}
+
+/** An update or a renewal of a configured node. */
+export interface UpdateStatus {
+  /** The run's ID (UUIDv7). */
+  runId: string;
+  /** The run's state. */
+  state: UpdateState;
+  /** When the run entered this state. */
+  since?:
+    | Date
+    | undefined;
+  /**
+   * For FAILED: a failure reason from host.proto, DEFERRED, NODE_REFUSED, NOT_UPDATABLE, PROFILES_CHANGED,
+   * CANCELLED, ACTIVATION_FAILED, ROLLBACK_FAILED or CONFIRMATION_MISSED.
+   */
+  reason: string;
+  /** A human-readable message, like the record's. */
+  message: string;
+  /** The operator who requested the update. Empty for a renewal. */
+  by: string;
 }
 
 /** The request for ListNodeRecords. */
@@ -158,14 +249,29 @@ export interface ListNodeRecordsRequest {
   pageSize: number;
   /** The next_page_token of the previous page. Empty for the first page. */
   pageToken: string;
+  /**
+   * The order, which must be the same for all pages. A record whose value changes between two pages may be
+   * skipped or repeated. An older provisioner ignores this field and `descending`, so check `sorted` in the response.
+   */
+  order?:
+    | NodeOrder
+    | undefined;
+  /** Reverses the order of the values. Records without a value still come last, and ties are not reversed. */
+  descending?: boolean | undefined;
 }
 
 /** One page of records. */
 export interface ListNodeRecordsResponse {
-  /** The records, ordered by identity. */
+  /** The records, in the requested order. */
   records: NodeRecord[];
   /** The token for the next page. Empty on the last page. */
   nextPageToken: string;
+  /** True if the filter's `expires_by` was applied. */
+  expiryFiltered?:
+    | boolean
+    | undefined;
+  /** True if the request's `order` or `descending` was applied. Not set for the default order. */
+  sorted?: boolean | undefined;
 }
 
 /** The request for GetFleetTotals. */
@@ -182,6 +288,8 @@ export interface GetFleetTotalsResponse {
   states: NodeStateCount[];
   /** One entry for each reason that a matching record has, most frequent first. */
   reasons: NodeReasonCount[];
+  /** True if the filter's `expires_by` was applied. */
+  expiryFiltered?: boolean | undefined;
 }
 
 /** The number of records in one state. */
@@ -208,6 +316,11 @@ export interface RestartNodeRequest {
   identity: string;
   /** The agent's host and port, with an IPv6 address in brackets. Empty selects the recorded address. */
   address: string;
+  /**
+   * If set, the call fails with FAILED_PRECONDITION and the reason BOOT_CHANGED unless the node is in this boot.
+   * This makes it safe to repeat a call whose reply was lost.
+   */
+  ifBootId?: string | undefined;
 }
 
 /** Acknowledges that the node accepted the restart. */
@@ -226,6 +339,11 @@ export interface ShutdownNodeRequest {
   identity: string;
   /** The agent's host and port, with an IPv6 address in brackets. Empty selects the recorded address. */
   address: string;
+  /**
+   * If set, the call fails with FAILED_PRECONDITION and the reason BOOT_CHANGED unless the node is in this boot.
+   * This makes it safe to repeat a call whose reply was lost.
+   */
+  ifBootId?: string | undefined;
 }
 
 /** Acknowledges that the node accepted the shutdown. */
@@ -236,4 +354,36 @@ export interface ShutdownNodeResponse {
   message: string;
   /** The ID of the boot that accepted the call (UUID). */
   bootId: string;
+}
+
+/** The request for UpdateNode. */
+export interface UpdateNodeRequest {
+  /** The node's identity. */
+  identity: string;
+  /** Sends the configuration and new credentials even if nothing has changed. */
+  force: boolean;
+  /** If set, the update fails with PROFILES_CHANGED unless the profiles have this revision. */
+  revision: string;
+  /** How long to wait for a node that is reachable only when it checks in. Not set means 15 minutes. At most a day. */
+  wait?: Duration | undefined;
+}
+
+/** Acknowledges that the update is requested. */
+export interface UpdateNodeResponse {
+  /** The run ID that the record's `update` has (UUIDv7). */
+  runId: string;
+}
+
+/** The request for CancelUpdate. */
+export interface CancelUpdateRequest {
+  /** The node's identity. */
+  identity: string;
+  /** The run ID from UpdateNode. */
+  runId: string;
+}
+
+/** The response of CancelUpdate. */
+export interface CancelUpdateResponse {
+  /** True if this call ended the update. */
+  cancelled: boolean;
 }

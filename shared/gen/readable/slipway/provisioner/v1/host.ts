@@ -13,6 +13,7 @@
  * KEY_CHANGED, CSR_INVALID, CSR_DENIED, EMPTY_CONFIGURATION, KEY_INVALID, SERVER_CLAIMS_EXPIRED,
  * TOKEN_REVOKED, IDENTITY_NOT_ALLOWED, CERTIFICATE_DENIED, PROFILE_FAILED,
  * TOKEN_EXHAUSTED, KEY_MISMATCH, KEY_REQUIRED, NODE_RETIRED, BINDINGS_LIMIT,
+ * TPM_UNAVAILABLE, TPM_MISMATCH, TPM_CERTIFICATE_INVALID, TPM_NOT_LISTED,
  * SIGNING_FAILED, FENCE_AHEAD, PROVISIONING_ENABLED, RESTARTED_UNCONFIGURED, UPGRADE_REFUSED,
  * UPGRADE_RPC_FAILED, UPGRADE_LOOP, HELPER_TIMEOUT, HELPER_EXIT, HELPER_EMPTY, HELPER_INVALID,
  * HELPER_TOO_LARGE and HELPER_NOT_FOUND.
@@ -154,6 +155,35 @@ export namespace Outcome {
   export type CANCELLED = typeof Outcome.CANCELLED;
   export type REFUSED = typeof Outcome.REFUSED;
   export type UNRECOGNIZED = typeof Outcome.UNRECOGNIZED;
+}
+
+/** The state of an update or a renewal. */
+export const UpdateState = {
+  /** UNSPECIFIED - Never sent by the provisioner. */
+  UNSPECIFIED: "UNSPECIFIED",
+  /** PENDING - The run is in progress, or waits for the node to check in. */
+  PENDING: "PENDING",
+  /** SENT - The node has the new files, and has not yet reported the result of their activation. */
+  SENT: "SENT",
+  /** CONFIRMED - The node activated the new files. */
+  CONFIRMED: "CONFIRMED",
+  /** UNCHANGED - The node already had this configuration, so nothing was sent. */
+  UNCHANGED: "UNCHANGED",
+  /** FAILED - The node has its old files, unless the reason is ROLLBACK_FAILED or CONFIRMATION_MISSED. */
+  FAILED: "FAILED",
+  UNRECOGNIZED: "UNRECOGNIZED",
+} as const;
+
+export type UpdateState = typeof UpdateState[keyof typeof UpdateState];
+
+export namespace UpdateState {
+  export type UNSPECIFIED = typeof UpdateState.UNSPECIFIED;
+  export type PENDING = typeof UpdateState.PENDING;
+  export type SENT = typeof UpdateState.SENT;
+  export type CONFIRMED = typeof UpdateState.CONFIRMED;
+  export type UNCHANGED = typeof UpdateState.UNCHANGED;
+  export type FAILED = typeof UpdateState.FAILED;
+  export type UNRECOGNIZED = typeof UpdateState.UNRECOGNIZED;
 }
 
 /** The repeated refusals of one node for one reason. Treat all of its text as untrusted. */

@@ -502,7 +502,26 @@ export interface GetHostResponse {
     | HostRefusals
     | undefined;
   /** Set if the name is bound to a node key, or is retired. */
-  binding?: Binding | undefined;
+  binding?:
+    | Binding
+    | undefined;
+  /** What needs attention on a confirmed node, the most urgent first. */
+  problems: NodeProblem[];
+}
+
+/** A problem of a confirmed node. */
+export interface NodeProblem {
+  /**
+   * CREDENTIALS_EXPIRED, CREDENTIALS_EXPIRING or NOT_CHECKING_IN, or, for an update or a renewal, UPDATE_FAILED,
+   * UPDATE_UNCONFIRMED or, after a later attempt that activated nothing, ROLLBACK_FAILED.
+   */
+  reason: string;
+  /** Human-readable text that continues a sentence after the node's name. */
+  summary: string;
+  /** The message of the update or renewal. It may come from the node or the helper, and may contain control characters. */
+  message: string;
+  /** Human-readable advice on the next step. */
+  advice: string;
 }
 
 /** A condition that a host is waiting for. */
@@ -623,6 +642,11 @@ export interface ReprovisionHostRequest {
    * certificate presented at this address is trusted on first use for that boot, as for a static target.
    */
   address: string;
+  /**
+   * If set, the call fails with FAILED_PRECONDITION and the reason BOOT_CHANGED unless the node is in this boot.
+   * This makes it safe to repeat a call whose reply was lost.
+   */
+  ifBootId?: string | undefined;
 }
 
 /** Acknowledges that the node accepted the request. */

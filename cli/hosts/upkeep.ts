@@ -1,0 +1,60 @@
+// Formats how current a node is: its profile, credentials, check-ins, updates and problems.
+
+import { NodeState, type UpdateStatus } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
+import { UpdateState } from '../../shared/gen/slipway/provisioner/v1/host.js';
+import type { GetHostResponse } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
+import { printable } from '../../shared/telemetry/printable.js';
+import { enumName } from '../text/enum-name.js';
+import type { Field } from '../text/fields.js';
+import { printableLines } from '../text/multiline.js';
+import type { StyledText } from '../text/style.js';
+import { formatTime } from '../text/time.js';
+import type { View } from '../text/view.js';
+
+/** Returns the fields that `why`, `host` and the dashboard share. */
+export function upkeepFields({ record, binding }: GetHostResponse, view: View): Field[] {
+  if (record === undefined) return [];
+  const { identity, profile, revision = '', credentialExpiresAt: expiresAt } = record;
+  const isExpired = expiresAt !== undefined && expiresAt.getTime() <= view.now;
+  const expiry = `${isExpired ? 'expired' : 'expire'} ${formatTime(expiresAt, view)}`;
+  // No name is bound while node_keys is off.
+  const isEnrolled = Boolean(binding?.nodeKey);
+  const cause = isEnrolled
+    ? "the node's agent does not check in"
+    : 'the node is not enrolled with a node key';
+  const note =
+    record.state === NodeState.CONFIRMED && !(isEnrolled && record.lastSeenAt)
+      ? `nothing renews them, because ${cause}; slipway reprovision ${printable(identity)} does`
+      : '';
+  return [
+    ['profile', profile ? printable(`${profile}, revision ${revision}`) : ''],
+    [
+      'credentials',
+      expiresAt === undefined ? '' : [{ text: expiry, style: isExpired ? 'bad' : undefined }, note],
+    ],
+    ['last seen', formatTime(record.lastSeenAt, view)],
+    ['update', updateLine(record.update, view)],
+    ['renewal', updateLine(record.renewal, view)],
+  ];
+}
+
+function updateLine(update: UpdateStatus | undefined, view: View): StyledText {
+  if (update === undefined) return '';
+  const { state, since, reason, by } = update;
+  const result = `${enumName(UpdateState, state).toLowerCase()} ${formatTime(since, view)}`;
+  return {
+    text: printable([result, reason, by && `requested by ${by}`].filter(Boolean).join(', ')),
+    style: state === UpdateState.FAILED ? 'bad' : undefined,
+  };
+}
+
+/** Returns a heading without final punctuation for each problem, with every line of its message and the advice. */
+export function describeProblems({
+  host,
+  problems,
+}: GetHostResponse): { readonly heading: string; readonly details: readonly string[] }[] {
+  return problems.map(({ summary, message, advice }, index) => ({
+    heading: printable(`${index === 0 ? host?.identity : 'It also'} ${summary}`),
+    details: [...printableLines(message), `What to do: ${printable(advice)}.`],
+  }));
+}

@@ -1,0 +1,72 @@
+// Formats a plan for the terminal.
+
+import {
+  type NodePlan,
+  type PlanNodesResponse,
+  PlanResult,
+} from '../../shared/gen/slipway/provisioner/v1/plan.js';
+import { printable } from '../../shared/telemetry/printable.js';
+import { quoteWord } from '../launch/quote.js';
+import { count } from '../text/count.js';
+import { joinLines } from '../text/multiline.js';
+import { colourise, type Style } from '../text/style.js';
+import type { View } from '../text/view.js';
+import { indented } from '../text/wrap.js';
+import { advice, grouped, sections } from './groups.js';
+
+export interface PlanLayout {
+  /** Lists everything instead of the first items of each list. */
+  readonly full: boolean;
+  /** The arguments of the command that applies the plan. */
+  readonly selection: readonly string[];
+}
+
+/** The lengths of shortened lists. */
+const limits = { groups: 10, nodes: 10, paths: 20 };
+
+export function planLines(plan: PlanNodesResponse, { full, selection }: PlanLayout, view: View): string[] {
+  if (plan.nodes.length === 0) return ['No confirmed node matches, so nothing would change.'];
+  const shorten = <T>(items: readonly T[], kind: keyof typeof limits, format: (item: T) => string[]) => {
+    const shown = full ? items : items.slice(0, limits[kind]);
+    const hidden = items.length - shown.length;
+    const more = `… and ${count(hidden, `more ${kind.slice(0, -1)}`)} (--full lists all)`;
+    return [...shown.flatMap(format), ...(hidden > 0 ? [more] : [])];
+  };
+  const groupLines = (group: readonly NodePlan[], title: string, style: Style) => {
+    const profiles = [...new Set(group.map(({ profile }) => printable(profile)))].filter(Boolean);
+    const source = profiles.length > 0 ? ` (profile ${profiles.join(', ')})` : '';
+    const identities = shorten(group, 'nodes', ({ identity }) => [printable(identity)]);
+    return [
+      colourise({ text: `${count(group.length, 'node')} ${title}${source}:`, style }, view),
+      ...shorten(group.slice(0, 1).flatMap(detailsOf), 'paths', (line) => [line]).map((line) => `  ${line}`),
+      ...indented(identities.join(', '), 4, view.columns),
+      '',
+    ];
+  };
+  const withResult = (wanted: PlanResult) => plan.nodes.filter(({ result }) => result === wanted);
+  const body = sections.flatMap(([result, title, style]) =>
+    shorten(grouped(withResult(result)), 'groups', (group) => groupLines(group, title, style)),
+  );
+
+  const totals = [...sections, [PlanResult.UNCHANGED, 'unchanged'] as const].flatMap(([result, title]) => {
+    const { length } = withResult(result);
+    return length > 0 ? [`${length} ${title}`] : [];
+  });
+  const revision = plan.revision && ` at revision ${printable(plan.revision)}`;
+  const summary = `Planned ${count(plan.nodes.length, 'node')}${revision}: ${totals.join(', ')}.`;
+  const words = selection.map((word) => printable(/^[\w.,:=/@-]+$/.test(word) ? word : quoteWord(word)));
+  const command = `slipway ${plan.updatesEnabled ? 'update' : 'reprovision'} ${words.join(' ')}`;
+  const how = plan.updatesEnabled
+    ? `run: ${command}`
+    : `set node_keys for updates in place, or run: ${command}`;
+  if (withResult(PlanResult.CHANGED).length > 0) return [...body, summary, `To apply the changes, ${how}`];
+  if (withResult(PlanResult.UNKNOWN).length === 0) return [...body, summary, 'Nothing would change.'];
+  return [...body, summary, `No change is known. To bring the unknown nodes up to date, ${how}`];
+}
+
+function detailsOf({ added, changed, removed, reason, message }: NodePlan): string[] {
+  if (reason !== '') return [`${printable(reason)}: ${joinLines(message)}`].concat(advice.get(reason) ?? []);
+  return Object.entries({ added, changed, removed }).flatMap(([change, paths]) =>
+    paths.map((path) => `${change.padEnd(7)}  ${printable(path)}`),
+  );
+}

@@ -1,0 +1,153 @@
+import { status } from '@grpc/grpc-js';
+import { expect, it } from 'vitest';
+import { ListNodeRecordsResponse, NodeState } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
+import {
+  type PlanNodesRequest,
+  PlanNodesResponse,
+  PlanResult,
+} from '../../shared/gen/slipway/provisioner/v1/plan.js';
+import {
+  GetRolloutResponse,
+  RolloutOperation,
+  RolloutResult,
+  RolloutState,
+  type StartRolloutRequest,
+  StartRolloutResponse,
+} from '../../shared/gen/slipway/provisioner/v1/rollouts.js';
+import { RpcError } from '../../shared/grpc/errors.js';
+import {
+  answering,
+  type FakeServices,
+  startFakeServices,
+} from '../../test/support/fakes/fake-provisioner.js';
+import { slipway } from '../../test/support/fakes/fake-terminal.js';
+import { commandFrom } from './report.js';
+
+/** Serves the nodes n0, n1 and so on with these plans, and a rollout that has skipped n0. */
+async function setUp(plans: readonly PlanResult[], skipReason = 'UNCHANGED', over: FakeServices = {}) {
+  const nodes = plans.map((result, index) => ({ identity: `n${index}`, result, state: NodeState.CONFIRMED }));
+  const rollout = { id: 'r1', operation: RolloutOperation.UPDATE, nodes: 1 };
+  const ended = { ...rollout, state: RolloutState.FINISHED, endedAt: new Date(), skipped: 1, entries: 1 };
+  const node = { identity: 'n0', result: RolloutResult.SKIPPED, reason: skipReason, message: 'the cause' };
+  const start = answering((_: StartRolloutRequest) => StartRolloutResponse.create({ rollout }));
+  const plan = ({ filter }: PlanNodesRequest) =>
+    PlanNodesResponse.create({
+      nodes: filter?.states.length ? [] : nodes,
+      revision: 'abc',
+      updatesEnabled: true,
+    });
+  const { address } = await startFakeServices({
+    fleet: { listNodeRecords: answering(() => ListNodeRecordsResponse.create({ records: nodes })).handler },
+    plan: { planNodes: answering(plan).handler },
+    rollouts: {
+      startRollout: start.handler,
+      getRollout: answering(() => GetRolloutResponse.create({ rollout: ended, entries: [{ node }] })).handler,
+    },
+    ...over,
+  });
+  const run = (...argv: string[]) => slipway([...argv, '--insecure', '--provisioner', address]);
+  return { run, started: start.requests };
+}
+
+const { CHANGED, UNCHANGED, REFUSED, FAILED, UNKNOWN } = PlanResult;
+
+it('leaves out the nodes that an update would not change or that would be refused, unless it is forced', async () => {
+  const { run, started } = await setUp([UNCHANGED, CHANGED, REFUSED, FAILED, UNKNOWN, UNCHANGED]);
+  const { code, out, err } = await run('update', '--all', '--yes', '--detach');
+  expect([code, out]).toEqual([0, 'r1\n']);
+  expect(err).toContain('Left out 2 nodes that would not change.\nLeft out 1 node that would be refused.\n');
+  await run('update', '--all', '--yes', '--force');
+  expect(started).toMatchObject([
+    { identities: ['n1', 'n3', 'n4'], revision: 'abc', force: false },
+    { identities: { length: 6 }, revision: 'abc', force: true },
+  ]);
+});
+
+it('leaves out the nodes that are not confirmed, even if it is forced', async () => {
+  const records = [NodeState.CONFIRMED, NodeState.REFUSED].map((state, index) => ({
+    identity: `n${index}`,
+    state,
+  }));
+  const listNodeRecords = answering(() => ListNodeRecordsResponse.create({ records })).handler;
+  const { run, started } = await setUp([CHANGED], '', { fleet: { listNodeRecords } });
+  expect((await run('update', '--all', '--yes', '--force')).err).toContain('1 node without a confirmed');
+  expect(started).toMatchObject([{ identities: ['n0'] }]);
+});
+
+it('succeeds without a rollout if no node would change', async () => {
+  const { run, started } = await setUp([UNCHANGED]);
+  const { code, out } = await run('update', '--all', '--json');
+  expect([code, started, JSON.parse(out).leftOut]).toEqual([
+    0,
+    [],
+    { unchanged: 1, refused: 0, unconfirmed: 0 },
+  ]);
+});
+
+it.each([
+  [['n0'], 'UNCHANGED', 0],
+  [['n0'], 'NOT_ENROLLED', 1],
+  [['n0'], 'PROVISIONING', 1],
+  [['--all', '--yes'], 'NOT_ENROLLED', 0],
+])('update %j of a node that is skipped with %s exits with %i', async (argv, reason, code) => {
+  const { run } = await setUp([CHANGED], reason);
+  expect(await run('update', ...argv)).toMatchObject({
+    code,
+    out: expect.stringContaining(`n0 skipped: ${reason}`),
+  });
+});
+
+it.each([[['restart', '--all', '--yes']], [['update', '--all']], [['rollout', 'list']]])(
+  '%j asks for an upgrade of a provisioner without rollouts',
+  async (argv) => {
+    const { run } = await setUp([CHANGED], '', { rollouts: {}, plan: {} });
+    expect(await run(...argv)).toMatchObject({ code: 1, err: expect.stringContaining('upgrade it') });
+  },
+);
+
+it('exits with 5 if the caller is not an operator', async () => {
+  const denied = new RpcError(status.PERMISSION_DENIED, 'no role', { reason: 'ROLE_MISSING' });
+  const startRollout = answering<StartRolloutRequest, StartRolloutResponse>(() =>
+    Promise.reject(denied),
+  ).handler;
+  const { run } = await setUp([CHANGED], '', { rollouts: { startRollout } });
+  expect((await run('restart', '--all', '--yes')).code).toBe(5);
+});
+
+it.each([[['n0']], [['--all', '--yes']], [['--all', '--yes', '--force']]])(
+  'update %j needs node_keys, and valid profiles unless it is forced',
+  async (argv) => {
+    const update = async (plan: Partial<PlanNodesResponse>) => {
+      const planNodes = answering(() => PlanNodesResponse.create(plan)).handler;
+      const { run, started } = await setUp([CHANGED], 'UNCHANGED', { plan: { planNodes } });
+      return { ...(await run('update', ...argv)), rollouts: started.length };
+    };
+    expect(await update({})).toMatchObject({
+      code: 1,
+      err: expect.stringContaining('node_keys'),
+      rollouts: 0,
+    });
+    expect(await update({ updatesEnabled: true, profilesProblem: 'a typo' })).toMatchObject({
+      err: expect.stringContaining('the previous profiles are in use: a typo'),
+      rollouts: argv.includes('--force') ? 1 : 0,
+    });
+  },
+);
+
+it('says that the rollout may have started if the reply is lost', async () => {
+  const lost = new RpcError(status.UNAVAILABLE, 'connection dropped');
+  const startRollout = answering<StartRolloutRequest, StartRolloutResponse>(() =>
+    Promise.reject(lost),
+  ).handler;
+  const { run } = await setUp([CHANGED], '', { rollouts: { startRollout } });
+  expect(await run('restart', '--all', '--yes')).toMatchObject({
+    code: 4,
+    err: expect.stringContaining('slipway rollout list'),
+  });
+});
+
+it('quotes the command that continues, and replaces its starting point', () => {
+  expect(commandFrom(['restart', '--from', 'a', '--match', 'web *', '--from=b', '-y'], 'c')).toBe(
+    "slipway restart --match 'web *' -y --from c",
+  );
+});

@@ -1,0 +1,149 @@
+// Shows a rollout that runs in the provisioner, until it ends.
+
+import { setTimeout } from 'node:timers/promises';
+import { status } from '@grpc/grpc-js';
+import {
+  type GetRolloutResponse,
+  Rollout,
+  RolloutState,
+  RolloutServiceService as rollouts,
+} from '../../shared/gen/slipway/provisioner/v1/rollouts.js';
+import { RpcError } from '../../shared/grpc/errors.js';
+import { fromDuration } from '../../shared/grpc/time.js';
+import { CommandError, exitCodes, SilentExitError } from '../command-error.js';
+import { type Connection, withProvisioner } from '../connection/connect.js';
+import type { ConnectionOptions } from '../connection/options.js';
+import { jsonDocument } from '../json/print.js';
+import type { Terminal } from '../terminal.js';
+import { type View, viewOf } from '../text/view.js';
+import { operationOf, stateOf } from './names.js';
+import { commandFrom, RolloutReport } from './report.js';
+
+export type Call = Connection<unknown>['call'];
+
+export interface FollowOptions {
+  readonly json?: true | undefined;
+  /** Stops the rollout when it is aborted. */
+  readonly interrupt?: AbortSignal;
+  /** Shows the rollout as it is now, without waiting for its end. */
+  readonly once?: boolean;
+  /** The command line that started the rollout. */
+  readonly args?: readonly string[];
+  /** Further properties of the JSON document. */
+  readonly extra?: object;
+}
+
+const pollIntervalMs = 200;
+const unreachableReasons = ['STOPPING', 'NO_OWNER'];
+
+/** Like withProvisioner, but names the remedy if the provisioner is too old. */
+export function withRollouts(
+  options: ConnectionOptions,
+  terminal: Terminal,
+  use: Parameters<typeof withProvisioner<void>>[2],
+): Promise<void> {
+  return withProvisioner(options, terminal, use).catch((error: unknown) => {
+    const cause = error instanceof CommandError && error.cause;
+    if (!(cause instanceof RpcError) || cause.code !== status.UNIMPLEMENTED) throw error;
+    throw new CommandError(
+      "the provisioner is too old to run rollouts; upgrade it, or use the slipway command of the provisioner's version",
+    );
+  });
+}
+
+/** Returns where text goes. With --json, standard output has only the document. */
+export function textOutput(terminal: Terminal, isReserved: boolean): { write: Terminal['out']; view: View } {
+  const view = viewOf(terminal);
+  if (!isReserved) return { write: terminal.out, view };
+  return { write: terminal.err, view: { ...view, columns: undefined, colour: false } };
+}
+
+/** Returns a signal that Ctrl-C aborts, instead of ending the process. */
+export function interruptOf(terminal: Terminal): AbortSignal {
+  const interrupt = new AbortController();
+  terminal.onStop(() => interrupt.abort());
+  return interrupt.signal;
+}
+
+/** Prints the ID of a rollout that the command does not follow. */
+export function printDetached(rollout: Rollout, json: true | undefined, terminal: Terminal): void {
+  const { id } = rollout;
+  terminal.out(
+    json ? jsonDocument({ operation: operationOf(rollout), dryRun: false, id, state: 'RUNNING' }) : `${id}\n`,
+  );
+  terminal.err(`To follow the rollout, run: slipway rollout show ${id} --follow\n`);
+}
+
+/** Prints the progress and the summary, and returns the report. @throws CommandError */
+export async function follow(
+  call: Call,
+  first: Rollout,
+  options: FollowOptions,
+  terminal: Terminal,
+): Promise<RolloutReport> {
+  const { id } = first;
+  const { write, view } = textOutput(terminal, options.json === true);
+  const report = new RolloutReport(write, view, first);
+  let [offset, isInterrupted, answeredAt] = [0, false, performance.now()];
+  for (;;) {
+    if (options.interrupt?.aborted && !isInterrupted) {
+      await call(rollouts.stopRollout, { id }).catch((error: unknown) => leaveRunning(id, error));
+      isInterrupted = true;
+    }
+    const page: GetRolloutResponse | undefined = await call(rollouts.getRollout, { id, offset }).catch(
+      (error: unknown) => {
+        // The provisioner may be restarting.
+        const mayRetry =
+          error instanceof CommandError && error.exitCode === exitCodes.unreachable && !options.once;
+        return mayRetry && performance.now() - answeredAt < fromDuration(first.wait)
+          ? undefined
+          : leaveRunning(id, error);
+      },
+    );
+    if (page?.rollout !== undefined) {
+      answeredAt = performance.now();
+      offset += page.entries.length;
+      report.add(page.rollout, page.entries);
+      if (offset < page.rollout.entries) continue;
+      if (options.once || page.rollout.endedAt !== undefined) break;
+    }
+    await setTimeout(pollIntervalMs);
+  }
+  const { rollout, results } = report;
+  const untouched: string[] = [];
+  while (untouched.length < (options.json ? rollout.untouched : Math.min(rollout.untouched, 1))) {
+    const { identities } = await call(rollouts.listUntouchedNodes, { id, offset: untouched.length });
+    if (identities.length === 0) break;
+    untouched.push(...identities);
+  }
+  const stopped = isInterrupted && rollout.stopReason === 'OPERATOR' ? 'interrupted' : rollout.stopMessage;
+  const mayContinue = rollout.state === RolloutState.STOPPED && rollout.stopReason !== 'PROFILES_CHANGED';
+  const [next] = mayContinue ? untouched : [];
+  const commands =
+    next === undefined
+      ? []
+      : [...(options.args ? [commandFrom(options.args, next)] : []), `slipway rollout resume ${id}`];
+  report.end(stopped, commands);
+  if (options.json) {
+    const document = { operation: operationOf(rollout), dryRun: false, results, untouched, stopped };
+    const added = { id, state: stateOf(rollout).toUpperCase(), ...options.extra };
+    terminal.out(jsonDocument({ ...document, continueCommand: commands[0] ?? '', ...added }));
+  }
+  return report;
+}
+
+/**
+ * @param before the rollout when this command started or resumed it
+ * @throws SilentExitError if the rollout stopped, or a node has not succeeded or been skipped since `before`
+ */
+export function checkEnd(rollout: Rollout, before = Rollout.create()): void {
+  if (unreachableReasons.includes(rollout.stopReason)) throw new SilentExitError(exitCodes.unreachable);
+  const hasFailures = rollout.failed + rollout.unfinished > before.failed + before.unfinished;
+  if (hasFailures || rollout.state === RolloutState.STOPPED) throw new SilentExitError(exitCodes.failed);
+}
+
+function leaveRunning(id: string, error: unknown): never {
+  if (!(error instanceof CommandError)) throw error;
+  const advice = `This does not stop the rollout. To see it, run: slipway rollout show ${id}`;
+  throw new CommandError(`${error.message}\n${advice}`, { exitCode: error.exitCode });
+}

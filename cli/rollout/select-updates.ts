@@ -1,0 +1,76 @@
+// Selects the nodes of `slipway update`, by a plan.
+
+import {
+  type NodeFilter,
+  type NodeRecord,
+  NodeState,
+} from '../../shared/gen/slipway/provisioner/v1/fleet.js';
+import { PlanResult } from '../../shared/gen/slipway/provisioner/v1/plan.js';
+import { printable } from '../../shared/telemetry/printable.js';
+import { CommandError } from '../command-error.js';
+import type { Connection } from '../connection/connect.js';
+import { filterOf } from '../fleet/filter.js';
+import { fetchPlan } from '../plan/fetch.js';
+import type { Terminal } from '../terminal.js';
+import { count } from '../text/count.js';
+
+export interface UpdateSelection {
+  readonly selected: readonly NodeRecord[];
+  readonly revision: string;
+  readonly leftOut: Readonly<Record<keyof typeof reasons, number>>;
+}
+
+const reasons = {
+  unchanged: 'that would not change',
+  refused: 'that would be refused',
+  unconfirmed: 'without a confirmed configuration',
+} as const;
+
+/** Plans cover only confirmed nodes, so the plan for this filter has only the state of the profiles and settings. */
+export const noPlannedNodes: NodeFilter = filterOf({ state: [NodeState.SHUT_DOWN] });
+
+/**
+ * Checks that the site can update nodes, and leaves out those that an update would not change.
+ *
+ * @param filter undefined if the command names one node, which is never left out
+ * @throws CommandError
+ */
+export async function selectUpdates(
+  provisioner: Connection<unknown>,
+  filter: NodeFilter | undefined,
+  matching: readonly NodeRecord[],
+  force: boolean,
+  terminal: Terminal,
+): Promise<UpdateSelection> {
+  const plan = await fetchPlan(provisioner, filter === undefined || force ? noPlannedNodes : filter);
+  if (!plan.updatesEnabled)
+    throw new CommandError('updates need node_keys, which is off; use slipway reprovision');
+  if (plan.revisionChanged)
+    throw new CommandError('the profiles changed during the plan; run the command again');
+  if (plan.profilesProblem !== '') {
+    const problem = `the previous profiles are in use: ${printable(plan.profilesProblem)}`;
+    if (!force)
+      throw new CommandError(`${problem}\nCorrect the profiles, or pass --force to send the previous ones.`);
+    terminal.err(`warning: ${problem}\n`);
+  }
+  const results = new Map(plan.nodes.map(({ identity, result }) => [identity, result]));
+  const leftOut = { unchanged: 0, refused: 0, unconfirmed: 0 };
+  const selected: NodeRecord[] = [];
+  for (const record of matching) {
+    const reason = filter && reasonToLeaveOut(record, results.get(record.identity));
+    if (reason === undefined) selected.push(record);
+    else leftOut[reason] += 1;
+  }
+  for (const reason of ['unchanged', 'refused', 'unconfirmed'] as const)
+    if (leftOut[reason] > 0) terminal.err(`Left out ${count(leftOut[reason], 'node')} ${reasons[reason]}.\n`);
+  return { selected, revision: plan.revision, leftOut };
+}
+
+function reasonToLeaveOut(
+  { state }: NodeRecord,
+  result: PlanResult | undefined,
+): keyof typeof reasons | undefined {
+  if (state !== NodeState.CONFIRMED) return 'unconfirmed';
+  if (result === PlanResult.UNCHANGED) return 'unchanged';
+  return result === PlanResult.REFUSED ? 'refused' : undefined;
+}

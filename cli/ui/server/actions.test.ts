@@ -1,0 +1,149 @@
+import { expect, test, vi } from 'vitest';
+import { sleep } from '../../../shared/async/clock.js';
+import { NodeRecord, NodeState } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
+import { PlanNodesResponse, PlanResult } from '../../../shared/gen/slipway/provisioner/v1/plan.js';
+import { RolloutOperation } from '../../../shared/gen/slipway/provisioner/v1/rollouts.js';
+import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
+import { plainView } from '../../../test/support/views.js';
+import { CommandError } from '../../command-error.js';
+import type { ProvisionerApi } from '../provisioner-api.js';
+import { perform } from './actions.js';
+import { Plans } from './plans.js';
+import { Selections } from './selection.js';
+
+const pace = { batchSize: 5, maxFailures: 2 };
+const key = (letter: string) => `SHA256:${letter.repeat(42)}A`;
+
+function setUp() {
+  const results = ['CHANGED', 'UNCHANGED', 'FAILED', 'REFUSED', 'UNKNOWN'] as const;
+  const site = PlanNodesResponse.fromPartial({
+    revision: 'r1',
+    updatesEnabled: true,
+    nodes: results.map((name) => ({ identity: name.toLowerCase(), result: PlanResult[name] })),
+  });
+  const records = [
+    NodeRecord.create({ identity: 'confirmed', state: NodeState.CONFIRMED }),
+    NodeRecord.create({ identity: 'failed', state: NodeState.FAILED }),
+    NodeRecord.create({ identity: 'retired', state: NodeState.SHUT_DOWN, reason: 'NODE_RETIRED' }),
+  ];
+  const calls = {
+    planNodes: vi.fn(async () => structuredClone(site)),
+    listNodeRecords: async ({ filter: { identities } }: { filter: { identities: string[] } }) => ({
+      records: records.filter(({ identity }) => identities.length === 0 || identities.includes(identity)),
+      nextPageToken: '',
+    }),
+    listPendingMachines: async () => ({
+      machines: [{ refusal: { identity: 'db', nodeKey: key('a') }, boundKey: key('c') }],
+    }),
+    listNodeProblems: async () => ({ groups: [], unavailable: [] }),
+    startRollout: vi.fn(async (_request: unknown) => ({ rollout: { id: 'id' } })),
+    approveIdentity: vi.fn(async (_request: unknown) => ({})),
+  };
+  const [api, clock] = [calls as unknown as ProvisionerApi, new FakeClock()];
+  const plans = new Plans(api, clock);
+  const planId = async () => Object(await plans.read(new URLSearchParams(), plainView)).id;
+  const selections = new Selections(api);
+  const act = (body: object) => perform({ api, plans, selections }, body);
+  const selectAll = (query = '') => selections.save(new URLSearchParams(query));
+  return { ...calls, site, records, clock, plans, planId, selectAll, act };
+}
+
+test('applies a plan once, to the nodes that would change or are unknown, at its revision', async () => {
+  const { act, planId, startRollout } = setUp();
+  const request = { action: 'apply', plan: await planId(), ...pace };
+  expect(await Promise.allSettled([act(request), act(request)])).toMatchObject([
+    { value: { rollout: 'id' } },
+    { reason: { status: 409 } },
+  ]);
+  expect(startRollout.mock.calls).toMatchObject([
+    [{ operation: RolloutOperation.UPDATE, identities: ['changed', 'unknown'], revision: 'r1', ...pace }],
+  ]);
+});
+
+test('reprovisions only the changed nodes of a site without node keys', async () => {
+  const { act, planId, site, startRollout } = setUp();
+  site.updatesEnabled = false;
+  await act({ action: 'apply', plan: await planId(), ...pace });
+  expect(startRollout.mock.calls).toMatchObject([
+    [{ operation: RolloutOperation.REPROVISION, identities: ['changed'] }],
+  ]);
+});
+
+test('refuses a plan after the profiles have changed or broken, and after an hour', async () => {
+  const { act, planId, site, clock, startRollout } = setUp();
+  const request = { action: 'apply', plan: await planId(), ...pace };
+  site.revision = 'r2';
+  await expect(act(request)).rejects.toThrow('have changed');
+  Object.assign(site, { revision: 'r1', updatesEnabled: false });
+  await expect(act(request)).rejects.toThrow('have changed');
+  site.profilesProblem = 'line 3';
+  await expect(act(request)).rejects.toThrow('invalid');
+  site.profilesProblem = '';
+  await clock.advance(3_600_001);
+  await expect(act(request)).rejects.toThrow('expired');
+  expect(startRollout).not.toHaveBeenCalled();
+});
+
+test("reports a slow plan's progress, and computes it only once", async () => {
+  const { plans, planNodes, site, clock } = setUp();
+  planNodes.mockResolvedValueOnce({ ...site, nextPageToken: 'more' });
+  planNodes.mockReturnValueOnce(sleep(clock, 1500).then(() => site));
+  const first = plans.read(new URLSearchParams(), plainView);
+  await clock.advance(1000);
+  expect(await first).toEqual({ state: 'running', planned: 5 });
+  await clock.advance(500);
+  expect(await plans.read(new URLSearchParams(), plainView)).toMatchObject({ state: 'done', selected: 4 });
+  expect(planNodes).toHaveBeenCalledTimes(2);
+});
+
+test('leaves retired nodes out of a rollout, and unconfirmed ones out of an update, and those that match later out of both', async () => {
+  const { act, startRollout, selectAll, records } = setUp();
+  const selection = await selectAll();
+  records.push(NodeRecord.create({ identity: 'later', state: NodeState.CONFIRMED }));
+  for (const operation of ['restart', 'update']) await act({ action: 'roll', operation, selection, ...pace });
+  expect(startRollout.mock.calls).toMatchObject([
+    [{ identities: ['confirmed', 'failed'], revision: '' }],
+    [{ identities: ['confirmed'], revision: 'r1' }],
+  ]);
+});
+
+test('starts no rollout for a selection that is empty or has expired', async () => {
+  const { act, startRollout, selectAll } = setUp();
+  const roll = (selection: object) =>
+    expect(act({ action: 'roll', operation: 'restart', selection, ...pace }));
+  await roll({ identities: [] }).rejects.toThrow('invalid action');
+  await roll(await selectAll('problem=UPDATE_FAILED')).rejects.toThrow('none of the nodes');
+  await roll({ id: 'unknown', count: 3 }).rejects.toThrow('expired');
+  expect(startRollout).not.toHaveBeenCalled();
+});
+
+test('keeps the failure of a plan, instead of planning again at the next poll', async () => {
+  const { planId, planNodes } = setUp();
+  planNodes.mockRejectedValueOnce(new CommandError('no database'));
+  await expect(planId()).rejects.toThrow('no database');
+  await expect(planId()).rejects.toThrow('no database');
+});
+
+test('approves as verified only if the entered fingerprint is that of the machine, and the binding is as shown', async () => {
+  const { act, approveIdentity } = setUp();
+  const machine = { identity: 'db', nodeKey: key('a') };
+  const verify = { action: 'verify', ...machine, boundKey: key('c') };
+  await expect(act({ ...verify, boundKey: '', fingerprint: key('a') })).rejects.toThrow('meanwhile');
+  await expect(act({ ...verify, fingerprint: key('b') })).rejects.toThrow('another fingerprint');
+  await expect(act({ ...verify, fingerprint: 'abc' })).rejects.toThrow('a fingerprint is');
+  await act({ ...verify, fingerprint: ` ${key('a')} ` });
+  await act({ action: 'approve', machines: [machine] });
+  expect(approveIdentity.mock.calls).toEqual([
+    [{ ...machine, unverified: false }],
+    [{ ...machine, unverified: true }],
+  ]);
+});
+
+test('approves the other machines if one is refused, and says so', async () => {
+  const { act, approveIdentity } = setUp();
+  approveIdentity.mockRejectedValueOnce(new CommandError('it is contested'));
+  const machines = ['a', 'b', 'c'].map((identity) => ({ identity, nodeKey: key(identity) }));
+  await expect(act({ action: 'approve', machines })).rejects.toThrow(
+    'only 2 of 3 were approved. a: it is contested',
+  );
+});

@@ -1,0 +1,85 @@
+// Answers the page's requests for nodes and identities.
+
+import { ignoredOrder } from '../../../client/ignored-filter.js';
+import { pageSize } from '../../../client/pages.js';
+import { EventFilter } from '../../../shared/gen/slipway/provisioner/v1/events.js';
+import { NodeFilter } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
+import { matchesGlob } from '../../../shared/model/name-pattern.js';
+import { printable } from '../../../shared/telemetry/printable.js';
+import { sentence } from '../../hosts/why.js';
+import { extra } from '../../status/extras.js';
+import type { View } from '../../text/view.js';
+import type { Identities, NodeDetails, NodePage } from '../protocol.js';
+import type { ProvisionerApi } from '../provisioner-api.js';
+import { bindingRow, pendingRow } from '../views/identities.js';
+import { nodeDetails } from '../views/node.js';
+import { nodeRow } from '../views/nodes.js';
+import { capitalise } from '../views/tones.js';
+import { fillPage } from './fill-page.js';
+import { nodeOrder, searchGlob } from './query-parameters.js';
+import { resolveFilter } from './selection.js';
+
+const rowsPerPage = 50;
+
+export async function readNodes(api: ProvisionerApi, query: URLSearchParams, view: View): Promise<NodePage> {
+  const order = nodeOrder(query);
+  const { filter, note } = await resolveFilter(api, query);
+  if (filter === undefined) return { rows: [], next: '', total: 0, note };
+  const [page, { total }] = await Promise.all([
+    api.listNodeRecords({ filter, ...order, pageSize: rowsPerPage, pageToken: query.get('page') ?? '' }),
+    api.getFleetTotals({ filter }),
+  ]);
+  const unsorted = ignoredOrder(order, page);
+  return {
+    rows: page.records.map((record) => nodeRow(record, view)),
+    next: page.nextPageToken,
+    total,
+    note: unsorted === undefined ? note : sentence(capitalise(unsorted)),
+  };
+}
+
+export async function readNode(
+  api: ProvisionerApi,
+  query: URLSearchParams,
+  view: View,
+): Promise<NodeDetails> {
+  const identity = query.get('id') ?? '';
+  // This call comes first, because its errors explain best why a node is unknown.
+  const host = await api.getHost({ identity });
+  const filter = NodeFilter.create({ identities: [identity] });
+  const [{ records }, { reasons }, { events }, delivery] = await Promise.all([
+    api.listNodeRecords({ filter, pageSize: 1, pageToken: '' }),
+    api.getFleetTotals({ filter }),
+    api.listEvents({ filter: EventFilter.create({ identity }), pageSize, pageToken: '', newestFirst: true }),
+    extra(api.getDelivery({ identity })),
+  ]);
+  const advice = reasons[0]?.advice ?? '';
+  // Older provisioners return no record with the host.
+  const record = host.record ?? records[0];
+  return nodeDetails({ response: host, record, advice, events: events.toReversed(), delivery }, view);
+}
+
+export async function readIdentities(
+  api: ProvisionerApi,
+  query: URLSearchParams,
+  view: View,
+): Promise<Identities> {
+  const request = { match: searchGlob(query), token: '', pageSize: rowsPerPage };
+  const [{ nodeKeys }, { machines, unavailable }, bindings] = await Promise.all([
+    api.getStatus({}),
+    api.listPendingMachines({}),
+    // A filtered page covers 1,000 bindings.
+    fillPage({ wanted: 1, maxPages: 200 }, query.get('page') ?? '', async (pageToken) => {
+      const page = await api.listIdentities({ ...request, pageToken });
+      return { rows: page.bindings.map((binding) => bindingRow(binding, view)), next: page.nextPageToken };
+    }),
+  ]);
+  return {
+    pending: machines
+      .filter(({ refusal }) => matchesGlob(request.match || '*', refusal?.identity ?? ''))
+      .map((machine) => pendingRow(machine, view)),
+    pendingNote: unavailable.map((why) => sentence(`Not included: ${printable(why)}`)).join(' '),
+    enrolmentClosed: nodeKeys?.enrolmentClosed ?? false,
+    bindings,
+  };
+}

@@ -1,0 +1,82 @@
+// Computes plans in the background and keeps the latest, so that a rollout applies the plan that the operator saw.
+
+import { randomUUID } from 'node:crypto';
+import { isDeepStrictEqual } from 'node:util';
+import { LRUCache } from 'lru-cache';
+import { pageSize } from '../../../client/pages.js';
+import { type Clock, sleep } from '../../../shared/async/clock.js';
+import type { NodeFilter } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
+import { joinPlan, type Plan } from '../../plan/fetch.js';
+import type { View } from '../../text/view.js';
+import type { PlanView } from '../protocol.js';
+import type { ProvisionerApi } from '../provisioner-api.js';
+import { planView } from '../views/plan.js';
+import { HttpError } from './http.js';
+import { nodeFilter } from './query-parameters.js';
+
+interface Job {
+  readonly id: string;
+  readonly filter: NodeFilter;
+  readonly startedAt: Date;
+  readonly stop: AbortController;
+  readonly result: Promise<Plan>;
+  readonly progress: { planned: number };
+}
+
+const maxPlans = 8;
+const maxAgeMs = 3_600_000;
+/** A large plan takes longer than a proxy waits for a response, so the page polls. */
+const responseWaitMs = 1000;
+
+export class Plans {
+  readonly #api: Pick<ProvisionerApi, 'planNodes'>;
+  readonly #clock: Clock;
+  readonly #jobs = new LRUCache<string, Job>({ max: maxPlans, dispose: ({ stop }) => stop.abort() });
+
+  constructor(api: Pick<ProvisionerApi, 'planNodes'>, clock: Clock) {
+    this.#api = api;
+    this.#clock = clock;
+  }
+
+  /** Returns the progress or the result of the plan `run`. A new filter replaces the previous plan of that run. */
+  async read(query: URLSearchParams, view: View): Promise<PlanView> {
+    const [filter, run] = [nodeFilter(query), query.get('run') ?? ''];
+    const known = this.#jobs.get(run);
+    const job = known && isDeepStrictEqual(known.filter, filter) ? known : this.#start(filter);
+    this.#jobs.set(run, job);
+    const answered = new AbortController();
+    const waited = sleep(this.#clock, responseWaitMs, answered.signal);
+    const plan = await Promise.race([job.result, waited]).finally(() => answered.abort());
+    return plan ? planView(job.id, plan, job.startedAt, view) : { state: 'running', ...job.progress };
+  }
+
+  /** @throws HttpError if the plan is no longer kept */
+  get(id: string): Promise<Plan> {
+    return this.#find(id)[1].result;
+  }
+
+  /** Removes the plan, so that it starts only one rollout. @throws HttpError if it is no longer kept */
+  claim(id: string): void {
+    this.#jobs.delete(this.#find(id)[0]);
+  }
+
+  #find(id: string): readonly [run: string, Job] {
+    const entry = [...this.#jobs.entries()].find(([, job]) => job.id === id);
+    if (entry === undefined || this.#clock.now() - entry[1].startedAt.getTime() > maxAgeMs)
+      throw new HttpError(409, 'this plan has expired or was applied; plan again');
+    return entry;
+  }
+
+  #start(filter: NodeFilter): Job {
+    const [stop, progress] = [new AbortController(), { planned: 0 }];
+    const result = joinPlan(async (pageToken) => {
+      if (stop.signal.aborted) throw new HttpError(409, 'newer plans have replaced this one; plan again');
+      const page = await this.#api.planNodes({ filter, pageSize, pageToken });
+      progress.planned += page.nodes.length;
+      return page;
+    });
+    // The next request reports the failure.
+    result.catch(() => {});
+    return { id: randomUUID(), filter, startedAt: new Date(this.#clock.now()), stop, result, progress };
+  }
+}

@@ -1,0 +1,84 @@
+// Starts rollouts, from a plan or from a selection of nodes.
+
+import { type NodeRecord, NodeState } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
+import { StartRolloutRequest } from '../../../shared/gen/slipway/provisioner/v1/rollouts.js';
+import { joinPlan } from '../../plan/fetch.js';
+import { warnIfUnanswered } from '../../rollout/command.js';
+import { type OperationName, operations } from '../../rollout/names.js';
+import { noPlannedNodes } from '../../rollout/select-updates.js';
+import type { ActionRequest, Notice, Pace } from '../protocol.js';
+import type { ProvisionerApi } from '../provisioner-api.js';
+import { retired } from '../views/nodes.js';
+import { nodesToApply, planObstacle } from '../views/plan.js';
+import { counted } from '../views/tones.js';
+import { HttpError } from './http.js';
+import type { Plans } from './plans.js';
+import type { Selections } from './selection.js';
+
+export async function applyPlan(
+  api: ProvisionerApi,
+  plans: Plans,
+  request: Extract<ActionRequest, { action: 'apply' }>,
+): Promise<Notice> {
+  const plan = await plans.get(request.plan);
+  const obstacle = planObstacle(plan);
+  if (obstacle !== '') throw new HttpError(409, obstacle);
+  // Only an update is tied to a revision, so a plan that reprovisions needs this check.
+  const { revision, updatesEnabled } = await currentSite(api);
+  if (revision !== plan.revision || updatesEnabled !== plan.updatesEnabled)
+    throw new HttpError(409, 'the profiles or the settings have changed since this plan; plan again');
+  plans.claim(request.plan);
+  return start(api, updatesEnabled ? 'update' : 'reprovision', nodesToApply(plan), request, revision);
+}
+
+/** Leaves out retired nodes and, from an update, those that are not confirmed. */
+export async function roll(
+  api: ProvisionerApi,
+  selections: Selections,
+  request: Extract<ActionRequest, { action: 'roll' }>,
+): Promise<Notice> {
+  const isUpdate = request.operation === 'update';
+  const site = isUpdate ? await currentSite(api) : undefined;
+  if (site?.updatesEnabled === false) throw new HttpError(409, 'updates need node_keys, which is off');
+  const records: NodeRecord[] = [];
+  for await (const page of selections.pages(request.selection)) records.push(...page);
+  const identities = records
+    .filter(({ state, reason }) => (isUpdate ? state === NodeState.CONFIRMED : reason !== retired))
+    .map(({ identity }) => identity);
+  const notice = await start(api, request.operation, identities, request, site?.revision ?? '');
+  const leftOut = records.length - identities.length;
+  if (leftOut === 0) return notice;
+  const kind = isUpdate ? 'unconfirmed node' : 'retired node';
+  return { ...notice, message: `${notice.message}, without ${counted(leftOut, kind)}` };
+}
+
+/** Returns a plan without nodes. @throws HttpError if the edited profiles are invalid */
+async function currentSite(api: ProvisionerApi): ReturnType<typeof joinPlan> {
+  const plan = await joinPlan((pageToken) =>
+    api.planNodes({ filter: noPlannedNodes, pageSize: 1, pageToken }),
+  );
+  if (planObstacle(plan) !== '') throw new HttpError(409, planObstacle(plan));
+  return plan;
+}
+
+async function start(
+  api: ProvisionerApi,
+  name: OperationName,
+  identities: string[],
+  { batchSize, maxFailures }: Pace,
+  revision: string,
+): Promise<Notice> {
+  if (identities.length === 0) throw new HttpError(409, `none of the nodes can be ${operations[name].done}`);
+  const request = StartRolloutRequest.create({
+    operation: operations[name].wire,
+    identities,
+    batchSize,
+    maxFailures,
+    revision: name === 'update' ? revision : '',
+  });
+  const { rollout } = await api.startRollout(request).catch(warnIfUnanswered);
+  return {
+    message: `Started a rollout for ${counted(identities.length, 'node')}`,
+    rollout: rollout?.id ?? '',
+  };
+}

@@ -1,0 +1,96 @@
+// Routes the page's `api/*` requests, after the guard has admitted them.
+
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import { pipeline } from 'node:stream/promises';
+import type { Clock } from '../../../shared/async/clock.js';
+import { CommandError } from '../../command-error.js';
+import { csvHeader, csvRows } from '../../fleet/csv.js';
+import type { View } from '../../text/view.js';
+import type { ProvisionerApi } from '../provisioner-api.js';
+import { listed } from '../views/attention.js';
+import { rolloutRow } from '../views/rollouts.js';
+import { servicesOf } from '../views/services.js';
+import { perform } from './actions.js';
+import { readEvents } from './event-queries.js';
+import { HttpError, parseBody, readJson, requireMethod, sendJson } from './http.js';
+import { streamLive } from './live-stream.js';
+import { readIdentities, readNode, readNodes } from './node-queries.js';
+import { Plans } from './plans.js';
+import type { Poller } from './poller.js';
+import { viewFor } from './query-parameters.js';
+import { RolloutReader } from './rollout-reader.js';
+import { exportSchema, Selections } from './selection.js';
+
+export interface ApiContext {
+  readonly api: ProvisionerApi;
+  readonly poller: Poller;
+  readonly clock: Clock;
+  /** False makes the dashboard read-only. */
+  readonly allowActions: boolean;
+}
+
+/** @throws HttpError or CommandError if the request is refused */
+export type ApiRouter = (
+  request: IncomingMessage,
+  response: ServerResponse,
+  target: { readonly path: string; readonly query: URLSearchParams },
+) => Promise<void>;
+
+export function createApiRouter(context: ApiContext): ApiRouter {
+  const { api, poller, clock, allowActions } = context;
+  const [plans, rollouts, selections] = [new Plans(api, clock), new RolloutReader(api), new Selections(api)];
+  const queries = new Map<string, (query: URLSearchParams, view: View) => unknown>([
+    ['api/nodes', (query, view) => readNodes(api, query, view)],
+    ['api/selection', (query) => selections.save(query)],
+    ['api/node', (query, view) => readNode(api, query, view)],
+    ['api/identities', (query, view) => readIdentities(api, query, view)],
+    ['api/events', (query, view) => readEvents(api, query, view)],
+    ['api/plan', (query, view) => plans.read(query, view)],
+    ['api/rollout', (query, view) => rollouts.read(query.get('id') ?? '', view)],
+    [
+      'api/rollouts',
+      async (_, view) => (await api.listRollouts({})).rollouts.map((each) => rolloutRow(each, view)),
+    ],
+    [
+      'api/services',
+      (_, view) => {
+        const { latest } = poller;
+        if (latest instanceof CommandError) throw latest;
+        return servicesOf(latest.status, listed(latest.webhooks), view);
+      },
+    ],
+  ]);
+  return async (request, response, { path, query }) => {
+    const view = viewFor(query, clock);
+    requireMethod(
+      request,
+      response,
+      ['api/actions', 'api/export'].includes(path) ? ['POST'] : ['GET', 'HEAD'],
+    );
+    if (path === 'api/live') return streamLive(response, { ...context, query, view });
+    if (path === 'api/export') return exportCsv(selections, await readJson(request), response);
+    // A plan can run the helper for every node.
+    if (!allowActions && (path === 'api/actions' || path === 'api/plan'))
+      throw new HttpError(403, 'this dashboard is read-only; start slipway ui with --allow-actions');
+    if (path === 'api/actions') {
+      const notice = await perform({ api, plans, selections }, await readJson(request)).finally(() =>
+        poller.invalidate(),
+      );
+      return sendJson(response, 200, notice);
+    }
+    const read = queries.get(path);
+    if (read === undefined) throw new HttpError(404, 'no such path');
+    sendJson(response, 200, await read(query, view()));
+  };
+}
+
+/** A failure after the first page breaks the connection, so the browser saves no partial file. */
+async function exportCsv(selections: Selections, body: unknown, response: ServerResponse): Promise<void> {
+  const pages = selections.pages(parseBody(exportSchema, body, 'selection'));
+  const first = await pages.next();
+  response.writeHead(200, { 'content-type': 'text/csv; charset=utf-8' });
+  await pipeline(async function* () {
+    yield csvHeader + csvRows(first.done ? [] : first.value);
+    for await (const records of pages) yield csvRows(records);
+  }, response);
+}

@@ -1,0 +1,81 @@
+import { expect, test } from 'vitest';
+import { GetFleetTotalsResponse } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
+import { ListPendingMachinesResponse } from '../../../shared/gen/slipway/provisioner/v1/identity.js';
+import { GetStatusResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
+import {
+  Rollout,
+  RolloutOperation,
+  RolloutState,
+} from '../../../shared/gen/slipway/provisioner/v1/rollouts.js';
+import { fromNoon, plainView } from '../../../test/support/views.js';
+import { CommandError } from '../../command-error.js';
+import { attentionOf } from './attention.js';
+
+function attention(sources: Partial<Parameters<typeof attentionOf>[0]>) {
+  const healthy = { status: GetStatusResponse.create(), totals: GetFleetTotalsResponse.create() };
+  return attentionOf({ ...healthy, ...sources }, plainView);
+}
+
+const totals = (counts: Record<string, number>) =>
+  GetFleetTotalsResponse.fromPartial({
+    reasons: Object.entries(counts).map(([reason, count]) => ({ reason, count })),
+  });
+
+test('lists nothing for nodes that the site has retired or refused', () => {
+  expect(attention({ totals: totals({ NODE_RETIRED: 2, NODE_REFUSED: 1 }) })).toEqual([]);
+});
+
+test('lists failures before warnings, each with the link to its nodes', () => {
+  const groups = [
+    { reason: 'CREDENTIALS_EXPIRING', count: 1200, identities: ['a', 'b', 'c'] },
+    { reason: 'ROLLBACK_FAILED', count: 1, identities: ['d'] },
+  ];
+  const items = attention({
+    totals: totals({ UNREACHABLE: 3, ROLLBACK_FAILED: 1 }),
+    problems: { groups, unavailable: [] },
+    pending: ListPendingMachinesResponse.fromPartial({ machines: [{ refusal: { identity: 'new' } }] }),
+    status: GetStatusResponse.fromPartial({ nodeKeys: { enrolmentClosed: true } }),
+  });
+  expect(items.map(({ title, link }) => [title, link?.query ?? link?.page])).toEqual([
+    ['1 node could not roll back.', { reason: 'ROLLBACK_FAILED' }],
+    ['4 nodes failed in all.', { reason: 'any' }],
+    ['1 node could not roll back an update, so the workload may be down.', { problem: 'ROLLBACK_FAILED' }],
+    ['Enrolment is closed.', 'identities'],
+    ['1,200 nodes with credentials near expiry.', { problem: 'CREDENTIALS_EXPIRING' }],
+    ['1 machine waiting for approval.', 'identities'],
+  ]);
+  expect(items[4]?.text).toBe('a, b, c and 1,197 more');
+});
+
+test('lists a stopped rollout for a week, until a later one of its kind can cover its untouched nodes', () => {
+  const operation = RolloutOperation.UPDATE;
+  const stopped = Rollout.create({
+    id: 'old',
+    operation,
+    state: RolloutState.STOPPED,
+    untouched: 9,
+    endedAt: fromNoon(-60),
+  });
+  const ids = (...rollouts: Rollout[]) =>
+    attention({ rollouts: { rollouts } }).map(({ link }) => link?.query?.id);
+  expect(ids(stopped)).toEqual(['old']);
+  expect(ids(Rollout.create({ operation, nodes: 1 }), stopped)).toEqual(['old']);
+  expect(ids(Rollout.create({ operation: RolloutOperation.RESTART, nodes: 9 }), stopped)).toEqual(['old']);
+  expect(ids(Rollout.create({ operation, nodes: 9 }), stopped)).toEqual([]);
+  expect(
+    ids(Rollout.create({ operation, nodes: 1 }), { ...stopped, stopReason: 'PROFILES_CHANGED' }),
+  ).toEqual([]);
+  expect(ids({ ...stopped, endedAt: fromNoon(-8 * 86_400) })).toEqual([]);
+});
+
+test.each([
+  { rollouts: new CommandError('no database') },
+  { webhooks: new CommandError('no database') },
+  { problems: { groups: [], unavailable: ['no database'] } },
+])('does not look healthy if a check failed', (sources) => {
+  expect(attention(sources)).toMatchObject([{ title: 'This list may be incomplete.', text: 'No database.' }]);
+});
+
+test('does not look healthy if the provisioner is too old to check', () => {
+  expect(attention({ problems: undefined })).toMatchObject([{ text: expect.stringContaining('too old') }]);
+});

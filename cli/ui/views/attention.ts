@@ -1,0 +1,168 @@
+// Finds the nodes, machines and rollouts that need an operator. Each item links to its remedy.
+
+import type { GetFleetTotalsResponse } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
+import type { ListPendingMachinesResponse } from '../../../shared/gen/slipway/provisioner/v1/identity.js';
+import type { ListNodeProblemsResponse } from '../../../shared/gen/slipway/provisioner/v1/inspection.js';
+import type { GetStatusResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
+import {
+  type ListRolloutsResponse,
+  type Rollout,
+  RolloutState,
+} from '../../../shared/gen/slipway/provisioner/v1/rollouts.js';
+import type { ListWebhooksResponse } from '../../../shared/gen/slipway/provisioner/v1/webhooks.js';
+import { printable } from '../../../shared/telemetry/printable.js';
+import { CommandError } from '../../command-error.js';
+import { describeReason } from '../../describe/reasons.js';
+import { sentence } from '../../hosts/why.js';
+import { totalsOf } from '../../rollout/names.js';
+import type { Extra } from '../../status/extras.js';
+import type { View } from '../../text/view.js';
+import { anyFailure, type Banner, type problemLabels, type Tone } from '../protocol.js';
+import { isFailure } from './nodes.js';
+import { rolloutTitle, stopCause, stopTone } from './rollouts.js';
+import { ago, capitalise, counted } from './tones.js';
+
+export interface Lists {
+  readonly problems?: Extra<ListNodeProblemsResponse>;
+  readonly pending?: Extra<ListPendingMachinesResponse>;
+  readonly rollouts?: Extra<ListRolloutsResponse>;
+}
+
+interface Sources extends Lists {
+  readonly status: GetStatusResponse;
+  readonly totals: GetFleetTotalsResponse;
+  readonly webhooks?: Extra<ListWebhooksResponse>;
+}
+
+/** Each title continues a count of nodes. */
+const problemTitles: Readonly<Record<keyof typeof problemLabels, readonly [title: string, Tone]>> = {
+  ROLLBACK_FAILED: ['could not roll back an update, so the workload may be down', 'bad'],
+  CREDENTIALS_EXPIRED: ['with expired credentials', 'bad'],
+  UPDATE_FAILED: ['failed an update or a renewal', 'bad'],
+  CREDENTIALS_EXPIRING: ['with credentials near expiry', 'warning'],
+  NOT_CHECKING_IN: ['stopped checking in', 'warning'],
+};
+
+const shownNames = 3;
+const shownRollouts = 3;
+const rolloutAttentionMs = 7 * 86_400_000;
+
+/** Returns the response, or undefined if the call failed. */
+export function listed<Response>(response: Extra<Response>): Response | undefined {
+  return response instanceof CommandError ? undefined : response;
+}
+
+export function attentionOf(sources: Sources, view: View): Banner[] {
+  const { status, totals, problems, pending, rollouts } = sources;
+  return [
+    ...failedNodes(totals),
+    ...nodeProblems(listed(problems)),
+    ...stoppedRollouts(listed(rollouts)?.rollouts ?? [], view),
+    ...closedEnrolment(status),
+    ...pendingMachines(listed(pending)),
+    ...unchecked(sources),
+  ].sort((a, b) => Number(a.tone !== 'bad') - Number(b.tone !== 'bad'));
+}
+
+/** A node keeps its reason while it is retried, so these items do not flicker. */
+function failedNodes({ reasons }: GetFleetTotalsResponse): Banner[] {
+  const failures = reasons.filter(({ reason }) => isFailure(reason));
+  const rollbacks = failures.filter(({ reason }) => reason === 'ROLLBACK_FAILED');
+  const items = rollbacks.map(
+    ({ reason, count, advice }): Banner => ({
+      title: `${counted(count, 'node')} could not roll back.`,
+      text: sentence(printable(advice)),
+      tone: 'bad',
+      link: { label: 'View nodes', page: 'nodes', query: { reason } },
+    }),
+  );
+  const [commonest, second] = failures.filter((each) => !rollbacks.includes(each));
+  if (commonest === undefined) return items;
+  const total = failures.reduce((sum, { count }) => sum + count, 0);
+  const cause = describeReason(commonest.reason) || printable(commonest.reason);
+  return items.concat({
+    title: `${counted(total, 'node')} failed${items.length > 0 ? ' in all' : ''}.`,
+    text: sentence(second ? `The commonest cause: ${cause}` : capitalise(cause)),
+    tone: 'bad',
+    link: { label: 'View nodes', page: 'nodes', query: { reason: anyFailure } },
+  });
+}
+
+function nodeProblems(response: ListNodeProblemsResponse | undefined): Banner[] {
+  return Object.entries(problemTitles).flatMap(([problem, [title, tone]]) =>
+    (response?.groups ?? [])
+      .filter(({ reason }) => reason === problem)
+      .map(({ count, identities }) => ({
+        title: `${counted(count, 'node')} ${title}.`,
+        text: examples(identities, count),
+        tone,
+        link: { label: 'View nodes', page: 'nodes', query: { problem } },
+      })),
+  );
+}
+
+/** A later rollout of the same kind is the follow-up of a stopped one if it is large enough, or if the profiles changed. */
+function stoppedRollouts(newestFirst: readonly Rollout[], view: View): Banner[] {
+  const needsAttention = ({ state, operation, untouched, endedAt, stopReason }: Rollout, index: number) =>
+    state === RolloutState.STOPPED &&
+    view.now - (endedAt?.getTime() ?? 0) < rolloutAttentionMs &&
+    !newestFirst
+      .slice(0, index)
+      .some(
+        (later) =>
+          later.operation === operation && (stopReason === 'PROFILES_CHANGED' || later.nodes >= untouched),
+      );
+  return newestFirst
+    .filter(needsAttention)
+    .slice(0, shownRollouts)
+    .map((rollout) => ({
+      title: `A rollout stopped ${ago(rollout.endedAt, view)}.`,
+      text: `${rolloutTitle(rollout)}: ${totalsOf(rollout)}. ${stopCause(rollout)}`,
+      tone: stopTone(rollout),
+      link: { label: 'View rollout', page: 'rollout', query: { id: rollout.id } },
+    }));
+}
+
+function closedEnrolment({ nodeKeys }: GetStatusResponse): Banner[] {
+  if (!nodeKeys?.enrolmentClosed) return [];
+  const text = 'No new machine can enrol after a restore or a failover until an operator opens it.';
+  return [
+    { title: 'Enrolment is closed.', text, tone: 'bad', link: { label: 'Review', page: 'identities' } },
+  ];
+}
+
+function pendingMachines(response: ListPendingMachinesResponse | undefined): Banner[] {
+  const names = (response?.machines ?? []).map(({ refusal }) => refusal?.identity ?? '');
+  if (names.length === 0) return [];
+  return [
+    {
+      title: `${counted(names.length, 'machine')} waiting for approval.`,
+      text: examples(names, names.length),
+      tone: 'warning',
+      link: { label: 'Review', page: 'identities' },
+    },
+  ];
+}
+
+/** An empty list must mean that nothing needs attention, so a check that failed is an item too. */
+function unchecked(sources: Sources): Banner[] {
+  const { problems, pending, rollouts, webhooks } = sources;
+  const tooOld =
+    'problems' in sources && problems === undefined
+      ? 'the provisioner is too old to report expiry'
+      : undefined;
+  const [cause = tooOld] = [problems, pending, rollouts, webhooks].flatMap((response) => {
+    if (response instanceof CommandError) return [response.message];
+    return response !== undefined && 'unavailable' in response ? response.unavailable : [];
+  });
+  if (cause === undefined) return [];
+  const link = { label: 'View services', page: 'services' } as const;
+  const text = sentence(capitalise(printable(cause)));
+  return [{ title: 'This list may be incomplete.', text, tone: 'warning', link }];
+}
+
+function examples(names: readonly string[], total: number): string {
+  const shown = names.slice(0, shownNames);
+  const more = total > shown.length ? ` and ${(total - shown.length).toLocaleString('en')} more` : '';
+  return printable(shown.join(', ')) + more;
+}

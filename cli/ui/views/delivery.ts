@@ -1,0 +1,76 @@
+// Formats the file names, credentials and facts of a node's last confirmed configuration.
+
+import type {
+  DeliveredCredential,
+  GetDeliveryResponse,
+} from '../../../shared/gen/slipway/provisioner/v1/inspection.js';
+import { printable } from '../../../shared/telemetry/printable.js';
+import { CommandError } from '../../command-error.js';
+import { sentence } from '../../hosts/why.js';
+import type { Extra } from '../../status/extras.js';
+import type { Field } from '../../text/fields.js';
+import { formatWireDuration } from '../../text/time.js';
+import { truncate } from '../../text/wrap.js';
+import type { NodeDetails } from '../protocol.js';
+import { capitalise } from './tones.js';
+
+type Details = Pick<NodeDetails, 'paths' | 'reported' | 'deliveryNote'> & { readonly credentials: Field[] };
+
+const kinds: ReadonlyMap<string, string> = new Map([
+  ['TLS_CERTIFICATE', 'TLS'],
+  ['SSH_HOST_CERTIFICATE', 'SSH host'],
+  ['HELPER_CERTIFICATE', 'TLS'],
+  ['SERVER_TOKEN', 'server token'],
+]);
+
+const maxFacts = 500;
+const maxFactLength = 500;
+const maxFactDepth = 8;
+
+export function deliveryDetails(response: Extra<GetDeliveryResponse>): Details {
+  const missing = (deliveryNote: string) => ({ paths: [], reported: [], credentials: [], deliveryNote });
+  if (response instanceof CommandError) return missing(sentence(capitalise(response.message)));
+  if (response === undefined) return missing('The provisioner is too old to report file names and facts.');
+  if (response.delivery === undefined)
+    return missing(
+      'File names and facts appear after a confirmation, if the site has profiles or node keys.',
+    );
+  const { paths, credentials, factsJson } = response.delivery;
+  const reported = flatten(parseFacts(factsJson), '', 0);
+  const cut = reported.length > maxFacts ? `Only the first ${maxFacts} facts are shown.` : '';
+  return {
+    paths: paths.map(printable),
+    credentials: credentials.map(credentialField),
+    reported: reported.slice(0, maxFacts),
+    deliveryNote: factsJson === '' ? 'The facts were empty, or too large to store.' : cut,
+  };
+}
+
+function credentialField({ kind, directory, names, lifetime }: DeliveredCredential): Field {
+  const terms = [directory && `in ${directory}`, lifetime && `for ${formatWireDuration(lifetime)}`];
+  const issuer = kind === 'HELPER_CERTIFICATE' ? 'Signed by the helper' : 'Issued';
+  const lines = [names.join(', '), [issuer, ...terms.toReversed()].filter(Boolean).join(' ')];
+  return [kinds.get(kind) ?? printable(kind), lines.map(printable)];
+}
+
+function parseFacts(json: string): unknown {
+  try {
+    return JSON.parse(json);
+  } catch {
+    return {};
+  }
+}
+
+/** A list of plain values stays on one line. */
+function flatten(value: unknown, name: string, depth: number): (readonly [string, string])[] {
+  const isNested = (each: unknown) => typeof each === 'object' && each !== null;
+  const leaf = (text: string) => [
+    [truncate(printable(name), maxFactLength), truncate(printable(text), maxFactLength)] as const,
+  ];
+  if (!isNested(value)) return leaf(String(value));
+  if (Array.isArray(value) && !value.some(isNested)) return leaf(value.join(', '));
+  if (depth === maxFactDepth) return leaf('…');
+  return Object.entries(value).flatMap(([key, each]) =>
+    flatten(each, name ? `${name}.${key}` : key, depth + 1),
+  );
+}

@@ -1,0 +1,58 @@
+// Formats pending machines and bindings.
+
+import { Refusal } from '../../../shared/gen/slipway/provisioner/v1/host.js';
+import {
+  type Binding,
+  BindingState,
+  type PendingMachine,
+} from '../../../shared/gen/slipway/provisioner/v1/identity.js';
+import { printable } from '../../../shared/telemetry/printable.js';
+import { sentence } from '../../hosts/why.js';
+import { bindingNote } from '../../identity/lines.js';
+import { enumName } from '../../text/enum-name.js';
+import type { Field } from '../../text/fields.js';
+import { formatTime } from '../../text/time.js';
+import type { View } from '../../text/view.js';
+import type { BindingRow, PendingRow, Tone } from '../protocol.js';
+import { ago, capitalise, labelOf } from './tones.js';
+
+const tones: Readonly<Partial<Record<BindingState, Tone>>> = {
+  [BindingState.BOUND]: 'good',
+  [BindingState.REBINDABLE]: 'warning',
+};
+
+export function pendingRow(machine: PendingMachine, view: View): PendingRow {
+  const { refusal = Refusal.create(), boundKey, needsFingerprint } = machine;
+  return {
+    identity: printable(refusal.identity),
+    nodeKey: printable(refusal.nodeKey ?? ''),
+    source: printable(refusal.source),
+    last: ago(refusal.lastAt, view),
+    boundKey: printable(boundKey),
+    needsFingerprint: needsFingerprint && sentence(capitalise(printable(needsFingerprint))),
+  };
+}
+
+export function bindingRow(binding: Binding, view: View): BindingRow {
+  const { identity, state, nodeKey, retiredAt, boundAt } = binding;
+  return {
+    identity: printable(identity),
+    state: { text: labelOf(enumName(BindingState, state)), tone: tones[state] ?? 'neutral' },
+    nodeKey: printable(nodeKey),
+    since: ago(retiredAt ?? boundAt, view),
+    note: capitalise(printable(bindingNote(binding, view))),
+    isRetired: state === BindingState.RETIRED,
+  };
+}
+
+/** Returns the fields of the node page's key card. */
+export function bindingFields(binding: Binding | undefined, view: View): Field[] {
+  if (binding === undefined) return [];
+  const { nodeKey, state, note } = bindingRow(binding, view);
+  return [
+    ['fingerprint', nodeKey],
+    ['state', [state.text, note]],
+    ['bound', formatTime(binding.boundAt, view)],
+    ['retired', formatTime(binding.retiredAt, view)],
+  ];
+}

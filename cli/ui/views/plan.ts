@@ -1,0 +1,79 @@
+// Formats a finished plan, and selects the nodes of its rollout.
+
+import { type NodePlan, PlanResult } from '../../../shared/gen/slipway/provisioner/v1/plan.js';
+import { printable } from '../../../shared/telemetry/printable.js';
+import { sentence } from '../../hosts/why.js';
+import type { Plan } from '../../plan/fetch.js';
+import { advice, grouped, sections } from '../../plan/groups.js';
+import { joinLines } from '../../text/multiline.js';
+import { formatClock } from '../../text/time.js';
+import type { View } from '../../text/view.js';
+import type { PlanGroup, PlanView, TonedText } from '../protocol.js';
+import { capitalise, counted, toned } from './tones.js';
+
+const limits = { groups: 50, nodes: 30, paths: 100 };
+
+export function planView(id: string, plan: Plan, at: Date, view: View): PlanView {
+  const results = [...sections, [PlanResult.UNCHANGED, 'unchanged', 'good'] as const].map(
+    ([result, title, style]) => ({
+      label: toned({ text: capitalise(title), style }),
+      nodes: plan.nodes.filter((node) => node.result === result),
+    }),
+  );
+  const groups = results.slice(0, -1).map(({ label, nodes }) => ({ label, all: grouped(nodes) }));
+  const revision = plan.revision && ` against revision ${printable(plan.revision)}`;
+  return {
+    state: 'done',
+    id,
+    summary: `Planned ${counted(plan.nodes.length, 'confirmed node')}${revision} at ${formatClock(at, view)}.`,
+    totals: results.flatMap(({ label, nodes }) =>
+      nodes.length > 0 ? { ...label, count: nodes.length } : [],
+    ),
+    groups: groups.flatMap(({ label, all }) =>
+      all.slice(0, limits.groups).map((nodes) => groupOf(label, nodes)),
+    ),
+    moreGroups: groups.reduce((sum, { all }) => sum + Math.max(all.length - limits.groups, 0), 0),
+    selected: nodesToApply(plan).length,
+    operation: plan.updatesEnabled ? 'update' : 'reprovision',
+    obstacle: planObstacle(plan),
+  };
+}
+
+/** An update of an unknown node sends nothing if nothing has changed, but reprovisioning always does. */
+export function nodesToApply({ nodes, updatesEnabled }: Plan): string[] {
+  return nodes
+    .filter(
+      ({ result }) => result === PlanResult.CHANGED || (updatesEnabled && result === PlanResult.UNKNOWN),
+    )
+    .map(({ identity }) => identity);
+}
+
+/** Returns why the plan cannot be applied, or an empty string. */
+export function planObstacle({ revisionChanged, profilesProblem }: Plan): string {
+  if (revisionChanged) return 'The profiles changed during the plan. Plan again.';
+  return (
+    profilesProblem &&
+    sentence(`The edited profiles are invalid and not in use: ${joinLines(profilesProblem)}`)
+  );
+}
+
+function groupOf(result: TonedText, nodes: readonly NodePlan[]): PlanGroup {
+  const { added = [], changed = [], removed = [], reason = '', message = '' } = nodes[0] ?? {};
+  const marked = (list: readonly string[], change: TonedText) =>
+    list.map((path) => ({ change, path: printable(path) }));
+  const paths = [
+    ...marked(added, { text: 'Added', tone: 'good' }),
+    ...marked(changed, { text: 'Changed', tone: 'warning' }),
+    ...marked(removed, { text: 'Removed', tone: 'bad' }),
+  ];
+  const cause = `${capitalise(joinLines(message))} (${printable(reason)}).`;
+  return {
+    result,
+    count: nodes.length,
+    identities: nodes.slice(0, limits.nodes).map(({ identity }) => printable(identity)),
+    profiles: [...new Set(nodes.map(({ profile }) => printable(profile)))].filter(Boolean),
+    paths: paths.slice(0, limits.paths),
+    morePaths: Math.max(paths.length - limits.paths, 0),
+    messages: reason === '' ? [] : [cause].concat(advice.get(reason) ?? []),
+  };
+}

@@ -1,0 +1,54 @@
+// Implements TpmService, through which the node proves that it has its TPM.
+
+import { status } from '@grpc/grpc-js';
+import { nodeDownError, toRpcError } from '../../../shared/agent/api/refusals.js';
+import type { ServedAgent } from '../../../shared/agent/core/agent.js';
+import { messageOf } from '../../../shared/errors.js';
+import type { TpmServiceServer } from '../../../shared/gen/slipway/node/v1/tpm.js';
+import { RpcError } from '../../../shared/grpc/errors.js';
+import { unary } from '../../../shared/grpc/server/handler.js';
+import { parseRunId } from '../../../shared/model/identity.js';
+import type { Logger } from '../../../shared/telemetry/logger.js';
+import { keyFingerprint } from '../../../shared/trust/node-key.js';
+import { type TpmSubject, tpmProof } from '../../../shared/trust/tpm.js';
+import { type Tpm, tpmAlgorithms } from '../tpm/tpm.js';
+
+const maxCredentialBytes = 1_024;
+
+/** @param currentAgent returns undefined between boots */
+export function createTpmApi(
+  tpm: Tpm,
+  currentAgent: () => ServedAgent | undefined,
+  log: Logger,
+): TpmServiceServer {
+  return {
+    getTpmKeys: unary(log, (_request, { signal }) => tpm.keys(signal).catch(unavailable)),
+    activateCredential: unary(log, async ({ credential, ...request }, { signal }) => {
+      const algorithm = tpmAlgorithms.find((each) => each === request.algorithm);
+      const runId = parseRunId(request.runId);
+      if (algorithm === undefined || runId === undefined || credential.length > maxCredentialBytes) {
+        const message = `expected a known algorithm, a run ID and a credential of at most ${maxCredentialBytes} bytes`;
+        throw new RpcError(status.INVALID_ARGUMENT, message, { reason: 'ARGUMENT_INVALID' });
+      }
+      const subject = { ...ownNameAndKey(currentAgent()), runId };
+      return {
+        proof: tpmProof(await tpm.activate(algorithm, credential, signal).catch(unavailable), subject),
+      };
+    }),
+  };
+}
+
+/** The caller cannot choose these, so it cannot relay the proof for another machine. */
+function ownNameAndKey(agent: ServedAgent | undefined): Omit<TpmSubject, 'runId'> {
+  try {
+    const info = agent?.identify();
+    if (info?.nodeKey === undefined) throw nodeDownError();
+    return { identity: info.identity, nodeKey: keyFingerprint(info.nodeKey.publicKey) };
+  } catch (error) {
+    throw toRpcError(error);
+  }
+}
+
+function unavailable(cause: unknown): never {
+  throw new RpcError(status.FAILED_PRECONDITION, messageOf(cause), { reason: 'TPM_UNAVAILABLE', cause });
+}

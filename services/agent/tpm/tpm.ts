@@ -1,0 +1,236 @@
+// Reads a TPM's endorsement keys and activates credentials, with tpm2-tools. Nothing stays in the TPM afterwards.
+
+import { execFile } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { Semaphore } from '../../../shared/async/semaphore.js';
+import { errorCode } from '../../../shared/errors.js';
+import { ekSha256, parseTpmPublic, type TpmAlgorithm } from '../../../shared/trust/tpm.js';
+
+export interface TpmKeys {
+  readonly endorsementKeys: { readonly publicArea: Buffer; readonly certificate: Buffer }[];
+  readonly attestationKey: Buffer;
+  readonly intermediates: Buffer;
+}
+
+/**
+ * The default keys of the TCG EK Credential Profile: the handle at which the manufacturer may have stored each, how
+ * its public area begins (type, hash and attributes), and the NV index of its certificate.
+ */
+const endorsementKeys = {
+  rsa2048: { handle: 0x8101_0001, header: '0001000b000300b2', certificate: 0x1c0_0002 },
+  ecc256: { handle: 0x8101_0002, header: '0023000b000300b2', certificate: 0x1c0_000a },
+  ecc384: { handle: 0x8101_0016, header: '0023000c000300f2', certificate: 0x1c0_0016 },
+} as const;
+
+export const tpmAlgorithms = Object.keys(endorsementKeys) as readonly TpmAlgorithm[];
+
+/** The profile's PolicyA and PolicyC for SHA-384. The policy of a P-384 key accepts either. */
+const sha384Policies = {
+  a: '8bbf2266537c171cb56e403c4dc1d4b64f432611dc386e6f532050c3278c930e143e8bb1133824ccb431053871c6db53',
+  c: 'd6032ce61f2fb3c240eb3cf6a33237ef2b6a16f4293c22b455e261cffd217ad5b4947c2d73e63005eed2dc2b3593d165',
+};
+
+/** The magic number and version with which tpm2-tools expects a credential file to begin. */
+const credentialHeader = Buffer.from('badcc0de00000001', 'hex');
+const maxIntermediateIndexes = 8;
+/** A slow TPM needs many seconds to derive an RSA key. */
+const toolLimits = { timeout: 60_000, killSignal: 'SIGKILL', maxBuffer: 65_536 } as const;
+
+/** Methods reject with the reason why the TPM cannot be used. */
+export class Tpm {
+  readonly #tcti: string;
+  readonly #env: NodeJS.ProcessEnv;
+  readonly #lock = new Semaphore(1);
+
+  /** @param tcti how tpm2-tools reaches the TPM */
+  constructor(tcti: string, env: NodeJS.ProcessEnv) {
+    this.#tcti = tcti;
+    this.#env = { PATH: env.PATH, TPM2TOOLS_TCTI: tcti };
+  }
+
+  /** True if the TPM's device does not exist. */
+  get isAbsent(): boolean {
+    const device = /^device:(.+)/.exec(this.#tcti)?.[1];
+    return device !== undefined && !existsSync(device);
+  }
+
+  /** Returns the hash of each endorsement key. */
+  hashes(): Promise<Record<string, string>> {
+    return this.#use(new AbortController().signal, async (tools) =>
+      Object.fromEntries(
+        [...(await tools.endorsementKeys())].map(([name, area]) => [
+          name,
+          ekSha256(parseTpmPublic(area).key),
+        ]),
+      ),
+    );
+  }
+
+  keys(signal: AbortSignal): Promise<TpmKeys> {
+    return this.#use(signal, async (tools) => {
+      const indexes = await tools.handles('handles-nv-index');
+      const keys: TpmKeys['endorsementKeys'] = [];
+      for (const [algorithm, publicArea] of await tools.endorsementKeys()) {
+        const index = endorsementKeys[algorithm].certificate;
+        keys.push({ publicArea, certificate: await tools.readNv(indexes.filter((each) => each === index)) });
+      }
+      const chain = indexes.filter((index) => index >> 8 === 0x1c0_01).slice(0, maxIntermediateIndexes);
+      const intermediates = await tools.readNv(chain);
+      await tools.createAttestationKey();
+      return { endorsementKeys: keys, intermediates, attestationKey: await tools.readPublic('ak.ctx') };
+    });
+  }
+
+  /** Returns the secret in a credential that was made for one of the endorsement keys and the attestation key. */
+  activate(algorithm: TpmAlgorithm, credential: Buffer, signal: AbortSignal): Promise<Buffer> {
+    return this.#use(signal, async (tools) => {
+      const { context } = await tools.endorsementKey(algorithm);
+      await tools.createAttestationKey();
+      await tools.write('credential', Buffer.concat([credentialHeader, credential]));
+      const hash = algorithm === 'ecc384' ? 'sha384' : 'sha256';
+      try {
+        // A P-384 key also accepts an empty password, but a power cut after its use would count towards a lockout.
+        await tools.run(`startauthsession --policy-session -g ${hash} -S session`);
+        await tools.run('policysecret -S session -c e');
+        if (hash === 'sha384') {
+          for (const [file, hex] of Object.entries(sha384Policies))
+            await tools.write(file, Buffer.from(hex, 'hex'));
+          await tools.run('policyor -S session -l sha384:a,c');
+        }
+        await tools.run(
+          `activatecredential -c ak.ctx -C ${context} -P session:session -i credential -o secret`,
+        );
+        return await tools.read('secret');
+      } finally {
+        await tools.flush('session');
+      }
+    });
+  }
+
+  #use<T>(signal: AbortSignal, work: (tools: Tools) => Promise<T>): Promise<T> {
+    return this.#lock.use(async () => {
+      if (this.isAbsent) throw new Error(`there is no TPM at ${this.#tcti}`);
+      const directory = await mkdtemp(join(tmpdir(), 'slipway-tpm-'));
+      try {
+        return await work(new Tools(directory, this.#env, signal));
+      } finally {
+        await rm(directory, { recursive: true, force: true });
+      }
+    }, signal);
+  }
+}
+
+/** Runs the tools in a private directory, which holds their files. */
+class Tools {
+  readonly #directory: string;
+  readonly #env: NodeJS.ProcessEnv;
+  readonly #signal: AbortSignal;
+
+  constructor(directory: string, env: NodeJS.ProcessEnv, signal: AbortSignal) {
+    this.#directory = directory;
+    this.#env = env;
+    this.#signal = signal;
+  }
+
+  /** Returns the public areas of the keys that the TPM supports. */
+  async endorsementKeys(): Promise<Map<TpmAlgorithm, Buffer>> {
+    const persistent = await this.handles('handles-persistent');
+    const areas = new Map<TpmAlgorithm, Buffer>();
+    const errors: unknown[] = [];
+    for (const algorithm of tpmAlgorithms)
+      await this.endorsementKey(algorithm, persistent).then(
+        ({ area }) => areas.set(algorithm, area),
+        (error) => errors.push(error),
+      );
+    if (areas.size === 0) throw errors[0];
+    return areas;
+  }
+
+  /** Prefers the stored key, because deriving one is slow. Other software may have put another key at its handle. */
+  async endorsementKey(
+    algorithm: TpmAlgorithm,
+    persistent?: number[],
+  ): Promise<{ context: string; area: Buffer }> {
+    const { handle, header } = endorsementKeys[algorithm];
+    if ((persistent ?? (await this.handles('handles-persistent'))).includes(handle)) {
+      const area = await this.readPublic(toHex(handle));
+      if (area.toString('hex', 2, 10) === header) return { context: toHex(handle), area };
+    }
+    await this.run(
+      `createek -G ${algorithm === 'ecc384' ? algorithm : algorithm.slice(0, 3)} -c ek.ctx -u ek.pub`,
+    );
+    return { context: 'ek.ctx', area: await this.read('ek.pub') };
+  }
+
+  /** The key is the same until the machine reboots. With `noda`, a power cut does not count towards a lockout. */
+  async createAttestationKey(): Promise<void> {
+    const attributes = 'fixedtpm|fixedparent|sensitivedataorigin|userwithauth|noda|restricted|sign';
+    await this.run(`createprimary -C n -G ecc256:ecdsa-sha256:null -a ${attributes} -c ak.ctx`);
+  }
+
+  async readPublic(context: string): Promise<Buffer> {
+    await this.run(`readpublic -c ${context} -o public`);
+    return await this.read('public');
+  }
+
+  /** Concatenates the indexes that can be read. */
+  async readNv(indexes: readonly number[]): Promise<Buffer> {
+    const parts: Buffer[] = [];
+    for (const index of indexes)
+      await this.run(`nvread ${toHex(index)} -o nv`).then(
+        async () => parts.push(await this.read('nv')),
+        () => {},
+      );
+    return Buffer.concat(parts);
+  }
+
+  async handles(capability: string): Promise<number[]> {
+    return ((await this.run(`getcap ${capability}`)).match(/0x[0-9a-f]+/gi) ?? []).map(Number);
+  }
+
+  /** Runs a tool. Without a resource manager, its objects would stay loaded, and a TPM has room for only three. */
+  async run(command: string): Promise<string> {
+    this.#signal.throwIfAborted();
+    try {
+      return await this.#execute(command);
+    } finally {
+      if (command.includes('.ctx')) await this.flush('--transient-object');
+    }
+  }
+
+  async flush(what: string): Promise<void> {
+    await this.#execute(`flushcontext ${what}`).catch(() => {});
+  }
+
+  read(file: string): Promise<Buffer> {
+    return readFile(join(this.#directory, file));
+  }
+
+  write(file: string, content: Buffer): Promise<void> {
+    return writeFile(join(this.#directory, file), content);
+  }
+
+  /** @param command never contains a caller's text */
+  async #execute(command: string): Promise<string> {
+    const [tool = '', ...args] = `tpm2_${command}`.split(' ');
+    try {
+      return (await promisify(execFile)(tool, args, { ...toolLimits, cwd: this.#directory, env: this.#env }))
+        .stdout;
+    } catch (cause) {
+      if (errorCode(cause) === 'ENOENT') throw new Error('tpm2-tools is not installed', { cause });
+      const { stderr = '', killed = false } = cause as { stderr?: string; killed?: boolean };
+      const why = killed
+        ? 'it exceeded its time or output limit'
+        : (/^ERROR: (.*)/m.exec(stderr)?.[1] ?? stderr);
+      throw new Error(`${tool} failed: ${why.slice(0, 200)}`, { cause });
+    }
+  }
+}
+
+function toHex(handle: number): string {
+  return `0x${handle.toString(16)}`;
+}

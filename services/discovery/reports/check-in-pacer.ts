@@ -1,0 +1,29 @@
+// Chooses the interval of routine check-ins, independently of the reports of other nodes.
+
+import type { Clock } from '../../../shared/async/clock.js';
+import type { Reply } from '../model/announcement.js';
+import { replyOf, smallFleetSize } from './report-rate-limiter.js';
+import { ReportScheduler } from './report-scheduler.js';
+
+const maxCheckInsPerSecond = 100;
+
+export class CheckInPacer {
+  readonly #minIntervalMs: number;
+  readonly #scheduler: ReportScheduler;
+
+  constructor(clock: Clock, minIntervalMs: number) {
+    this.#minIntervalMs = minIntervalMs;
+    this.#scheduler = new ReportScheduler(clock);
+  }
+
+  /**
+   * Reserves a slot for a node's next check-in. A node that arrives in a burst waits up to twice the interval.
+   *
+   * @param nodes the number of nodes whose check-ins are routine
+   */
+  reply(nodes: number): Reply {
+    const intervalMs = Math.max(this.#minIntervalMs, (nodes * 1000) / maxCheckInsPerSecond);
+    if (nodes <= smallFleetSize) return replyOf(intervalMs);
+    return replyOf(this.#scheduler.schedule(intervalMs, (nodes * 1000) / intervalMs));
+  }
+}

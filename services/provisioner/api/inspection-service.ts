@@ -1,0 +1,119 @@
+// Implements slipway.provisioner.v1.InspectionService.
+
+import { status } from '@grpc/grpc-js';
+import { z } from 'zod';
+import type { Clock } from '../../../shared/async/clock.js';
+import { messageOf } from '../../../shared/errors.js';
+import {
+  DeliveredCredential,
+  type GetDeliveryRequest,
+  type InspectionServiceServer,
+  InspectionServiceService,
+  type ListNodeProblemsRequest,
+  type ListNodeProblemsResponse,
+  type ProblemGroup,
+  type Delivery as WireDelivery,
+} from '../../../shared/gen/slipway/provisioner/v1/inspection.js';
+import { RpcError } from '../../../shared/grpc/errors.js';
+import { unary } from '../../../shared/grpc/server/handler.js';
+import type { ServedService } from '../../../shared/grpc/server/server.js';
+import { toDuration } from '../../../shared/grpc/time.js';
+import type { Identity } from '../../../shared/model/identity.js';
+import type { Logger } from '../../../shared/telemetry/logger.js';
+import type { Deliveries, Delivery } from '../model/delivery.js';
+import { installedRun, type NodeRecord } from '../model/node-record.js';
+import { includesServerToken, pathsOf } from '../plan/digests.js';
+import { unpackInput } from '../plan/stored-input.js';
+import { problemReasons } from '../status/node-problems.js';
+import { identityArgument, pageSizeArgument, parseRequest } from './arguments.js';
+import type { RecordReader } from './node-records.js';
+import { served } from './rpcs.js';
+
+export interface InspectionServiceOptions {
+  readonly records: Pick<RecordReader, 'list'> & { all(): Iterable<NodeRecord> };
+  readonly deliveries: Pick<Deliveries, 'find'>;
+  readonly clock: Clock;
+  readonly log: Logger;
+}
+
+const problemsSchema = z.object({ limit: pageSizeArgument });
+const deliverySchema = z.object({ identity: identityArgument });
+
+/** Creates the inspection service. ListNodeProblems covers the nodes that this process owns. */
+export function inspectionService(options: InspectionServiceOptions): ServedService {
+  const { records, clock, log } = options;
+  const implementation: InspectionServiceServer = {
+    listNodeProblems: unary(log, async (request: ListNodeProblemsRequest) => {
+      const now = clock.now();
+      const groups: ProblemGroup[] = [];
+      for (const record of records.all())
+        for (const reason of problemReasons(record, now))
+          groups.push({ reason, count: 1, identities: [record.identity] });
+      return mergeProblems([{ groups, unavailable: [] }], request);
+    }),
+    getDelivery: unary(log, async (request: GetDeliveryRequest) => {
+      const { identity } = parseRequest(deliverySchema, request);
+      const delivery = await readDelivery(options, identity).catch((cause: unknown) => {
+        const message = `cannot read the delivery of ${identity}: ${messageOf(cause)}`;
+        throw new RpcError(status.UNAVAILABLE, message, { reason: 'STORE_UNAVAILABLE', cause });
+      });
+      return { delivery };
+    }),
+  };
+  return served(InspectionServiceService, implementation);
+}
+
+/** Joins the groups that have the same reason. @throws RpcError INVALID_ARGUMENT */
+export function mergeProblems(
+  lists: readonly ListNodeProblemsResponse[],
+  request: ListNodeProblemsRequest,
+): ListNodeProblemsResponse {
+  const { limit } = parseRequest(problemsSchema, request);
+  const all = lists.flatMap((list) => list.groups);
+  const groups = [...new Set(all.map(({ reason }) => reason))].sort().map((reason) => {
+    const parts = all.filter((group) => group.reason === reason);
+    const identities = parts.flatMap((part) => part.identities).sort();
+    const count = parts.reduce((sum, part) => sum + part.count, 0);
+    return { reason, count, identities: identities.slice(0, limit) };
+  });
+  return { groups, unavailable: lists.flatMap((list) => list.unavailable) };
+}
+
+async function readDelivery(
+  { records, deliveries }: InspectionServiceOptions,
+  identity: Identity,
+): Promise<WireDelivery | undefined> {
+  const [record] = await records.list({ identities: [identity] }, '', 1);
+  const runId = record && installedRun(record);
+  const delivery = runId && (await deliveries.find(identity, runId));
+  if (!record || !delivery) return undefined;
+  const input = delivery.input === undefined ? undefined : unpackInput(delivery.input, record);
+  return {
+    runId,
+    paths: pathsOf(delivery.digests),
+    credentials: credentialsOf(delivery, identity),
+    factsJson: input?.inventory.factsJson ?? '',
+  };
+}
+
+function credentialsOf({ credentials, digests }: Delivery, identity: Identity): DeliveredCredential[] {
+  const { issueCertificate: { tls, ssh } = {}, helperSigns, ssldir } = credentials;
+  const issued = (kind: string, { directory, lifetimeMs, names = [identity] }: Terms) => ({
+    kind,
+    directory,
+    names: [...names],
+    lifetime: toDuration(lifetimeMs),
+  });
+  return [
+    ...(tls ? [issued('TLS_CERTIFICATE', tls)] : []),
+    ...(ssh ? [issued('SSH_HOST_CERTIFICATE', ssh)] : []),
+    ...(helperSigns ? [{ kind: 'HELPER_CERTIFICATE', directory: ssldir }] : []),
+    ...(includesServerToken(digests) ? [{ kind: 'SERVER_TOKEN' }] : []),
+  ].map((each) => DeliveredCredential.create(each));
+}
+
+interface Terms {
+  readonly directory: string;
+  readonly lifetimeMs: number;
+  readonly names?: readonly string[] | undefined;
+}

@@ -1,0 +1,62 @@
+// Implements slipway.provisioner.v1.PlanService.
+
+import { status } from '@grpc/grpc-js';
+import { z } from 'zod';
+import { messageOf } from '../../../shared/errors.js';
+import {
+  NodePlan,
+  type PlanNodesRequest,
+  type PlanNodesResponse,
+  PlanResult,
+  type PlanServiceServer,
+  PlanServiceService,
+} from '../../../shared/gen/slipway/provisioner/v1/plan.js';
+import { RpcError } from '../../../shared/grpc/errors.js';
+import { encodePageToken } from '../../../shared/grpc/pages.js';
+import { unary } from '../../../shared/grpc/server/handler.js';
+import type { ServedService } from '../../../shared/grpc/server/server.js';
+import type { Logger } from '../../../shared/telemetry/logger.js';
+import type { Planner } from '../plan/planner.js';
+import { identityPageToken, pageSizeArgument, parseRequest } from './arguments.js';
+import { nodeFilterArgument } from './node-filter-argument.js';
+import { served } from './rpcs.js';
+
+const schema = z.object({
+  filter: nodeFilterArgument,
+  pageSize: pageSizeArgument,
+  pageToken: identityPageToken('PlanNodes'),
+});
+
+/** Applies to a call without a deadline, too. */
+const maxTimeoutMs = 600_000;
+
+/** Creates the plan service. */
+export function planService(planner: Pick<Planner, 'page'>, log: Logger): ServedService {
+  const planNodes: PlanServiceServer['planNodes'] = (call, callback) =>
+    unary(log, async (request: PlanNodesRequest, { signal }): Promise<PlanNodesResponse> => {
+      const { filter, pageSize: limit, pageToken: after } = parseRequest(schema, request);
+      const timeoutMs = Math.min(Number(call.getDeadline()) - Date.now(), maxTimeoutMs);
+      const { nodes, isLast, ...page } = await planner
+        .page({ filter, after, limit, timeoutMs }, signal)
+        .catch((cause: unknown) => {
+          signal.throwIfAborted();
+          const message = `cannot compute the plan: ${messageOf(cause)}`;
+          throw new RpcError(status.UNAVAILABLE, message, { reason: 'STORE_UNAVAILABLE', cause });
+        });
+      return {
+        ...page,
+        nodes: nodes.map(({ added = [], changed = [], removed = [], result, profile = '', ...rest }) =>
+          NodePlan.create({
+            ...rest,
+            result: PlanResult[result],
+            added: [...added],
+            changed: [...changed],
+            removed: [...removed],
+            profile,
+          }),
+        ),
+        nextPageToken: isLast ? '' : encodePageToken(nodes.at(-1)?.identity ?? ''),
+      };
+    })(call, callback);
+  return served(PlanServiceService, { planNodes });
+}

@@ -1,0 +1,140 @@
+// Implements slipway.provisioner.v1.RolloutService.
+
+import { status } from '@grpc/grpc-js';
+import { z } from 'zod';
+import { messageOf } from '../../../shared/errors.js';
+import type { Duration } from '../../../shared/gen/google/protobuf/duration.js';
+import {
+  RolloutOperation,
+  RolloutResult,
+  type RolloutServiceServer,
+  RolloutServiceService,
+  RolloutState,
+  type Rollout as WireRollout,
+} from '../../../shared/gen/slipway/provisioner/v1/rollouts.js';
+import { RpcError } from '../../../shared/grpc/errors.js';
+import { maxPageSize } from '../../../shared/grpc/pages.js';
+import { unary } from '../../../shared/grpc/server/handler.js';
+import type { ServedService } from '../../../shared/grpc/server/server.js';
+import { fromDuration, toDuration, toTimestamp } from '../../../shared/grpc/time.js';
+import type { Logger } from '../../../shared/telemetry/logger.js';
+import type { DriverContext } from '../rollouts/driver.js';
+import { operationNames, type Rollout, untouchedCount, untouchedPositions } from '../rollouts/rollout.js';
+import { entriesPerPage, RolloutStore } from '../rollouts/rollout-store.js';
+import { Rollouts } from '../rollouts/rollouts.js';
+import type { KeyedStore } from '../store/keyed-store.js';
+import { choices, identityArgument, parseRequest } from './arguments.js';
+import { callerOf, withRpcErrors } from './control-status.js';
+import { type RolloutFleetOptions, rolloutFleet } from './rollout-fleet.js';
+import { served } from './rpcs.js';
+
+export interface RolloutServiceOptions
+  extends RolloutFleetOptions,
+    Pick<DriverContext, 'membership' | 'clock'> {
+  readonly keyed: KeyedStore;
+  readonly log: Logger;
+}
+
+const startSchema = z.object({
+  operation: z
+    .number()
+    .transform((number) => operationNames.find((name) => RolloutOperation[name] === number))
+    .pipe(z.enum(operationNames)),
+  identities: choices(identityArgument, 200_000).refine((list) => list.length > 0, 'is empty'),
+  batchSize: z
+    .number()
+    .min(0)
+    .max(1_000)
+    .transform((size) => size || 10),
+  maxFailures: z
+    .number()
+    .min(0)
+    .transform((failures) => failures || 1),
+  wait: z
+    .custom<Duration | undefined>()
+    .transform((wait) => (wait === undefined ? 600_000 : fromDuration(wait)))
+    .refine((ms) => ms > 0, 'must be greater than zero'),
+  force: z.boolean(),
+  revision: z.string(),
+});
+
+const idSchema = z.object({
+  id: z.guid('is not the full ID of a rollout; "slipway rollout list" shows them').toLowerCase(),
+});
+const pageSchema = idSchema.extend({ offset: z.number().min(0) });
+
+/** Creates the rollout engine and its service. The caller starts the engine with `watch`, and closes it. */
+export function rolloutService(
+  options: RolloutServiceOptions,
+): ServedService & { readonly rollouts: Rollouts } {
+  const store = new RolloutStore(options.keyed);
+  const rollouts = new Rollouts({ ...options, store, fleet: rolloutFleet(options) });
+  const handler = <Args, Response>(
+    schema: z.ZodType<Args>,
+    handle: (args: Args, by: string) => Promise<Response>,
+  ) =>
+    unary(options.log, (request: unknown, context) => {
+      const args = parseRequest(schema, request);
+      return withRpcErrors(() => handle(args, callerOf(context))).catch(throwUnavailable);
+    });
+  const implementation: RolloutServiceServer = {
+    startRollout: handler(startSchema, async ({ wait, ...request }, by) => {
+      if (request.operation === 'UPDATE') await options.profiles?.awaitReload();
+      return { rollout: toWire(await rollouts.start({ ...request, waitMs: wait }, by)) };
+    }),
+    getRollout: handler(pageSchema, async ({ id, offset }) => {
+      const rollout = found(id, await store.get(id));
+      const entries = (await store.entries(rollout, offset)).map(({ batch, node }) => ({
+        batch,
+        node: node && { ...node, result: RolloutResult[node.result] },
+      }));
+      return { rollout: toWire(rollout), entries };
+    }),
+    listRollouts: handler(z.unknown(), async () => ({
+      rollouts: (await store.list()).filter(({ state }) => state !== 'HIDDEN').map(toWire),
+    })),
+    listUntouchedNodes: handler(pageSchema, async ({ id, offset }) => {
+      const positions = untouchedPositions(found(id, await store.get(id)), offset, maxPageSize);
+      return { identities: await store.identities(id, positions) };
+    }),
+    stopRollout: handler(idSchema, async ({ id }, by) => ({
+      rollout: toWire(found(id, await rollouts.stop(id, by))),
+    })),
+    resumeRollout: handler(idSchema, async ({ id }, by) => ({
+      rollout: toWire(found(id, await rollouts.resume(id, by))),
+    })),
+  };
+  return { ...served(RolloutServiceService, implementation), rollouts };
+}
+
+function found(id: string, rollout: Rollout | undefined): Rollout {
+  if (rollout !== undefined) return rollout;
+  const message = `there is no rollout ${id}; "slipway rollout list" shows the stored ones`;
+  throw new RpcError(status.NOT_FOUND, message, { reason: 'ROLLOUT_NOT_FOUND' });
+}
+
+function throwUnavailable(cause: unknown): never {
+  if (cause instanceof RpcError) throw cause;
+  const message = `the store of rollouts has failed: ${messageOf(cause)}`;
+  throw new RpcError(status.UNAVAILABLE, message, { reason: 'STORE_UNAVAILABLE', cause });
+}
+
+function toWire(rollout: Rollout): WireRollout {
+  const { state, endedAt, stop, counts } = rollout;
+  return {
+    ...rollout,
+    operation: RolloutOperation[rollout.operation],
+    state: RolloutState[state === 'HIDDEN' ? 'UNSPECIFIED' : state],
+    startedAt: toTimestamp(rollout.startedAt),
+    endedAt: endedAt === undefined ? undefined : toTimestamp(endedAt),
+    stopReason: stop?.reason ?? '',
+    stopMessage: stop?.message ?? '',
+    wait: toDuration(rollout.waitMs),
+    succeeded: counts.SUCCEEDED,
+    failed: counts.FAILED,
+    skipped: counts.SKIPPED,
+    unfinished: counts.UNFINISHED,
+    untouched: untouchedCount(rollout),
+    entries: rollout.pages * entriesPerPage + rollout.recent.length,
+  };
+}

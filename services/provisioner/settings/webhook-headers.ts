@@ -1,0 +1,75 @@
+// The schema of a webhook's `headers`. No message quotes a value, or an invalid name, which may contain one.
+
+import { z } from 'zod';
+import { describeKind, expectedButGot } from '../../../shared/config/describe.js';
+import { path, secret } from '../../../shared/config/fields.js';
+import { isMap } from '../../../shared/config/freeze.js';
+import type { HeaderSource } from '../model/webhook.js';
+import { headerValueProblem } from '../webhooks/headers.js';
+
+const maxHeaders = 16;
+const namePattern = /^[A-Za-z0-9][\w.-]{0,63}$/;
+
+/** These headers describe the body, the connection or the signature. */
+const reservedNames =
+  /^(?:host|content-(?:type|length|encoding)|transfer-encoding|connection|keep-alive|upgrade|te|trailer|expect|webhook-(?:id|timestamp|signature))$/i;
+
+const shapeError =
+  'expected a string, or a map with file and an optional prefix; quote a value that starts with {';
+const prefixError = 'expected one word of up to 32 letters, such as Bearer; the token belongs in the file';
+
+const header = z.preprocess(
+  (input, context) => {
+    if (isMap(input)) {
+      if (Object.keys(input).some((key) => key !== 'file' && key !== 'prefix')) context.addIssue(shapeError);
+      return input;
+    }
+    // Validated here too, so that the problem's path is the one in the file.
+    for (const { message } of secret().safeParse(input).error?.issues ?? []) context.addIssue(message);
+    return { value: input };
+  },
+  z
+    .object({
+      value: secret().optional(),
+      file: path().optional(),
+      prefix: z
+        .string({ error: prefixError })
+        .trim()
+        .regex(/^[A-Za-z-]{1,32}$/, { error: prefixError })
+        .optional(),
+    })
+    .transform(({ value, file, prefix }, context): HeaderSource => {
+      if (file !== undefined) return { file, prefix };
+      if (value === undefined) {
+        context.addIssue(shapeError);
+        return z.NEVER;
+      }
+      const problem = headerValueProblem(value.reveal());
+      if (problem !== undefined) context.addIssue(problem);
+      return { value };
+    }),
+);
+
+export const headersField = z
+  .preprocess(
+    (input, context) => {
+      for (const problem of nameProblems(input)) context.addIssue(problem);
+      return input;
+    },
+    z.record(z.string(), header).meta({ secretKeys: /auth|token|key|secret|password|cookie/i }),
+  )
+  .default({});
+
+function nameProblems(headers: unknown): string[] {
+  if (!isMap(headers)) return [expectedButGot('a map of names and values', headers, describeKind(headers))];
+  const names = Object.keys(headers);
+  if (names.length > maxHeaders) return [`has ${names.length} headers; the limit is ${maxHeaders}`];
+  return names.flatMap((name, index) => {
+    if (!namePattern.test(name))
+      return `header ${index + 1} has an invalid name: expected up to 64 letters, digits, dots, hyphens and underscores, followed by ": " and the value`;
+    if (reservedNames.test(name))
+      return `${name} is reserved, because the provisioner controls it; remove it`;
+    const isRepeated = names.findIndex((other) => other.toLowerCase() === name.toLowerCase()) < index;
+    return isRepeated ? `${name} is set twice; header names are case-insensitive` : [];
+  });
+}

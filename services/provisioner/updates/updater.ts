@@ -1,0 +1,251 @@
+// Starts the updates that operators request and the renewals that nodes ask for, and reads their results from the
+// nodes' reports. The records hold all of its state, so the next owner of a node continues the work.
+
+import { Semaphore } from '../../../shared/async/semaphore.js';
+import type { ActivationFailure } from '../../../shared/model/activation-failure.js';
+import { activationReason } from '../../../shared/model/activation-failure.js';
+import type { Identity, RunId } from '../../../shared/model/identity.js';
+import { newRunId } from '../../../shared/model/identity.js';
+import type { Logger } from '../../../shared/telemetry/logger.js';
+import type { Binding } from '../model/binding.js';
+import type { Deliveries } from '../model/delivery.js';
+import type { UpdateRequest } from '../model/event.js';
+import type { HostEvent } from '../model/node-event.js';
+import type { NodeRecord } from '../model/node-record.js';
+import { installedRun, isOpen } from '../model/node-record.js';
+import type { CancelCause } from '../model/outcome.js';
+import { ControlError, refuseIfRetired } from '../operator/control-error.js';
+import { checkedIn } from '../records/apply-update-event.js';
+import type { NodeRecords } from '../records/node-records.js';
+import { RenewalPacer } from './renewal-pacer.js';
+import type { UpdateWorkerOptions } from './update-worker.js';
+import { UpdateWorker } from './update-worker.js';
+
+export interface UpdaterOptions extends Omit<UpdateWorkerOptions, 'recordOf' | 'slots' | 'confirm'> {
+  readonly records: Pick<NodeRecords, 'get' | 'update' | 'flushBriefly' | 'size'>;
+  readonly bindingOf: (identity: Identity) => Binding | undefined;
+  readonly deliveries: Pick<Deliveries, 'find'>;
+  /** The limit for updates, and separately for renewals. */
+  readonly concurrency: number;
+  readonly log: Pick<Logger, 'error'>;
+}
+
+/** Covers two check-ins at the default interval: one to learn the node's place, and one to hold its stream. */
+export const defaultUpdateWaitMs = 15 * 60_000;
+
+/** The bounds of the time between two renewals of one node, whatever it reports. */
+const renewalGap = { minMs: 10_000, maxMs: 3_600_000 };
+
+export class Updater {
+  readonly #options: UpdaterOptions;
+  readonly #workerOptions: UpdateWorkerOptions;
+  readonly #workers = new Map<Identity, UpdateWorker>();
+  /** Stopped workers stay here until their run has ended and its event is published. */
+  readonly #leaving = new Map<Promise<void>, Identity>();
+  readonly #done = new WeakMap<UpdateWorker, Promise<void>>();
+  readonly #pacer = new RenewalPacer();
+  #isStopped = false;
+
+  constructor(options: UpdaterOptions) {
+    this.#options = options;
+    this.#workerOptions = {
+      ...options,
+      recordOf: options.records.get,
+      slots: { update: new Semaphore(options.concurrency), renewal: new Semaphore(options.concurrency) },
+      confirm: (identity, runId) => this.#confirm(identity, runId),
+    };
+  }
+
+  /**
+   * Starts an update, unless the node has one without a result.
+   *
+   * @returns the update's run ID
+   * @throws ControlError
+   */
+  async request(identity: Identity, request: UpdateRequest): Promise<RunId> {
+    const { records, bindingOf, isPaused } = this.#options;
+    const record = records.get(identity);
+    const binding = bindingOf(identity);
+    refuseIfRetired(identity, binding);
+    const refuse = (reason: string, why: string) =>
+      new ControlError('NOT_NOW', reason, `cannot update ${identity}: ${why}`);
+    if (record === undefined)
+      throw new ControlError(
+        'UNKNOWN_HOST',
+        'HOST_NOT_FOUND',
+        `cannot update ${identity}: the node has no record`,
+      );
+    if (isOpen(record.update)) return record.update.runId;
+    if (isPaused()) throw refuse('PAUSED', 'the provisioner is paused');
+    if (record.state !== 'CONFIRMED')
+      throw refuse('PROVISIONING', `the node is not confirmed; see "slipway why ${identity}"`);
+    if (binding === undefined || record.checkIn === undefined) {
+      const why = 'the node is not enrolled with a node key, or its agent does not check in';
+      throw refuse('NOT_ENROLLED', `${why}; use "slipway reprovision ${identity}"`);
+    }
+    const runId = this.#start(identity, false, request);
+    await records.flushBriefly();
+    return runId;
+  }
+
+  /** Returns true if it has ended an operator's update that was still waiting for its node. */
+  async cancel(identity: Identity, runId: string, by: string): Promise<boolean> {
+    const { records } = this.#options;
+    const { update } = records.get(identity) ?? {};
+    if (update?.runId !== runId || update.state !== 'PENDING') return false;
+    const isCancelled = this.#workers.get(identity)?.cancel(update.runId, by) ?? false;
+    await records.flushBriefly();
+    return isCancelled;
+  }
+
+  /** Handles an accepted event, after the record has followed it. */
+  consider(event: HostEvent): void {
+    const { records, bindingOf, owns, clock } = this.#options;
+    const { identity, checkIn, nodeKey } = event.node;
+    if (event.type !== 'PROVISIONED' || checkIn === undefined || !owns(identity)) return;
+    const record = records.get(identity);
+    if (nodeKey === undefined || bindingOf(identity)?.nodeKey !== nodeKey) return;
+    if (record?.state !== 'CONFIRMED' || record.confirmed?.runId !== event.runId) return;
+
+    const now = clock.now();
+    const at = event.isReplayed ? Math.min(event.at ?? now, now) : now;
+    records.update(identity, (current) => checkedIn(current, checkIn, at));
+    this.#noteRollback(record, event.updateFailure);
+    const { updateRunId } = checkIn;
+    const awaited = [record.update, record.renewal].find((each) => each?.runId === updateRunId);
+    const isNew =
+      updateRunId !== undefined && (isOpen(awaited) || updateRunId > (installedRun(record) ?? ''));
+    // A replayed report may come from before the last renewal.
+    const isOutdated = event.isReplayed && updateRunId !== record.updatedBy;
+    if (isNew) void this.#confirm(identity, updateRunId);
+    if (checkIn.renewalDue && !isOutdated) this.#renew(identity, now);
+    // An open run without a worker, as after an internal error, would block every later one.
+    this.resume(records.get(identity) ?? record);
+    this.#workers.get(identity)?.wake();
+  }
+
+  /** Continues a record's open runs, unless they have a worker. */
+  resume({ identity, update, renewal }: NodeRecord): void {
+    if (isOpen(update) || isOpen(renewal)) this.#ensureWorker(identity, true);
+  }
+
+  /** Cancels the runs that are before their point of no return. */
+  pause(): void {
+    for (const worker of this.#workers.values()) worker.run?.interrupt('PAUSED');
+  }
+
+  /** Stops working on the nodes that move to another member. */
+  forget(matches: (identity: Identity) => boolean, cause: CancelCause = 'HANDOVER'): void {
+    for (const [identity, worker] of this.#workers) {
+      const done = this.#done.get(worker);
+      if (!matches(identity) || done === undefined) continue;
+      this.#workers.delete(identity);
+      this.#leaving.set(done, identity);
+      worker.stop(cause);
+    }
+  }
+
+  /** The forgotten nodes whose run has not ended yet. */
+  get leaving(): Iterable<Identity> {
+    return this.#leaving.values();
+  }
+
+  /** Starts no more runs, and gives those past their point of no return `graceMs` to end. */
+  async stop(graceMs: number): Promise<void> {
+    this.#isStopped = true;
+    for (const worker of this.#workers.values()) worker.run?.shortenDeadlines(graceMs);
+    this.forget(() => true, 'STOPPING');
+    await Promise.all(this.#leaving.keys());
+  }
+
+  #renew(identity: Identity, now: number): void {
+    const { records, isPaused, clock } = this.#options;
+    const { update, renewal, credentialExpiresAt = now } = records.get(identity) ?? {};
+    const since = renewal?.since ?? 0;
+    const isRetry = renewal?.state === 'FAILED';
+    // Retries are most frequent around the expiry.
+    const gapMs = Math.min(
+      Math.max(Math.abs(credentialExpiresAt - since) / 10, renewalGap.minMs),
+      renewalGap.maxMs,
+    );
+    if (isOpen(update) || isOpen(renewal) || Math.abs(now - since) < gapMs || isPaused() || this.#isStopped)
+      return;
+    // A retry has its own delay, and must not use up the rate of other nodes.
+    if (!isRetry && !this.#pacer.admit(credentialExpiresAt - now, records.size, clock.monotonic())) return;
+    this.#start(identity, true, { by: '', force: false, revision: '', deadline: now + defaultUpdateWaitMs });
+  }
+
+  #start(identity: Identity, renewal: boolean, request: UpdateRequest): RunId {
+    const runId = newRunId();
+    this.#options.events.publish({ type: 'UPDATE_STARTED', identity, runId, renewal, ...request });
+    this.#ensureWorker(identity, false);
+    return runId;
+  }
+
+  #ensureWorker(identity: Identity, isResumed: boolean): void {
+    if (this.#workers.has(identity) || this.#isStopped) return;
+    const worker = new UpdateWorker(identity, this.#workerOptions);
+    const done: Promise<void> = worker
+      .work(isResumed)
+      .catch((err: unknown) =>
+        this.#options.log.error(
+          { event: 'update_internal_error', identity, err },
+          'update failed: internal error',
+        ),
+      )
+      .then(() => {
+        if (!this.#leaving.delete(done)) this.#workers.delete(identity);
+      });
+    this.#workers.set(identity, worker);
+    this.#done.set(worker, done);
+  }
+
+  #noteRollback({ identity, update, renewal }: NodeRecord, failure: ActivationFailure | undefined): void {
+    const run = [update, renewal].find((each) => each?.runId === failure?.runId);
+    if (failure === undefined || run === undefined) return;
+    const { runId, message } = failure;
+    const reason = activationReason(message);
+    // Every later report repeats the failure.
+    if (run.state === 'CONFIRMED' || run.reason === reason) return;
+    this.#options.events.publish({
+      type: 'UPDATE_FAILED',
+      identity,
+      runId,
+      renewal: run === renewal,
+      reason,
+      message,
+    });
+    this.#settle(identity, runId);
+  }
+
+  /** The stored delivery shows that this site sent the run, even if its events are lost. The next report retries a failed read. */
+  async #confirm(identity: Identity, runId: RunId): Promise<void> {
+    const { deliveries, records, owns, events } = this.#options;
+    const delivery = await deliveries.find(identity, runId).catch(() => undefined);
+    if (
+      delivery === undefined ||
+      this.#isStopped ||
+      !owns(identity) ||
+      records.get(identity)?.updatedBy === runId
+    )
+      return;
+    const { renewal = false, credentialExpiresAt, profile, revision } = delivery;
+    events.publish({
+      type: 'UPDATE_CONFIRMED',
+      identity,
+      runId,
+      renewal,
+      credentialExpiresAt,
+      profile,
+      revision,
+    });
+    this.#settle(identity, runId);
+  }
+
+  /** The node's report ends a run that still waits for a lost reply. */
+  #settle(identity: Identity, runId: RunId): void {
+    const worker = this.#workers.get(identity);
+    if (worker?.run?.runId === runId) worker.run.settle();
+    worker?.wake();
+  }
+}

@@ -1,0 +1,27 @@
+// Finds out from the provisioner's status why it cannot start runs.
+
+import type { GetStatusResponse } from '../gen/slipway/provisioner/v1/provisioner.js';
+
+export interface Obstacle {
+  readonly message: string;
+  /** True if it may end without an operator. */
+  readonly isBrief: boolean;
+}
+
+/** Returns undefined if runs can start. */
+export function obstacleOf(status: GetStatusResponse): Obstacle | undefined {
+  const { pause, breaker, ready, notReadyBecause, credentials, cluster } = status;
+  // A member that cannot provision hands its partitions to the others.
+  const owners = cluster?.members.filter(({ partitions }) => partitions > 0);
+  if (pause?.paused) return { message: 'the provisioner is paused; run slipway resume', isBrief: false };
+  if (breaker?.open && (owners?.every((member) => member.status?.breakerOpen) ?? true)) {
+    return {
+      message: `the helper fails for every node (${breaker.reason}); see slipway status`,
+      isBrief: false,
+    };
+  }
+  if (!ready) return { message: `the provisioner is not ready: ${notReadyBecause}`, isBrief: true };
+  const unusable = credentials.find(({ usable }) => !usable);
+  if (unusable === undefined || owners?.every(({ name }) => name !== cluster?.answeredBy)) return undefined;
+  return { message: `${unusable.name} is unusable: ${unusable.message}`, isBrief: true };
+}

@@ -1,0 +1,15 @@
+// Defines the state that an enrolled, configured node includes in each of its reports.
+
+import type { RunId } from './identity.js';
+
+export interface CheckIn {
+  /** The last update or renewal that the node has activated since it was provisioned. */
+  readonly updateRunId: RunId | undefined;
+  readonly renewalDue: boolean;
+  /** True if the node has repeated the same content for ten minutes. */
+  readonly routine: boolean;
+  /** The hex SHA-256 of the public key of each site CA that the node trusts. */
+  readonly trustedCas: readonly string[];
+  /** The number of the last CA statement that the node has accepted, or 0. */
+  readonly caStatement: number;
+}

@@ -1,0 +1,82 @@
+// Tests rollouts with a real provisioner, a fake discovery service and fake nodes, across a restart.
+
+import { expect, it, onTestFinished } from 'vitest';
+import { connect } from '../../client/index.js';
+import { Transport } from '../../client/transport.js';
+import { FleetServiceService } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
+import { slipway } from '../support/fakes/fake-terminal.js';
+import { boot } from '../support/node-events.js';
+import { provisionedEvent, Site, sighting, startDiscovery, startNodes } from './provisioner-support.js';
+
+it('continues a rollout after a restart, and lets an operator stop and resume it', async () => {
+  const [site, discovery, nodes] = [new Site(), await startDiscovery(), await startNodes()];
+  const all = ['n1', 'n2', 'n3'].map((name) => nodes.add(name));
+  const app = await site.start([discovery.address], { token: 's3cret' });
+  const address = app.addresses.api ?? '';
+  const run = (...argv: string[]) => slipway([...argv, '--insecure', '--provisioner', address]);
+  const reboot = (index: number) => {
+    const node = all[index] as (typeof all)[number];
+    node.bootNumber += 1;
+    node.answers.set('Identify', { provisioning: false });
+    discovery.send(provisionedEvent(nodes, node));
+  };
+  const logged = (name: string, index: number) =>
+    site.line(({ event, identity }) => event === name && identity === all[index]?.identity);
+  await discovery.watched(1);
+  for (const [index, node] of all.entries()) {
+    discovery.send(sighting(nodes, node));
+    await logged('run_finished', index);
+    reboot(index);
+    await logged('node_confirmed', index);
+    node.calls.length = 0;
+  }
+
+  const id = (await run('restart', '--all', '--yes', '--batch', '1', '--detach')).out.trim();
+  await logged('restart_requested', 0);
+  await app.stop();
+  await site.start([discovery.address], { token: 's3cret', listen: address });
+  await discovery.watched(2);
+  reboot(0);
+  await logged('restart_requested', 1);
+  const stopped = await run('rollout', 'stop', id);
+  expect(stopped.out).toContain('3 nodes: 1 restarted, 1 unfinished, 1 untouched');
+  expect(stopped.out).toContain(`  slipway rollout resume ${id}\n`);
+  expect((await run('rollout')).out).toMatch(new RegExp(`^${id} +restart +stopped .* 127.0.0.1 `, 'm'));
+  expect(JSON.parse((await run('rollout', 'show', id, '--json')).out)).toMatchObject({
+    state: 'STOPPED',
+    results: [{ result: 'SUCCEEDED' }, { result: 'UNFINISHED' }],
+    untouched: ['n3'],
+  });
+  void logged('restart_requested', 2).then(() => reboot(2));
+  expect(await run('rollout', 'resume', id)).toMatchObject({
+    code: 0,
+    out: expect.stringContaining('2 restarted'),
+  });
+
+  // A repeated request names the boot that it is for.
+  const settings = { peer: 'provisioner', addresses: [address], tls: undefined } as const;
+  const transport = await Transport.open(settings, { nameOf: String, warn: () => {} });
+  onTestFinished(() => transport.close());
+  const repeated = transport.call(
+    FleetServiceService.restartNode,
+    { identity: 'n1', address: '', ifBootId: boot(2) },
+    30_000,
+  );
+  await expect(repeated).rejects.toMatchObject({ reason: 'BOOT_CHANGED' });
+  expect(all.map(({ calls }) => calls.filter((call) => call === 'Restart').length)).toEqual([1, 1, 1]);
+
+  const client = connect({ provisioner: address, insecure: true, env: {} });
+  onTestFinished(() => client.close());
+  const commands = [];
+  for await (const event of client.listEvents())
+    if (event.type === 'OPERATOR_COMMAND') commands.push(event.operatorCommand);
+  expect(commands.slice(0, 2)).toMatchObject(Array(2).fill({ action: 'RESTART', by: '127.0.0.1' }));
+  const { rollout } = await client.startRollout('SHUTDOWN', ['N1', 'n1'], { wait: 30_000 });
+  expect(rollout).toMatchObject({ state: 'RUNNING', nodes: 1, batchSize: 10, wait: 30_000 });
+  expect((await run('rollout', 'show', rollout?.id ?? '', '--follow')).code).toBe(0);
+  expect((await client.rollouts()).rollouts).toMatchObject([{ succeeded: 1 }, { id, state: 'FINISHED' }]);
+  await expect(client.startRollout('RESTART', [])).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' });
+  expect([(await run('rollout', 'show', 'x')).code, (await run('rollout', 'stop', boot(1))).code]).toEqual([
+    2, 3,
+  ]);
+});

@@ -1,0 +1,150 @@
+// Runs the rollout engine on simulated members and nodes, with a shared store and a fake clock.
+
+import type { Member } from '../../../services/provisioner/model/member.js';
+import type { NodeRecord, RecordedUpdate } from '../../../services/provisioner/model/node-record.js';
+import type { Refusal, RolloutFleet } from '../../../services/provisioner/rollouts/batch.js';
+import { type Rollout, untouchedPositions } from '../../../services/provisioner/rollouts/rollout.js';
+import { RolloutStore } from '../../../services/provisioner/rollouts/rollout-store.js';
+import { type RolloutRequest, Rollouts } from '../../../services/provisioner/rollouts/rollouts.js';
+import { MemoryKeyedStore } from '../../../services/provisioner/store/local/memory-keyed-store.js';
+import type { Obstacle } from '../../../shared/grpc/obstacle.js';
+import { newBootId, newRunId } from '../../../shared/model/identity.js';
+import { FakeClock } from '../fakes/fake-clock.js';
+import { nodeRecord } from '../node-records.js';
+
+/** Wraps each write and each request of a member. */
+export type Interceptor = <T>(effect: () => Promise<T>, isRequest?: true) => Promise<T>;
+
+export const refusal = (reason: string): Refusal => ({ reason, message: 'it failed' });
+
+export class RolloutSite {
+  readonly clock = new FakeClock();
+  readonly keyed = new MemoryKeyedStore();
+  readonly store = new RolloutStore(this.keyed);
+  readonly records = new Map<string, NodeRecord>();
+  /** `+a` when a node starts to work, and `-a` when it has finished. */
+  readonly effects: string[] = [];
+  readonly logged: object[] = [];
+  /** By node: returns the answer to a request, or undefined to execute it. */
+  readonly answers: Record<string, (execute: () => void) => Refusal | undefined> = {};
+  /** By node: the end of its work, instead of success. */
+  readonly ends: Record<string, Partial<NodeRecord> | Partial<RecordedUpdate> | 'NEVER'> = {};
+  obstacle: Obstacle | undefined;
+  revision = 'r1';
+  workMs = 2_000;
+  readonly #members = new Set<Member>();
+  readonly #busy = new Set<string>();
+
+  constructor(names: Iterable<string> = 'abcde') {
+    for (const name of names) {
+      const confirmed = { at: 0, runId: newRunId() };
+      this.records.set(name, nodeRecord(name, { state: 'CONFIRMED', confirmed, bootId: newBootId() }));
+    }
+  }
+
+  /** Starts a member. `leave` makes the others see it as gone. */
+  member(intercept: Interceptor = (effect) => effect()) {
+    const self = { instance: newBootId() as string, state: 'ACTIVE' } as Member;
+    const { keyed, clock } = this;
+    const members = this.#members.add(self);
+    const write = (fields: object) => void this.logged.push(fields);
+    const fleet: RolloutFleet = {
+      records: async (identities) => identities.flatMap((identity) => this.records.get(identity) ?? []),
+      send: (...args) => intercept(async () => this.#receive(...args), true),
+      cancelUpdate: async (_rollout, identity) => this.ends[identity] === 'NEVER',
+      obstacle: async () => this.obstacle,
+      revision: () => this.revision,
+    };
+    const rollouts = new Rollouts({
+      store: new RolloutStore({
+        get: (...args) => keyed.get(...args),
+        list: (...args) => keyed.list(...args),
+        put: (...args) => intercept(() => keyed.put(...args)),
+        delete: (...args) => intercept(() => keyed.delete(...args)),
+      }),
+      fleet,
+      membership: {
+        self,
+        hasLease: true,
+        get view() {
+          return { members: [...members], owners: new Map() };
+        },
+      },
+      clock,
+      log: { info: write, warn: write },
+    });
+    void rollouts.watch();
+    const defaults = { batchSize: 2, maxFailures: 1, waitMs: 20_000, force: false, revision: '' };
+    const start = async (operation: Rollout['operation'], over: Partial<RolloutRequest> = {}) =>
+      (await rollouts.start({ ...defaults, operation, identities: [...this.records.keys()], ...over }, 'ann'))
+        .id;
+    return { rollouts, start, leave: () => void members.delete(self) };
+  }
+
+  /** Advances the clock until the rollout has ended, and returns its summary. */
+  async end(id: string) {
+    for (let seconds = 0; (await this.store.get(id))?.endedAt === undefined; seconds += 1) {
+      if (seconds > 600) throw new Error('the rollout does not end');
+      await this.clock.advance(1_000);
+    }
+    const rollout = (await this.store.get(id)) as Rollout;
+    const entries = await this.store.entries(rollout, 0);
+    const nodes = entries.flatMap(({ node }) => node ?? []);
+    return {
+      state: rollout.state,
+      reason: rollout.stop?.reason,
+      order: this.effects.join(''),
+      batches: entries.flatMap(({ batch }) => (batch ? batch.first + batch.last : [])).join(' '),
+      finished: nodes
+        .map(({ identity }) => identity)
+        .sort()
+        .join(''),
+      results: Object.fromEntries(
+        nodes.map((node) => [node.identity, `${node.result} ${node.reason}`.trim()]),
+      ),
+      untouched: (await this.store.identities(id, untouchedPositions(rollout, 0, 100))).join(''),
+    };
+  }
+
+  change(identity: string, change: Partial<NodeRecord>): void {
+    this.records.set(identity, { ...(this.records.get(identity) as NodeRecord), ...change });
+  }
+
+  #receive(rollout: Rollout, identity: string, ifBootId: string | undefined): string | Refusal {
+    const { bootId, update, state } = this.records.get(identity) as NodeRecord;
+    const answer = this.answers[identity]?.(() => this.#execute(rollout, identity));
+    if (answer !== undefined) return answer;
+    if (rollout.operation === 'UPDATE')
+      return update?.state === 'PENDING' ? update.runId : this.#execute(rollout, identity);
+    if (state === 'SHUT_DOWN') return refusal('UNREACHABLE');
+    // A node that has rebooted answers before its record shows the new boot.
+    if (ifBootId !== undefined && (ifBootId !== bootId || this.#busy.has(identity)))
+      return refusal('BOOT_CHANGED');
+    return this.#execute(rollout, identity);
+  }
+
+  #execute({ operation }: Rollout, identity: string): string {
+    const { bootId } = this.records.get(identity) as NodeRecord;
+    const runId = newRunId();
+    const update = { runId, state: 'PENDING', reason: '', message: '' } as RecordedUpdate;
+    const end = this.ends[identity] ?? {};
+    const success: Record<typeof operation, Partial<NodeRecord>> = {
+      PROVISION: { state: 'CONFIRMED', confirmed: { at: 0, runId } },
+      REPROVISION: { confirmed: { at: 0, runId }, bootId: newBootId() },
+      RESTART: { bootId: newBootId() },
+      SHUTDOWN: {},
+      UPDATE: { update: { ...update, state: 'CONFIRMED', ...(end as object) } },
+    };
+    this.effects.push(`+${identity}`);
+    this.#busy.add(identity);
+    if (operation === 'UPDATE') this.change(identity, { update });
+    if (operation === 'SHUTDOWN') this.change(identity, { state: 'SHUT_DOWN' });
+    this.clock.setTimer(this.workMs, () => {
+      if (end === 'NEVER') return;
+      this.effects.push(`-${identity}`);
+      this.#busy.delete(identity);
+      this.change(identity, { ...success[operation], ...(operation !== 'UPDATE' && (end as object)) });
+    });
+    return operation === 'UPDATE' ? runId : operation === 'RESTART' ? bootId : '';
+  }
+}
