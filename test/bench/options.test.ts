@@ -35,6 +35,16 @@ test('ed25519 implies jwt, as in the provisioner', () => {
   expect(features('none')).toEqual({ jwt: false, ed25519: false });
 });
 
+test('site starts 25 nodes per second, and fleet uses the default time between check-ins', () => {
+  expect(parseBenchOptions(['site', '--nodes', '500'])?.fleet.withinMs).toBe(20_000);
+  expect(parseBenchOptions(['fleet'])?.fleet.paceMs).toBe(300_000);
+});
+
+test('site and fleet reject flags that would change the settings from slipway init', () => {
+  expect(() => parseBenchOptions(['site', '--workers', '8'])).toThrow(UsageError);
+  expect(() => parseBenchOptions(['fleet', '--tls', 'insecure'])).toThrow(UsageError);
+});
+
 test('parses --sizes as comma-separated numbers', () => {
   expect(parseBenchOptions(['growth', '--sizes', '100,200'])?.sizes).toEqual([100, 200]);
 });
@@ -59,8 +69,8 @@ test('reports all invalid arguments together', () => {
       '--features pki: expected none or a comma-separated list of jwt and ed25519',
       '--tls maybe: expected required or insecure',
       '--sizes 1,x: expected comma-separated numbers from 1 to 200000',
-      'fast: expected one of bare, provision, helper, watch, subscribers, registry, growth, overload, dashboard, cluster, records',
       '--nodes 0: expected a whole number from 1 to 200000',
+      'fast: expected one of bare, provision, helper, watch, subscribers, registry, growth, overload, dashboard, cluster, records, site, fleet',
       '--within soon: expected a duration such as 1s',
     ].join('\n'),
   );

@@ -19,6 +19,8 @@ export const benchmarkNames = [
   'dashboard',
   'cluster',
   'records',
+  'site',
+  'fleet',
 ] as const;
 
 export type BenchmarkName = (typeof benchmarkNames)[number];
@@ -46,6 +48,10 @@ export interface BenchOptions {
   readonly personas: string | undefined;
   /** For provision --call-home: the flags that make the swarm call home. */
   readonly callHome?: readonly string[];
+  /** For site and fleet: the number of processes that share the nodes. Default 1. */
+  readonly simulators?: number;
+  /** For site: the directory that receives the services' CPU profiles. */
+  readonly profileDirectory?: string;
   /** Number of measurements per side. */
   readonly rounds: number;
   /** For overload: the duration of each outage and of the steady phase. */
@@ -81,11 +87,14 @@ Benchmarks:
   cluster      Measure takeover after SIGKILL, throughput of 1, 2 and 3 provisioners with a slow helper,
                and CPU per node with PostgreSQL against the embedded store
   records      Time the provisioner's start and slipway fleet with 50000 node records
+  site         Compare the services' CPU per node on a site from slipway init with grpc-js alone
+  fleet        Provision such a site, then measure it at rest, across restarts, in a plan and in renewals
 
 Options:
   --nodes N             Number of nodes (default: 3000)
   --within DURATION     Time window in which all nodes start (default: 1s). For growth, the window of the
-                        largest fleet (default: 1m); smaller fleets start at the same rate
+                        largest fleet (default: 1m); smaller fleets start at the same rate.
+                        For site, the default is 40ms per node
   --workers N           Number of nodes provisioned concurrently (default: 64)
   --helper KIND         ${helperKinds.join(', ')}
                         (default: exec-sh; for growth: persistent-python)
@@ -96,12 +105,15 @@ Options:
   --call-home           provision: compare nodes that call home with nodes that are dialled; skips bare
   --streams-per-connection N
                         With --call-home: nodes per connection to discovery; a real node has its own (default: 50)
+  --simulators N        site, fleet: processes that share the nodes; for fleet, each 2000 nodes (default: 1)
+  --profile DIR         site: write the services' CPU profiles to DIR, and print their top five entries
   --rounds N            Measurements per side; the median is reported (default: 3)
   --outage DURATION     overload: duration of each service's outage (default: 30s)
-  --steady DURATION     overload: duration of the steady phase (default: 30s)
+  --steady DURATION     overload, fleet: duration of the steady phase (default: 30s)
   --rest DURATION       growth: idle time after the last hold before memory is read again (default: 2m)
   --long-rest DURATION  growth: longer idle time for one more reading of the last fleet (default: none)
-  --pace DURATION       growth: report_interval; a lease lasts three times as long (default: 1h)
+  --pace DURATION       growth: report_interval; a lease lasts three times as long (default: 1h).
+                        fleet: the time between a node's check-ins (default: 5m)
   --warm N              growth: nodes provisioned before each fleet to warm up the JIT compiler (default: none)
   --sizes LIST          watch, subscribers, registry, growth, records, dashboard:
                         comma-separated numbers of nodes or subscribers
@@ -113,6 +125,9 @@ Options:
 /** Defaults by fleet size. The helper modes follow the advice in docs/performance.md. */
 const smallFleet = { within: '1s', helper: 'exec-sh' } as const;
 const largeFleet = { within: '1m', helper: 'persistent-python' } as const;
+
+/** Slow enough for two cores. Both sides of `site` then take equally long, and so receive as many reports. */
+const siteMsPerNode = 40;
 
 /**
  * Parses the arguments that follow the program name.
@@ -129,7 +144,7 @@ export function parseBenchOptions(args: readonly string[]): BenchOptions | undef
     return value ?? fallback;
   };
   const number = (
-    flag: 'nodes' | 'workers' | 'rounds' | 'warm' | 'streams-per-connection',
+    flag: 'nodes' | 'workers' | 'rounds' | 'warm' | 'streams-per-connection' | 'simulators',
     max: number,
     fallback: number,
   ) => {
@@ -170,14 +185,19 @@ export function parseBenchOptions(args: readonly string[]): BenchOptions | undef
     problems.push('--call-home: cannot be combined with --personas');
   if (!values['call-home'] && values['streams-per-connection'] !== undefined)
     problems.push('--streams-per-connection: needs --call-home');
+  const hasOwnSettings =
+    values.helper ?? values.workers ?? (values.tls !== 'required' || features.length > 0);
+  if ((measure === 'site' || measure === 'fleet') && hasOwnSettings)
+    problems.push(`--helper, --workers, --tls, --features: ${measure} uses the settings from slipway init`);
+  const nodes = number('nodes', 200_000, 3_000);
   const defaults = measure === 'growth' ? largeFleet : smallFleet;
   const helper = helperKinds.find((kind) => kind === (values.helper ?? defaults.helper));
   const options: BenchOptions = {
     measure: required(positionals[0] ?? 'benchmark', measure, `one of ${benchmarkNames.join(', ')}`, 'bare'),
     fleet: {
-      nodes: number('nodes', 200_000, 3_000),
-      withinMs: duration('within', defaults.within),
-      paceMs: duration('pace', '1h'),
+      nodes,
+      withinMs: duration('within', measure === 'site' ? `${siteMsPerNode * nodes}ms` : defaults.within),
+      paceMs: duration('pace', measure === 'fleet' ? '5m' : '1h'),
       workers: number('workers', 10_000, 64),
       helper: required(`--helper ${values.helper}`, helper, `one of ${helperKinds.join(', ')}`, 'exec-sh'),
       tls: values.tls === 'required',
@@ -193,6 +213,8 @@ export function parseBenchOptions(args: readonly string[]): BenchOptions | undef
         String(number('streams-per-connection', 100, 50)),
       ],
     }),
+    ...(values.simulators !== undefined && { simulators: number('simulators', 64, 1) }),
+    ...(values.profile !== undefined && { profileDirectory: values.profile }),
     rounds: number('rounds', 100, 3),
     outageMs: duration('outage'),
     steadyMs: duration('steady'),
@@ -211,17 +233,19 @@ export function parseBenchOptions(args: readonly string[]): BenchOptions | undef
 
 /** Flags that apply only to some benchmarks. The other benchmarks reject them instead of ignoring them. */
 const benchmarksByFlag: Readonly<Record<string, readonly BenchmarkName[]>> = {
-  nodes: ['bare', 'provision', 'watch', 'subscribers', 'overload', 'cluster'],
-  rounds: ['bare', 'provision', 'helper', 'watch', 'subscribers', 'cluster'],
+  nodes: ['bare', 'provision', 'watch', 'subscribers', 'overload', 'cluster', 'site', 'fleet'],
+  rounds: ['bare', 'provision', 'helper', 'watch', 'subscribers', 'cluster', 'site'],
   sizes: ['watch', 'subscribers', 'registry', 'growth', 'records', 'dashboard'],
   outage: ['overload'],
-  steady: ['overload'],
-  pace: ['growth'],
+  steady: ['overload', 'fleet'],
+  pace: ['growth', 'fleet'],
   rest: ['growth'],
   'long-rest': ['growth'],
   warm: ['growth'],
   personas: ['provision'],
   'call-home': ['provision'],
+  simulators: ['site', 'fleet'],
+  profile: ['site'],
 };
 
 function unsupportedFlags(measure: BenchmarkName, values: Readonly<Record<string, unknown>>): string[] {
@@ -261,6 +285,8 @@ function read(args: readonly string[]) {
         personas: { type: 'string' },
         'call-home': { type: 'boolean' },
         'streams-per-connection': { type: 'string' },
+        simulators: { type: 'string' },
+        profile: { type: 'string' },
         rounds: { type: 'string' },
         outage: { type: 'string' },
         steady: { type: 'string' },

@@ -9,8 +9,10 @@ import { measureGrowth } from './growth.js';
 import { measureHelper } from './helper.js';
 import { measureOverload } from './overload.js';
 import { measureProvision } from './provision.js';
+import { measureFleet } from './provisioned-fleet.js';
 import { measureRecords } from './records.js';
 import { measureRegistry } from './registry.js';
+import { measureSite } from './site.js';
 import { measureSubscribers } from './subscribers.js';
 import { measureWatch } from './watch.js';
 
@@ -38,4 +40,6 @@ export const benchmarks: Readonly<Record<BenchmarkName, Benchmark>> = {
   dashboard: measureDashboard,
   cluster: measureCluster,
   records: measureRecords,
+  site: measureSite,
+  fleet: measureFleet,
 };

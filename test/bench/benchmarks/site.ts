@@ -1,0 +1,119 @@
+// The `site` benchmark: compares the services' CPU time on a site from `slipway init` with the floor, in which grpc-js
+// alone makes the same handshakes, calls and signatures. The two sides alternate.
+
+import type { BenchOptions } from '../options.js';
+import { Program } from '../process/program.js';
+import { AnonMemoryPeaks, type Components, UsageMeter } from '../process/usage.js';
+import type { FloorPlan } from '../site/floor.js';
+import { enableProfiling, startProfiles, type TopEntries } from '../site/profiles.js';
+import { Site, services } from '../site/site.js';
+import { median, rounded } from '../statistics.js';
+
+interface Side {
+  readonly seconds: number;
+  readonly cpuMsPerNode: Readonly<Record<string, number>>;
+  readonly peakOwnMiB: Readonly<Record<string, number>>;
+  /** A longer round has more reports, so compare only sides with a similar number. */
+  readonly reportsPerNode: number;
+  readonly profile?: TopEntries;
+}
+
+interface Round {
+  readonly site: Side;
+  readonly floor: Side;
+}
+
+/** Medians over the rounds, for discovery and the provisioner together. */
+export interface SiteResult {
+  readonly cpuMsPerNode: number;
+  readonly floorCpuMsPerNode: number;
+  readonly timesFloor: number;
+  readonly rounds: readonly Round[];
+}
+
+export async function measureSite(
+  options: BenchOptions,
+  newDirectory: () => string,
+  progress: (text: string) => void,
+): Promise<SiteResult> {
+  if (options.profileDirectory !== undefined) enableProfiling();
+  const rounds: Round[] = [];
+  for (let round = 1; round <= options.rounds; round++) {
+    // Alternate the order, because the second side runs on a warmer machine.
+    const first = round % 2 === 1 ? await runFloor(newDirectory(), options) : undefined;
+    const site = await runSite(newDirectory(), options);
+    const floor = first ?? (await runFloor(newDirectory(), options));
+    rounds.push({ site, floor });
+    progress(`round ${round} of ${options.rounds}: ${cpuOf(site)} ms per node, floor ${cpuOf(floor)}`);
+  }
+  const medianOf = (figure: (round: Round) => number) => rounded(median(rounds.map(figure)));
+  return {
+    cpuMsPerNode: medianOf(({ site }) => cpuOf(site)),
+    floorCpuMsPerNode: medianOf(({ floor }) => cpuOf(floor)),
+    timesFloor: medianOf(({ site, floor }) => cpuOf(site) / cpuOf(floor)),
+    rounds,
+  };
+}
+
+async function runSite(directory: string, options: BenchOptions): Promise<Side> {
+  const { fleet, profileDirectory } = options;
+  await using site = await Site.init(directory, fleet.groups);
+  for (const service of services) await site.start(service);
+  const stopProfiles = profileDirectory === undefined ? undefined : startProfiles(site, profileDirectory);
+  const costs = await provision(site, options, site.components, () => site.untilConfirmed(fleet.nodes));
+  const reportsPerNode = rounded((await site.metric('discovery', 'reports_total')) / fleet.nodes);
+  return { ...costs, reportsPerNode, ...(stopProfiles && { profile: await stopProfiles() }) };
+}
+
+async function runFloor(directory: string, options: BenchOptions): Promise<Side> {
+  const { nodes, groups } = options.fleet;
+  await using site = await Site.init(directory, groups);
+  const plan: FloorPlan = { directory, ports: site.ports, groups, nodes };
+  const programs: Program[] = [];
+  const start = async (name: string) => {
+    const program = new Program(`bench/programs/floor-${name}.ts`, [JSON.stringify(plan)]);
+    programs.push(program);
+    await program.line();
+    return program;
+  };
+  try {
+    const discovery = await start('discovery');
+    const provisioner = await start('provisioner');
+    const parts = { discovery: () => [discovery.pid], provisioner: () => [provisioner.pid] };
+    // An unhandled rejection ends the benchmark at once if the program exits.
+    const done = provisioner.line();
+    const costs = await provision(site, options, parts, () => done);
+    discovery.send('');
+    return { ...costs, reportsPerNode: rounded(Number(await discovery.line()) / nodes) };
+  } finally {
+    for (const program of programs.reverse()) program.kill();
+  }
+}
+
+/** Starts the nodes, and measures `parts` until `confirmed` resolves. */
+async function provision(
+  site: Site,
+  { fleet: { nodes, withinMs }, simulators = 1 }: BenchOptions,
+  parts: Components,
+  confirmed: () => Promise<unknown>,
+): Promise<Omit<Side, 'reportsPerNode'>> {
+  const began = performance.now();
+  const meter = new UsageMeter(parts);
+  using peaks = new AnonMemoryPeaks(parts);
+  const flags = ['--call-home-keep-open'];
+  await site.untilConfigured(
+    await site.startNodes({ prefix: 'web', nodes, withinMs, simulators, flags }),
+    nodes,
+  );
+  await confirmed();
+  const perNode = Object.entries(meter.now).map(([part, { cpuMs }]) => [part, rounded(cpuMs / nodes)]);
+  return {
+    seconds: rounded((performance.now() - began) / 1000),
+    cpuMsPerNode: Object.fromEntries(perNode),
+    peakOwnMiB: peaks.now,
+  };
+}
+
+function cpuOf({ cpuMsPerNode }: Side): number {
+  return rounded(Object.values(cpuMsPerNode).reduce((sum, each) => sum + each, 0));
+}
