@@ -1,5 +1,6 @@
 // Tests ProvisioningEventService with clients loaded from the .proto files at run time.
 
+import { setTimeout as sleep } from 'node:timers/promises';
 import { status } from '@grpc/grpc-js';
 import { describe, expect, it } from 'vitest';
 import { maxWatches } from '../../services/provisioner/api/rpcs.js';
@@ -237,6 +238,22 @@ describe('a stalled subscriber', () => {
 });
 
 describe('ListEvents', () => {
+  it('includes the events that are still buffered', async () => {
+    const { log, server } = await serveEvents();
+    log.flush = () => sleep(20).then(() => log.append(plain(2)));
+    expect((await eventsClient(server.address).list()).events).toHaveLength(2);
+  });
+
+  it.each([
+    ['stalls', () => new Promise<void>(() => {})],
+    ['fails', () => Promise.reject(new StoreError('the disk is full'))],
+  ])('returns the committed events if the write %s', async (_, flush) => {
+    const { log, server } = await serveEvents();
+    log.append(plain(3));
+    log.flush = flush;
+    expect((await eventsClient(server.address).list()).events).toHaveLength(3);
+  });
+
   it('pages through the log in both directions and includes gaps', async () => {
     const { log, server } = await serveEvents();
     log.append(plain(150));

@@ -12,14 +12,13 @@ import { RpcError } from '../../../shared/grpc/errors.js';
 import { serverStream, unary } from '../../../shared/grpc/server/handler.js';
 import type { ServedService } from '../../../shared/grpc/server/server.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
-import type { EventLogReader } from '../model/log-reader.js';
 import { StoreError } from '../store/log-store.js';
-import { listEvents } from './list-events.js';
+import { type ListedLog, listEvents } from './list-events.js';
 import { served } from './rpcs.js';
 import { EventWatches } from './watch-events.js';
 
 export interface EventsServiceOptions {
-  readonly events: EventLogReader;
+  readonly events: ListedLog;
   readonly clock: Clock;
   readonly log: Logger;
 }
@@ -51,7 +50,7 @@ export function provisioningEventService(options: EventsServiceOptions): EventsS
         { buffered: false },
       ),
       listEvents: unary(log, (request: ListEventsRequest, { signal }) =>
-        withRpcErrors(() => listEvents({ log: events, timeSlicer }, request, signal)),
+        withRpcErrors(() => listEvents({ log: events, clock, timeSlicer }, request, signal)),
       ),
     }),
     get subscribers() {

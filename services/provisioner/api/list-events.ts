@@ -3,15 +3,25 @@
 
 import { status } from '@grpc/grpc-js';
 import { z } from 'zod';
+import type { Clock } from '../../../shared/async/clock.js';
 import type { TimeSlicer } from '../../../shared/async/time-slicer.js';
 import type { ListEventsRequest } from '../../../shared/gen/slipway/provisioner/v1/events.js';
 import { RpcError } from '../../../shared/grpc/errors.js';
+import { type EventStore, flushBeforeRead } from '../events/log/event-store.js';
 import { type Cursor, firstCursor, list } from '../events/watch/listing.js';
 import type { EventLogReader, Order } from '../model/log-reader.js';
 import { StoreError } from '../store/log-store.js';
 import { invalid, pageSizeArgument, parseRequest } from './arguments.js';
 import { encodePage } from './encode-events.js';
 import { filterSchema } from './event-arguments.js';
+
+export type ListedLog = EventLogReader & Pick<EventStore, 'flush'>;
+
+interface ListOptions {
+  readonly log: ListedLog;
+  readonly clock: Clock;
+  readonly timeSlicer: TimeSlicer;
+}
 
 const requestSchema = z.object({
   pageSize: pageSizeArgument,
@@ -25,11 +35,12 @@ const requestSchema = z.object({
  * @throws RpcError INVALID_ARGUMENT, FAILED_PRECONDITION; the signal's reason
  */
 export async function listEvents(
-  { log, timeSlicer }: { readonly log: EventLogReader; readonly timeSlicer: TimeSlicer },
+  { log, clock, timeSlicer }: ListOptions,
   request: ListEventsRequest,
   signal: AbortSignal,
 ): Promise<Buffer> {
   const { pageSize: size, pageToken, filter, newestFirst: order } = parseRequest(requestSchema, request);
+  if (pageToken === '') await flushBeforeRead(log, clock);
   await log.refresh();
   const { logId } = log;
   const cursor = pageToken === '' ? firstCursor(log, order) : cursorOf(pageToken, logId, order);

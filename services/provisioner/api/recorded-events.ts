@@ -1,6 +1,6 @@
 // Reads the events that node records and histories are built from, and converts them from wire to domain types.
 
-import { type Clock, waitAtMost } from '../../../shared/async/clock.js';
+import type { Clock } from '../../../shared/async/clock.js';
 import {
   BindingChange,
   Event,
@@ -13,7 +13,7 @@ import { HostState, Outcome, Step, UpdateState } from '../../../shared/gen/slipw
 import { fromDuration } from '../../../shared/grpc/time.js';
 import type { BootId, Identity, RunId } from '../../../shared/model/identity.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
-import type { EventStore } from '../events/log/event-store.js';
+import { type EventStore, flushBeforeRead } from '../events/log/event-store.js';
 import type { ProvisioningEvent } from '../model/event.js';
 import type { LogItem } from '../model/log-reader.js';
 import type { FailureReason } from '../model/outcome.js';
@@ -26,8 +26,6 @@ import { RecordError } from '../store/record.js';
 const batchSize = 1_000;
 /** A history has only this many of a node's newest events. A run has about fifteen, or more with retries. */
 const maxHistoryEvents = 300;
-/** How long a read waits for buffered events. It then returns the committed ones. */
-const flushTimeoutMs = 1_000;
 
 /** Returns the source that replays the log. Gaps, and events with values from a later version, are skipped. */
 export function recordedEvents(
@@ -70,8 +68,7 @@ export function createHistoryLoader(
   log: Pick<Logger, 'warn'>,
 ): HistoryLoader {
   return async (identity) => {
-    // A run that has just ended must appear in the history, although its events are still buffered.
-    await waitAtMost(clock, flushTimeoutMs, events.flush());
+    await flushBeforeRead(events, clock);
     try {
       const range = { order: 'NEWEST_FIRST', at: Number.MAX_SAFE_INTEGER, max: maxHistoryEvents } as const;
       return historyOf((await events.readOf(identity, range)).flatMap(decode).reverse());

@@ -17,6 +17,8 @@ export class FakeEventLog implements EventLogReader {
   readonly #listeners = new Set<() => void>();
   /** The number of calls to `read`. */
   reads = 0;
+  /** Replace it to simulate buffered events. */
+  flush = async (): Promise<void> => {};
 
   get first(): number {
     return this.#removed + 1;

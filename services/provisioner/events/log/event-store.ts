@@ -1,5 +1,6 @@
 // The interface of the event log, which the embedded and the shared implementation both provide.
 
+import { type Clock, waitAtMost } from '../../../../shared/async/clock.js';
 import type { EventSink } from '../../model/event.js';
 import type { EventLogReader, LogEvent } from '../../model/log-reader.js';
 import type { EventLogStatus } from './status.js';
@@ -17,4 +18,11 @@ export interface EventStore extends EventSink, EventLogReader {
   flush(): Promise<void>;
   /** Writes the buffered events and closes the log. Events that cannot be written now are lost. */
   close(): Promise<void>;
+}
+
+const readFlushTimeoutMs = 1_000;
+
+/** Lets a read see the events that are still buffered. If they cannot be committed in time, it sees the others. */
+export function flushBeforeRead(events: Pick<EventStore, 'flush'>, clock: Clock): Promise<void> {
+  return waitAtMost(clock, readFlushTimeoutMs, events.flush());
 }
