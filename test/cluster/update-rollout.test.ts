@@ -16,6 +16,7 @@ import { sharedPostgres } from '../support/postgres/fixture.js';
 
 const postgres = sharedPostgres();
 const names = ['a', 'b', 'c'];
+const workers = 4;
 const nodes = size('CLUSTER_NODES', 200);
 const selectedRoutes = (['dialled', 'call-home'] as const).filter((route) =>
   (process.env.CLUSTER_ROUTES ?? route).includes(route),
@@ -46,7 +47,7 @@ async function startSite(route: Route) {
     node_keys: 'required',
     profiles: 'web.yaml',
     interval: '30s',
-    workers: 4,
+    workers,
   });
   onTestFinished(({ task }) => site.close(task.result?.state === 'fail'));
   for (const [name, text] of Object.entries({ 'web.yaml': profiles, 'web.conf': 'old', motd: 'hello' }))
@@ -68,6 +69,8 @@ async function startSite(route: Route) {
   const swarm = site.spawn('mocks', [
     ...['mock-node', '--node-key', '--nodes', String(mocks.length), '--identity', 'node.test'],
     ...(route === 'dialled' ? ['--listen', `0.0.0.0:${port}`] : ['--call-home-keep-open']),
+    // The delay makes it likely that the driver is killed between Configure and Restart.
+    ...['--fault', 'restart:delay:300ms'],
     ...['--share-certificate', '--start-within', `${nodes * 20}ms`, '--loglevel', 'debug'],
     ...['--monitor-host', '127.0.0.1', '--monitor-port', String(monitor)],
     ...['--discovery', `127.0.0.1:${site.ports.nodes}`, '--jwt-file', await site.token('mocks', [])],
@@ -104,10 +107,16 @@ test.each(selectedRoutes)(
       (await site.events(type)).map(({ identity }) => identity).sort();
     const expectUpdatedOnce = async () => {
       const activations = [...mocks, ...affected.slice(1)].sort();
-      expect(await countOnMocks()).toEqual({ configurations: activations.length, activations });
+      const counts = await countOnMocks();
+      expect(counts.activations).toEqual(activations);
+      // The next owner stages each interrupted update again, with a new server token. Updates get half the workers.
+      const restaged = (counts.configurations ?? 0) - activations.length;
+      expect(restaged).toBeGreaterThanOrEqual(0);
+      expect(restaged).toBeLessThanOrEqual(workers / 2);
       expect(readFileSync(machine.path('node/web.conf'), 'utf8')).toBe('new');
       expect(await eventsOf('UPDATE_CONFIRMED')).toEqual(affected);
       expect(await eventsOf('NODE_CONFIRMED')).toEqual([first, ...mocks]);
+      return counts;
     };
     const hasEveryNodeCheckedIn = async () => {
       const records = await collect(site.client.nodes({ states: ['CONFIRMED'] }));
@@ -139,7 +148,7 @@ test.each(selectedRoutes)(
     expect(await site.run('rollout', 'show', id, '--follow')).toContain(
       `${affected.length} nodes: ${affected.length} updated`,
     );
-    await expectUpdatedOnce();
+    const updated = await expectUpdatedOnce();
     expect(await eventsOf('UPDATE_STARTED')).toEqual(affected);
     expect(await changes()).toEqual([]);
 
@@ -152,7 +161,7 @@ test.each(selectedRoutes)(
         untouched: affected.slice(1),
       },
     ]);
-    await expectUpdatedOnce();
+    expect(await expectUpdatedOnce()).toEqual(updated);
     expect(readFileSync(site.path('hooks'), 'utf8')).toBe('provision\nupdate\nupdate\n');
   },
 );
