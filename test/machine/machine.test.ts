@@ -104,7 +104,7 @@ test('the agent commands work on the node', async () => {
 test('a broken nginx file is rolled back, and slipway why shows the error', async () => {
   const workingFile = await node.run(`cat ${siteFile}`);
   await setPlan({ location: 'retrun 200 "second";' });
-  await operator(`reprovision ${identity}`);
+  await reprovision();
   await waitForEvents('activation-failed', 1);
   // Prevent further retries. On a slow machine one may have started, so poll until it is rolled back too.
   await operator('pause');
@@ -125,7 +125,7 @@ test('the node is confirmed after the helper is fixed', async () => {
 
 test('the upgrade hook installs a newer .deb, and systemd then starts the new agent', async () => {
   await setPlan({ location: 'return 200 "third";', upgrade: nextVersion });
-  await operator(`reprovision ${identity}`);
+  await reprovision();
   await waitForEvents('node-confirmed', 3);
 
   expect(await node.run('slipway-agent --version')).toContain(nextVersion);
@@ -172,7 +172,7 @@ ExecStart=sh -c 'dpkg --install /packages/slipway-agent_${nextVersion}_*.deb'
 
 test('systemd does not restart the agent after a Shutdown call', async () => {
   await setPlan({ location: '', shutdown: true });
-  await operator(`reprovision ${identity}`);
+  await reprovision();
   await node.waitFor('! systemctl is-active slipway-agent');
   // A unit that is waiting for its restart has the substate auto-restart.
   expect(await agentUnit()).toMatchObject({ SubState: 'dead', Result: 'success', ExecMainStatus: '0' });
@@ -249,6 +249,17 @@ function operator(command: string): Promise<string> {
   return site.run(
     `cd /etc/slipway/certs; slipway ${command} --tls-cert operator.pem --tls-key operator-key.pem --tls-ca ca.pem`,
   );
+}
+
+/** Retries while the node is unreachable, because an agent that has just started has not called home yet. */
+async function reprovision(): Promise<void> {
+  const retryIfUnreachable = (error: Error) =>
+    error.message.includes('calls home and is not reachable') ? undefined : Promise.reject(error);
+  await until(() => operator(`reprovision ${identity}`).catch(retryIfUnreachable), {
+    what: `the stream of ${identity}`,
+    timeoutMs: 60_000,
+    everyMs: 500,
+  });
 }
 
 async function countEvents(type: string): Promise<number> {
