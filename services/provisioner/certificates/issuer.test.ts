@@ -11,7 +11,13 @@ import type { Identity } from '../../../shared/model/identity.js';
 import { parseCertificates } from '../../../shared/tls/certificate-chain.js';
 import { issueCertificate, type NewCertificate } from '../../../shared/trust/issue-certificate.js';
 import { formatSshKey, parseSshKey } from '../../../shared/trust/ssh.js';
-import { BasicConstraintsExtension, X509CertificateGenerator } from '../../../shared/trust/x509.js';
+import {
+  BasicConstraintsExtension,
+  KeyUsageFlags,
+  KeyUsagesExtension,
+  X509Certificate as ParsedCertificate,
+  X509CertificateGenerator,
+} from '../../../shared/trust/x509.js';
 import { defaultDenyPatterns, parseDenyList } from '../enrolment/deny-list.js';
 import { CertificateIssuer, type IssuerOptions } from './issuer.js';
 import { LocalSigner, parseAuthority } from './local-signer.js';
@@ -95,6 +101,16 @@ test("delivers the file's other roots after the issuing one, except those of tls
     'CN=root',
     'CN=other',
   ]);
+});
+
+test.each([
+  ['rsa', KeyUsageFlags.digitalSignature | KeyUsageFlags.keyEncipherment],
+  ['ec', KeyUsageFlags.digitalSignature],
+] as const)('gives an %s key the usages that suit it', async (type, usages) => {
+  const { csrPem } = await newCsr({ ...subject, commonName: identity }, undefined, type);
+  const result = await issuerWith().issue(undefined, csrPem);
+  const [chain] = 'files' in result ? result.files : [];
+  expect(new ParsedCertificate(`${chain?.content}`).getExtension(KeyUsagesExtension)?.usages).toBe(usages);
 });
 
 test('signs names that cannot be a common name', async () => {
