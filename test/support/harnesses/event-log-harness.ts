@@ -25,6 +25,7 @@ class FaultyStore implements LogStore {
   /** Called before each write. */
   writing: (change: Change) => void = () => {};
   #held: Promise<void> | undefined;
+  #release = () => {};
   readonly #store: LogStore;
 
   constructor(store: LogStore) {
@@ -58,11 +59,11 @@ class FaultyStore implements LogStore {
 
   /** Blocks writes until the returned function is called. */
   hold(): () => void {
-    let release = () => {};
-    this.#held = new Promise((resolve) => (release = resolve));
+    // A second hold joins the first, on which a write may already wait.
+    this.#held ??= new Promise((resolve) => (this.#release = resolve));
     return () => {
       this.#held = undefined;
-      release();
+      this.#release();
     };
   }
 

@@ -179,6 +179,9 @@ describe('an event log that cannot be written', () => {
 
 describe('an event log', () => {
   it('covers every sequence number once with an event or a gap, across failures and restarts', async () => {
+    const [hold, publish] = [{ kind: 'hold' }, { kind: 'publish', count: 24 }] as const;
+    const failure = [hold, { kind: 'full' }, publish, publish, { kind: 'wait', ms: 1_000 }] as const;
+    const heldTwice = [...failure, publish, hold, publish, hold];
     const step = fc.oneof(
       fc.record({ kind: fc.constant('publish' as const), count: fc.integer({ min: 1, max: 40 }) }),
       fc.constantFrom(
@@ -186,7 +189,7 @@ describe('an event log', () => {
         { kind: 'room' as const },
         { kind: 'wait' as const, ms: 1_000 },
         { kind: 'wait' as const, ms: 7_000 },
-        { kind: 'hold' as const },
+        hold,
         { kind: 'restart' as const },
       ),
     );
@@ -225,7 +228,7 @@ describe('an event log', () => {
         release();
         await instance.events.close();
       }),
-      { numRuns: 30 },
+      { numRuns: 30, examples: [[heldTwice]] },
     );
   });
 });
