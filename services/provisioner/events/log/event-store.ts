@@ -1,4 +1,4 @@
-// The interface of the event log, which the embedded and the shared implementation both provide.
+// The interface that the embedded and the shared event log both implement, and a bounded flush for readers.
 
 import { type Clock, waitAtMost } from '../../../../shared/async/clock.js';
 import type { EventSink } from '../../model/event.js';
@@ -22,7 +22,7 @@ export interface EventStore extends EventSink, EventLogReader {
 
 const readFlushTimeoutMs = 1_000;
 
-/** Lets a read see the events that are still buffered. If they cannot be committed in time, it sees the others. */
+/** Waits up to a second for buffered events to be committed, so that the next read includes them. Never rejects. */
 export function flushBeforeRead(events: Pick<EventStore, 'flush'>, clock: Clock): Promise<void> {
   return waitAtMost(clock, readFlushTimeoutMs, events.flush());
 }
