@@ -1,5 +1,6 @@
-// Tests that a connection holds its accept queue slot until it closes, with and without TLS.
+// Tests the accept queue with real sockets.
 
+import { connect } from 'node:net';
 import { type ChannelCredentials, credentials, type ServerCredentials } from '@grpc/grpc-js';
 import { expect, onTestFinished, test } from 'vitest';
 import {
@@ -54,4 +55,27 @@ test.each(cases)('closing a connection %s frees its slot', async (_what, made, c
     expect(reply.identity).toBe('n1');
     client.close();
   }
+});
+
+test("takes a burst out of the kernel's backlog before it serves the first connection", async () => {
+  const burst = 100;
+  let queued = 0;
+  const queuedAtAdmission: number[] = [];
+  const server = await startServer({
+    listen: '127.0.0.1:0',
+    services: [],
+    log: silentLogger(),
+    acceptQueue: { concurrency: { min: 1, max: 1 }, sourceOf: () => String(queued++), onShed: () => {} },
+    intercept: (socket) => {
+      queuedAtAdmission.push(queued);
+      socket.destroy();
+      return true;
+    },
+    clock: new FakeClock(),
+  });
+  onTestFinished(() => server.stop(0));
+  // On loopback, the kernel completes all these connections before the server's next poll.
+  for (let index = 0; index < burst; index++) connect(server.port, '127.0.0.1').on('error', () => {});
+  await expect.poll(() => queuedAtAdmission.length).toBe(burst);
+  expect(queuedAtAdmission[0]).toBe(burst);
 });

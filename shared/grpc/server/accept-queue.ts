@@ -59,6 +59,7 @@ export class AcceptQueue<T extends Connection> {
   readonly #queues = new Map<string, Waiter<T>[]>();
   #waiting = 0;
   #limit: number;
+  #isPaused = false;
   #timer: Timer | undefined;
   /** Elapsed milliseconds, excluding event-loop lag: it advances by at most one interval per sweep. */
   #serviceTime = 0;
@@ -90,6 +91,16 @@ export class AcceptQueue<T extends Connection> {
     this.#admitWaiting();
   }
 
+  /** Stops admission until `resume`. Connections that wait are still shed. */
+  pause(): void {
+    this.#isPaused = true;
+  }
+
+  resume(): void {
+    this.#isPaused = false;
+    this.#admitWaiting();
+  }
+
   /** Closes all waiting connections. */
   close(): void {
     for (const { connection } of [...this.#queues.values()].flat()) connection.destroy();
@@ -107,7 +118,7 @@ export class AcceptQueue<T extends Connection> {
       if (this.#serviceTime - since < slotTimeoutMs) break;
       this.#active.delete(connection);
     }
-    while (this.#waiting > 0 && this.#active.size < this.#limit) this.#admitNext();
+    while (!this.#isPaused && this.#waiting > 0 && this.#active.size < this.#limit) this.#admitNext();
     if (this.#waiting > 0) this.#timer ??= clock.setTimer(sweepIntervalMs, () => this.#sweep());
   }
 
@@ -141,14 +152,12 @@ export class AcceptQueue<T extends Connection> {
     this.#admitWaiting();
   }
 
-  /** Lowers the limit if the sweep was late, and raises it otherwise. */
+  /** Lowers the limit if the sweep was late, and otherwise raises it if all slots are taken. */
   #adjustLimit(lagMs: number): void {
     const { min, max } = this.#options.concurrency;
-    const target =
-      lagMs > maxSweepLagMs
-        ? Math.floor(this.#limit * decreaseFactor)
-        : Math.ceil(this.#limit * increaseFactor);
-    this.#limit = Math.min(Math.max(target, min), max);
+    if (lagMs > maxSweepLagMs) this.#limit = Math.max(Math.floor(this.#limit * decreaseFactor), min);
+    else if (this.#active.size >= this.#limit)
+      this.#limit = Math.min(Math.ceil(this.#limit * increaseFactor), max);
   }
 
   #busiestSource(): string {

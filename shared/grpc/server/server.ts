@@ -24,6 +24,7 @@ import { AcceptQueue, type AcceptQueueOptions } from './accept-queue.js';
 import { AccessByPath, type AccessTable, type Authenticator } from './access.js';
 import { AuthorisedStreams } from './authorised-streams.js';
 import { CallLimits, type LimitTable } from './call-limits.js';
+import { drainBacklogInto } from './drain-backlog.js';
 import { type HandshakeFailure, HandshakeWatcher } from './handshake-watcher.js';
 import { Health } from './health.js';
 import { Injectors } from './injectors.js';
@@ -206,7 +207,7 @@ export async function startServer(options: StartServerOptions): Promise<RunningS
   };
   const acceptQueue =
     options.acceptQueue && new AcceptQueue<Socket>({ clock, ...options.acceptQueue }, admit);
-  const onConnection = acceptQueue === undefined ? admit : (socket: Socket) => acceptQueue.enter(socket);
+  const onConnection = acceptQueue === undefined ? admit : drainBacklogInto(acceptQueue, clock);
   const listener =
     listenAt &&
     (await openListener({ ...listenAt, dualStack: options.dualStack }, onConnection, log).catch((error) => {
