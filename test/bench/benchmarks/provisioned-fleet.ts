@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
 import { profilesFile } from '../../../cli/init/layout.js';
 import type { BenchOptions } from '../options.js';
+import { lowerPriority } from '../process/priority.js';
 import { type Usage, UsageMeter } from '../process/usage.js';
 import { type NodeGroup, type Simulator, Site, services } from '../site/site.js';
 import { tmpfsDirectory } from '../soak/fleet/tmpfs.js';
@@ -77,7 +78,7 @@ class Fleet {
   async provision(group: Group): Promise<Simulator[]> {
     const all: Simulator[] = [];
     for (const wave of this.#wavesOf(group)) {
-      const simulators = await this.#site.startNodes(wave);
+      const simulators = await this.#start(wave);
       await this.#site.untilConfigured(simulators, wave.nodes);
       this.#confirmed += wave.nodes;
       await this.#site.untilConfirmed(this.#confirmed);
@@ -163,7 +164,7 @@ class Fleet {
     const site = this.#site;
     const { nodes } = group;
     const [elapsed, meter] = [stopwatch(), new UsageMeter(site.components)];
-    for (const wave of this.#wavesOf(group)) await site.startNodes(wave);
+    for (const wave of this.#wavesOf(group)) await this.#start(wave);
     const renewed = () =>
       site.metric('provisioner', 'updates_total', { kind: 'RENEWAL', result: 'CONFIRMED' });
     await site.until(`${nodes} renewals`, nodes, async () => (await renewed()) >= nodes, 1_000);
@@ -174,6 +175,13 @@ class Fleet {
   async assertRuns(expected: number): Promise<void> {
     const runs = await this.#site.metric('provisioner', 'runs_total');
     if (runs !== expected) throw new Error(`a node was provisioned again: ${runs} runs, not ${expected}`);
+  }
+
+  /** Real nodes have their own CPUs, so twenty simulators must not outweigh the two services. */
+  async #start(wave: NodeGroup): Promise<Simulator[]> {
+    const simulators = await this.#site.startNodes(wave);
+    for (const { process } of simulators) await lowerPriority(process.pid);
+    return simulators;
   }
 
   *#wavesOf({ prefix, nodes, flags }: Group): Generator<NodeGroup> {
