@@ -15,7 +15,7 @@ export interface AcceptQueueOptions<T> {
   /**
    * Bounds for the adaptive concurrency limit. An admitted connection holds a slot until it closes, is
    * released or has been open for a second. The limit falls when the event loop lags, and otherwise rises while
-   * connections wait.
+   * all slots are taken.
    */
   readonly concurrency: { readonly min: number; readonly max: number };
   /** Returns the key by which connections are grouped for round-robin. */
@@ -112,7 +112,7 @@ export class AcceptQueue<T extends Connection> {
 
   #admitWaiting(): void {
     const { clock } = this.#options;
-    // An empty queue means no overload, so all elapsed time counts.
+    // Without a pending sweep, nothing has waited since the last one, so all elapsed time counts.
     if (this.#timer === undefined) this.#advanceServiceTime(Number.POSITIVE_INFINITY);
     for (const [connection, since] of this.#active) {
       if (this.#serviceTime - since < slotTimeoutMs) break;

@@ -7,9 +7,12 @@ import { AcceptQueue, type Connection } from './accept-queue.js';
 import { drainBacklogInto } from './drain-backlog.js';
 
 function setUp(clock: Clock = new FakeClock()) {
-  const admitted: Connection[] = [];
+  const admitted: (Connection & EventEmitter)[] = [];
   const options = { clock, concurrency: { min: 2, max: 16 }, sourceOf: () => '', onShed: () => {} };
-  const onConnection = drainBacklogInto(new AcceptQueue(options, (each) => admitted.push(each)), clock);
+  const onConnection = drainBacklogInto(
+    new AcceptQueue<Connection & EventEmitter>(options, (each) => admitted.push(each)),
+    clock,
+  );
   /** Lets one connection arrive in each of `count` event-loop iterations. */
   const arrive = async (count: number) => {
     for (let index = 0; index < count; index++) {
@@ -28,7 +31,7 @@ test('admits nothing until an iteration passes without a new connection', async 
   expect(admitted).toHaveLength(2);
 });
 
-test('admits connections after half a second although more keep arriving, without raising the limit', async () => {
+test('alternates between draining and admission while connections keep arriving, without raising the limit', async () => {
   let now = 0;
   const sweeps: (() => void)[] = [];
   const clock: Clock = {
@@ -48,4 +51,12 @@ test('admits connections after half a second although more keep arriving, withou
   }
   await arrive(1);
   expect(admitted).toHaveLength(2);
+  const freeSlot = async () => {
+    await arrive(1);
+    admitted.at(-1)?.emit('close');
+    return admitted.length;
+  };
+  expect([await freeSlot(), await freeSlot()]).toEqual([3, 4]);
+  now += 500;
+  expect(await freeSlot()).toBe(4);
 });

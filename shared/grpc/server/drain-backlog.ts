@@ -3,8 +3,8 @@
 import type { Clock } from '../../async/clock.js';
 import type { AcceptQueue, Connection } from './accept-queue.js';
 
-/** Admission resumes after this long, so that a flood that never lets the backlog empty cannot stop it. */
-const maxDrainMs = 500;
+/** If the backlog never empties, draining and admission take turns of this length. */
+const turnMs = 500;
 
 /**
  * Returns a connection listener that pauses admission until an event-loop iteration passes without a new connection.
@@ -18,18 +18,24 @@ export function drainBacklogInto<T extends Connection>(
 ): (connection: T) => void {
   let isDraining = false;
   let hasArrived = false;
+  let nextDrainAt = Number.NEGATIVE_INFINITY;
   const afterIteration = (until: number) => {
-    isDraining = hasArrived && clock.monotonic() < until;
-    hasArrived = false;
-    if (isDraining) setImmediate(afterIteration, until);
-    else queue.resume();
+    const now = clock.monotonic();
+    if (hasArrived && now < until) {
+      hasArrived = false;
+      setImmediate(afterIteration, until);
+      return;
+    }
+    if (hasArrived) nextDrainAt = now + turnMs;
+    isDraining = false;
+    queue.resume();
   };
   return (connection) => {
     hasArrived = true;
-    if (!isDraining) {
+    if (!isDraining && clock.monotonic() >= nextDrainAt) {
       isDraining = true;
       queue.pause();
-      setImmediate(afterIteration, clock.monotonic() + maxDrainMs);
+      setImmediate(afterIteration, clock.monotonic() + turnMs);
     }
     queue.enter(connection);
   };
