@@ -148,7 +148,7 @@ export class Discovery {
         { reportIntervalMs: config.report_interval, maxReportsPerSecond: config.max_reports_per_second },
         this.#estimator,
       ),
-      checkIns: new CheckInPacer(clock, config.check_in_interval),
+      checkIns: new CheckInPacer(clock, config.check_in_interval, this.#estimator),
       estimator: this.#estimator,
       sourceLimiter: new SourceRateLimiter(clock, config.max_reports_per_source),
       trustAdvertisedHost: config.trust_advertised_host,

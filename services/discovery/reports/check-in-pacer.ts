@@ -2,6 +2,7 @@
 
 import type { Clock } from '../../../shared/async/clock.js';
 import type { Reply } from '../model/announcement.js';
+import type { CapacityEstimator } from './capacity-estimator.js';
 import { replyOf, smallFleetSize } from './report-rate-limiter.js';
 import { ReportScheduler } from './report-scheduler.js';
 
@@ -9,10 +10,12 @@ const maxCheckInsPerSecond = 100;
 
 export class CheckInPacer {
   readonly #minIntervalMs: number;
+  readonly #estimator: Pick<CapacityEstimator, 'perSecond'>;
   readonly #scheduler: ReportScheduler;
 
-  constructor(clock: Clock, minIntervalMs: number) {
+  constructor(clock: Clock, minIntervalMs: number, estimator: Pick<CapacityEstimator, 'perSecond'>) {
     this.#minIntervalMs = minIntervalMs;
+    this.#estimator = estimator;
     this.#scheduler = new ReportScheduler(clock);
   }
 
@@ -22,7 +25,8 @@ export class CheckInPacer {
    * @param nodes the number of nodes whose check-ins are routine
    */
   reply(nodes: number): Reply {
-    const intervalMs = Math.max(this.#minIntervalMs, (nodes * 1000) / maxCheckInsPerSecond);
+    const perSecond = Math.min(maxCheckInsPerSecond, this.#estimator.perSecond);
+    const intervalMs = Math.max(this.#minIntervalMs, Math.ceil((nodes * 1000) / perSecond));
     if (nodes <= smallFleetSize) return replyOf(intervalMs);
     return replyOf(this.#scheduler.schedule(intervalMs, (nodes * 1000) / intervalMs));
   }

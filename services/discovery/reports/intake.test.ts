@@ -29,7 +29,7 @@ function setUp(
       { reportIntervalMs: 10_000, maxReportsPerSecond: options.rate ?? 500 },
       estimator,
     ),
-    checkIns: new CheckInPacer(harness.clock, 300_000),
+    checkIns: new CheckInPacer(harness.clock, 300_000, estimator),
     estimator,
     sourceLimiter: new SourceRateLimiter(harness.clock, options.perSource ?? 0),
     trustAdvertisedHost: false,

@@ -78,7 +78,7 @@ export class SimulatedDiscovery {
       registry: this.registry,
       rateLimiter: new ReportRateLimiter(clock, defaults.rateLimiter, estimator),
       estimator,
-      checkIns: new CheckInPacer(clock, 300_000),
+      checkIns: new CheckInPacer(clock, 300_000, estimator),
       sourceLimiter: new SourceRateLimiter(clock, 0),
       trustAdvertisedHost: false,
       nodeNetworks: [],
