@@ -87,7 +87,7 @@ Benchmarks:
   cluster      Measure takeover after SIGKILL, throughput of 1, 2 and 3 provisioners with a slow helper,
                and CPU per node with PostgreSQL against the embedded store
   records      Time the provisioner's start and slipway fleet with 50000 node records
-  site         Compare the services' CPU per node on a site from slipway init with grpc-js alone
+  site         Compare the services' CPU per node on a site from slipway init with a minimal implementation
   fleet        Provision such a site, then measure it at rest, across restarts, in a plan and in renewals
 
 Options:

@@ -1,5 +1,5 @@
-// The `site` benchmark: compares the services' CPU time on a site from `slipway init` with the floor, in which grpc-js
-// alone makes the same handshakes, calls and signatures. The two sides alternate.
+// The `site` benchmark: compares the services' CPU time on a site from `slipway init` with the floor, a minimal
+// implementation that makes the same handshakes, calls and signatures. The two sides alternate.
 
 import type { BenchOptions } from '../options.js';
 import { Program } from '../process/program.js';
