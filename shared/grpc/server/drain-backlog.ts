@@ -9,8 +9,8 @@ const turnMs = 500;
 /**
  * Returns a connection listener that pauses admission until an event-loop iteration passes without a new connection.
  *
- * Node.js accepts one connection per iteration. If each were served at once, the excess would wait in the kernel,
- * where the queue cannot shed it, and every caller would time out before its turn.
+ * Node.js accepts one connection per iteration. If each were served at once, the excess would stay in the kernel's
+ * backlog until its callers had timed out, because the queue can shed only accepted connections.
  */
 export function drainBacklogInto<T extends Connection>(
   queue: Pick<AcceptQueue<T>, 'enter' | 'pause' | 'resume'>,

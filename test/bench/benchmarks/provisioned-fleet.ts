@@ -178,7 +178,7 @@ class Fleet {
     if (runs !== expected) throw new Error(`a node was provisioned again: ${runs} runs, not ${expected}`);
   }
 
-  /** Real nodes have their own CPUs, so twenty simulators must not outweigh the two services. */
+  /** Starts simulators at the lowest priority, because real nodes take no CPU time from the services. */
   async #start(wave: NodeGroup): Promise<Simulator[]> {
     const simulators = await this.#site.startNodes(wave);
     for (const { process } of simulators) await lowerPriority(process.pid);
