@@ -30,10 +30,8 @@ export async function measureFleet(
   const lifetimeMs = Math.max(120_000, 200 * renewals);
   const profile = `{ name: brief, match: { identity: "brief-*" }, certificate: { directory: /tls, lifetime: ${lifetimeMs}ms } }`;
   appendFileSync(site.path(profilesFile), `  - ${profile}\n`);
-  // A node reports at report_interval for its first ten minutes. With equal intervals, it starts at the pace
-  // of a fleet at rest, as long as that is at most 100 check-ins per second.
-  const pace = `${paceMs}ms`;
-  site.set('discovery', { report_interval: pace, check_in_interval: pace, max_keep_open_streams: streams });
+  site.setPace(paceMs);
+  site.set('discovery', { max_keep_open_streams: streams });
   for (const service of services) await site.start(service);
   const emptyMiB = byService(new UsageMeter(site.components).now, ({ anonMiB }) => anonMiB);
 

@@ -20,6 +20,8 @@ export type Service = (typeof services)[number];
 
 const portNames = ['nodes', 'discovery', 'provisioner', 'discoveryMonitor', 'provisionerMonitor'] as const;
 
+const defaultCheckInMs = 300_000;
+
 export interface NodeGroup {
   /** The start of each name. With `web`, the nodes match the starter profile that has a template and a certificate. */
   readonly prefix: string;
@@ -41,6 +43,7 @@ export class Site implements AsyncDisposable {
   readonly ports: Readonly<Record<(typeof portNames)[number], number>>;
   /** By the name of the log file. */
   readonly #running = new Map<string, ServiceProcess>();
+  #paceMs = 0;
 
   private constructor(directory: string, ports: Site['ports']) {
     this.directory = directory;
@@ -72,6 +75,15 @@ export class Site implements AsyncDisposable {
     const document = parseDocument(readFileSync(file, 'utf8'));
     for (const [path, value] of Object.entries(settings)) document.setIn(path.split('.'), value);
     writeFileSync(file, String(document));
+  }
+
+  /**
+   * Sets the interval of all reports. A node reports at report_interval for its first ten minutes. With equal
+   * intervals, it starts at the pace of a fleet at rest, as long as that is at most 100 check-ins per second.
+   */
+  setPace(paceMs: number): void {
+    this.#paceMs = paceMs;
+    this.set('discovery', { report_interval: `${paceMs}ms`, check_in_interval: `${paceMs}ms` });
   }
 
   /** Runs a command as the operator and returns its output. Throws unless it exits with 0. */
@@ -149,14 +161,15 @@ export class Site implements AsyncDisposable {
     await this.until(`${total} nodes confirmed`, total, isConfirmed);
   }
 
-  /** Waits for a condition, with a timeout that suits `nodes`. Throws if a process has exited. */
+  /** Waits for a condition, with a timeout that suits `nodes` and their pace. Throws if a process has exited. */
   async until(what: string, nodes: number, poll: () => Promise<boolean>, everyMs = 250): Promise<void> {
     const pollIfRunning = () => {
       for (const running of this.#running.values()) if (running.exit) throw new ServiceEndedError(running);
       return poll();
     };
-    // A node's next check-in can be ten minutes away.
-    await until(pollIfRunning, { what, timeoutMs: 600_000 + roundTimeoutMs(nodes), everyMs });
+    // Discovery spreads a burst of check-ins over twice the interval, and the nodes add jitter.
+    const timeoutMs = 3 * Math.max(this.#paceMs, defaultCheckInMs) + roundTimeoutMs(nodes);
+    await until(pollIfRunning, { what, timeoutMs, everyMs });
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
