@@ -11,10 +11,16 @@ export function runDiscovery(process: NodeJS.Process): Promise<void> {
       name: 'discovery',
       load: loadDiscoveryConfig,
       logging: ({ site, loglevel, logfile }) => ({ service: 'discovery', site, level: loglevel, logfile }),
-      // Target and conflict probes, the accept queue, open node connections (api/listeners.ts), and a margin.
-      nofile: (config) => 9 * config.probe_concurrency + 4096 + 1024 + 256,
+      nofile: openFilesNeeded,
       start: (config, log) => createApp(config, log),
     },
     process,
   );
+}
+
+/** Returns the number of file descriptors that discovery needs when all its limits are reached. */
+export function openFilesNeeded(config: DiscoveryConfig): number {
+  const streams = config.max_streams + config.max_keep_open_streams;
+  // Target and conflict probes, streams, the accept queue, other node connections (api/listeners.ts), and a margin.
+  return 9 * config.probe_concurrency + streams + 4096 + 1024 + 256;
 }
