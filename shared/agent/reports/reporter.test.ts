@@ -252,6 +252,19 @@ describe('an enrolled, configured node', () => {
     expect(new Set(registry.reports.map(({ eventId }) => eventId)).size).toBe(1);
   });
 
+  test('does not end with a check-in if it loses its enrolment during one', async () => {
+    let isEnrolled = true;
+    newReporter(provisioned, false, undefined, () => (isEnrolled ? state : undefined)).start();
+    await clock.advance(3_600_000);
+    registry.answer = () => {
+      isEnrolled = false;
+      return 10_000;
+    };
+    await clock.advance(3_600_000);
+    expect(registry.last.checkIn).toBeUndefined();
+    expect(registry.reports.filter(({ checkIn }) => checkIn === undefined)).toHaveLength(61);
+  });
+
   test('reports again if it is adopted late, but not after it has announced a stop', async () => {
     let isEnrolled = false;
     const reporter = newReporter(provisioned, false, undefined, () => (isEnrolled ? state : undefined));

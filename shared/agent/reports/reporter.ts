@@ -68,7 +68,7 @@ export class Reporter {
   #closing = false;
   /** The event that a configured node repeats. Undefined before the start and after an announced stop. */
   #provisionedEvent: Event | undefined;
-  /** The last check-in, encoded, and the monotonic time at which discovery first accepted it. */
+  /** The last report's check-in, if any, encoded, and the monotonic time at which discovery first accepted it. */
   #content: { readonly json: string | undefined; acceptedAt?: number } = { json: undefined };
 
   constructor(options: ReporterOptions) {
@@ -148,7 +148,9 @@ export class Reporter {
     for (;;) {
       const intervalMs = await this.#deliver(event, signal);
       this.#content.acceptedAt ??= clock.monotonic();
-      if (this.#isRoutine() && checkIn?.() === undefined) return;
+      // After a check-in, CallHomeRegistry relies on another report to reopen its stream.
+      const wasCheckIn = this.#content.json !== undefined;
+      if (this.#isRoutine() && !wasCheckIn && checkIn?.() === undefined) return;
       await sleep(clock, this.#nextDelayMs(intervalMs), signal);
     }
   }
@@ -160,9 +162,9 @@ export class Reporter {
 
   #checkInFields(): Pick<Report, 'checkIn' | 'activationFailure'> {
     const state = this.#options.checkIn?.();
-    if (state === undefined) return {};
-    const json = JSON.stringify(state);
+    const json = state && JSON.stringify(state);
     if (json !== this.#content.json) this.#content = { json };
+    if (state === undefined) return {};
     const { activationFailure, ...checkIn } = state;
     return { activationFailure, checkIn: { ...checkIn, routine: this.#isRoutine() } };
   }
