@@ -18,9 +18,9 @@ export function runDiscovery(process: NodeJS.Process): Promise<void> {
   );
 }
 
-/** Returns the number of file descriptors that discovery needs when all its limits are reached. */
+/** Returns the number of file descriptors that nodes and probes can take, plus a margin for consumers and files. */
 export function openFilesNeeded(config: DiscoveryConfig): number {
   const streams = config.max_streams + config.max_keep_open_streams;
-  // Target and conflict probes, streams, the accept queue, other node connections (api/listeners.ts), and a margin.
-  return 9 * config.probe_concurrency + streams + 4096 + 1024 + 256;
+  // Target and conflict probes, streams, the accept queue, and both quotas for brief connections (api/listeners.ts).
+  return 9 * config.probe_concurrency + streams + 4096 + 2 * 1024 + 256;
 }
