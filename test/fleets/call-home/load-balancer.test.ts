@@ -22,7 +22,7 @@ import { prepareStack, testHelper } from '../../support/e2e/workspace.js';
 const nodes = 40;
 const timeoutMs = 200_000;
 
-/** Starts HAProxy with the settings from the guide, in which only the addresses are replaced. */
+/** Starts HAProxy with the settings from the guide, but in round-robin mode, because all nodes have one address. */
 function startHaproxy(stack: Stack, port: number, backends: readonly [number, number]): void {
   const guide = readFileSync(join(projectRoot(), 'docs/guides/call-home.md'), 'utf8');
   const settings = (/```haproxy\n(.*?)```/s.exec(guide)?.[1] ?? '')
@@ -32,6 +32,8 @@ function startHaproxy(stack: Stack, port: number, backends: readonly [number, nu
     .replace(/maxconn \d+/, 'maxconn 400');
   const file = join(stack.directory, 'haproxy.cfg');
   writeFileSync(file, settings);
+  expect(spawnSync('haproxy', ['-c', '-f', file]).status).toBe(0);
+  writeFileSync(file, settings.replace('balance source', 'balance roundrobin'));
   const haproxy = spawn('haproxy', ['-db', '-f', file], { stdio: 'ignore' });
   onTestFinished(() => void haproxy.kill('SIGKILL'));
 }
