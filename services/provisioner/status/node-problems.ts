@@ -107,7 +107,7 @@ function updateProblem(
   const summary = `had ${kind} fail ${ago}${colon(reason)}. ${files}`;
   const remedy =
     reason === 'UNREACHABLE' && isCallHome(address)
-      ? 'Check that the agent is running. Unless it has call_home_keep_open, --wait must exceed its check-in interval'
+      ? 'Check that the agent is running. If it has no open stream, set --wait to three times its check-in interval'
       : (updateAdvice.get(reason) ?? adviceFor(reason));
   const advice = joinSentences(remedy, retry);
   return [{ reason: 'UPDATE_FAILED', summary, message, advice }];
