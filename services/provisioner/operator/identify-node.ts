@@ -99,7 +99,8 @@ function callHomeAdvice(address: string, { failure }: NodeCallError): string {
   const advice = showsAnotherCertificate(failure)
     ? `To restart, shut down or reprovision its new boot, pass --address ${address}`
     : 'Check that its agent is running and that "slipway nodes --refused" does not list it. ' +
-      'A configured node is reachable only with call_home_keep_open, and within max_keep_open_streams';
+      'A configured node keeps its stream only with call_home_keep_open, and within max_keep_open_streams. ' +
+      'A rollout (--match instead of the ID) waits for the next check-in of an enrolled node';
   return `${advice}. To reprovision it without a stream, run "slipway agent reset" on the node`;
 }
 
