@@ -21,6 +21,7 @@ export function runDiscovery(process: NodeJS.Process): Promise<void> {
 /** Returns the number of file descriptors that nodes and probes can take, plus a margin for consumers and files. */
 export function openFilesNeeded(config: DiscoveryConfig): number {
   const streams = config.max_streams + config.max_keep_open_streams;
-  // Target and conflict probes, streams, the accept queue, and both quotas for brief connections (api/listeners.ts).
+  // Each target probe allows eight conflict probes. The accept queue holds 4096 connections, and api/listeners.ts
+  // allows 1024 anonymous and 1024 authenticated ones besides the streams.
   return 9 * config.probe_concurrency + streams + 4096 + 2 * 1024 + 256;
 }

@@ -68,7 +68,7 @@ export class Reporter {
   #closing = false;
   /** The event that a configured node repeats. Undefined before the start and after an announced stop. */
   #provisionedEvent: Event | undefined;
-  /** The last report's check-in, if any, encoded, and the monotonic time at which discovery first accepted it. */
+  /** The last report's check-in as JSON, if it had one, and the monotonic time at which discovery first accepted it. */
   #content: { readonly json: string | undefined; acceptedAt?: number } = { json: undefined };
 
   constructor(options: ReporterOptions) {
@@ -148,7 +148,7 @@ export class Reporter {
     for (;;) {
       const intervalMs = await this.#deliver(event, signal);
       this.#content.acceptedAt ??= clock.monotonic();
-      // After a check-in, CallHomeRegistry relies on another report to reopen its stream.
+      // Never stop after a check-in: CallHomeRegistry then sets no retry timer, and waits for the next report.
       const wasCheckIn = this.#content.json !== undefined;
       if (this.#isRoutine() && !wasCheckIn && checkIn?.() === undefined) return;
       await sleep(clock, this.#nextDelayMs(intervalMs), signal);
