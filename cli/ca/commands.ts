@@ -3,9 +3,12 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Command, Option } from 'commander';
-import { parseSshAuthority, sshPublicKeyOf } from '../../services/provisioner/certificates/ssh-authority.js';
-import { VaultSigner } from '../../services/provisioner/certificates/vault-signer.js';
 import { loadCertificateSettings } from '../../services/provisioner/config.js';
+import {
+  parseSshAuthority,
+  sshPublicKeyOf,
+} from '../../services/provisioner/credentials/certificates/ssh-authority.js';
+import { VaultSigner } from '../../services/provisioner/credentials/certificates/vault-signer.js';
 import type { CertificateSettings } from '../../services/provisioner/model/certificate-settings.js';
 import { messageOf } from '../../shared/errors.js';
 import { maxFileBytes, readTextFile } from '../../shared/files/text-file.js';

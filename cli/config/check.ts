@@ -1,7 +1,10 @@
 // Validates a configuration by loading it, and the certificates, keys, tokens and secrets that it names, with the
 // service's own startup code.
 
-import { type SiteFeatures, siteFeatures } from '../../services/provisioner/profiles/warnings.js';
+import {
+  type SiteFeatures,
+  siteFeatures,
+} from '../../services/provisioner/configuration/profiles/warnings.js';
 import { systemClock } from '../../shared/async/clock.js';
 import type { ConfigSource } from '../../shared/config/load.js';
 import { ConfigError, type Problem } from '../../shared/config-error.js';
@@ -53,9 +56,13 @@ export async function checkService(
       if (config.profiles !== undefined)
         problems.push(...(await checkProfiles(config.profiles, siteFeatures(config), warn)));
       await finishCheck(service, openTrust(config, dependencies), config, problems, warn);
-      const { tracingEndpoint } = await import('../../services/provisioner/tracing/open-tracer.js');
+      const { tracingEndpoint } = await import(
+        '../../services/provisioner/monitoring/tracing/open-tracer.js'
+      );
       tracingEndpoint(source.env, dependencies.log);
-      const { findCommandProblem } = await import('../../services/provisioner/helper/command.js');
+      const { findCommandProblem } = await import(
+        '../../services/provisioner/configuration/helper/command.js'
+      );
       const problem = config.helper && (await findCommandProblem(config.helper, source.env.PATH));
       if (problem !== undefined) warn(`${problem}; runs will fail until it can be started`);
     }
@@ -67,8 +74,8 @@ async function checkProfiles(
   features: SiteFeatures,
   warn: (warning: string) => void,
 ): Promise<Problem[]> {
-  const { ProfileFiles } = await import('../../services/provisioner/profiles/files.js');
-  const { loadProfiles } = await import('../../services/provisioner/profiles/load.js');
+  const { ProfileFiles } = await import('../../services/provisioner/configuration/profiles/files.js');
+  const { loadProfiles } = await import('../../services/provisioner/configuration/profiles/load.js');
   try {
     for (const warning of (await loadProfiles(new ProfileFiles(path), features)).warnings) warn(warning);
     return [];

@@ -4,7 +4,7 @@ import { generateKeyPairSync, randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { clockSkewMs } from '../../services/provisioner/certificates/signer.js';
+import { clockSkewMs } from '../../services/provisioner/credentials/certificates/signer.js';
 import { issueCertificate } from '../../shared/trust/issue-certificate.js';
 import { CommandError } from '../command-error.js';
 import { writeAtomically } from '../files/write.js';

@@ -1,10 +1,10 @@
 // The `slipway profiles` commands, which read a profiles file without any service.
 
 import type { Command } from 'commander';
+import { ProfileFiles } from '../../services/provisioner/configuration/profiles/files.js';
+import { type LoadedProfiles, loadProfiles } from '../../services/provisioner/configuration/profiles/load.js';
+import { evaluateProfiles, readJson } from '../../services/provisioner/configuration/profiles/profile-set.js';
 import { ProfileError } from '../../services/provisioner/model/profile.js';
-import { ProfileFiles } from '../../services/provisioner/profiles/files.js';
-import { type LoadedProfiles, loadProfiles } from '../../services/provisioner/profiles/load.js';
-import { evaluateProfiles, readJson } from '../../services/provisioner/profiles/profile-set.js';
 import { isMap } from '../../shared/config/freeze.js';
 import { ConfigError } from '../../shared/config-error.js';
 import { expandHome } from '../../shared/files/home.js';

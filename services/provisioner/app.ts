@@ -20,20 +20,20 @@ import { provisionerService } from './api/provisioner-service.js';
 import { createHistoryLoader, recordedEvents } from './api/recorded-events.js';
 import { rolloutService } from './api/rollout-service.js';
 import { webhookService } from './api/webhook-service.js';
-import { checkNodeKeysMode } from './bindings/node-keys.js';
 import type { ProvisionerConfig } from './config.js';
+import { ProfileSource } from './configuration/profiles/profile-source.js';
+import { siteFeatures } from './configuration/profiles/warnings.js';
+import { checkNodeKeysMode } from './identity/bindings/node-keys.js';
 import { allPartitions } from './model/partition.js';
-import { ProfileSource } from './profiles/profile-source.js';
-import { siteFeatures } from './profiles/warnings.js';
-import type { Rollouts } from './rollouts/rollouts.js';
+import { openTracer } from './monitoring/tracing/open-tracer.js';
+import { Webhooks } from './monitoring/webhooks/webhooks.js';
 import { withoutDatabasePassword } from './settings/cluster.js';
 import { openCluster } from './startup/open-cluster.js';
 import { openStores } from './startup/open-stores.js';
 import { openTrust } from './startup/trust.js';
 import { waitForDatabase } from './startup/wait-for-database.js';
 import { prepareDataDir } from './store/local/data-dir.js';
-import { openTracer } from './tracing/open-tracer.js';
-import { Webhooks } from './webhooks/webhooks.js';
+import type { Rollouts } from './updates/rollouts/rollouts.js';
 import { createProvisioner, type Dependencies, type Overrides, type Provisioner } from './wiring.js';
 
 export interface ProvisionerApp extends App, AsyncDisposable {

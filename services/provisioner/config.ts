@@ -24,15 +24,14 @@ import { ConfigError } from '../../shared/config-error.js';
 import { proxyVariableFor } from '../../shared/net/proxy-variables.js';
 import { defaultPorts } from '../../shared/net/typed-address.js';
 import type { Secret } from '../../shared/trust/secret.js';
-import type { AttestationSettings } from './attestation/tpm-list.js';
-import { allowedNameProblem } from './enrolment/csr.js';
-import { DenyListError, parseDenyList } from './enrolment/deny-list.js';
-import { readTokenFile, TokenFileError } from './enrolment/token-file.js';
-import { CommandError, parseHelperCommand } from './helper/command.js';
+import { CommandError, parseHelperCommand } from './configuration/helper/command.js';
+import { allowedNameProblem } from './credentials/csr/csr.js';
+import { DenyListError, parseDenyList } from './credentials/csr/deny-list.js';
+import { readTokenFile, TokenFileError } from './credentials/tokens/token-file.js';
+import type { AttestationSettings } from './identity/attestation/tpm-list.js';
 import type { NodeKeysMode } from './model/binding.js';
 import { nodeKeysModes } from './model/binding.js';
 import type { CertificateSettings } from './model/certificate-settings.js';
-import { readDigestKeyFile } from './plan/digest-key.js';
 import { certificatesFields } from './settings/certificates.js';
 import {
   type ClusterSettings,
@@ -42,6 +41,7 @@ import {
   memberConfigOf,
 } from './settings/cluster.js';
 import { webhooksField, webhookWarnings } from './settings/webhooks.js';
+import { readDigestKeyFile } from './updates/deliveries/digest-key.js';
 
 const fields = {
   ...commonFields({ listen: '0.0.0.0:7420', monitorPort: 7421 }),

@@ -6,8 +6,11 @@ import { join } from 'node:path';
 import { z } from 'zod';
 import { reasonMeanings } from '../../cli/describe/reasons.js';
 import { projectRoot } from '../../cli/launch/project.js';
-import { profilesSchema } from '../../services/provisioner/profiles/schema.js';
-import { adviceByReason, type Reason } from '../../services/provisioner/status/waits/remediation.js';
+import { profilesSchema } from '../../services/provisioner/configuration/profiles/schema.js';
+import {
+  adviceByReason,
+  type Reason,
+} from '../../services/provisioner/monitoring/status/waits/remediation.js';
 import { processCellText, variants } from '../faults/processes/variants.js';
 import {
   cellText,

@@ -9,8 +9,11 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { authorityFiles, createAuthorities } from '../../cli/init/authorities.js';
 import { freePorts } from '../../cli/launch/ports.js';
-import { type OpenOptions, openCertificates } from '../../services/provisioner/certificates/open.js';
-import { parseDenyList } from '../../services/provisioner/enrolment/deny-list.js';
+import {
+  type OpenOptions,
+  openCertificates,
+} from '../../services/provisioner/credentials/certificates/open.js';
+import { parseDenyList } from '../../services/provisioner/credentials/csr/deny-list.js';
 import { certificatesFields } from '../../services/provisioner/settings/certificates.js';
 import { newCsr } from '../../shared/agent/core/own-keys.js';
 import { systemClock } from '../../shared/async/clock.js';

@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
-import { EventLog } from '../../services/provisioner/events/log/event-log.js';
+import { EventLog } from '../../services/provisioner/history/events/log/event-log.js';
 import { openStore } from '../../services/provisioner/store/local/open.js';
 import { systemClock } from '../../shared/async/clock.js';
 import { Event } from '../../shared/gen/slipway/provisioner/v1/events.js';

@@ -2,14 +2,14 @@
 
 import { afterEach, describe, expect, it } from 'vitest';
 import type { FirstContact, NodeAgent } from '../../services/provisioner/model/node-agent.js';
+import type { NodeLocation } from '../../services/provisioner/operator/identify-node.js';
+import { stopNode } from '../../services/provisioner/operator/stop-node.js';
+import { Fences } from '../../services/provisioner/run/fences.js';
 import {
   createDialer,
   createFirstContact,
   type DialerOptions,
-} from '../../services/provisioner/node-client/dialer.js';
-import type { NodeLocation } from '../../services/provisioner/operator/identify-node.js';
-import { stopNode } from '../../services/provisioner/operator/stop-node.js';
-import { Fences } from '../../services/provisioner/run/fences.js';
+} from '../../services/provisioner/transport/node-client/dialer.js';
 import { systemClock } from '../../shared/async/clock.js';
 import { type Identity, newRunId } from '../../shared/model/identity.js';
 import { parseCidr } from '../../shared/net/dial-policy.js';

@@ -11,7 +11,7 @@ import {
   type NodeAgent,
   NodeCallError,
 } from '../../services/provisioner/model/node-agent.js';
-import { createDialer, createFirstContact } from '../../services/provisioner/node-client/dialer.js';
+import { createDialer, createFirstContact } from '../../services/provisioner/transport/node-client/dialer.js';
 import { systemClock } from '../../shared/async/clock.js';
 import {
   GetRunStatusResponse,

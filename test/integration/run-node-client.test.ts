@@ -9,8 +9,8 @@ import {
   type Dial,
   NodeCallError,
 } from '../../services/provisioner/model/node-agent.js';
-import { createDialer } from '../../services/provisioner/node-client/dialer.js';
-import type { AttemptObserver } from '../../services/provisioner/node-client/node-client.js';
+import { createDialer } from '../../services/provisioner/transport/node-client/dialer.js';
+import type { AttemptObserver } from '../../services/provisioner/transport/node-client/node-client.js';
 import { systemClock } from '../../shared/async/clock.js';
 import {
   ConfigureResponse,

@@ -2,9 +2,9 @@
 
 import { expect, it, onTestFinished } from 'vitest';
 import { newCursor } from '../../services/provisioner/model/webhook.js';
+import { Webhooks } from '../../services/provisioner/monitoring/webhooks/webhooks.js';
 import { webhooksField } from '../../services/provisioner/settings/webhooks.js';
 import type { Stores } from '../../services/provisioner/startup/open-stores.js';
-import { Webhooks } from '../../services/provisioner/webhooks/webhooks.js';
 import { type Clock, systemClock } from '../../shared/async/clock.js';
 import { silentLogger } from '../../shared/telemetry/logger.js';
 import { Metrics } from '../../shared/telemetry/metrics.js';

@@ -1,10 +1,14 @@
 // A test subscriber to the event log that records the items it receives and can be stalled.
 
-import { CommitNotifier } from '../../services/provisioner/events/watch/commit-notifier.js';
-import { type EventFilter, everyEvent } from '../../services/provisioner/events/watch/filter.js';
-import { SliceCache } from '../../services/provisioner/events/watch/slice-cache.js';
-import { type Position, resolveStart, type Start } from '../../services/provisioner/events/watch/start.js';
-import { type WatchItem, watch } from '../../services/provisioner/events/watch/watch.js';
+import { CommitNotifier } from '../../services/provisioner/history/events/watch/commit-notifier.js';
+import { type EventFilter, everyEvent } from '../../services/provisioner/history/events/watch/filter.js';
+import { SliceCache } from '../../services/provisioner/history/events/watch/slice-cache.js';
+import {
+  type Position,
+  resolveStart,
+  type Start,
+} from '../../services/provisioner/history/events/watch/start.js';
+import { type WatchItem, watch } from '../../services/provisioner/history/events/watch/watch.js';
 import { TimeSlicer } from '../../shared/async/time-slicer.js';
 import { Event } from '../../shared/gen/slipway/provisioner/v1/events.js';
 import { FakeClock } from './fakes/fake-clock.js';

@@ -1,12 +1,12 @@
 // Sample inputs for deliveries and plans, and a store of deliveries in memory.
 
 import type { HelperInput } from '../../services/provisioner/model/helper.js';
+import { MemoryKeyedStore } from '../../services/provisioner/store/local/memory-keyed-store.js';
+import { MemoryRecordStore } from '../../services/provisioner/store/local/memory-record-store.js';
 import {
   StoredDeliveries,
   type StoredDeliveriesOptions,
-} from '../../services/provisioner/plan/deliveries.js';
-import { MemoryKeyedStore } from '../../services/provisioner/store/local/memory-keyed-store.js';
-import { MemoryRecordStore } from '../../services/provisioner/store/local/memory-record-store.js';
+} from '../../services/provisioner/updates/deliveries/deliveries.js';
 import { type Clock, systemClock } from '../../shared/async/clock.js';
 import { silentLogger } from '../../shared/telemetry/logger.js';
 import { identity } from './node-events.js';

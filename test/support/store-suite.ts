@@ -3,8 +3,8 @@
 
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { eventEncoder } from '../../services/provisioner/api/convert-event.js';
-import type { EventStore } from '../../services/provisioner/events/log/event-store.js';
-import { headerOf } from '../../services/provisioner/events/log/header.js';
+import type { EventStore } from '../../services/provisioner/history/events/log/event-store.js';
+import { headerOf } from '../../services/provisioner/history/events/log/header.js';
 import type { Order } from '../../services/provisioner/model/log-reader.js';
 import { newCursor } from '../../services/provisioner/model/webhook.js';
 import type { MemberConfig } from '../../services/provisioner/settings/cluster.js';

@@ -13,7 +13,7 @@ import {
 import { HostState, Outcome, Step, UpdateState } from '../../../shared/gen/slipway/provisioner/v1/host.js';
 import { toDuration, toTimestamp } from '../../../shared/grpc/time.js';
 import { activationReason } from '../../../shared/model/activation-failure.js';
-import type { EncodeEvent } from '../events/log/event-log.js';
+import type { EncodeEvent } from '../history/events/log/event-log.js';
 import type { ProvisioningEvent } from '../model/event.js';
 
 /** Identifies the provisioner that emits the events. */

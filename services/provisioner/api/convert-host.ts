@@ -12,8 +12,8 @@ import { toDuration, toTimestamp } from '../../../shared/grpc/time.js';
 import { isCallHome } from '../../../shared/model/route.js';
 import type { StepName } from '../model/event.js';
 import type { OutcomeKind } from '../model/outcome.js';
-import type { HostSummary, RunDetails } from '../status/host-queries.js';
-import type { Wait as DomainWait } from '../status/waits/wait.js';
+import type { HostSummary, RunDetails } from '../monitoring/status/host-queries.js';
+import type { Wait as DomainWait } from '../monitoring/status/waits/wait.js';
 
 const none = Buffer.alloc(0);
 

@@ -10,9 +10,9 @@ import type {
   QueueStatus,
 } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { toDuration, toTimestamp } from '../../../shared/grpc/time.js';
-import type { WatchStatus } from '../sightings/watch.js';
-import type { CredentialState } from '../status/credentials.js';
-import type { EventLogStatus, ProvisionerStatus } from '../status/status.js';
+import type { CredentialState } from '../monitoring/status/credentials.js';
+import type { EventLogStatus, ProvisionerStatus } from '../monitoring/status/status.js';
+import type { WatchStatus } from '../transport/sightings/watch.js';
 import { toPauseStatus } from './convert-pause.js';
 
 /**

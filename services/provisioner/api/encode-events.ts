@@ -8,8 +8,8 @@ import {
   WatchEventsResponse,
   type Gap as WireGap,
 } from '../../../shared/gen/slipway/provisioner/v1/events.js';
-import type { Gap } from '../events/watch/log-slice.js';
-import type { LogReplaced, Position } from '../events/watch/start.js';
+import type { Gap } from '../history/events/watch/log-slice.js';
+import type { LogReplaced, Position } from '../history/events/watch/start.js';
 
 const lengthDelimited = 2;
 const tags = {

@@ -11,11 +11,11 @@ import type {
 import { RpcError } from '../../../shared/grpc/errors.js';
 import { toTimestamp } from '../../../shared/grpc/time.js';
 import type { Identity } from '../../../shared/model/identity.js';
+import type { HistoryLoader } from '../history/records/history.js';
 import { retiredMessage } from '../model/binding.js';
-import type { HistoryLoader } from '../records/history.js';
-import { problemsOf } from '../status/node-problems.js';
-import type { Overview } from '../status/overview.js';
-import type { ProvisionerStatus } from '../status/status.js';
+import { problemsOf } from '../monitoring/status/node-problems.js';
+import type { Overview } from '../monitoring/status/overview.js';
+import type { ProvisionerStatus } from '../monitoring/status/status.js';
 import { identityArgument, parseRequest } from './arguments.js';
 import { toHost, toRun, toWait } from './convert-host.js';
 import { toWireRecord } from './node-records.js';

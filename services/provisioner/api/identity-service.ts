@@ -21,11 +21,11 @@ import { matchesGlob } from '../../../shared/model/name-pattern.js';
 import { toWireRefusal } from '../../../shared/refusals/refusal-service.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
 import { fingerprintFormat, parseFingerprint } from '../../../shared/trust/node-key.js';
-import { listBindings } from '../bindings/bindings.js';
-import type { BindingCommands } from '../bindings/commands.js';
-import { type KeyRefusals, maxPendingMachines } from '../bindings/key-refusals.js';
+import { storableText } from '../history/records/storable-text.js';
+import { listBindings } from '../identity/bindings/bindings.js';
+import type { BindingCommands } from '../identity/bindings/commands.js';
+import { type KeyRefusals, maxPendingMachines } from '../identity/bindings/key-refusals.js';
 import { type Binding, rebindableForMs } from '../model/binding.js';
-import { storableText } from '../records/storable-text.js';
 import type { KeyedStore } from '../store/keyed-store.js';
 import {
   identityArgument,

@@ -10,7 +10,7 @@ import {
 } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { countFitting, decodePageToken, encodePageToken } from '../../../shared/grpc/pages.js';
 import type { HostState } from '../fleet/admission.js';
-import type { HostQueries } from '../status/host-queries.js';
+import type { HostQueries } from '../monitoring/status/host-queries.js';
 import { choices, identityPrefixArgument, pageSizeArgument, parseRequest } from './arguments.js';
 import { toHost } from './convert-host.js';
 

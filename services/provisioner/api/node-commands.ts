@@ -18,11 +18,11 @@ import type {
 } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import type { CallContext } from '../../../shared/grpc/server/handler.js';
 import { fromDuration } from '../../../shared/grpc/time.js';
+import type { ProfileSource } from '../configuration/profiles/profile-source.js';
 import type { StopAction } from '../model/event.js';
 import { maxDeferralMs } from '../model/outcome.js';
 import type { OperatorControl } from '../operator/operator-control.js';
 import type { StopResult } from '../operator/stop-node.js';
-import type { ProfileSource } from '../profiles/profile-source.js';
 import { defaultUpdateWaitMs, type Updater } from '../updates/updater.js';
 import { identityArgument, parseRequest } from './arguments.js';
 import { callerOf, withRpcErrors } from './control-status.js';

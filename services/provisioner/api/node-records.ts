@@ -23,7 +23,7 @@ import {
   type RecordedUpdate,
   type RecordReason,
 } from '../model/node-record.js';
-import { adviceFor } from '../status/waits/format.js';
+import { adviceFor } from '../monitoring/status/waits/format.js';
 import type { NodeRecordStore } from '../store/node-record-store.js';
 import { pageSizeArgument, parseRequest } from './arguments.js';
 import { nodeFilterArgument } from './node-filter-argument.js';

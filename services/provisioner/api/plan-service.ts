@@ -16,7 +16,7 @@ import { encodePageToken } from '../../../shared/grpc/pages.js';
 import { unary } from '../../../shared/grpc/server/handler.js';
 import type { ServedService } from '../../../shared/grpc/server/server.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
-import type { Planner } from '../plan/planner.js';
+import type { Planner } from '../updates/plan/planner.js';
 import { identityPageToken, pageSizeArgument, parseRequest } from './arguments.js';
 import { nodeFilterArgument } from './node-filter-argument.js';
 import { served } from './rpcs.js';

@@ -13,13 +13,13 @@ import { HostState, Outcome, Step, UpdateState } from '../../../shared/gen/slipw
 import { fromDuration } from '../../../shared/grpc/time.js';
 import type { BootId, Identity, RunId } from '../../../shared/model/identity.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
-import { type EventStore, flushBeforeRead } from '../events/log/event-store.js';
+import { type EventStore, flushBeforeRead } from '../history/events/log/event-store.js';
+import { isRecorded } from '../history/records/apply-event.js';
+import { type HistoryEvent, type HistoryLoader, historyOf } from '../history/records/history.js';
+import type { RecordedEventSource } from '../history/records/node-records.js';
 import type { ProvisioningEvent } from '../model/event.js';
 import type { LogItem } from '../model/log-reader.js';
 import type { FailureReason } from '../model/outcome.js';
-import { isRecorded } from '../records/apply-event.js';
-import { type HistoryEvent, type HistoryLoader, historyOf } from '../records/history.js';
-import type { RecordedEventSource } from '../records/node-records.js';
 import { StoreError } from '../store/log-store.js';
 import { RecordError } from '../store/record.js';
 

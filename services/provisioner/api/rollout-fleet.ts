@@ -6,8 +6,8 @@ import { RpcError } from '../../../shared/grpc/errors.js';
 import { obstacleOf } from '../../../shared/grpc/obstacle.js';
 import type { ServedService } from '../../../shared/grpc/server/server.js';
 import { toDuration } from '../../../shared/grpc/time.js';
-import type { ProfileSource } from '../profiles/profile-source.js';
-import type { RolloutFleet } from '../rollouts/batch.js';
+import type { ProfileSource } from '../configuration/profiles/profile-source.js';
+import type { RolloutFleet } from '../updates/rollouts/batch.js';
 import { callOwnApi } from './cluster/local-method.js';
 import type { RecordReader } from './node-records.js';
 

@@ -18,11 +18,16 @@ import { unary } from '../../../shared/grpc/server/handler.js';
 import type { ServedService } from '../../../shared/grpc/server/server.js';
 import { fromDuration, toDuration, toTimestamp } from '../../../shared/grpc/time.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
-import type { DriverContext } from '../rollouts/driver.js';
-import { operationNames, type Rollout, untouchedCount, untouchedPositions } from '../rollouts/rollout.js';
-import { entriesPerPage, RolloutStore } from '../rollouts/rollout-store.js';
-import { Rollouts } from '../rollouts/rollouts.js';
 import type { KeyedStore } from '../store/keyed-store.js';
+import type { DriverContext } from '../updates/rollouts/driver.js';
+import {
+  operationNames,
+  type Rollout,
+  untouchedCount,
+  untouchedPositions,
+} from '../updates/rollouts/rollout.js';
+import { entriesPerPage, RolloutStore } from '../updates/rollouts/rollout-store.js';
+import { Rollouts } from '../updates/rollouts/rollouts.js';
 import { choices, identityArgument, parseRequest } from './arguments.js';
 import { callerOf, withRpcErrors } from './control-status.js';
 import { type RolloutFleetOptions, rolloutFleet } from './rollout-fleet.js';

@@ -6,17 +6,17 @@ import type { Clock } from '../../../shared/async/clock.js';
 import type { TimeSlicer } from '../../../shared/async/time-slicer.js';
 import type { WatchEventsRequest } from '../../../shared/gen/slipway/provisioner/v1/events.js';
 import { RpcError } from '../../../shared/grpc/errors.js';
-import { CommitNotifier } from '../events/watch/commit-notifier.js';
-import type { Batch } from '../events/watch/log-slice.js';
-import { SliceCache } from '../events/watch/slice-cache.js';
+import { CommitNotifier } from '../history/events/watch/commit-notifier.js';
+import type { Batch } from '../history/events/watch/log-slice.js';
+import { SliceCache } from '../history/events/watch/slice-cache.js';
 import {
   NotReachedError,
   type Position,
   type ResolvedStart,
   resolveStart,
   type Start,
-} from '../events/watch/start.js';
-import { type WatchItem, watch } from '../events/watch/watch.js';
+} from '../history/events/watch/start.js';
+import { type WatchItem, watch } from '../history/events/watch/watch.js';
 import type { EventLogReader } from '../model/log-reader.js';
 import { parseRequest } from './arguments.js';
 import { encodeBatch, encodeBookmark, encodeGap } from './encode-events.js';

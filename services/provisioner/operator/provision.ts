@@ -3,8 +3,8 @@
 import type { Identity } from '../../../shared/model/identity.js';
 import type { HostReader } from '../fleet/host-reader.js';
 import type { OperatorRequests, RejectReason } from '../fleet/operator-requests.js';
+import type { NodeRecords } from '../history/records/node-records.js';
 import type { SightedNode } from '../model/node-event.js';
-import type { NodeRecords } from '../records/node-records.js';
 import { ControlError } from './control-error.js';
 import { type IdentifiedNode, type IdentifyOptions, withIdentifiedNode } from './identify-node.js';
 import { recordedLocation } from './recorded-location.js';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { parseReply } from '../helper/reply.js';
+import { parseReply } from '../configuration/helper/reply.js';
 import { configurationRefusal } from './decision.js';
 
 test('a certificate alone is a configuration, but only for an agent that supports it', () => {

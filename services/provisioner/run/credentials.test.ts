@@ -9,7 +9,7 @@ import { helperReply } from '../../../test/support/fakes/fake-helper.js';
 import { status, timedOut } from '../../../test/support/fakes/fake-node-agent.js';
 import { RunHarness, type RunHarnessOptions } from '../../../test/support/harnesses/run-harness.js';
 import { SiteKeys } from '../../../test/support/site-keys.js';
-import { encodeInput } from '../helper/input.js';
+import { encodeInput } from '../configuration/helper/input.js';
 import type { RunResult } from './run.js';
 
 const site = new SiteKeys();

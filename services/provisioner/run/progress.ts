@@ -2,7 +2,7 @@
 
 import type { Clock } from '../../../shared/async/clock.js';
 import type { StepName } from '../model/event.js';
-import type { NodeRpc } from '../node-client/node-client.js';
+import type { NodeRpc } from '../transport/node-client/node-client.js';
 
 /** The thing that a run is waiting for. All times are monotonic milliseconds. */
 export type RunWait =

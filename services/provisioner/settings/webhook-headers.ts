@@ -5,7 +5,7 @@ import { describeKind, expectedButGot } from '../../../shared/config/describe.js
 import { path, secret } from '../../../shared/config/fields.js';
 import { isMap } from '../../../shared/config/freeze.js';
 import type { HeaderSource } from '../model/webhook.js';
-import { headerValueProblem } from '../webhooks/headers.js';
+import { headerValueProblem } from '../monitoring/webhooks/headers.js';
 
 const maxHeaders = 16;
 const namePattern = /^[A-Za-z0-9][\w.-]{0,63}$/;

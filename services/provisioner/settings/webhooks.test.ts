@@ -7,9 +7,9 @@ import { silentLogger } from '../../../shared/telemetry/logger.js';
 import { temporaryDirectory } from '../../../test/support/temporary-directory.js';
 import { encodings } from '../../../test/support/text-encodings.js';
 import { loadProvisionerConfig } from '../config.js';
+import { readHeaders } from '../monitoring/webhooks/headers.js';
+import { readKeys } from '../monitoring/webhooks/signing.js';
 import { openTrust } from '../startup/trust.js';
-import { readHeaders } from '../webhooks/headers.js';
-import { readKeys } from '../webhooks/signing.js';
 
 const url = 'https://robot:hunter2@cmdb.example.net/hook?token=hunter2';
 const key = Buffer.alloc(32, 'hunter2');

@@ -4,8 +4,8 @@ import { createHash, createHmac } from 'node:crypto';
 import type { RevocationList } from '../../../shared/trust/revoked-tokens.js';
 import { type SettingDigests, webhookPrefix } from '../cluster/peer-settings.js';
 import type { ProvisionerConfig } from '../config.js';
-import { readHeaders } from '../webhooks/headers.js';
-import { readKeys } from '../webhooks/signing.js';
+import { readHeaders } from '../monitoring/webhooks/headers.js';
+import { readKeys } from '../monitoring/webhooks/signing.js';
 import type { Trust } from './trust.js';
 
 /** Capacities, timeouts and paths are left out, because they may depend on the machine. */

@@ -14,18 +14,18 @@ import { TokenVerifier } from '../../../shared/trust/token-verifier.js';
 import { TrustError } from '../../../shared/trust/trust-error.js';
 import type { VerificationKey } from '../../../shared/trust/verification-key.js';
 import { VerificationKeySource } from '../../../shared/trust/verification-key-source.js';
-import { TpmList } from '../attestation/tpm-list.js';
-import { type Certificates, openCertificates } from '../certificates/open.js';
 import type { ProvisionerConfig } from '../config.js';
-import { createCertificateGuard, serviceHostsOf } from '../enrolment/certificate-guard.js';
-import { defaultDenyPatterns, parseDenyList } from '../enrolment/deny-list.js';
-import { isSameKeyText, SigningFiles } from '../enrolment/signing.js';
-import { TokenFile } from '../enrolment/token-file.js';
-import type { CredentialName } from '../metrics/metrics.js';
+import { createCertificateGuard, serviceHostsOf } from '../credentials/certificates/certificate-guard.js';
+import { type Certificates, openCertificates } from '../credentials/certificates/open.js';
+import { defaultDenyPatterns, parseDenyList } from '../credentials/csr/deny-list.js';
+import { isSameKeyText, SigningFiles } from '../credentials/tokens/signing.js';
+import { TokenFile } from '../credentials/tokens/token-file.js';
+import { TpmList } from '../identity/attestation/tpm-list.js';
+import type { CredentialName } from '../monitoring/metrics/metrics.js';
+import type { StaleFile } from '../monitoring/status/credentials.js';
+import { checkSecretFiles } from '../monitoring/webhooks/secret-files.js';
 import type { Enrolment } from '../run/run-context.js';
-import { openStatementFile, type StatementFile } from '../site-ca/statement-file.js';
-import type { StaleFile } from '../status/credentials.js';
-import { checkSecretFiles } from '../webhooks/secret-files.js';
+import { openStatementFile, type StatementFile } from '../updates/site-ca/statement-file.js';
 
 export interface Trust {
   /** Undefined if tls.mode is insecure. */

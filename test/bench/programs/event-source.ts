@@ -6,7 +6,7 @@ import { createInterface } from 'node:readline';
 import { setTimeout as wait } from 'node:timers/promises';
 import { eventEncoder } from '../../../services/provisioner/api/convert-event.js';
 import { provisioningEventService } from '../../../services/provisioner/api/events-service.js';
-import { EventLog } from '../../../services/provisioner/events/log/event-log.js';
+import { EventLog } from '../../../services/provisioner/history/events/log/event-log.js';
 import { openStore } from '../../../services/provisioner/store/local/open.js';
 import { systemClock } from '../../../shared/async/clock.js';
 import { startServer } from '../../../shared/grpc/server/server.js';

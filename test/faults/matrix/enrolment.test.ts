@@ -1,7 +1,7 @@
 // The fault matrix of a site that requires node keys and whose token has one use.
 
 import { expect, test } from 'vitest';
-import { listBindings } from '../../../services/provisioner/bindings/bindings.js';
+import { listBindings } from '../../../services/provisioner/identity/bindings/bindings.js';
 import { NodeKey } from '../../../shared/agent/state/node-key.js';
 import type { Fault, FaultPoint } from '../simulation/faults.js';
 import type { SimulatedNode } from '../simulation/node.js';

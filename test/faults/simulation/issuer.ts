@@ -1,10 +1,13 @@
 // Simulates the signer of TLS certificates.
 
 import { generateKeyPairSync } from 'node:crypto';
-import { CertificateIssuer } from '../../../services/provisioner/certificates/issuer.js';
-import { LocalSigner, parseAuthority } from '../../../services/provisioner/certificates/local-signer.js';
-import { type Signer, SignerError } from '../../../services/provisioner/certificates/signer.js';
-import { parseDenyList } from '../../../services/provisioner/enrolment/deny-list.js';
+import { CertificateIssuer } from '../../../services/provisioner/credentials/certificates/issuer.js';
+import {
+  LocalSigner,
+  parseAuthority,
+} from '../../../services/provisioner/credentials/certificates/local-signer.js';
+import { type Signer, SignerError } from '../../../services/provisioner/credentials/certificates/signer.js';
+import { parseDenyList } from '../../../services/provisioner/credentials/csr/deny-list.js';
 import { sleep } from '../../../shared/async/clock.js';
 import { issueCertificate } from '../../../shared/trust/issue-certificate.js';
 import type { SimulatedSigningOptions } from './signing.js';

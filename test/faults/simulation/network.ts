@@ -11,8 +11,8 @@ import {
   type NodeAddress,
   NodeCallError,
 } from '../../../services/provisioner/model/node-agent.js';
-import { ReplyError, toCallFailure } from '../../../services/provisioner/node-client/convert.js';
-import type { NodeRpc } from '../../../services/provisioner/node-client/node-client.js';
+import { ReplyError, toCallFailure } from '../../../services/provisioner/transport/node-client/convert.js';
+import type { NodeRpc } from '../../../services/provisioner/transport/node-client/node-client.js';
 import { toRpcError } from '../../../shared/agent/api/refusals.js';
 import { type Clock, sleep } from '../../../shared/async/clock.js';
 import { RpcError } from '../../../shared/grpc/errors.js';

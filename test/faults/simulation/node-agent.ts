@@ -11,8 +11,8 @@ import {
   toNodeKey,
   toNodeToken,
   toRunStatus,
-} from '../../../services/provisioner/node-client/convert.js';
-import type { NodeRpc } from '../../../services/provisioner/node-client/node-client.js';
+} from '../../../services/provisioner/transport/node-client/convert.js';
+import type { NodeRpc } from '../../../services/provisioner/transport/node-client/node-client.js';
 import {
   fromAgentInfo,
   fromInventory,

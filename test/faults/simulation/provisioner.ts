@@ -2,12 +2,15 @@
 
 import { randomUUID } from 'node:crypto';
 import { type ProvisionerConfig, provisionerSchema } from '../../../services/provisioner/config.js';
-import { defaultDenyPatterns, parseDenyList } from '../../../services/provisioner/enrolment/deny-list.js';
+import {
+  defaultDenyPatterns,
+  parseDenyList,
+} from '../../../services/provisioner/credentials/csr/deny-list.js';
 import type { OperatorPause } from '../../../services/provisioner/fleet/pause.js';
 import type { EventSink } from '../../../services/provisioner/model/event.js';
 import { allPartitions } from '../../../services/provisioner/model/partition.js';
+import type { Overview } from '../../../services/provisioner/monitoring/status/overview.js';
 import type { Trust } from '../../../services/provisioner/startup/trust.js';
-import type { Overview } from '../../../services/provisioner/status/overview.js';
 import type { KeyedStore } from '../../../services/provisioner/store/keyed-store.js';
 import { MemoryRecordStore } from '../../../services/provisioner/store/local/memory-record-store.js';
 import type { PauseStore } from '../../../services/provisioner/store/pause-store.js';

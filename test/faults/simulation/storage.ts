@@ -3,7 +3,7 @@
 import { randomUUID } from 'node:crypto';
 import { eventEncoder } from '../../../services/provisioner/api/convert-event.js';
 import { recordedEvents } from '../../../services/provisioner/api/recorded-events.js';
-import { headerOf } from '../../../services/provisioner/events/log/header.js';
+import { headerOf } from '../../../services/provisioner/history/events/log/header.js';
 import type { ProvisioningEvent } from '../../../services/provisioner/model/event.js';
 import type { LogEvent } from '../../../services/provisioner/model/log-reader.js';
 import { MemoryRecordStore } from '../../../services/provisioner/store/local/memory-record-store.js';

@@ -1,6 +1,6 @@
 // Checks that the status of a host always explains what it is waiting for.
 
-import type { HostDetails } from '../../../services/provisioner/status/host-queries.js';
+import type { HostDetails } from '../../../services/provisioner/monitoring/status/host-queries.js';
 
 /**
  * Reports the ways in which a host's status fails to explain its state.

@@ -17,7 +17,7 @@ import {
   type Release,
   type RunStage,
 } from '../../../services/provisioner/model/node-agent.js';
-import { configurationDigestOf } from '../../../services/provisioner/node-client/convert.js';
+import { configurationDigestOf } from '../../../services/provisioner/transport/node-client/convert.js';
 import type { Clock } from '../../../shared/async/clock.js';
 import {
   type BootId,

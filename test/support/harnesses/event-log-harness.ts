@@ -4,7 +4,10 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
-import { EventLog, type EventLogOptions } from '../../../services/provisioner/events/log/event-log.js';
+import {
+  EventLog,
+  type EventLogOptions,
+} from '../../../services/provisioner/history/events/log/event-log.js';
 import type { LogItem } from '../../../services/provisioner/model/log-reader.js';
 import { checkLog } from '../../../services/provisioner/store/local/inspection/check-log.js';
 import { openStore } from '../../../services/provisioner/store/local/open.js';

@@ -2,9 +2,9 @@
 
 import { Breaker } from '../../../services/provisioner/fleet/breaker.js';
 import { Fleet, type FleetOptions } from '../../../services/provisioner/fleet/fleet.js';
+import { Intake, type IntakeOptions } from '../../../services/provisioner/fleet/intake/intake.js';
+import { Reports, type ReportsOptions } from '../../../services/provisioner/fleet/intake/reports.js';
 import { StalenessPolicy } from '../../../services/provisioner/fleet/staleness.js';
-import { Intake, type IntakeOptions } from '../../../services/provisioner/intake/intake.js';
-import { Reports, type ReportsOptions } from '../../../services/provisioner/intake/reports.js';
 import type { EventSink } from '../../../services/provisioner/model/event.js';
 import type { IncompleteState } from '../../../services/provisioner/model/incomplete-run.js';
 import type { SightedNode } from '../../../services/provisioner/model/node-event.js';

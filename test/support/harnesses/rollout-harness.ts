@@ -2,11 +2,11 @@
 
 import type { Member } from '../../../services/provisioner/model/member.js';
 import type { NodeRecord, RecordedUpdate } from '../../../services/provisioner/model/node-record.js';
-import type { Refusal, RolloutFleet } from '../../../services/provisioner/rollouts/batch.js';
-import { type Rollout, untouchedPositions } from '../../../services/provisioner/rollouts/rollout.js';
-import { RolloutStore } from '../../../services/provisioner/rollouts/rollout-store.js';
-import { type RolloutRequest, Rollouts } from '../../../services/provisioner/rollouts/rollouts.js';
 import { MemoryKeyedStore } from '../../../services/provisioner/store/local/memory-keyed-store.js';
+import type { Refusal, RolloutFleet } from '../../../services/provisioner/updates/rollouts/batch.js';
+import { type Rollout, untouchedPositions } from '../../../services/provisioner/updates/rollouts/rollout.js';
+import { RolloutStore } from '../../../services/provisioner/updates/rollouts/rollout-store.js';
+import { type RolloutRequest, Rollouts } from '../../../services/provisioner/updates/rollouts/rollouts.js';
 import type { Obstacle } from '../../../shared/grpc/obstacle.js';
 import { newBootId, newRunId } from '../../../shared/model/identity.js';
 import { FakeClock } from '../fakes/fake-clock.js';

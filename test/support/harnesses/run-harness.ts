@@ -1,7 +1,10 @@
 // A test fixture that runs the provisioning steps against a fake node, a fake helper and a fake clock.
 
 import { randomBytes } from 'node:crypto';
-import { defaultDenyPatterns, parseDenyList } from '../../../services/provisioner/enrolment/deny-list.js';
+import {
+  defaultDenyPatterns,
+  parseDenyList,
+} from '../../../services/provisioner/credentials/csr/deny-list.js';
 import { Breaker } from '../../../services/provisioner/fleet/breaker.js';
 import type { SightedNode } from '../../../services/provisioner/model/node-event.js';
 import { Confirmations } from '../../../services/provisioner/run/confirmations.js';

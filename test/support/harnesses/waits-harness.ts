@@ -8,8 +8,8 @@ import type {
   ShownRun,
   Wait,
   WaitContext,
-} from '../../../services/provisioner/status/waits/wait.js';
-import { waitsOf } from '../../../services/provisioner/status/waits/waits.js';
+} from '../../../services/provisioner/monitoring/status/waits/wait.js';
+import { waitsOf } from '../../../services/provisioner/monitoring/status/waits/waits.js';
 import { newRunId } from '../../../shared/model/identity.js';
 import { boot } from '../node-events.js';
 import { nodeRecord } from '../node-records.js';

@@ -4,7 +4,7 @@ import { z } from 'zod';
 import {
   type HelperRun,
   interpretHelperResult,
-} from '../../../services/provisioner/helper/interpret-result.js';
+} from '../../../services/provisioner/configuration/helper/interpret-result.js';
 import { HelperError, type HelperReply } from '../../../services/provisioner/model/helper.js';
 import type { EncryptedKey } from '../../../services/provisioner/run/configuration.js';
 import {

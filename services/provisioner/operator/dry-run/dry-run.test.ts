@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import type { Identity } from '../../../../shared/model/identity.js';
 import { FakeClock } from '../../../../test/support/fakes/fake-clock.js';
-import type { HelperDryRun } from '../../helper/dry-run.js';
-import { encodeInput } from '../../helper/input.js';
-import { parseReply } from '../../helper/reply.js';
+import type { HelperDryRun } from '../../configuration/helper/dry-run.js';
+import { encodeInput } from '../../configuration/helper/input.js';
+import { parseReply } from '../../configuration/helper/reply.js';
 import type { HelperInput } from '../../model/helper.js';
 import { ControlError } from '../control-error.js';
 import { ByteBudget } from './byte-budget.js';

@@ -2,7 +2,7 @@
 // instead of failing the dry run.
 
 import { z } from 'zod';
-import { parseJson } from '../../helper/json.js';
+import { parseJson } from '../../configuration/helper/json.js';
 
 /** A node as described by the helper's input. */
 export interface DescribedNode {

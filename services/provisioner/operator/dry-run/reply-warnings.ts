@@ -2,8 +2,8 @@
 
 import { monthWarning } from '../../../../shared/config/durations.js';
 import { suggestion } from '../../../../shared/config/nearest.js';
-import { pathOf } from '../../helper/fields.js';
-import { type JsonMember, parseJson } from '../../helper/json.js';
+import { pathOf } from '../../configuration/helper/fields.js';
+import { type JsonMember, parseJson } from '../../configuration/helper/json.js';
 import type { HelperReply } from '../../model/helper.js';
 import type { RunFeatures } from '../../run/run-context.js';
 

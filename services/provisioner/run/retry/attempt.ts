@@ -4,7 +4,7 @@
 import type { Timer } from '../../../../shared/async/clock.js';
 import type { StepName } from '../../model/event.js';
 import { type CallFailure, type CallLimits, NodeCallError } from '../../model/node-agent.js';
-import type { NodeRpc } from '../../node-client/node-client.js';
+import type { NodeRpc } from '../../transport/node-client/node-client.js';
 import { rpcOf } from '../progress.js';
 import type { RunContext } from '../run-context.js';
 import { endWithFailure } from '../spans.js';

@@ -1,7 +1,7 @@
 // HELPER step of an update or a renewal: compares the reply with the node's installed configuration, or reduces it to
 // the credentials.
 
-import { isAbsoluteExp } from '../../enrolment/server-claims.js';
+import { isAbsoluteExp } from '../../credentials/tokens/server-claims.js';
 import type { Delivery } from '../../model/delivery.js';
 import type { HelperReply } from '../../model/helper.js';
 import type { Outcome } from '../../model/outcome.js';

@@ -2,7 +2,7 @@
 // return.
 
 import { type Caller, type CallLimits, NodeCallError } from '../../model/node-agent.js';
-import { configurationDigestOf } from '../../node-client/convert.js';
+import { configurationDigestOf } from '../../transport/node-client/convert.js';
 import { configurationFrom } from '../configuration.js';
 import { credentialExpiry } from '../credential-expiry.js';
 import { configurationRefusal } from '../decision.js';

@@ -1,8 +1,8 @@
 // GENERATE_CSR step: fetches a certificate signing request and validates its key and names. The
 // request is never cached, because an earlier one may already have been signed.
 
-import { checkCsr } from '../../enrolment/csr.js';
-import { CsrError } from '../../enrolment/request/csr-error.js';
+import { checkCsr } from '../../credentials/csr/csr.js';
+import { CsrError } from '../../credentials/csr/csr-error.js';
 import { asCaller, callNode } from '../retry/retry-loop.js';
 import { failStep, type RunContext, type StepResult } from '../run-context.js';
 

@@ -74,7 +74,7 @@ async function readsEmptyLog(folder: string, site: string, read: ReadLog): Promi
 function readInChildProcess(folder: string, site: string): Promise<InspectionResult | Crash> {
   return new Promise((resolve, reject) => {
     const { NODE_OPTIONS: _, ...env } = process.env;
-    const args = [...nodeArgsFor(import.meta.url, '../../../events/log/inspection/main'), folder, site];
+    const args = [...nodeArgsFor(import.meta.url, './main'), folder, site];
     const child = spawn(process.execPath, args, { env, stdio: ['ignore', 'pipe', 'pipe'] });
     let stdout = '';
     let stderr = '';

@@ -1,0 +1,154 @@
+// Parses the `helper` setting and diagnoses why its program cannot be started.
+
+import { access, constants, open, stat } from 'node:fs/promises';
+import { basename, join } from 'node:path';
+import { expandHome } from '../../../../shared/files/home.js';
+import { splitWords, WordsError } from './words.js';
+
+export type HelperCommand = readonly [program: string, ...args: string[]];
+
+/** The `helper` setting is not a valid command. */
+export class CommandError extends Error {
+  override readonly name = 'CommandError';
+}
+
+/**
+ * Splits the setting into a program and its arguments.
+ *
+ * @throws CommandError if the setting is empty, has invalid quoting or contains NUL
+ */
+export function parseHelperCommand(text: string): HelperCommand {
+  const [program, ...args] = split(text);
+  if (program === undefined || program === '') throw new CommandError('the command is empty');
+  if (text.includes('\0')) throw new CommandError('the command contains a NUL character');
+  return [expandHome(program), ...args];
+}
+
+function split(text: string): string[] {
+  try {
+    return splitWords(text);
+  } catch (error) {
+    if (error instanceof WordsError) throw new CommandError(error.message, { cause: error });
+    throw error;
+  }
+}
+
+const interpreters = /^(?:(?:ba|da|k|z)?sh|python[\d.]*|ruby|perl|node)$/;
+
+/**
+ * Checks the program and, if it is an interpreter, its script.
+ *
+ * @param path the value of PATH
+ * @returns a description of the problem, or undefined if none was found
+ */
+export async function findCommandProblem(
+  command: HelperCommand,
+  path: string | undefined,
+): Promise<string | undefined> {
+  const [program, script, ...rest] = command;
+  const problem = await findStartProblem(program, path);
+  if (problem !== undefined)
+    return (await exists(program)) ? problem : problem + (await quotingHint(command));
+  // Interpreters find some scripts without an extension or through PATH, so only an unmistakable path is checked.
+  if (!interpreters.test(basename(program)) || script === undefined || !/^[./]/.test(script))
+    return undefined;
+  if (await exists(script)) return undefined;
+  const hint = await quotingHint([script, ...rest]);
+  return hint === '' && !/\.\w+$/.test(script) ? undefined : `helper script ${script} ${missing}${hint}`;
+}
+
+/** Returns a hint if the first words are probably one path that contains spaces. */
+async function quotingHint(words: HelperCommand): Promise<string> {
+  const hint = (file: string) =>
+    `; if the path contains spaces, quote it inside the setting: helper: '"${file}"'`;
+  for (let count = 2; count <= words.length; count++) {
+    const file = words.slice(0, count).join(' ');
+    if (await exists(file)) return hint(file);
+  }
+  const continuesPath = words[0].includes('/') && /^[^-./][^=]*\//.test(words[1] ?? '');
+  return continuesPath ? hint(words.slice(0, 2).join(' ')) : '';
+}
+
+function exists(file: string): Promise<boolean> {
+  return access(file).then(
+    () => true,
+    () => false,
+  );
+}
+
+/**
+ * Checks whether the program can be started, searching PATH as the operating system does.
+ *
+ * @param path the value of PATH
+ * @returns a description of the problem, or undefined if none was found
+ */
+export async function findStartProblem(
+  program: string,
+  path: string | undefined,
+): Promise<string | undefined> {
+  if (program.includes('/')) return fileProblem(program);
+  const folders = (path ?? '').split(':');
+  let problem: string | undefined;
+  for (const folder of folders) {
+    const file = join(folder === '' ? '.' : folder, program);
+    const candidateProblem = await fileProblem(file);
+    if (candidateProblem === undefined) return undefined;
+    // The operating system also continues the search. If that fails, report the first file that exists.
+    if (!candidateProblem.endsWith(missing)) problem ??= candidateProblem;
+  }
+  return problem ?? `helper ${program} was not found in PATH (${path ?? 'not set'})`;
+}
+
+const missing = 'does not exist';
+
+async function fileProblem(file: string): Promise<string | undefined> {
+  try {
+    const stats = await stat(file);
+    if (!stats.isFile()) return `helper ${file} is not a regular file`;
+    await access(file, constants.X_OK);
+  } catch (error) {
+    switch (errorCode(error)) {
+      case 'ENOENT':
+      case 'ENOTDIR':
+        return `helper ${file} ${missing}`;
+      case 'EACCES':
+        return `helper ${file} is not executable for this user`;
+      default:
+        return `helper ${file} cannot be used (${errorCode(error)})`;
+    }
+  }
+  return interpreterProblem(file);
+}
+
+/** Checks a script's shebang line, because a missing interpreter causes a misleading ENOENT. */
+async function interpreterProblem(file: string): Promise<string | undefined> {
+  const [, interpreter, argument = ''] =
+    /^#![ \t]*([^ \t\n\0]+)[ \t]*([^\n\0]*)/.exec(await readHead(file)) ?? [];
+  if (interpreter === undefined) return undefined;
+  if (interpreter.endsWith('\r') || (basename(interpreter) === 'env' && /^[^-].*\r$/.test(argument)))
+    return `helper ${file} has Windows line endings, so its interpreter is not found`;
+  try {
+    await access(interpreter, constants.X_OK);
+    return undefined;
+  } catch {
+    return `helper ${file} names the interpreter ${interpreter}, which cannot be run`;
+  }
+}
+
+async function readHead(file: string): Promise<string> {
+  try {
+    const handle = await open(file);
+    try {
+      const { buffer, bytesRead } = await handle.read(Buffer.alloc(256), 0, 256, 0);
+      return buffer.toString('latin1', 0, bytesRead);
+    } finally {
+      await handle.close();
+    }
+  } catch {
+    return ''; // An executable does not have to be readable.
+  }
+}
+
+function errorCode(error: unknown): string {
+  return error instanceof Error && 'code' in error ? String(error.code) : String(error);
+}

@@ -1,0 +1,33 @@
+// Types for running the helper outside a provisioning run, as `slipway helper test` does.
+
+import type { Identity } from '../../../../shared/model/identity.js';
+import type { HelperReply } from '../../model/helper.js';
+import type { HelperFailureReason } from '../../model/outcome.js';
+
+/** The result of one helper dry run. */
+export interface HelperDryRun {
+  readonly verdict: /** `text` is the raw output. */
+    | { readonly kind: 'REPLY'; readonly reply: HelperReply; readonly text: string }
+    | {
+        readonly kind: 'FAILED';
+        readonly reason: HelperFailureReason | 'PROFILE_FAILED';
+        readonly message: string;
+      };
+  /** Undefined if the helper was killed, did not start, or is persistent. */
+  readonly exitCode: number | undefined;
+  /** The last 2 KiB. */
+  readonly stderr: string;
+  /** Excludes the wait for a helper slot. */
+  readonly durationMs: number;
+}
+
+export interface HelperDryRunner {
+  /**
+   * Runs the helper on a raw input. Dry runs wait for a helper slot like other callers and execute one at a time, so
+   * together they occupy at most one slot.
+   *
+   * @param expectedIdentity the identity in the input, if it has one
+   * @throws the signal's reason if it is aborted
+   */
+  dryRun(input: Buffer, signal: AbortSignal, expectedIdentity?: Identity): Promise<HelperDryRun>;
+}

@@ -1,0 +1,174 @@
+// Parses and validates the helper's JSON reply.
+
+import { DurationError, durationMs } from '../../../../shared/config/durations.js';
+import { type Identity, parseIdentity } from '../../../../shared/model/identity.js';
+import { Secret } from '../../../../shared/trust/secret.js';
+import {
+  HelperError,
+  type HelperReply,
+  type ServerClaims,
+  type ServerPermissions,
+} from '../../model/helper.js';
+import { maxDeferralMs } from '../../model/outcome.js';
+import {
+  booleanField,
+  type Field,
+  FieldError,
+  fixedKeys,
+  mismatch,
+  numberField,
+  objectField,
+  stringField,
+  stringMapField,
+  stringsField,
+} from './fields.js';
+import { JsonError, parseJson } from './json.js';
+import { checkCertificateFiles, readCertificateRequest } from './reply-certificates.js';
+import { readFiles } from './reply-files.js';
+
+/** The reply's `identity` differs from the identity in the input. */
+export class WrongNodeError extends FieldError {
+  constructor(path: string, actual: string, expectedIdentity: Identity) {
+    const shown = parseIdentity(actual) ?? 'an invalid identity';
+    super(`${path}: the answer is for ${shown}, and ${expectedIdentity} was asked about`);
+  }
+}
+
+export interface ReplyOptions {
+  /** The identity that was sent to a persistent helper. If set, a reply for another node is rejected. */
+  readonly expectedIdentity?: Identity | undefined;
+  /** The value of features.files. Default false, which ignores `files` and `directories` of any shape. */
+  readonly filesEnabled?: boolean | undefined;
+}
+
+/**
+ * Parses the helper's output, which must be exactly one JSON object.
+ *
+ * @throws HelperError HELPER_INVALID, with the position of a syntax error or the path of an invalid key
+ */
+export function parseReply(
+  text: string,
+  { expectedIdentity, filesEnabled = false }: ReplyOptions = {},
+): HelperReply {
+  try {
+    const root = parseJson(text);
+    if (root.type !== 'object') throw mismatch({ path: '', value: root }, 'an object');
+    const fields = fixedKeys('', root.members);
+    // Check the identity first: other errors are irrelevant in a reply for another node.
+    if (expectedIdentity !== undefined) checkIdentity(fields.get('identity'), expectedIdentity);
+    const reply = readReply(fields, filesEnabled);
+    checkCertificateFiles(reply);
+    return reply;
+  } catch (error) {
+    if (error instanceof JsonError || error instanceof FieldError) {
+      throw new HelperError('HELPER_INVALID', error.message, { cause: error });
+    }
+    throw error;
+  }
+}
+
+function checkIdentity(field: Field | undefined, expectedIdentity: Identity): void {
+  const actual = stringField(field);
+  if (field === undefined || actual === undefined || parseIdentity(actual) === expectedIdentity) return;
+  throw new WrongNodeError(field.path, actual, expectedIdentity);
+}
+
+function readReply(fields: ReadonlyMap<string, Field>, filesEnabled: boolean): HelperReply {
+  const serverClaims = readServerClaims(objectField(fields.get('server_claims')));
+  return {
+    defer: booleanField(fields.get('defer')) ?? false,
+    shutdown: booleanField(fields.get('shutdown')) ?? false,
+    msg: stringField(fields.get('msg')) ?? '',
+    key: secretOf(stringField(fields.get('key')) ?? ''),
+    certificate: stringField(fields.get('certificate')) ?? '',
+    ca: stringField(fields.get('ca')) ?? '',
+    ssldir: stringField(fields.get('ssldir')) ?? '',
+    upgrade: stringField(fields.get('upgrade')) ?? '',
+    configuration: stringMapField(fields.get('configuration')),
+    actionPolicies: stringMapField(fields.get('action_policies')),
+    opaPolicies: stringMapField(fields.get('opa_policies')),
+    ...(filesEnabled ? readFiles(fields) : { files: [], directories: [] }),
+    ...(!filesEnabled && (fields.has('files') || fields.has('directories')) && { filesIgnored: true }),
+    retryAfterMs: readRetryAfter(fields.get('retry_after')),
+    ...(serverClaims && { serverClaims }),
+    ...readOptionalKeys(fields),
+  };
+}
+
+/** A helper may use these names for data of its own, so a value of another type is ignored with a warning. */
+function readOptionalKeys(
+  fields: ReadonlyMap<string, Field>,
+): Pick<HelperReply, 'refuse' | 'issueCertificate' | 'ignored'> {
+  const ignored: string[] = [];
+  const ofType = (key: string, type: Field['value']['type'], expected: string) => {
+    const field = fields.get(key);
+    if (field === undefined || field.value.type === type) return field;
+    ignored.push(mismatch(field, expected).message);
+    return undefined;
+  };
+  const refuse = booleanField(ofType('refuse', 'boolean', 'true or false'));
+  const request = ofType('issue_certificate', 'object', 'an object with tls or ssh');
+  const issueCertificate = request && readCertificateRequest(request);
+  return {
+    ...(refuse && { refuse }),
+    ...(issueCertificate && { issueCertificate }),
+    ...(ignored.length > 0 && { ignored }),
+  };
+}
+
+function secretOf(text: string): Secret | undefined {
+  return text === '' ? undefined : new Secret(text);
+}
+
+/** Returns milliseconds, capped at 24 h. An empty string counts as absent. */
+function readRetryAfter(field: Field | undefined): number | undefined {
+  if (field === undefined) return undefined;
+  if (field.value.type !== 'string') throw invalidDuration(field);
+  const text = field.value.value;
+  if (text === '') return undefined;
+  try {
+    return Math.min(durationMs(text), maxDeferralMs);
+  } catch (error) {
+    if (error instanceof DurationError) throw invalidDuration(field);
+    throw error;
+  }
+}
+
+function invalidDuration(field: Field): FieldError {
+  const { value } = field;
+  const text = value.type === 'number' ? value.text : value.type === 'string' ? value.value : '';
+  const error = mismatch(field, 'a duration such as "90s"', 'quote');
+  if (!/^\d{1,9}$/.test(text)) return error;
+  return new FieldError(`${error.message} (a number alone has no unit: "${text}s" is seconds)`);
+}
+
+/** Drops all other claims, including those that only Slipway may set. */
+function readServerClaims(fields: ReadonlyMap<string, Field> | undefined): ServerClaims | undefined {
+  if (fields === undefined) return undefined;
+  const ou = stringField(fields.get('ou'));
+  const exp = numberField(fields.get('exp'));
+  const collectives = stringsField(fields.get('collectives'));
+  const pubSubjects = stringsField(fields.get('pub_subjects'));
+  const permissions = readPermissions(objectField(fields.get('permissions')));
+  return {
+    ...(ou !== undefined && { ou }),
+    ...(exp !== undefined && { exp }),
+    ...(collectives && { collectives }),
+    ...(pubSubjects && { pubSubjects }),
+    ...(permissions && { permissions }),
+  };
+}
+
+function readPermissions(fields: ReadonlyMap<string, Field> | undefined): ServerPermissions | undefined {
+  if (fields === undefined) return undefined;
+  const submission = booleanField(fields.get('submission'));
+  const streams = booleanField(fields.get('streams'));
+  const governor = booleanField(fields.get('governor'));
+  const serviceHost = booleanField(fields.get('service_host'));
+  return {
+    ...(submission !== undefined && { submission }),
+    ...(streams !== undefined && { streams }),
+    ...(governor !== undefined && { governor }),
+    ...(serviceHost !== undefined && { serviceHost }),
+  };
+}

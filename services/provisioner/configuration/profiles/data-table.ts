@@ -1,0 +1,204 @@
+// Parses the data file of a profile set: CSV as spreadsheets and inventory systems save it. Every cell stays text.
+
+import { isUtf8 } from 'node:buffer';
+import { pipeline } from 'node:stream/promises';
+import { setImmediate } from 'node:timers/promises';
+import { CsvError, parse } from 'csv-parse';
+import { decodeText } from '../../../../shared/files/text-file.js';
+import { type Identity, parseIdentity } from '../../../../shared/model/identity.js';
+import { ProfileError } from '../../model/profile.js';
+
+export interface DataTable {
+  /** The file's name, for messages. */
+  readonly name: string;
+  /** As returned by {@link columnName}. A column without a heading has an empty name. */
+  readonly columns: readonly string[];
+  readonly rows: ReadonlyMap<Identity, { readonly line: number; readonly cells: readonly string[] }>;
+}
+
+const maxRows = 1_000_000;
+const maxColumns = 1_000;
+const maxRowCharacters = 2 ** 20;
+/** An export may have a title above its header. */
+const maxLinesBeforeHeader = 20;
+const maxWarnings = 10;
+/** The event loop runs between chunks. */
+const chunkBytes = 32 * 1024;
+
+/** Converts a heading such as "Rack Unit" to `rack_unit`. */
+export function columnName(heading: string): string {
+  return heading
+    .trim()
+    .normalize()
+    .toLowerCase()
+    .replaceAll(/[\s-]+/g, '_');
+}
+
+/** @throws ProfileError for the first line that is invalid or ambiguous */
+export async function parseDataTable(
+  name: string,
+  bytes: Buffer,
+  warn: (warning: string) => void,
+): Promise<DataTable> {
+  const text = decode(name, bytes, warn).replaceAll(/\r+\n?/g, '\n');
+  const { offset, linesAbove, delimiter } = findHeader(name, text);
+  const builder = new TableBuilder(name, linesAbove + 1, warn);
+  const parser = parse({
+    delimiter,
+    record_delimiter: '\n',
+    relax_column_count: true,
+    relax_quotes: true,
+    ltrim: true,
+    max_record_size: maxRowCharacters,
+  });
+  try {
+    await pipeline(
+      chunksOf(Buffer.from(text.slice(offset))),
+      parser,
+      async (records: AsyncIterable<string[]>) => {
+        for await (const cells of records) builder.add(cells);
+      },
+    );
+  } catch (cause) {
+    if (!(cause instanceof CsvError)) throw cause;
+    // The library's messages quote cells, which may be secret.
+    const isLong = cause.code === 'CSV_MAX_RECORD_SIZE';
+    const size = `the row is longer than ${maxRowCharacters} characters, or `;
+    throw builder.error(`${isLong ? size : ''}${unclosedQuote}`, cause);
+  }
+  return builder;
+}
+
+const unclosedQuote = 'a quote is not closed; write a quote inside a quoted cell as ""';
+
+async function* chunksOf(bytes: Buffer): AsyncGenerator<Buffer> {
+  for (let start = 0; start < bytes.length; start += chunkBytes) {
+    yield bytes.subarray(start, start + chunkBytes);
+    await setImmediate();
+  }
+}
+
+function decode(name: string, bytes: Buffer, warn: (warning: string) => void): string {
+  if (['504b0304', 'd0cf11e0'].includes(bytes.toString('hex', 0, 4)))
+    throw new ProfileError(`${name} is a workbook or an archive; save it as CSV`);
+  const text = decodeText(bytes);
+  if (!text.includes('\ufffd') || isUtf8(bytes)) return text;
+  if (bytes.includes(0) || /[^\0-\x7f\ufffd]/.test(text)) {
+    const line = text.slice(0, text.indexOf('\ufffd')).split('\n').length;
+    throw new ProfileError(`${name}, line ${line}: the text is damaged or mixes encodings; save it as UTF-8`);
+  }
+  warn(`${name} is not UTF-8, and is read as Windows-1252`);
+  // Without `stream`, some Node.js releases decode this as Latin-1.
+  return new TextDecoder('windows-1252').decode(bytes, { stream: true });
+}
+
+function findHeader(name: string, text: string): { offset: number; linesAbove: number; delimiter: string } {
+  // A quoted heading may be wrapped over several lines.
+  const records = text
+    .slice(0, maxRowCharacters)
+    .matchAll(/(?:(?<![^,;\t|\n])"[^"]*(?:""[^"]*)*"|[^\n])*\n?/gy);
+  const declared = /^"?sep=(.)/i.exec(text)?.[1];
+  for (const { 0: line, index: offset } of records) {
+    const linesAbove = text.slice(0, offset).split('\n').length - 1;
+    if (linesAbove > maxLinesBeforeHeader) break;
+    const headings = (delimiter: string) =>
+      line
+        .replaceAll('"', '')
+        .split(delimiter, maxColumns + 1)
+        .map(columnName);
+    const delimiter = (declared === undefined ? [',', ';', '\t', '|'] : [declared]).find((each) =>
+      headings(each).includes('identity'),
+    );
+    if (delimiter !== undefined) return { offset, linesAbove, delimiter };
+  }
+  throw new ProfileError(
+    `${name} has no header with a column "identity"; separate columns by commas, semicolons, tabs or "|"`,
+  );
+}
+
+class TableBuilder implements DataTable {
+  readonly name: string;
+  readonly rows = new Map<Identity, { line: number; cells: string[] }>();
+  columns: string[] = [];
+  readonly #warn: (warning: string) => void;
+  /** The line on which the current record starts. */
+  #line: number;
+  #warnings = 0;
+
+  constructor(name: string, line: number, warn: (warning: string) => void) {
+    this.name = name;
+    this.#line = line;
+    this.#warn = warn;
+  }
+
+  error(message: string, cause?: unknown): ProfileError {
+    return new ProfileError(`${this.name}, line ${this.#line}: ${message}`, { cause });
+  }
+
+  add(parsed: readonly string[]): void {
+    // The parser keeps the quotes of a cell that has spaces before the next separator.
+    const record = parsed.map((cell) => (cell.endsWith(' ') ? cell.replace(/^"(.*)" +$/s, '$1') : cell));
+    const multiline = record.filter((cell) => cell.includes('\n'));
+    // The parser keeps the opening quote of a cell that ends at a later row's quote.
+    if (multiline.some((cell) => cell.startsWith('"'))) throw this.error(unclosedQuote);
+    // Exports for Excel write ="007" to protect leading zeros.
+    const cells = record.map((cell) => cell.trim().replace(/^="([^"]*)"$/, '$1'));
+    const length = cells.findLastIndex((cell) => cell !== '') + 1;
+    if (this.columns.length === 0) this.#addHeader(cells.slice(0, length).map(columnName));
+    else if (length > 0) this.#addRow(cells, length);
+    this.#line += multiline.join('').split('\n').length;
+  }
+
+  #addHeader(columns: string[]): void {
+    if (columns.length > maxColumns) throw this.error(`the header has more than ${maxColumns} columns`);
+    if (!columns.includes('identity')) throw this.error('the header has no column "identity"');
+    const twice = columns.find((column, index) => column !== '' && columns.indexOf(column) < index);
+    if (twice !== undefined) throw this.error(`the column ${twice} occurs twice`);
+    this.columns = columns;
+  }
+
+  /** @param length the number of cells without the empty ones at the end */
+  #addRow(cells: string[], length: number): void {
+    const { columns } = this;
+    const index = columns.indexOf('identity');
+    const typed = cells[index] ?? '';
+    const identity = parseIdentity(typed.replace(/\.$/, ''));
+    if (identity === undefined && cells[0]?.startsWith('#')) return;
+    // Concatenated exports repeat the header.
+    if (identity === 'identity' && columns.every((column, at) => column === columnName(cells[at] ?? '')))
+      return;
+    const counts = `the row has ${cells.length} cells and the header has ${columns.length}`;
+    if (length > columns.length) throw this.error(`${counts}; quote a cell that contains the separator`);
+    if (typed === '') {
+      this.#warning('the row has no identity, and is ignored');
+      return;
+    }
+    if (identity === undefined)
+      throw this.error(`${JSON.stringify(typed.slice(0, 80))} is not a valid identity`);
+    if (cells[0]?.startsWith('#'))
+      this.#warning('the row starts with "#", but is used, because it has a valid identity');
+    if (cells.length < columns.length) this.#warning(`${counts}; the last cells are taken as empty`);
+    if (cells.some((cell) => /[^\P{Cc}\t\n]/u.test(cell)))
+      this.#warning('a cell contains a control character');
+    cells[index] = identity;
+    const earlier = this.rows.get(identity);
+    if (earlier === undefined) this.rows.set(identity, { line: this.#line, cells });
+    else if (columns.some((column, at) => column !== '' && (earlier.cells[at] ?? '') !== (cells[at] ?? '')))
+      throw this.error(`${identity} already has a different row on line ${earlier.line}`);
+    if (this.rows.size > maxRows) throw this.error(`the file has more than ${maxRows} rows`);
+  }
+
+  #warning(message: string): void {
+    if (++this.#warnings <= maxWarnings) this.#warn(`${this.name}, line ${this.#line}: ${message}`);
+    if (this.#warnings === maxWarnings + 1) this.#warn(`${this.name}: more rows have warnings`);
+  }
+}
+
+/** Returns a node's cells by column, or undefined if it has no row. */
+export function rowOf(table: DataTable | undefined, identity: Identity): Record<string, string> | undefined {
+  const cells = table?.rows.get(identity)?.cells;
+  if (table === undefined || cells === undefined) return undefined;
+  return Object.fromEntries(
+    table.columns.flatMap((column, at) => (column === '' ? [] : [[column, cells[at] ?? '']])),
+  );
+}

@@ -1,0 +1,90 @@
+// Reads the files of a profile set, and records their versions and a digest of their content.
+
+import { createHash } from 'node:crypto';
+import { readFile, stat } from 'node:fs/promises';
+import { dirname, resolve } from 'node:path';
+import { errorCode, messageOf } from '../../../../shared/errors.js';
+import { fileVersion } from '../../../../shared/files/file-version.js';
+import { decodeText, TextFileError } from '../../../../shared/files/text-file.js';
+import { maxFilesBytes } from '../../../../shared/model/node-files.js';
+import { ProfileError } from '../../model/profile.js';
+
+/** In bytes. The YAML parser and Liquid block the event loop, so their inputs are small. */
+const maxBytes = { profiles: 2 ** 18, template: 2 ** 18, source: maxFilesBytes, data: 64 * 2 ** 20 };
+const maxTotalBytes = 256 * 2 ** 20;
+
+const readProblems: Readonly<Record<string, string>> = {
+  ENOENT: 'does not exist',
+  EACCES: 'is not readable by this user',
+};
+
+/** Use one instance for one attempt to load a set. */
+export class ProfileFiles {
+  /** The absolute path of the profiles file. */
+  readonly path: string;
+  /** The version of each file just before it was read, including files that could not be read. */
+  readonly #versions = new Map<string, string>();
+  readonly #contents = new Map<string, Buffer>();
+  readonly #hash = createHash('sha256');
+  #totalBytes = 0;
+
+  constructor(path: string) {
+    this.path = resolve(path);
+  }
+
+  /** A digest of the files that were read. It does not depend on where the set is stored. */
+  get revision(): string {
+    return this.#hash.copy().digest('hex').slice(0, 16);
+  }
+
+  /** @param name relative to the profiles file @throws ProfileError */
+  async read(name: string, kind: keyof typeof maxBytes): Promise<Buffer> {
+    const path = resolve(dirname(this.path), name);
+    const known = this.#contents.get(`${kind} ${path}`);
+    if (known !== undefined) return known;
+    if (!this.#versions.has(path)) this.#versions.set(path, await versionOf(path));
+    const content = await readBounded(path, maxBytes[kind]).catch((cause: unknown) => {
+      const why = readProblems[errorCode(cause) ?? ''] ?? `cannot be used: ${messageOf(cause)}`;
+      const hint = /\{[{%]/.test(name) ? `; the path in ${kind} is never rendered` : '';
+      throw new ProfileError(`${path} ${why}${hint}`, { cause });
+    });
+    this.#totalBytes += content.length;
+    if (this.#totalBytes > maxTotalBytes)
+      throw new ProfileError(`the files exceed ${maxTotalBytes} bytes in total`);
+    this.#hash.update(`${content.length}:`).update(content);
+    this.#contents.set(`${kind} ${path}`, content);
+    return content;
+  }
+
+  /** Reads UTF-8 or UTF-16, and converts line endings to LF. @throws ProfileError */
+  async readText(name: string, kind: keyof typeof maxBytes): Promise<string> {
+    try {
+      return decodeText(await this.read(name, kind), { strictEncoding: true }).replaceAll(/\r+\n/g, '\n');
+    } catch (cause) {
+      throw cause instanceof TextFileError ? new ProfileError(`${name} ${cause.message}`, { cause }) : cause;
+    }
+  }
+
+  /** Frees the content. The versions remain. */
+  release(): void {
+    this.#contents.clear();
+  }
+
+  /** Follows symbolic links, so it also detects a link that points elsewhere. */
+  async hasChanged(): Promise<boolean> {
+    for (const [path, version] of this.#versions) if ((await versionOf(path)) !== version) return true;
+    return false;
+  }
+}
+
+function versionOf(path: string): Promise<string> {
+  return fileVersion(path).catch(() => '');
+}
+
+async function readBounded(path: string, limit: number): Promise<Buffer> {
+  const stats = await stat(path);
+  // Opening a named pipe would block.
+  if (!stats.isFile()) throw new Error('it is not a regular file');
+  if (stats.size > limit) throw new Error(`it has ${stats.size} bytes; the limit is ${limit}`);
+  return readFile(path);
+}

@@ -1,0 +1,102 @@
+// Answers helper calls from the profiles, and passes a node that matches none to the site's helper.
+
+import type { Clock } from '../../../../shared/async/clock.js';
+import { TimeSlicer } from '../../../../shared/async/time-slicer.js';
+import { isMap } from '../../../../shared/config/freeze.js';
+import { type Identity, parseIdentity } from '../../../../shared/model/identity.js';
+import type { AskOptions, Helper, HelperInput, HelperReply } from '../../model/helper.js';
+import { ProfileError } from '../../model/profile.js';
+import type { HelperDryRun, HelperDryRunner } from '../helper/dry-run.js';
+import { parseReply } from '../helper/reply.js';
+import { type Evaluation, evaluateProfiles, type ProfileInput, readJson } from './profile-set.js';
+import type { ProfileSource } from './profile-source.js';
+
+export interface ProfileHelperOptions {
+  /** At least one of `profiles` and `helper` is set. */
+  readonly profiles: Pick<ProfileSource, 'current'> | undefined;
+  readonly helper: (Helper & HelperDryRunner) | undefined;
+  /** Returns the labels that a node last reported. */
+  readonly labelsOf: (identity: Identity) => ProfileInput['labels'];
+  readonly clock: Clock;
+}
+
+export class ProfileHelper implements Helper, HelperDryRunner {
+  readonly #options: ProfileHelperOptions;
+  /** Keeps many slow templates from running in one turn of the event loop. */
+  readonly #slicer: TimeSlicer;
+
+  constructor(options: ProfileHelperOptions) {
+    this.#options = options;
+    this.#slicer = new TimeSlicer(options.clock);
+  }
+
+  /** @throws ProfileError, in addition to the errors of the helper */
+  async ask(input: HelperInput, signal: AbortSignal, options?: AskOptions): Promise<HelperReply> {
+    const { helper, profiles } = this.#options;
+    const reply = profiles && (await this.askProfiles(input, signal));
+    return reply ?? helper?.ask(input, signal, options) ?? this.#unmatched().reply;
+  }
+
+  /**
+   * Like {@link ask}, but returns undefined instead of calling the helper.
+   *
+   * @throws ProfileError, but never for a node that a profile refuses
+   */
+  async askProfiles(
+    input: HelperInput,
+    signal: AbortSignal,
+    labels = this.#options.labelsOf(input.identity),
+  ): Promise<HelperReply | undefined> {
+    const evaluation = await this.#evaluate({ ...input, labels }, signal);
+    return (evaluation ?? (this.#options.helper ? undefined : this.#unmatched()))?.reply;
+  }
+
+  async dryRun(input: Buffer, signal: AbortSignal, identity?: Identity): Promise<HelperDryRun> {
+    const { helper, profiles, clock } = this.#options;
+    const startedAt = clock.monotonic();
+    let verdict: HelperDryRun['verdict'];
+    try {
+      const evaluation = profiles && (await this.#evaluate(this.#readInput(input.toString()), signal));
+      if (evaluation === undefined && helper !== undefined)
+        return await helper.dryRun(input, signal, identity);
+      verdict = { kind: 'REPLY', ...(evaluation ?? this.#unmatched()) };
+    } catch (error) {
+      if (!(error instanceof ProfileError)) throw error;
+      verdict = { kind: 'FAILED', reason: error.reason, message: error.message };
+    }
+    return { verdict, exitCode: undefined, stderr: '', durationMs: clock.monotonic() - startedAt };
+  }
+
+  #evaluate(input: ProfileInput | undefined, signal: AbortSignal): Promise<Evaluation | undefined> {
+    return this.#slicer.run(() => {
+      signal.throwIfAborted();
+      const { profiles } = this.#options;
+      return profiles && input && evaluateProfiles(profiles.current, input);
+    });
+  }
+
+  #unmatched(): Evaluation {
+    const text = JSON.stringify({ defer: true, msg: 'no profile matches this node, and no helper is set' });
+    const profile = { name: '', revision: this.#options.profiles?.current.revision ?? '' };
+    return { reply: { ...parseReply(text), profile }, text };
+  }
+
+  /** Reads a helper's input, which may be handwritten. Without a valid identity, it matches no profile. */
+  #readInput(json: string): ProfileInput | undefined {
+    const input = readJson(json, 'the input');
+    if (!isMap(input)) return undefined;
+    const identity = typeof input.identity === 'string' ? parseIdentity(input.identity) : undefined;
+    if (identity === undefined) return undefined;
+    const inventory =
+      typeof input.inventory === 'string' ? readJson(input.inventory, 'the inventory') : input.inventory;
+    return {
+      identity,
+      inventory: { factsJson: JSON.stringify((isMap(inventory) && inventory.facts) || {}) },
+      claimsJson: JSON.stringify(input.jwt),
+      tpm: isMap(input.tpm)
+        ? { ekSha256: String(input.tpm.ek_sha256), certified: input.tpm.certified === true }
+        : null,
+      labels: this.#options.labelsOf(identity),
+    };
+  }
+}

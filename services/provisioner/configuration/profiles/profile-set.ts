@@ -1,0 +1,188 @@
+// A loaded set of profiles, and its evaluation for one node. Evaluation does no I/O and changes nothing.
+
+import { isMap } from '../../../../shared/config/freeze.js';
+import { matchesNamePattern } from '../../../../shared/model/name-pattern.js';
+import { HelperError, type HelperInput, type HelperReply } from '../../model/helper.js';
+import type { Inventory } from '../../model/inventory.js';
+import { ProfileError, type ProfileReply } from '../../model/profile.js';
+import { tpmFields } from '../../model/tpm.js';
+import { JsonError, type JsonValue, parseJson } from '../helper/json.js';
+import { parseReply } from '../helper/reply.js';
+import { columnName, type DataTable, rowOf } from './data-table.js';
+import type { Match, ProfileSettings } from './schema.js';
+import { RenderBudget, Template, type Variables } from './template.js';
+
+export interface ProfileSet {
+  /** A digest of all the set's files. */
+  readonly revision: string;
+  readonly profiles: readonly Profile[];
+  readonly data: DataTable | undefined;
+}
+
+export interface Profile {
+  readonly settings: ProfileSettings;
+  /** The helper reply as JSON data, with a Template in place of each string that is rendered. */
+  readonly reply: object;
+  /** Returns the file and line of a key path within the profile. */
+  readonly locate: (path: readonly (string | number)[]) => string;
+  /** Whether a certificate's names depend on facts or labels. */
+  readonly hasReportedNames: boolean;
+}
+
+/** The part of a helper's input that profiles read, and the node's labels. */
+export interface ProfileInput extends Pick<HelperInput, 'identity' | 'claimsJson' | 'tpm'> {
+  readonly inventory: Pick<Inventory, 'factsJson'>;
+  readonly labels: Readonly<Record<string, string>>;
+}
+
+export interface Evaluation {
+  readonly reply: ProfileReply;
+  /** The reply as a helper would print it. */
+  readonly text: string;
+}
+
+/** The profile that matches a node cannot produce a valid reply for it. */
+export class RenderError extends ProfileError {
+  readonly profile: string;
+
+  constructor(message: string, profile: string, options: ErrorOptions) {
+    super(message, options);
+    this.profile = profile;
+  }
+}
+
+/**
+ * Returns the reply of the first profile that matches, or undefined if none does.
+ *
+ * @throws ProfileError if that profile cannot produce a valid reply for this node
+ */
+export function evaluateProfiles(set: ProfileSet, input: ProfileInput): Evaluation | undefined {
+  const variables = variablesOf(set, input);
+  const profile = set.profiles.find(({ settings }) => matches(settings.match, variables));
+  if (profile === undefined) return undefined;
+  const { name } = profile.settings;
+  const budget = new RenderBudget();
+  const source = { profile: { name, revision: set.revision } };
+  try {
+    const { reply, text } = buildReply(profile, (template) => template.render(variables, budget));
+    return { reply: { ...reply, ...source }, text };
+  } catch (cause) {
+    if (!(cause instanceof ProfileError)) throw cause;
+    const msg = `${cause.message} (profile ${name})`;
+    if (profile.settings.refuse === undefined) throw new RenderError(msg, name, { cause });
+    // A mistake in the reason must not let the node renew its credentials.
+    const text = JSON.stringify({ refuse: true, msg: `the reason cannot be rendered: ${msg}` });
+    return { reply: { ...parseReply(text), ...source }, text };
+  }
+}
+
+/** The keys of a profile that have another name in a reply. */
+const profileKeys: readonly (readonly [RegExp, string])[] = [
+  [/^issue_certificate\.tls/, 'certificate'],
+  [/^issue_certificate\.ssh/, 'ssh_host_certificate'],
+];
+
+/** Renders a profile's reply, and validates it with the parser for a helper's output. @throws ProfileError */
+export function buildReply(
+  profile: Profile,
+  render: (template: Template) => string,
+): { readonly reply: HelperReply; readonly text: string } {
+  const text = JSON.stringify(profile.reply, (_key, value: unknown) => {
+    if (value instanceof Template) return render(value);
+    if (!Array.isArray(value) || !(value[0] instanceof Template)) return value;
+    // An empty name is left out, so that a list can have optional entries.
+    return value.map(render).filter((name) => name !== '');
+  });
+  try {
+    return { reply: parseReply(text, { filesEnabled: true }), text };
+  } catch (cause) {
+    if (!(cause instanceof HelperError)) throw cause;
+    const message = profileKeys.reduce((each, [key, name]) => each.replace(key, name), cause.message);
+    const path = (message.split(':', 1)[0]?.match(/\w+/g) ?? []).map((part) =>
+      /^\d+$/.test(part) ? Number(part) : part,
+    );
+    throw new ProfileError(`${profile.locate(path)}: ${message}`, { cause });
+  }
+}
+
+function variablesOf(
+  { data }: ProfileSet,
+  { identity, labels, inventory, claimsJson, tpm }: ProfileInput,
+): Variables {
+  const claims = readJson(claimsJson ?? '', "the token's claims");
+  const extensions = (isMap(claims) && claims.extensions) || {};
+  let facts: unknown;
+  return {
+    identity,
+    data: rowOf(data, identity),
+    extensions,
+    tpm: tpmFields(tpm) ?? undefined,
+    labels,
+    // Facts can be large, and a node that goes to the helper may not need them.
+    get facts() {
+      facts ??= readJson(inventory.factsJson, "the node's facts") ?? {};
+      return facts;
+    },
+  };
+}
+
+/**
+ * Parses JSON. An integer that a number cannot hold, such as a long serial number, becomes a string.
+ *
+ * @returns undefined for blank text
+ * @throws ProfileError
+ */
+export function readJson(text: string, description: string): unknown {
+  if (text.trim() === '') return undefined;
+  try {
+    return toPlain(parseJson(text));
+  } catch (cause) {
+    if (!(cause instanceof JsonError)) throw cause;
+    throw new ProfileError(`cannot parse ${description}: ${cause.message}`, { cause });
+  }
+}
+
+function toPlain(value: JsonValue): unknown {
+  switch (value.type) {
+    case 'object':
+      return Object.fromEntries(value.members.map((member) => [member.key, toPlain(member.value)]));
+    case 'array':
+      return value.items.map(toPlain);
+    case 'number':
+      return Math.abs(Number(value.text)) > Number.MAX_SAFE_INTEGER ? value.text : Number(value.text);
+    case 'null':
+      return null;
+    default:
+      return value.value;
+  }
+}
+
+function matches(match: Match, variables: Variables): boolean {
+  if (match.identity !== undefined && !matchesAny(match.identity, variables.identity)) return false;
+  return (['data', 'extensions', 'tpm', 'labels', 'facts'] as const).every((group) =>
+    Object.entries(match[group] ?? {}).every(([key, globs = []]) =>
+      matchesAny(globs, lookUp(variables[group], group === 'data' ? columnName(key) : key)),
+    ),
+  );
+}
+
+/** These bound the time that a node's facts can take to match. */
+const maxMatchedLength = 1_024;
+const maxMatchedItems = 256;
+
+/** A list matches if one of its items does. A missing value, null or a map never matches. */
+function matchesAny(globs: readonly string[], value: unknown): boolean {
+  return (Array.isArray(value) ? value.slice(0, maxMatchedItems) : [value]).some((item: unknown) => {
+    if (item === undefined || typeof item === 'object') return false;
+    const text = String(item);
+    return text.length <= maxMatchedLength && globs.some((glob) => matchesNamePattern(glob, text));
+  });
+}
+
+/** Finds a key such as `os.name`, either as it is or in nested maps. */
+function lookUp(value: unknown, key: string): unknown {
+  if (!isMap(value)) return undefined;
+  if (Object.hasOwn(value, key)) return value[key];
+  const [first = '', ...rest] = key.split('.');
+  return Object.hasOwn(value, first) ? lookUp(value[first], rest.join('.')) : undefined;
+}

@@ -1,0 +1,71 @@
+import { renameSync, symlinkSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { systemClock } from '../../../../shared/async/clock.js';
+import { silentLogger } from '../../../../shared/telemetry/logger.js';
+import { oneProfile, replyFor, writeProfiles } from '../../../../test/support/profiles.js';
+import { temporaryDirectory } from '../../../../test/support/temporary-directory.js';
+import { ProfileSource } from './profile-source.js';
+
+const using = (template: string) => oneProfile(`files: [{ path: f, template: ${template} }]`);
+
+async function open(path: string) {
+  const features = { jwt: true, ed25519: true, upgrades: true, nodeCa: true, sshCa: true };
+  const source = await ProfileSource.open(path, { features, clock: systemClock, log: silentLogger() });
+  const contentAfter = async (polls: number) => {
+    for (let poll = 0; poll < polls; poll++) await source.poll();
+    return replyFor(source.current)?.files[0]?.content.toString();
+  };
+  const write = (name: string, text: string) => writeFileSync(join(path, '..', name), text);
+  return { source, contentAfter, write };
+}
+
+test('uses a changed file only after it has stopped changing', async () => {
+  const { contentAfter, write } = await open(writeProfiles(using('t'), { t: 'old' }));
+  for (const part of ['n', 'ne', 'new!']) {
+    write('t', part);
+    expect(await contentAfter(1)).toBe('old');
+  }
+  expect(await contentAfter(1)).toBe('new!');
+});
+
+test('keeps the last valid set and reports the problem until a missing file appears', async () => {
+  const { source, contentAfter, write } = await open(writeProfiles(using('t'), { t: 'old' }));
+  const { revision } = source.status;
+  write('profiles.yaml', using('other'));
+  expect(await contentAfter(2)).toBe('old');
+  expect(source.status).toMatchObject({
+    revision,
+    problem: expect.stringMatching(/line 4: .*other does not exist/),
+  });
+  write('other', 'new');
+  expect(await contentAfter(2)).toBe('new');
+  expect(source.status.problem).toBe('');
+  expect(source.status.revision).not.toBe(revision);
+});
+
+test('follows a swapped symbolic link, as in a Kubernetes volume', async () => {
+  const folder = temporaryDirectory();
+  for (const name of ['v1', 'v2']) writeProfiles(using('t'), { t: name }, join(folder, name));
+  symlinkSync('v1', join(folder, '..data'));
+  for (const name of ['profiles.yaml', 't']) symlinkSync(`..data/${name}`, join(folder, name));
+  const { contentAfter } = await open(join(folder, 'profiles.yaml'));
+  expect(await contentAfter(1)).toBe('v1');
+  symlinkSync('v2', join(folder, 'next'));
+  renameSync(join(folder, 'next'), join(folder, '..data'));
+  expect(await contentAfter(2)).toBe('v2');
+});
+
+test('waits for a change to be in use, for a limited time', async () => {
+  const { source, contentAfter, write } = await open(writeProfiles(using('t'), { t: 'old' }));
+  write('t', 'newer');
+  await source.awaitReload(1);
+  let isReloaded = false;
+  const waiting = source.awaitReload(600_000).then(() => {
+    isReloaded = true;
+  });
+  expect([await contentAfter(1), isReloaded]).toEqual(['old', false]);
+  await source.poll();
+  await waiting;
+  expect(await contentAfter(0)).toBe('newer');
+});

@@ -1,0 +1,143 @@
+// The schema of a profiles file. The file is parsed with YAML's failsafe schema, so every scalar arrives as the text that
+// was typed: 0640, 1.10 and no stay as they are.
+
+import { z } from 'zod';
+import { suggestion } from '../../../../shared/config/nearest.js';
+import { namePatternProblem } from '../../../../shared/model/name-pattern.js';
+
+/** Editors apply YAML's usual types, so the JSON Schema has to accept them. */
+const text = z.string().meta({ type: ['string', 'number', 'boolean'] });
+const filled = text.min(1, 'is empty').meta({ type: ['string', 'number', 'boolean'] });
+
+const yes = /^(?:true|yes|on)$/i;
+const no = /^(?:false|no|off)$/i;
+const flag = z
+  .string()
+  .refine((value) => yes.test(value) || no.test(value), 'expected true or false')
+  .meta({ type: ['boolean', 'string'] })
+  .transform((value) => yes.test(value));
+
+/** The reason for an action. True gives an empty reason, and false turns the action off. */
+const reason = filled.transform((value) => (no.test(value) ? undefined : yes.test(value) ? '' : value));
+
+function map<Shape extends z.ZodRawShape>(shape: Shape) {
+  const known = Object.keys(shape);
+  const unknown = (key: string) =>
+    `unknown key${suggestion(key, known) || `; expected one of ${known.join(', ')}`}`;
+  return z.strictObject(shape, {
+    error: (issue) => (issue.code === 'unrecognized_keys' ? issue.keys.map(unknown).join('\n') : undefined),
+  });
+}
+
+function oneOrMore(item: z.ZodString) {
+  return z.union([item, z.array(item).min(1)]).transform((value) => [value].flat());
+}
+
+const maxGlobLength = 253;
+const glob = text
+  .max(maxGlobLength)
+  .refine((value) => !/\[[!^]/.test(value), 'a set cannot be negated; put a profile for the exception first')
+  .meta({ type: ['string', 'number', 'boolean'] });
+const identityGlob = z.string().superRefine((pattern, context) => {
+  const problem = namePatternProblem(pattern);
+  if (problem !== undefined) context.addIssue({ code: 'custom', message: `expected a glob, but ${problem}` });
+});
+
+const isFilled = (value: object) => Object.keys(value).length > 0;
+const conditions = z.record(z.string(), oneOrMore(glob)).refine(isFilled, 'has no condition').optional();
+
+const match = map({
+  identity: oneOrMore(identityGlob).optional().describe('Globs for the name of the node.'),
+  data: conditions.describe("Globs for columns of the node's row in the data file."),
+  extensions: conditions.describe("Globs for extensions of the node's provisioning token."),
+  tpm: map({ ek_sha256: oneOrMore(glob).optional(), certified: oneOrMore(glob).optional() })
+    .refine(isFilled, 'has no condition')
+    .optional()
+    .describe('Globs for the TPM that the node enrolled with. A node without one never matches.'),
+  labels: conditions.describe('Globs for labels. A node can report any label.'),
+  facts: conditions.describe('Globs for facts, such as os.codename. A node can report any fact.'),
+}).refine(isFilled, 'has no condition; write identity: "*" to match every node');
+
+const contentFields = {
+  content: text.optional().describe('The content, as a Liquid template.'),
+  template: filled.optional().describe('A file with a Liquid template, relative to this file.'),
+  source: filled.optional().describe('A file that is sent unchanged, relative to this file.'),
+};
+const hasOneContent = z.refine<Content>(
+  ({ content, template, source }) =>
+    [content, template, source].filter((each) => each !== undefined).length === 1,
+  'expected exactly one of content, template and source',
+);
+const contentMap = map(contentFields);
+const document = z.union([
+  text.transform((content): Content => ({ content })),
+  contentMap.check(hasOneContent),
+]);
+
+export type Content = Partial<Record<keyof typeof contentFields, string | undefined>>;
+
+const account = { owner: filled.optional(), group: filled.optional() };
+const lifetime = filled.optional().describe('A duration such as 30d.');
+const attributes = {
+  path: filled.describe("The path on the node: absolute, or relative to the agent's config_dir."),
+  mode: filled.optional().describe('Octal permissions, such as 0640.'),
+  ...account,
+};
+
+const profile = map({
+  name: filled.refine((name) => /^\P{Cc}{0,63}$/u.test(name), 'expected one line of up to 63 characters'),
+  match: match.describe('The conditions, all of which must hold.'),
+  refuse: reason.optional().describe('Refuses the node, with this reason.'),
+  defer: reason.optional().describe('Skips the node for now, with this reason.'),
+  shutdown: reason.optional().describe("Stops the node's agent, with this reason."),
+  retry_after: filled.optional().describe('How long a deferred or refused node waits, such as 10m.'),
+  msg: text.optional().describe('An explanation for the logs.'),
+  files: z
+    .array(
+      map({ ...attributes, ...contentFields, encoding: z.enum(['text', 'base64']).optional() }).check(
+        hasOneContent,
+      ),
+    )
+    .optional(),
+  directories: z.array(map(attributes)).optional(),
+  configuration: z.record(z.string(), text).optional().describe("The settings for the node's server.conf."),
+  certificate: map({
+    directory: filled.describe('Receives cert.pem, key.pem and ca.pem.'),
+    names: oneOrMore(z.string()).optional().describe('DNS names and IP addresses. Default: the identity.'),
+    lifetime,
+    ...account,
+  })
+    .optional()
+    .describe('Issues a TLS certificate.'),
+  ssh_host_certificate: z
+    .union([flag, map({ directory: filled.optional(), lifetime })])
+    .optional()
+    .describe("Signs the node's SSH host key."),
+  supplied_certificate: map({ certificate: document, ca: document, key: document, ssldir: filled })
+    .partial()
+    .optional()
+    .describe('Sends an existing certificate, CA and key in PEM.'),
+  server_claims: map({
+    ou: text,
+    exp: filled,
+    collectives: oneOrMore(text),
+    pub_subjects: oneOrMore(text),
+    permissions: map({ submission: flag, streams: flag, governor: flag, service_host: flag }).partial(),
+  })
+    .partial()
+    .optional()
+    .describe("Claims for the node's server token."),
+  action_policies: z.record(z.string(), document).optional().describe('Policy files, ending in .policy.'),
+  opa_policies: z.record(z.string(), document).optional().describe('Policy files, ending in .rego.'),
+  upgrade: text.optional().describe('The release to install first.'),
+});
+
+const maxProfiles = 1_000;
+
+export const profilesSchema = map({
+  data: filled.optional().describe('A CSV file with one row for each node and a column "identity".'),
+  profiles: z.array(profile).max(maxProfiles).describe('The first profile that matches a node applies.'),
+}).meta({ title: 'Slipway profiles' });
+
+export type ProfileSettings = z.output<typeof profile>;
+export type Match = ProfileSettings['match'];

@@ -1,0 +1,174 @@
+// Issues a node's TLS and SSH certificates. It needs only a request and the node's public keys, and knows nothing of runs.
+
+import type { KeyObject, X509Certificate } from 'node:crypto';
+import { isIP } from 'node:net';
+import type { Clock } from '../../../../shared/async/clock.js';
+import type { Identity } from '../../../../shared/model/identity.js';
+import type { NodeFile } from '../../../../shared/model/node-files.js';
+import { clip } from '../../../../shared/text.js';
+import { sshFile, tlsFiles, tlsKeyFile } from '../../model/certificate-files.js';
+import { canonicalName } from '../../model/certificate-name.js';
+import type {
+  CertificateRequest,
+  IssuedCertificates,
+  TlsCertificateRequest,
+} from '../../model/certificate-request.js';
+import type { CertificateKeys } from '../../model/node-agent.js';
+import { checkCsr } from '../csr/csr.js';
+import { CsrError } from '../csr/csr-error.js';
+import type { DenyList } from '../csr/deny-list.js';
+import type { CertificateGuard } from './certificate-guard.js';
+import { isRemoteHost } from './certificate-guard.js';
+import { type Signer, SignerError } from './signer.js';
+import { signHostKey } from './ssh-authority.js';
+import { expiryOf, verifyIssued } from './verify.js';
+
+export interface IssuerOptions {
+  /** Undefined if the site has no node CA. */
+  readonly signer: Signer | undefined;
+  /** Undefined if the site has no SSH host CA. */
+  readonly sshAuthority: { readonly current: KeyObject } | undefined;
+  readonly denyList: DenyList;
+  readonly guard: CertificateGuard | undefined;
+  /** Returns the names and addresses of the site's own services. */
+  readonly serviceHosts: () => readonly string[];
+  /** Returns the certificates of tls.ca. */
+  readonly trusted: () => readonly X509Certificate[];
+  readonly clock: Pick<Clock, 'now'>;
+}
+
+export interface IssueFailure {
+  readonly kind: 'FAILED';
+  readonly reason: 'CERTIFICATE_DENIED' | 'SIGNING_FAILED' | 'CSR_INVALID' | 'CSR_DENIED' | 'REPLY_INVALID';
+  readonly message: string;
+}
+
+export type IssueResult =
+  | ({ readonly kind: 'ISSUED' } & IssuedCertificates)
+  /** The signer cannot sign for any node at present. */
+  | { readonly kind: 'UNAVAILABLE'; readonly message: string }
+  | IssueFailure;
+
+/** The part of the issuer that runs and dry runs use. */
+export type Issuer = Pick<CertificateIssuer, 'check' | 'issue' | 'denyHosts'>;
+
+const maxMessageBytes = 1_000;
+
+export class CertificateIssuer {
+  /** Why the last request found the signer unavailable. Undefined if it did not. */
+  outage: string | undefined;
+  /** When the chain of the last TLS certificate expires, in Unix milliseconds. */
+  authorityExpiresAt: number | undefined;
+  readonly #options: IssuerOptions;
+  #memberHosts: () => readonly string[] = () => [];
+
+  constructor(options: IssuerOptions) {
+    this.#options = options;
+  }
+
+  /** Adds the hosts of a cluster's members to the services' own names. */
+  denyHosts(hosts: () => readonly string[]): void {
+    this.#memberHosts = hosts;
+  }
+
+  /** Returns why the request would not be signed, whatever the node's keys. Calls no signer. */
+  check(identity: Identity, { tls, ssh }: CertificateRequest): IssueFailure | undefined {
+    const { signer, sshAuthority } = this.#options;
+    if (tls && signer === undefined) {
+      return failed(
+        'SIGNING_FAILED',
+        'a TLS certificate was requested, but there is no node CA; set certificates.ca_cert and ca_key, or certificates.vault',
+      );
+    }
+    if (ssh && sshAuthority === undefined)
+      return failed(
+        'SIGNING_FAILED',
+        'an SSH certificate was requested, but certificates.ssh_ca_key is not set',
+      );
+    for (const name of [...(tls ? (tls.names ?? [identity]) : []), ...(ssh ? [identity] : [])]) {
+      const why = this.#denial(name);
+      if (why !== undefined)
+        return failed('CERTIFICATE_DENIED', `no certificate is issued for ${name}: ${why}`);
+    }
+    return undefined;
+  }
+
+  /** Signs the requested certificates. The names come from the request, never from the node's CSR. */
+  async issue(identity: Identity, request: CertificateRequest, keys: CertificateKeys): Promise<IssueResult> {
+    const denied = this.check(identity, request);
+    if (denied !== undefined) return denied;
+    const { signer, sshAuthority, clock } = this.#options;
+    const { tls, ssh } = request;
+    const files: NodeFile[] = [];
+    let expiresAt = Number.POSITIVE_INFINITY;
+    if (ssh && sshAuthority) {
+      const { sshHostKey } = keys;
+      if (sshHostKey === undefined) return failed('REPLY_INVALID', 'the node sent no SSH host key');
+      const now = clock.now();
+      expiresAt = now + ssh.lifetimeMs;
+      files.push(
+        sshFile(
+          ssh,
+          sshHostKey.type,
+          signHostKey(sshAuthority.current, sshHostKey, identity, { now, expiresAt }),
+        ),
+      );
+    }
+    if (!tls || !signer) return { kind: 'ISSUED', files, tlsKey: undefined, expiresAt };
+    try {
+      const issued = await this.#issueTls(signer, identity, tls, keys.csrPem);
+      if (issued.kind !== 'ISSUED') return issued;
+      return {
+        ...issued,
+        files: [...issued.files, ...files],
+        expiresAt: Math.min(issued.expiresAt, expiresAt),
+      };
+    } catch (error) {
+      if (error instanceof CsrError) return failed(error.reason, error.message);
+      if (!(error instanceof SignerError)) throw error;
+      this.outage = error.reason === 'UNAVAILABLE' ? error.message : undefined;
+      const message = clip(`${signer.setting}: ${error.message}`, maxMessageBytes);
+      return error.reason === 'UNAVAILABLE'
+        ? { kind: 'UNAVAILABLE', message }
+        : failed('SIGNING_FAILED', message);
+    }
+  }
+
+  async #issueTls(
+    signer: Signer,
+    identity: Identity,
+    tls: TlsCertificateRequest,
+    csrPem: string,
+  ): Promise<IssueResult> {
+    const { denyList, guard, trusted, clock } = this.#options;
+    // A signer may copy names from the CSR, so it may have none but the identity.
+    const { publicKeyPem } = checkCsr(csrPem, identity, denyList, []);
+    const request = { csrPem, publicKeyPem, names: tls.names ?? [identity], lifetimeMs: tls.lifetimeMs };
+    const chain = verifyIssued(await signer.sign(request), request, trusted(), clock.now());
+    this.outage = undefined;
+    this.authorityExpiresAt = expiryOf(chain.slice(1));
+    const certificate = chain.slice(0, -1).join('');
+    const ca = [...chain.slice(-1), ...(signer.otherRoots ?? [])].join('');
+    const violation = guard?.({ certificate, ca });
+    if (violation !== undefined) return failed('CERTIFICATE_DENIED', violation);
+    const files = tlsFiles(tls, certificate, ca);
+    return { kind: 'ISSUED', files, tlsKey: tlsKeyFile(tls, publicKeyPem), expiresAt: expiryOf(chain) };
+  }
+
+  #denial(name: string): string | undefined {
+    const { denyList, serviceHosts } = this.#options;
+    if (canonicalName(name) !== name) return 'it is not a valid DNS name';
+    const pattern = denyList.match(name);
+    if (pattern !== undefined) return `it matches ${JSON.stringify(pattern)} of cert_deny_list`;
+    const covers = (wildcard: string, host: string) =>
+      isIP(host) === 0 && host.replace(/^[^.]+/, '*') === wildcard;
+    const host = [...serviceHosts(), ...this.#memberHosts().filter(isRemoteHost)]
+      .map((each) => canonicalName(each) ?? each)
+      .find((each) => each === name || covers(name, each) || covers(each, name));
+    return host && `it would be valid for this site's service at ${host}`;
+  }
+}
+
+function failed(reason: IssueFailure['reason'], message: string): IssueFailure {
+  return { kind: 'FAILED', reason, message };
+}

@@ -1,0 +1,143 @@
+// The built-in signer: a root or an intermediate CA whose certificate and key are files.
+
+import { createPrivateKey, type KeyObject, webcrypto, X509Certificate } from 'node:crypto';
+import { isIP } from 'node:net';
+import type { Clock } from '../../../../shared/async/clock.js';
+import { isSelfSigned, parseCertificates } from '../../../../shared/tls/certificate-chain.js';
+import { authorityKeyIdOf, newSerial } from '../../../../shared/trust/issue-certificate.js';
+import * as x509 from '../../../../shared/trust/x509.js';
+import { clockSkewMs, type Signer, type SigningRequest } from './signer.js';
+import { expiryOf, verifyAuthority } from './verify.js';
+
+export interface LocalAuthority {
+  /** The CA's certificate, then its issuers. */
+  readonly chain: readonly X509Certificate[];
+  /** The file's other roots, which nodes must trust while the CA is being replaced. */
+  readonly otherRoots: readonly X509Certificate[];
+  readonly name: x509.Name;
+  /** The authority key identifier of the certificates that it signs. */
+  readonly keyId: x509.Extension;
+  readonly key: webcrypto.CryptoKey;
+  readonly algorithm: Algorithm;
+}
+
+interface Algorithm {
+  readonly name: string;
+  readonly hash?: string;
+  readonly namedCurve?: string;
+}
+
+const algorithms: Readonly<Record<string, Algorithm>> = {
+  rsa: { name: 'RSASSA-PKCS1-v1_5', hash: 'SHA-256' },
+  prime256v1: { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' },
+  secp384r1: { name: 'ECDSA', namedCurve: 'P-384', hash: 'SHA-384' },
+  secp521r1: { name: 'ECDSA', namedCurve: 'P-521', hash: 'SHA-512' },
+  ed25519: { name: 'Ed25519' },
+};
+
+/** The limit of X.520. A longer name appears only as an alternative name. */
+const maxCommonNameLength = 64;
+
+// These extensions are shared, because encoding one takes longer than signing the certificate.
+const { digitalSignature, keyEncipherment } = x509.KeyUsageFlags;
+const noAuthority = new x509.BasicConstraintsExtension(false, undefined, true);
+const signingUsage = new x509.KeyUsagesExtension(digitalSignature, true);
+const rsaUsage = new x509.KeyUsagesExtension(digitalSignature | keyEncipherment, true);
+const serverAndClient = new x509.ExtendedKeyUsageExtension([
+  x509.ExtendedKeyUsage.serverAuth,
+  x509.ExtendedKeyUsage.clientAuth,
+]);
+
+/**
+ * @param certificatesPem the CA's certificate and its issuers, in any order
+ * @param trusted the certificates of tls.ca
+ * @throws Error if the files do not form a usable CA
+ */
+export async function parseAuthority(
+  [certificatesPem = '', keyPem = '']: readonly string[],
+  trusted: readonly X509Certificate[],
+  now: number,
+): Promise<LocalAuthority> {
+  const certificates = parseCertificates(certificatesPem);
+  if (certificates.length === 0) throw new Error('the file has no PEM certificate');
+  const key = parsePrivateKey(keyPem, 'certificates.ca_key');
+  const own = certificates.find((each) => each.checkPrivateKey(key));
+  if (own === undefined) throw new Error('no certificate in the file matches certificates.ca_key');
+  const { namedCurve, modulusLength = 2048 } = key.asymmetricKeyDetails ?? {};
+  const algorithm = algorithms[namedCurve ?? key.asymmetricKeyType ?? ''];
+  if (algorithm === undefined || modulusLength < 2048)
+    throw new Error('the key must be RSA with 2048 bits or more, ECDSA P-256, P-384 or P-521, or Ed25519');
+  const pkcs8 = key.export({ format: 'der', type: 'pkcs8' });
+  const chain = verifyAuthority([own, ...certificates], trusted, now);
+  const isOther = (root: X509Certificate) =>
+    ![...chain, ...trusted].some(({ publicKey }) => publicKey.equals(root.publicKey));
+  const parsed = new x509.X509Certificate(own.raw);
+  return {
+    chain,
+    otherRoots: certificates.filter((each) => each.ca && isSelfSigned(each) && isOther(each)),
+    name: parsed.subjectName,
+    keyId: await authorityKeyIdOf(parsed),
+    key: await webcrypto.subtle.importKey('pkcs8', pkcs8, algorithm, false, ['sign']),
+    algorithm,
+  };
+}
+
+/** Reads PKCS#1, SEC1 or PKCS#8. @throws Error, which never quotes the text */
+export function parsePrivateKey(pem: string, subject: string): KeyObject {
+  if (/^-----BEGIN ENCRYPTED|^Proc-Type: 4,ENCRYPTED/m.test(pem))
+    throw new Error(`${subject} is encrypted; decrypt it with openssl pkey`);
+  try {
+    return createPrivateKey(pem);
+  } catch (cause) {
+    throw new Error(`${subject} is not a private key in PEM format`, { cause });
+  }
+}
+
+export class LocalSigner implements Signer {
+  readonly setting = 'certificates.ca_cert';
+  readonly #authority: { readonly current: LocalAuthority };
+  readonly #clock: Pick<Clock, 'now'>;
+
+  constructor(authority: { readonly current: LocalAuthority }, clock: Pick<Clock, 'now'>) {
+    this.#authority = authority;
+    this.#clock = clock;
+  }
+
+  get otherRoots(): readonly X509Certificate[] {
+    return this.#authority.current.otherRoots;
+  }
+
+  async authorities(): Promise<readonly X509Certificate[]> {
+    return this.#authority.current.chain;
+  }
+
+  async sign({ publicKeyPem, names, lifetimeMs }: SigningRequest): Promise<readonly X509Certificate[]> {
+    const { chain, name: issuer, keyId, key, algorithm } = this.#authority.current;
+    const now = this.#clock.now();
+    const publicKey = new x509.PublicKey(publicKeyPem);
+    const commonName = names.find((name) => isIP(name) === 0 && name.length <= maxCommonNameLength);
+    const issued = await x509.X509CertificateGenerator.create({
+      serialNumber: newSerial(),
+      subject: commonName === undefined ? [] : [{ CN: [commonName] }],
+      issuer,
+      notBefore: new Date(now - clockSkewMs),
+      notAfter: new Date(Math.min(now + lifetimeMs, expiryOf(chain))),
+      publicKey,
+      signingKey: key,
+      signingAlgorithm: algorithm,
+      extensions: [
+        noAuthority,
+        publicKey.algorithm.name.startsWith('RSA') ? rsaUsage : signingUsage,
+        serverAndClient,
+        // RFC 5280 requires the extension to be critical if the subject is empty.
+        new x509.SubjectAlternativeNameExtension(
+          names.map((value): x509.JsonGeneralName => ({ type: isIP(value) === 0 ? 'dns' : 'ip', value })),
+          commonName === undefined,
+        ),
+        await x509.SubjectKeyIdentifierExtension.create(publicKey),
+        keyId,
+      ],
+    });
+    return [new X509Certificate(Buffer.from(issued.rawData)), ...chain];
+  }
+}

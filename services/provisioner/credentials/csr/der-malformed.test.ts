@@ -1,0 +1,21 @@
+import { readdirSync, readFileSync } from 'node:fs';
+import fc from 'fast-check';
+import { expect, it } from 'vitest';
+import { errorOf, mutationsOf, seeded } from '../../../../test/support/mutations.js';
+import { DerError, readDer } from './der.js';
+import { pemContent } from './pem.js';
+
+const folder = new URL('./testdata/', import.meta.url);
+const requests = readdirSync(folder).map((name) => pemContent(readFileSync(new URL(name, folder), 'utf8')));
+
+it('reads all of a malformed value or throws DerError', () => {
+  const random = fc.uint8Array({ maxLength: 16 }).map((bytes) => Buffer.from(bytes));
+  fc.assert(
+    fc.property(fc.oneof(mutationsOf(requests), random), (bytes) => {
+      const error = errorOf(() => readDer(bytes));
+      if (error === undefined) expect(readDer(bytes).raw.equals(bytes)).toBe(true);
+      else expect(error).toBeInstanceOf(DerError);
+    }),
+    seeded,
+  );
+});

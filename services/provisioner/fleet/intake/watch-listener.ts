@@ -1,0 +1,48 @@
+// Passes the discovery watches' messages to the metrics, the staleness policy, the log and the intake.
+
+import type { Clock } from '../../../../shared/async/clock.js';
+import type { Logger } from '../../../../shared/telemetry/logger.js';
+import type { NodeEvent } from '../../model/node-event.js';
+import { isCheckIn } from '../../model/node-event.js';
+import type { SightingsOptions } from '../../transport/sightings/sightings.js';
+import { watchLog } from '../../transport/sightings/watch-log.js';
+import type { StalenessPolicy } from '../staleness.js';
+
+export interface WatchListenerOptions {
+  readonly onEvent: (event: NodeEvent) => void;
+  readonly onReadinessChange: () => void;
+  readonly meters: { sighted(type: NodeEvent['type'] | 'INVALID'): void };
+  readonly staleness: StalenessPolicy;
+  readonly clock: Clock;
+  readonly log: Logger;
+}
+
+export function watchListener(options: WatchListenerOptions): SightingsOptions['listener'] {
+  const { onEvent, onReadinessChange, meters, staleness, clock, log } = options;
+  const discoveryLog = watchLog(log, clock);
+  return {
+    event: (event) => {
+      if (!isCheckIn(event)) meters.sighted(event.type);
+      onEvent(event);
+    },
+    skipped: (discovery, why) => {
+      meters.sighted('INVALID');
+      discoveryLog.skipped(discovery, why);
+    },
+    synced: (discovery, intervalMs, address) => {
+      staleness.synced(address ?? discovery, intervalMs);
+      discoveryLog.synced(discovery, intervalMs, address);
+      onReadinessChange();
+    },
+    lost: (discovery, why, wasSynced, address) => {
+      staleness.lost(address ?? discovery);
+      discoveryLog.lost(discovery, why, wasSynced, address);
+      onReadinessChange();
+    },
+    removed: (discovery, address) => {
+      staleness.removed(address);
+      discoveryLog.removed(discovery, address);
+      onReadinessChange();
+    },
+  };
+}

@@ -1,0 +1,86 @@
+// Computes the changes to a record that no provisioning event describes: sightings and restarts of the
+// provisioner. All functions are pure.
+
+import type { NodeGoneEvent, ProvisionedEvent, SightedNode } from '../../model/node-event.js';
+import type { NodeRecord } from '../../model/node-record.js';
+import { type Change, configuredElsewhere, gone, idleState, withChange } from './record-change.js';
+import { storableText } from './storable-text.js';
+
+/** Discovery enforces the same limits. They are applied again because it is a separate service. */
+const limits = { labels: 16, name: 63, value: 255, version: 255 } as const;
+
+/** Stores the address, certificate, version and labels of a sighting that the fleet has accepted. */
+export function sighted(record: NodeRecord, node: SightedNode): Change {
+  const { address, bootId, certificateSha256, source, discovery, reported } = node;
+  const { version, labels } = reported ?? record;
+  const isSameBoot = record.bootId === bootId && record.certificateSha256 === certificateSha256;
+  const isSameRoute = record.address === address && record.source === source;
+  const isSameReport =
+    (version === '' || version === record.version) && haveSameEntries(labels, record.labels);
+  // Most sightings change nothing, and must not cause a write.
+  if (isSameBoot && isSameRoute && isSameReport) return undefined;
+  const entries = Object.entries(labels)
+    .slice(0, limits.labels)
+    .map(([name, value]) => [storableText(name, limits.name), storableText(value, limits.value)]);
+  return {
+    address,
+    bootId,
+    certificateSha256,
+    source,
+    discovery,
+    version: storableText(version, limits.version) || record.version,
+    labels: Object.fromEntries(entries),
+  };
+}
+
+/** Lists a new node as waiting if a pause or a full queue keeps the fleet from admitting it. */
+export function notAdmitted(record: NodeRecord, node: SightedNode): Change {
+  if (hasHistory(record)) return undefined;
+  if (record.state === 'WAITING') return sighted(record, node);
+  if (record.state === 'SHUT_DOWN' && record.bootId === node.bootId) return undefined;
+  return { ...sighted(record, node), state: 'WAITING', reason: '', message: '' };
+}
+
+/** Ends the wait of a new node that leaves before it is admitted. No host exists whose release would do so. */
+export function leftUnadmitted(record: NodeRecord, { type, node }: NodeGoneEvent | ProvisionedEvent): Change {
+  if (hasHistory(record) || record.state !== 'WAITING' || record.bootId === '') return undefined;
+  if (type === 'PROVISIONED') return configuredElsewhere;
+  return record.bootId === node.bootId ? gone : undefined;
+}
+
+/** A record with a history changes only when its node is queued, which is when a return is detected. */
+function hasHistory({ run, confirmed, returnRequested }: NodeRecord): boolean {
+  return run !== undefined || confirmed !== undefined || returnRequested === true;
+}
+
+function haveSameEntries(a: NodeRecord['labels'], b: NodeRecord['labels']): boolean {
+  const names = Object.keys(a);
+  return names.length === Object.keys(b).length && names.every((name) => a[name] === b[name]);
+}
+
+/** Follows a confirmed node through later boots. A report that names another run proves nothing and is ignored. */
+export function reportedConfigured(record: NodeRecord, { node, runId }: ProvisionedEvent): Change {
+  if (!record.expectConfigured || record.state === 'SHUT_DOWN' || record.confirmed?.runId !== runId)
+    return undefined;
+  const change = sighted(record, node);
+  return record.configuredBoot === node.bootId ? change : { ...change, configuredBoot: node.bootId };
+}
+
+/** Stores the details of a host that the fleet is about to release. */
+export function leftFleet(
+  record: NodeRecord,
+  host: { readonly version: string; readonly admittedAt: number; readonly lastSightedAt: number },
+): Change {
+  return {
+    version: record.version || storableText(host.version, limits.version),
+    admittedAt: Math.round(host.admittedAt),
+    lastSightedAt: Math.round(host.lastSightedAt),
+  };
+}
+
+/** Returns a record that another process wrote, as this process takes it over. Its run cannot be in progress. */
+export function takenOver(record: NodeRecord, at: number): NodeRecord {
+  if (record.state !== 'RUNNING' && record.state !== 'WAITING') return record;
+  const state = idleState(record);
+  return state === record.state ? record : withChange(record, { state }, at);
+}

@@ -1,0 +1,196 @@
+import { expect, it, vi } from 'vitest';
+import { silentLogger } from '../../../../shared/telemetry/logger.js';
+import { FakeClock } from '../../../../test/support/fakes/fake-clock.js';
+import { identity } from '../../../../test/support/node-events.js';
+import { sampleEvents } from '../../../../test/support/provisioning-events.js';
+import { allPartitions, partitionOf } from '../../model/partition.js';
+import { MemoryRecordStore } from '../../store/local/memory-record-store.js';
+import { StoreError } from '../../store/log-store.js';
+import type { RecordedEvent } from './apply-event.js';
+import { NodeRecords, type NodeRecordsOptions, type RecordedEventSource } from './node-records.js';
+
+const a = sampleEvents('a');
+
+function setUp() {
+  const clock = new FakeClock();
+  const store = new MemoryRecordStore();
+  const logged: { event: RecordedEvent; at: number; provisioner: string }[] = [];
+  const log = { id: 'log', onCommitted: () => {} };
+  const events: RecordedEventSource = {
+    position: () => ({ logId: log.id, sequence: logged.length }),
+    findRun: async () => undefined,
+    onCommitted: (listener) => {
+      log.onCommitted = listener;
+    },
+    committed: async () => {},
+    async *after(sequence, isWanted) {
+      yield logged.slice(sequence).filter(({ event }) => isWanted(event.identity));
+    },
+  };
+  /** Starts a process. Its timers run only if it is given the shared clock. */
+  const start = async (over: Partial<NodeRecordsOptions> = {}, partitions = allPartitions) => {
+    const frozen = { now: () => clock.now(), monotonic: () => 0, setTimer: () => ({ cancel: () => {} }) };
+    const records = new NodeRecords({
+      store,
+      events,
+      maxCount: 1_000,
+      clock: frozen,
+      log: silentLogger(),
+      ...over,
+    });
+    await records.restore(partitions);
+    const publish = (...published: RecordedEvent[]) => {
+      for (const event of published) {
+        clock.jumpWall(1);
+        records.publish(event);
+        logged.push({ event, at: clock.now(), provisioner: '' });
+      }
+    };
+    return { records, publish };
+  };
+  return { clock, store, events, log, start };
+}
+
+it('writes the changes of a period in one batch', async () => {
+  const { clock, store, start } = setUp();
+  const write = vi.spyOn(store, 'write');
+  const { publish } = await start({ clock });
+  await clock.advance(0);
+  publish(a.HOST_QUEUED, a.RUN_STARTED, a.RUN_FINISHED, sampleEvents('b').HOST_QUEUED);
+  await clock.advance(60_000);
+  expect(write.mock.calls).toMatchObject([
+    [{ records: [{ state: 'AWAITING_CONFIRMATION' }, { state: 'WAITING' }] }],
+  ]);
+});
+
+it('recovers unwritten changes from the event log after a crash', async () => {
+  const { start } = setUp();
+  const crashed = await start();
+  crashed.publish(a.HOST_QUEUED, a.RUN_STARTED);
+  await crashed.records.flush();
+  const b = sampleEvents('b');
+  crashed.publish(a.RUN_FINISHED, a.NODE_CONFIRMED, b.HOST_QUEUED, b.RUN_STARTED);
+  const { records } = await start();
+  expect(await records.list({}, '', 10)).toMatchObject([{ state: 'CONFIRMED' }, { state: 'WAITING' }]);
+});
+
+it('does not replay events over a record that is ahead of its position', async () => {
+  const { events, start } = setUp();
+  const lagging = { ...events, position: () => ({ logId: 'log', sequence: 0 }) };
+  const first = await start({ events: lagging });
+  first.publish(
+    a.HOST_QUEUED,
+    a.RUN_STARTED,
+    a.RUN_FINISHED,
+    a.NODE_CONFIRMED,
+    sampleEvents('b').HOST_QUEUED,
+  );
+  first.records.update(identity('a'), () => ({ state: 'SHUT_DOWN' }));
+  await first.records.flush();
+  expect((await start()).records.get(identity('a'))?.state).toBe('SHUT_DOWN');
+});
+
+it('writes every record again if the log is replaced, as after a restore of the database', async () => {
+  const { clock, store, log, start } = setUp();
+  const { publish } = await start({ clock });
+  publish(a.NODE_CONFIRMED);
+  await clock.advance(1_000);
+  await store.prune(allPartitions, 0);
+  log.onCommitted();
+  await clock.advance(1_000);
+  expect(await store.count({})).toEqual([]);
+  log.id = 'restored';
+  log.onCommitted();
+  await clock.advance(1_000);
+  expect(await store.list({}, '', 10)).toMatchObject([{ identity: 'a', state: 'CONFIRMED' }]);
+});
+
+it('retries a failed write', async () => {
+  const { clock, store, start } = setUp();
+  vi.spyOn(store, 'write').mockRejectedValueOnce(new Error('disk full'));
+  const { records, publish } = await start({ clock });
+  publish(a.HOST_QUEUED);
+  await records.flush();
+  expect(await store.count({})).toEqual([]);
+  await clock.advance(5_000);
+  expect(await store.count({})).toMatchObject([{ count: 1 }]);
+});
+
+it('ignores the events of other partitions, and discards the changes of those that it gives up', async () => {
+  const { store, start } = setUp();
+  const { records, publish } = await start({}, ['a', 'b'].map(partitionOf));
+  publish(...['a', 'b', 'c'].map((name) => sampleEvents(name).HOST_QUEUED));
+  records.forget([partitionOf('b')]);
+  await records.flush();
+  const { records: stored, positions } = await store.load(allPartitions);
+  expect(stored).toMatchObject([{ identity: 'a' }]);
+  expect([...positions.keys()]).toEqual([partitionOf('a')]);
+  expect(await records.restore([partitionOf('c')])).toMatchObject([{ identity: 'c' }]);
+});
+
+it('fails a restore if the event log is unavailable only if the store is shared', async () => {
+  const { events, start } = setUp();
+  const after = () => {
+    throw new StoreError('unavailable');
+  };
+  await expect(start({ events: { ...events, after }, isShared: true })).rejects.toThrow(StoreError);
+  await expect(start({ events: { ...events, after } })).resolves.toBeDefined();
+});
+
+it('keeps confirmed nodes when a flood of others exceeds the limit', async () => {
+  const { start } = setUp();
+  const { records, publish } = await start({ maxCount: 3 });
+  publish(a.NODE_CONFIRMED, ...['b', 'c', 'd', 'e'].map((name) => sampleEvents(name).HOST_QUEUED));
+  expect((await records.list({}, '', 10)).map((record) => record.identity)).toEqual(['a', 'd', 'e']);
+  expect(records.get(identity('b'))).toBeUndefined();
+});
+
+it('keeps to the limit while writes fail', async () => {
+  const { clock, store, start } = setUp();
+  const write = store.write.bind(store);
+  store.write = (batch) => write(batch).then(() => Promise.reject(new Error('disk full')));
+  const { records, publish } = await start({ maxCount: 1 });
+  publish(a.HOST_QUEUED, sampleEvents('b').HOST_QUEUED);
+  clock.jumpWall(1);
+  await records.flush();
+  expect(records.get(identity('a'))).toBeUndefined();
+});
+
+it('does not store a confirmation in a cluster while its event is unwritten', async () => {
+  const { store, events, start } = setUp();
+  const { records, publish } = await start({ isShared: true });
+  vi.spyOn(events, 'committed').mockRejectedValueOnce(new StoreError('connection lost'));
+  publish(a.HOST_QUEUED, a.RUN_STARTED, a.RUN_FINISHED, a.NODE_CONFIRMED);
+  await records.flush();
+  expect(await store.list({}, '', 10)).toEqual([]);
+  await records.flush();
+  expect(await store.list({}, '', 10)).toMatchObject([{ state: 'CONFIRMED' }]);
+});
+
+it("keeps a single provisioner's records while its event log is unwritable", async () => {
+  const { store, events, start } = setUp();
+  const { records, publish } = await start();
+  vi.spyOn(events, 'committed').mockRejectedValue(new StoreError('disk full'));
+  publish(a.HOST_QUEUED);
+  await records.flush();
+  expect(await store.list({}, '', 10)).toMatchObject([{ state: 'WAITING' }]);
+});
+
+it("does not overwrite another owner's record with a write from before it lost the partition", async () => {
+  const { clock, store, events, start } = setUp();
+  let reconnect = () => {};
+  const reconnected = new Promise<void>((resolve) => {
+    reconnect = resolve;
+  });
+  const cutOff = await start({ isShared: true, events: { ...events, committed: () => reconnected } });
+  cutOff.publish(a.HOST_QUEUED, a.RUN_STARTED);
+  const delayed = cutOff.records.flush();
+  const other = await start({ isShared: true });
+  other.publish(a.RUN_FINISHED, a.NODE_CONFIRMED);
+  await other.records.flush();
+  const regained = cutOff.records.restore(allPartitions);
+  await clock.advance(0);
+  reconnect();
+  await Promise.all([delayed, regained]);
+  expect(await store.list({}, '', 10)).toMatchObject([{ state: 'CONFIRMED' }]);
+});

@@ -1,0 +1,329 @@
+// Keeps the records of the nodes that this process owns in memory, updates them from events, and writes them to the
+// store in batches. Changes that a crash loses are recovered by replaying the event log.
+
+import { type Clock, type Timer, waitAtMost } from '../../../../shared/async/clock.js';
+import { messageOf } from '../../../../shared/errors.js';
+import type { Identity, RunId } from '../../../../shared/model/identity.js';
+import type { Logger } from '../../../../shared/telemetry/logger.js';
+import type { EventSink, ProvisioningEvent } from '../../model/event.js';
+import type { RecordOrder, SortCursor } from '../../model/node-order.js';
+import type { NodeFilter, NodeRecord, RecordedRun, RecordOf } from '../../model/node-record.js';
+import { partitionCount, partitionOf } from '../../model/partition.js';
+import { StoreError } from '../../store/log-store.js';
+import type {
+  LoadedRecords,
+  LogPosition,
+  NodeRecordStore,
+  RecordCount,
+} from '../../store/node-record-store.js';
+import { applyEvent, isForgotten, isRecorded } from './apply-event.js';
+import { takenOver } from './changes.js';
+import type { HistoryEvent } from './history.js';
+import { type Change, newRecord, withChange } from './record-change.js';
+
+/** The committed events that records are built from. */
+export interface RecordedEventSource {
+  /** The position of the last committed event. */
+  position(): LogPosition;
+  /** Resolves when the events published so far are committed. Rejects if the log fails to write them. */
+  committed(): Promise<void>;
+  /** Yields batches of the events after a sequence number, oldest first. */
+  after(sequence: number, isWanted: (identity: string) => boolean): AsyncIterable<readonly HistoryEvent[]>;
+  /** Resolves to undefined if the log lacks the run or cannot be read. In a database outage, it waits. */
+  findRun(identity: Identity, runId: RunId): Promise<RecordedRun | undefined>;
+  /** The listener is also called when the log gets a new ID. */
+  onCommitted(listener: () => void): void;
+}
+
+export interface NodeRecordsOptions {
+  readonly store: NodeRecordStore;
+  readonly events: RecordedEventSource;
+  /** The limit for all partitions together. */
+  readonly maxCount: number;
+  /** If true, restores and writes fail while the event log is unavailable, so that they are retried. */
+  readonly isShared?: boolean;
+  readonly clock: Clock;
+  readonly log: Pick<Logger, 'error' | 'warn' | 'info'>;
+}
+
+/** Long enough that most of a run's changes are written together. */
+const lingerMs = 500;
+const retryMs = 5_000;
+/** How long a caller waits for a write. Provisioning and reads go on while the store is slow. */
+const maxFlushWaitMs = 1_000;
+/** Pruning sorts all records, so it removes more than the excess. */
+const prunedShare = 0.99;
+
+export class NodeRecords implements EventSink {
+  readonly #options: NodeRecordsOptions;
+  readonly #records = new Map<Identity, NodeRecord>();
+  readonly #partitions = new Set<number>();
+  #unwritten = new Set<Identity>();
+  #writing: Promise<void> = Promise.resolve();
+  #timer: Timer | undefined;
+  #logId: string;
+  #isFailing = false;
+  #isClosed = false;
+
+  constructor(options: NodeRecordsOptions) {
+    this.#options = options;
+    this.#logId = options.events.position().logId;
+    options.events.onCommitted(() => this.#checkLog());
+  }
+
+  readonly get: RecordOf = (identity) => this.#records.get(identity);
+
+  /** The number of records that this process owns. */
+  get size(): number {
+    return this.#records.size;
+  }
+
+  /** Returns the records of the nodes that this process owns. */
+  all(): Iterable<NodeRecord> {
+    return this.#records.values();
+  }
+
+  publish(event: ProvisioningEvent): void {
+    if (!isRecorded(event)) return;
+    const before = this.#records.get(event.identity);
+    if (before === undefined && !this.#owns(event.identity)) return;
+    this.#store(before, applyEvent(before, event, this.#options.clock.now()));
+    if (!isForgotten(event)) return;
+    this.#records.delete(event.identity);
+    this.#unwritten.add(event.identity);
+    this.#schedule(0);
+  }
+
+  /** Changes a node's record, if it has one. */
+  update(identity: Identity, changeOf: (record: NodeRecord) => Change): void {
+    const before = this.#records.get(identity);
+    if (before !== undefined)
+      this.#store(before, withChange(before, changeOf(before), this.#options.clock.now()));
+  }
+
+  /** Like {@link update}, but creates the record if necessary. */
+  upsert(identity: Identity, changeOf: (record: NodeRecord) => Change): void {
+    if (!this.#records.has(identity) && this.#owns(identity)) {
+      this.#store(undefined, newRecord(identity, this.#options.clock.now()));
+    }
+    this.update(identity, changeOf);
+  }
+
+  /**
+   * Takes ownership of partitions: loads their records and applies the events that were logged after them. Events
+   * for a partition are ignored until this resolves.
+   *
+   * @returns the records of the partitions
+   * @throws the store's error
+   */
+  async restore(partitions: readonly number[]): Promise<NodeRecord[]> {
+    this.forget(partitions);
+    // A write that began before these partitions were lost would overwrite the records of the owner in between.
+    await this.#writing;
+    const loaded = await this.#options.store.load(partitions);
+    const stored = new Map(loaded.records.map((record) => [record.identity, record]));
+    const replayed = await this.#replay(partitions, loaded.positions, stored);
+    const now = this.#options.clock.now();
+    const restored: NodeRecord[] = [];
+    for (const [identity, record] of new Map([...stored, ...replayed])) {
+      if (record === undefined) {
+        this.#unwritten.add(identity);
+        continue;
+      }
+      const current = takenOver(record, now);
+      this.#records.set(record.identity, current);
+      if (replayed.has(record.identity) || current !== record) this.#unwritten.add(record.identity);
+      restored.push(current);
+    }
+    for (const partition of partitions) this.#partitions.add(partition);
+    this.#schedule(0);
+    return restored;
+  }
+
+  /** Gives up partitions, and discards their unwritten changes. Call {@link flush} first to keep those. */
+  forget(partitions: readonly number[]): void {
+    const dropped = new Set(partitions.filter((partition) => this.#partitions.delete(partition)));
+    if (dropped.size === 0) return;
+    for (const identity of this.#records.keys()) {
+      if (!dropped.has(partitionOf(identity))) continue;
+      this.#records.delete(identity);
+      this.#unwritten.delete(identity);
+    }
+  }
+
+  /** Writes all changes so far. Never rejects: a failed write is logged and retried. */
+  flush(): Promise<void> {
+    this.#writing = this.#writing.then(() => this.#write());
+    return this.#writing;
+  }
+
+  /** Lists records from the store, including those of other instances, after this process's changes so far. */
+  async list(filter: NodeFilter, after: string, limit: number): Promise<NodeRecord[]> {
+    await this.flushBriefly();
+    return await this.#options.store.list(filter, after, limit);
+  }
+
+  /** Lists sorted records in the same way as {@link list}. */
+  async listSorted(
+    filter: NodeFilter,
+    order: RecordOrder,
+    after: SortCursor | undefined,
+    limit: number,
+  ): Promise<NodeRecord[]> {
+    await this.flushBriefly();
+    return await this.#options.store.listSorted(filter, order, after, limit);
+  }
+
+  /** Counts records in the same way as {@link list}. */
+  async count(filter: NodeFilter): Promise<RecordCount[]> {
+    await this.flushBriefly();
+    return await this.#options.store.count(filter);
+  }
+
+  /** Like {@link flush}, but waits for at most a second. */
+  flushBriefly(): Promise<void> {
+    return waitAtMost(this.#options.clock, maxFlushWaitMs, this.flush());
+  }
+
+  /** Writes the remaining changes. The caller closes the store. */
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    this.#timer?.cancel();
+    await this.flush();
+  }
+
+  /** Writes all records again if the log has a new ID, because the store may have gone back in time with the log. */
+  #checkLog(): void {
+    const { logId } = this.#options.events.position();
+    if (logId === this.#logId) return;
+    this.#logId = logId;
+    for (const identity of this.#records.keys()) this.#unwritten.add(identity);
+    this.#schedule(0);
+  }
+
+  #owns(identity: Identity): boolean {
+    return this.#partitions.size === partitionCount || this.#partitions.has(partitionOf(identity));
+  }
+
+  #store(before: NodeRecord | undefined, record: NodeRecord | undefined): void {
+    if (record === undefined || record === before) return;
+    this.#records.set(record.identity, record);
+    this.#unwritten.add(record.identity);
+    this.#schedule(lingerMs);
+  }
+
+  #schedule(ms: number): void {
+    if (this.#timer !== undefined || this.#isClosed) return;
+    this.#timer = this.#options.clock.setTimer(ms, () => {
+      this.#timer = undefined;
+      void this.flush();
+    });
+  }
+
+  /** Returns the records that the events change, and undefined for those that they delete. */
+  async #replay(
+    partitions: readonly number[],
+    positions: LoadedRecords['positions'],
+    stored: ReadonlyMap<Identity, NodeRecord>,
+  ): Promise<Map<Identity, NodeRecord | undefined>> {
+    const { events, log } = this.#options;
+    const changed = new Map<Identity, NodeRecord | undefined>();
+    if (partitions.length === 0) return changed;
+    const { logId } = events.position();
+    const sequences = partitions.map((partition) => {
+      const position = positions.get(partition);
+      return position?.logId === logId ? position.sequence : 0;
+    });
+    const wanted = new Set(partitions);
+    const isWanted = (identity: string) =>
+      wanted.size === partitionCount || wanted.has(partitionOf(identity));
+    try {
+      for await (const batch of events.after(Math.min(...sequences), isWanted)) {
+        for (const { event, at } of batch) {
+          if (!isRecorded(event)) continue;
+          const base = stored.get(event.identity);
+          // A record can be ahead of its position, which is the last commit before the record was written.
+          if (base !== undefined && at < base.updatedAt) continue;
+          const record = applyEvent(
+            changed.has(event.identity) ? changed.get(event.identity) : base,
+            event,
+            at,
+          );
+          if (record !== undefined || isForgotten(event)) changed.set(event.identity, record);
+        }
+      }
+    } catch (err) {
+      if (err instanceof StoreError && this.#options.isShared) throw err;
+      log.warn(
+        { event: 'node_records_replay_failed', err },
+        'cannot read the event log to update the node records; some records may be out of date',
+      );
+    }
+    return changed;
+  }
+
+  async #write(): Promise<void> {
+    const { store, events, log } = this.#options;
+    const identities = this.#unwritten;
+    this.#unwritten = new Set();
+    try {
+      if (identities.size > 0) {
+        const records = [...identities].flatMap((identity) => this.#records.get(identity) ?? []);
+        const position = events.position();
+        const partitions = [...this.#partitions];
+        // Otherwise a crash could lose a NODE_CONFIRMED event that the stored record then keeps from being repeated.
+        await events.committed().catch((error: unknown) => {
+          // A single provisioner's log reports its own failure, and may stay unwritable for long.
+          if (this.#options.isShared) throw error;
+        });
+        const owned = records.filter(({ identity }) => this.#records.has(identity));
+        await store.write({
+          records: owned,
+          deleted: [...identities].filter((identity) => !this.#records.has(identity) && this.#owns(identity)),
+          position,
+          partitions: partitions.filter((each) => this.#partitions.has(each)),
+        });
+        if (this.#isFailing) log.info({ event: 'node_records_recovered' }, 'node records are writable again');
+        this.#isFailing = false;
+      }
+    } catch (error) {
+      for (const identity of identities) this.#unwritten.add(identity);
+      this.#failed(error);
+    }
+    // Also prune while writes fail, because the limit bounds memory too.
+    await this.#prune().catch((error: unknown) => this.#failed(error));
+  }
+
+  #failed(error: unknown): void {
+    if (!this.#isFailing) {
+      this.#options.log.error(
+        { event: 'node_records_write_failed', why: messageOf(error) },
+        'cannot write node records; provisioning continues and the write is retried',
+      );
+    }
+    this.#isFailing = true;
+    this.#timer?.cancel();
+    this.#timer = undefined;
+    this.#schedule(retryMs);
+  }
+
+  async #prune(): Promise<void> {
+    const { store, maxCount, clock, log } = this.#options;
+    const limit = Math.ceil((maxCount * this.#partitions.size) / partitionCount);
+    if (this.#records.size <= limit) return;
+    const startedAt = clock.now();
+    const deleted = await store.prune([...this.#partitions], Math.ceil(limit * prunedShare));
+    if (deleted.length === 0) return;
+    for (const identity of deleted) {
+      // A record that changed during the call is kept and written again.
+      if (this.#unwritten.has(identity) && (this.#records.get(identity)?.updatedAt ?? 0) >= startedAt)
+        continue;
+      this.#records.delete(identity);
+      this.#unwritten.delete(identity);
+    }
+    log.warn(
+      { event: 'node_records_pruned', count: deleted.length, max_count: maxCount },
+      'deleted the oldest node records because records.max_count was reached',
+    );
+  }
+}

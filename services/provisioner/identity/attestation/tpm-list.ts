@@ -1,0 +1,200 @@
+// Holds the list of names and their TPMs, and the manufacturers' CAs. Reloads them when a file changes.
+
+import { createHash, X509Certificate } from 'node:crypto';
+import type { Clock, Timer } from '../../../../shared/async/clock.js';
+import { ConfigError } from '../../../../shared/config-error.js';
+import { messageOf } from '../../../../shared/errors.js';
+import { decodeText } from '../../../../shared/files/text-file.js';
+import type { Identity } from '../../../../shared/model/identity.js';
+import type { Logger } from '../../../../shared/telemetry/logger.js';
+import { pemCertificates } from '../../../../shared/tls/certificate-chain.js';
+import { parseDataTable } from '../../configuration/profiles/data-table.js';
+import { ProfileFiles } from '../../configuration/profiles/files.js';
+import type { TpmPolicy } from '../../model/tpm.js';
+
+export interface AttestationSettings {
+  readonly tpm?: string | undefined;
+  readonly tpm_ca?: string | undefined;
+  readonly required: boolean;
+}
+
+interface Options {
+  readonly clock: Clock;
+  readonly log: Pick<Logger, 'info' | 'warn'>;
+}
+
+const pollIntervalMs = 1_000;
+/** A read error can end without a change to the file. */
+const retryIntervalMs = 30_000;
+const maxAuthorities = 1_000;
+
+/** One file, of which the last valid content is in use. */
+class Reloaded<T> {
+  current!: T;
+  problem: string | undefined;
+  readonly setting: string;
+  readonly #parse: (name: string, bytes: Buffer) => T | Promise<T>;
+  #files: ProfileFiles;
+  /** When the file is read although it has not changed, in monotonic milliseconds. */
+  #dueAt = Number.POSITIVE_INFINITY;
+
+  constructor(setting: string, path: string, parse: (name: string, bytes: Buffer) => T | Promise<T>) {
+    this.setting = setting;
+    this.#files = new ProfileFiles(path);
+    this.#parse = parse;
+  }
+
+  /** @throws ConfigError */
+  async open(): Promise<this> {
+    this.current = await this.#read().catch((cause: unknown) => {
+      const problems = [{ path: this.setting, message: messageOf(cause) }];
+      throw new ConfigError('the configuration of provisioner', problems, { cause });
+    });
+    return this;
+  }
+
+  /** A partly written list would free names, so a file is used only if it has not changed since the previous poll. */
+  async poll({ clock, log }: Options): Promise<void> {
+    const previous = this.#files;
+    const hasChanged = await previous.hasChanged();
+    if (!hasChanged && clock.monotonic() < this.#dueAt) return;
+    this.#files = new ProfileFiles(previous.path);
+    this.#dueAt = 0;
+    try {
+      if (hasChanged) return void (await this.#files.read(previous.path, 'data').catch(() => {}));
+      const value = await this.#read();
+      if (await previous.hasChanged()) return;
+      [this.current, this.problem, this.#dueAt] = [value, undefined, Number.POSITIVE_INFINITY];
+      log.info({ event: 'attestation_reloaded' }, `${this.setting} has changed and was read again`);
+    } catch (error) {
+      const problem = `${messageOf(error)}; the previous content stays in use`;
+      if (problem !== this.problem)
+        log.warn({ event: 'attestation_reload_failed' }, `${this.setting}: ${problem}`);
+      [this.problem, this.#dueAt] = [problem, clock.monotonic() + retryIntervalMs];
+    }
+  }
+
+  async #read(): Promise<T> {
+    const files = this.#files;
+    const bytes = await files.read(files.path, 'data');
+    files.release();
+    return await this.#parse(files.path, bytes);
+  }
+}
+
+export class TpmList implements TpmPolicy {
+  readonly #isRequired: boolean;
+  readonly #list: Reloaded<{ hashes: ReadonlyMap<Identity, string>; digest: string }>;
+  readonly #authorities: Reloaded<X509Certificate[]> | undefined;
+  #timer: Timer | undefined;
+  #isClosed = false;
+
+  /** Returns undefined if attestation.tpm is not set. @throws ConfigError */
+  static async open(
+    { tpm, ...settings }: AttestationSettings,
+    options: Options,
+  ): Promise<TpmList | undefined> {
+    if (tpm === undefined) return undefined;
+    const list = new TpmList(tpm, settings, options);
+    for (const file of list.#files) await file.open();
+    list.#watch(options);
+    return list;
+  }
+
+  private constructor(path: string, { tpm_ca: ca, required }: AttestationSettings, { log }: Options) {
+    this.#isRequired = required;
+    this.#list = new Reloaded('attestation.tpm', path, async (name, bytes) => {
+      const hashes = await parseTpmList(name, bytes, (warning) =>
+        log.warn({ event: 'attestation_warning' }, warning),
+      );
+      return {
+        hashes,
+        digest: createHash('sha256')
+          .update([...hashes].map(String).sort().join())
+          .digest('hex'),
+      };
+    });
+    this.#authorities =
+      ca === undefined ? undefined : new Reloaded('attestation.tpm_ca', ca, parseAuthorities);
+  }
+
+  covers(identity: Identity): boolean {
+    return this.#isRequired || this.#list.current.hashes.has(identity);
+  }
+
+  hashOf(identity: Identity): string | undefined {
+    return this.#list.current.hashes.get(identity);
+  }
+
+  get authorities(): readonly X509Certificate[] | undefined {
+    return this.#authorities?.current;
+  }
+
+  /** The content in use, in a form that does not depend on how the files are saved. */
+  get fingerprints(): readonly unknown[] {
+    const authorities = this.authorities?.map((each) => each.fingerprint256).sort();
+    return [this.#isRequired, this.#list.current.digest, authorities];
+  }
+
+  get staleFiles(): { readonly name: string; readonly problem: string }[] {
+    return this.#files.flatMap(({ setting: name, problem }) =>
+      problem === undefined ? [] : { name, problem },
+    );
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#timer?.cancel();
+  }
+
+  get #files() {
+    return this.#authorities ? [this.#list, this.#authorities] : [this.#list];
+  }
+
+  #watch(options: Options): void {
+    if (this.#isClosed) return;
+    const poll = () =>
+      Promise.all(this.#files.map((file) => file.poll(options))).then(() => this.#watch(options));
+    this.#timer = options.clock.setTimer(pollIntervalMs, () => void poll());
+  }
+}
+
+/** Returns each name's hash in lower-case hex. @throws Error for the first invalid line */
+async function parseTpmList(
+  name: string,
+  bytes: Buffer,
+  warn: (warning: string) => void,
+): Promise<Map<Identity, string>> {
+  const { columns, rows } = await parseDataTable(name, bytes, warn);
+  const column = columns.indexOf('ek_sha256');
+  if (column < 0) throw new Error(`${name} has no column "ek_sha256"`);
+  const hashes = new Map<Identity, string>();
+  for (const [identity, { line, cells }] of rows) {
+    const typed = cells[column] ?? '';
+    const hash = typed.toLowerCase().replaceAll(/^(?:sha256:|0x)|[:\s]/g, '');
+    // Skipping the row would give the name to any machine.
+    if (!/^[0-9a-f]{64}$/.test(hash))
+      throw new Error(
+        `${name}, line ${line}: the ek_sha256 of ${identity} is ${JSON.stringify(typed.slice(0, 100))}; expected 64 hex digits, as "slipway agent status" prints them`,
+      );
+    hashes.set(identity, hash);
+  }
+  if (hashes.size === 0) warn(`${name} lists no name`);
+  return hashes;
+}
+
+/** Reads PEM certificates, or a single one in DER. */
+function parseAuthorities(name: string, bytes: Buffer): X509Certificate[] {
+  const pems = bytes[0] === 0x30 && bytes[1] === 0x82 ? [bytes] : pemCertificates(decodeText(bytes));
+  if (pems.length === 0 || pems.length > maxAuthorities)
+    throw new Error(`${name} has ${pems.length} certificates; expected 1 to ${maxAuthorities}`);
+  return pems.map((pem, index) => {
+    try {
+      const certificate = new X509Certificate(pem);
+      if (certificate.ca && certificate.publicKey) return certificate;
+    } catch (cause) {
+      throw new Error(`${name}: certificate ${index + 1} is damaged`, { cause });
+    }
+    throw new Error(`${name}: certificate ${index + 1} is not that of a CA`);
+  });
+}

@@ -1,0 +1,163 @@
+// Enrols confirmed nodes that were configured before they had a node key, without provisioning them again.
+
+import { backoffMs } from '../../../../shared/async/backoff.js';
+import { type Clock, sleep } from '../../../../shared/async/clock.js';
+import type { Random } from '../../../../shared/async/random.js';
+import { Semaphore } from '../../../../shared/async/semaphore.js';
+import { messageOf } from '../../../../shared/errors.js';
+import { type Identity, newRunId } from '../../../../shared/model/identity.js';
+import type { Logger } from '../../../../shared/telemetry/logger.js';
+import type { Secret } from '../../../../shared/trust/secret.js';
+import { needsTpm, tpmListChanged } from '../../model/binding.js';
+import { type Dial, type NodeAgent, NodeCallError } from '../../model/node-agent.js';
+import type { NodeEvent, SightedNode } from '../../model/node-event.js';
+import type { RecordOf } from '../../model/node-record.js';
+import { attestationTimeoutMs } from '../../model/tpm.js';
+import type { Fences } from '../../run/fences.js';
+import { isTransient, showsAnotherCertificate } from '../../run/retry/retry-policy.js';
+import { Session } from '../../run/session.js';
+import type { Bindings } from './bindings.js';
+import type { Enroller } from './enroller.js';
+
+export interface AdoptionOptions {
+  readonly bindings: Pick<Bindings, 'get' | 'holds'>;
+  readonly enroller: Enroller;
+  readonly recordOf: RecordOf;
+  readonly dial: Dial;
+  readonly tokens: () => readonly Secret[];
+  readonly fences: Fences;
+  readonly identifyTimeoutMs: number;
+  readonly rpcTimeoutMs: number;
+  readonly isPaused: () => boolean;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly log: Pick<Logger, 'warn'>;
+}
+
+/** Why an attempt failed, and whether another may succeed. */
+interface Failure {
+  readonly why: string;
+  readonly isTransient: boolean;
+}
+
+const maxConcurrentAttempts = 32;
+/** A node that calls home can be summoned for as long as it repeats its report. */
+const retryForMs = 600_000;
+const backoff = { initialMs: 1_000, maxMs: 15_000 };
+
+export class Adoption {
+  readonly #options: AdoptionOptions;
+  readonly #slots = new Semaphore(maxConcurrentAttempts);
+  readonly #inProgress = new Map<Identity, AbortController>();
+  #isClosed = false;
+
+  constructor(options: AdoptionOptions) {
+    this.#options = options;
+  }
+
+  /** Starts an adoption if the event calls for one. Call it after the event has passed the gate and been applied. */
+  consider(event: NodeEvent): void {
+    if (event.type !== 'PROVISIONED' || event.node.nodeKey === undefined || this.#isClosed) return;
+    const { bindings, enroller, recordOf } = this.#options;
+    const { identity, enrolled } = event.node;
+    // An approved node has a binding already, but does not know it.
+    const binding = bindings.get(identity);
+    const isDue =
+      binding === undefined
+        ? enroller.mode !== 'off' &&
+          event.runId !== undefined &&
+          recordOf(identity)?.confirmed?.runId === event.runId
+        : enrolled !== true || needsTpm(binding, identity, enroller);
+    // A running node has now used its approval, so it needs no TPM if its name is listed later.
+    if (!isDue && binding?.unusedApproval) void enroller.settle(event.node);
+    if (!isDue) return;
+    this.#inProgress.get(identity)?.abort();
+    const attempts = new AbortController();
+    this.#inProgress.set(identity, attempts);
+    // The only rejection is the abort.
+    void this.#adopt(event.node, attempts.signal)
+      .catch(() => {})
+      .then(() => this.#inProgress.get(identity) === attempts && this.#inProgress.delete(identity));
+  }
+
+  /** Ends a name's adoption, which would otherwise bind a forgotten name again. */
+  cancel(identity: Identity): void {
+    this.#inProgress.get(identity)?.abort();
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    for (const attempts of this.#inProgress.values()) attempts.abort();
+  }
+
+  async #adopt(node: SightedNode, signal: AbortSignal): Promise<void> {
+    const { bindings, isPaused, clock, random, log } = this.#options;
+    const deadline = clock.monotonic() + retryForMs;
+    for (let attempt = 1; bindings.holds(node.identity); attempt++) {
+      const failure = isPaused()
+        ? { why: 'the provisioner is paused', isTransient: true }
+        : await this.#slots.use(() => this.#attempt(node, signal), signal);
+      signal.throwIfAborted();
+      if (failure === undefined) return;
+      if (!failure.isTransient || clock.monotonic() >= deadline) {
+        log.warn(
+          { event: 'adoption_failed', identity: node.identity, why: failure.why },
+          'cannot enrol a configured node; fix the cause, then restart its agent',
+        );
+        return;
+      }
+      await sleep(clock, backoffMs(attempt, backoff, random), signal);
+    }
+  }
+
+  async #attempt(node: SightedNode, signal: AbortSignal): Promise<Failure | undefined> {
+    let agent: NodeAgent | undefined;
+    try {
+      agent = this.#options.dial(node);
+      return await this.#enrol(agent, node, signal);
+    } catch (error) {
+      const failure = error instanceof NodeCallError ? error.failure : undefined;
+      // The next boot reports by itself.
+      if (failure !== undefined && showsAnotherCertificate(failure)) return undefined;
+      return { why: messageOf(error), isTransient: failure !== undefined && isTransient(failure) };
+    } finally {
+      agent?.close();
+    }
+  }
+
+  async #enrol(
+    agent: NodeAgent,
+    { identity, nodeKey, address }: SightedNode,
+    signal: AbortSignal,
+  ): Promise<Failure | undefined> {
+    const { enroller, tokens, fences, identifyTimeoutMs, rpcTimeoutMs } = this.#options;
+    const found = await agent.identify({ timeoutMs: identifyTimeoutMs, signal });
+    if (
+      nodeKey === undefined ||
+      found.identity !== identity ||
+      found.nodeKey !== nodeKey ||
+      found.isRebinding
+    )
+      return { why: 'the machine that answered is not the one that reported', isTransient: false };
+    const session = new Session(newRunId(), fences.next(), tokens());
+    const limits = { timeoutMs: rpcTimeoutMs, signal };
+    const { jwt } = await session.withEachSecret(() => agent.getJwt(session.caller(found), limits));
+    signal.throwIfAborted();
+    let result = await enroller.enrol({ identity, nodeKey, address }, jwt, true);
+    if (result.kind === 'ATTESTATION_DUE') {
+      const subject = { identity, nodeKey, runId: session.runId };
+      const attestation = await enroller.attest(agent, subject, { timeoutMs: attestationTimeoutMs, signal });
+      signal.throwIfAborted();
+      result = await enroller.enrol({ identity, nodeKey, address, attestation }, jwt, true);
+    }
+    if (result.kind === 'ATTESTATION_DUE') result = tpmListChanged;
+    if (result.kind !== 'BOUND')
+      return {
+        why: result.message,
+        isTransient: result.kind === 'DEFERRED' && result.retryAfterMs !== undefined,
+      };
+    // Any call tells the node that it is enrolled.
+    await agent.getRunStatus(session.caller({ ...found, enrolment: 'bound' }), limits);
+    return undefined;
+  }
+}

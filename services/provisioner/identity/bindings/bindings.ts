@@ -1,0 +1,232 @@
+// Keeps the bindings of the names that this process owns in memory, and changes them in the keyed store.
+
+import { LRUCache } from 'lru-cache';
+import { z } from 'zod';
+import type { Clock, Timer } from '../../../../shared/async/clock.js';
+import { messageOf } from '../../../../shared/errors.js';
+import type { Identity } from '../../../../shared/model/identity.js';
+import type { Logger } from '../../../../shared/telemetry/logger.js';
+import type { Binding } from '../../model/binding.js';
+import { partitionCount, partitionOf } from '../../model/partition.js';
+import type { KeyedEntry, KeyedStore } from '../../store/keyed-store.js';
+
+export interface BindingsOptions {
+  readonly store: KeyedStore;
+  /** The limit for all partitions together. */
+  readonly maxCount: number;
+  /** In a cluster, returns false if this member's lease may have expired. */
+  readonly hasLease: () => boolean;
+  /** Called after a name's binding has changed in memory. */
+  readonly onChange: (identity: Identity) => void;
+  readonly clock: Clock;
+  readonly log: Pick<Logger, 'warn'>;
+}
+
+/** A binding to store. Its time is set when it is written. */
+export type NewBinding = Omit<Binding, 'changedAt'>;
+
+/** Returns the next binding: `current` itself to keep it, or undefined to delete it. It may be called again. */
+type Decide = (current: Binding | undefined) => NewBinding | undefined | Promise<NewBinding | undefined>;
+
+export interface Updated {
+  readonly before: Binding | undefined;
+  readonly after: Binding | undefined;
+}
+
+const space = 'bindings';
+const repairRetryMs = 2_000;
+
+/** Unknown properties are kept, because a later release may have written them. */
+const bindingSchema = z.looseObject({
+  changedAt: z.number(),
+  nodeKey: z.string().optional(),
+  claims: z.string().optional(),
+  rebindUntil: z.number().optional(),
+  retired: z.object({ at: z.number(), by: z.string() }).optional(),
+});
+
+/** An entry that cannot be read must not free its name. */
+const unreadable: Binding = { changedAt: 0, retired: { at: 0, by: 'an invalid entry in the keyed store' } };
+
+export class Bindings {
+  readonly #options: BindingsOptions;
+  readonly #bindings = new Map<Identity, Binding>();
+  readonly #partitions = new Set<number>();
+  /** The last queued update of each name. */
+  readonly #updates = new Map<Identity, Promise<unknown>>();
+  /** Many nodes share a token, and can then share one copy of its claims. */
+  readonly #claims = new LRUCache<string, string>({ max: 1_000 });
+  #repairTimer: Timer | undefined;
+  #isClosed = false;
+
+  constructor(options: BindingsOptions) {
+    this.#options = options;
+  }
+
+  /** Returns undefined if the name is free, or another member of the cluster owns it. */
+  get(identity: Identity): Binding | undefined {
+    return this.#bindings.get(identity);
+  }
+
+  get all(): ReadonlyMap<Identity, Binding> {
+    return this.#bindings;
+  }
+
+  /** True if this member's share of the limit is used up. */
+  get isFull(): boolean {
+    return (
+      this.#bindings.size >= Math.ceil((this.#options.maxCount * this.#partitions.size) / partitionCount)
+    );
+  }
+
+  /** Returns true if the name's partition is loaded. */
+  holds(identity: Identity): boolean {
+    return this.#partitions.size === partitionCount || this.#partitions.has(partitionOf(identity));
+  }
+
+  /**
+   * Takes ownership of partitions, and returns their names that are bound or retired.
+   *
+   * @throws the store's error
+   */
+  async restore(partitions: readonly number[]): Promise<Identity[]> {
+    this.forget(partitions);
+    const entries = await this.#options.store.load(space, partitions);
+    for (const entry of entries) this.#remember(entry.key as Identity, toBinding(entry));
+    for (const partition of partitions) this.#partitions.add(partition);
+    return entries.map(({ key }) => key as Identity);
+  }
+
+  /** Gives up partitions. */
+  forget(partitions: readonly number[]): void {
+    const dropped = new Set(partitions.filter((partition) => this.#partitions.delete(partition)));
+    if (dropped.size === 0) return;
+    for (const identity of this.#bindings.keys()) {
+      if (dropped.has(partitionOf(identity))) this.#bindings.delete(identity);
+    }
+  }
+
+  /**
+   * Reads a name's stored binding, and durably replaces it with the result of `decide`. Updates of one name run in turn.
+   *
+   * @throws the store's error, after which the change may have taken effect; errors from `decide`
+   */
+  update(identity: Identity, decide: Decide): Promise<Updated> {
+    const result = (this.#updates.get(identity) ?? Promise.resolve()).then(() =>
+      this.#update(identity, decide),
+    );
+    const done: Promise<unknown> = result
+      .catch(() => {})
+      .then(() => this.#updates.get(identity) === done && this.#updates.delete(identity));
+    this.#updates.set(identity, done);
+    return result;
+  }
+
+  /** Writes back the bindings that a restore or a failover has removed from the store. Retries until it succeeds. */
+  async repair(): Promise<void> {
+    const { store, hasLease, clock, log } = this.#options;
+    this.#repairTimer?.cancel();
+    try {
+      const stored = new Map(
+        (await store.load(space, [...this.#partitions])).map((each) => [each.key, each]),
+      );
+      for (const identity of new Set([...this.#bindings.keys(), ...(stored.keys() as Iterable<Identity>)])) {
+        const entry = stored.get(identity);
+        if (this.#isClosed || this.get(identity)?.changedAt === (entry && toBinding(entry).changedAt))
+          continue;
+        if (!hasLease()) throw new Error('this member has no lease');
+        await this.update(identity, (current) => current);
+      }
+    } catch (error) {
+      if (this.#isClosed) return;
+      log.warn(
+        { event: 'bindings_repair_failed', why: messageOf(error) },
+        'cannot write the bindings back; retrying',
+      );
+      this.#repairTimer = clock.setTimer(repairRetryMs, () => void this.repair());
+    }
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#repairTimer?.cancel();
+  }
+
+  async #update(identity: Identity, decide: Decide): Promise<Updated> {
+    const { store, hasLease, clock } = this.#options;
+    // A conflict means that another writer has succeeded, and only a former owner can be one.
+    for (let attempt = 0; attempt < 5; attempt++) {
+      const entry = await store.get(space, identity);
+      const stored = entry && toBinding(entry);
+      const known = this.get(identity);
+      // A store that has gone back in time lacks the latest change.
+      const before = known !== undefined && known.changedAt > (stored?.changedAt ?? -1) ? known : stored;
+      const next = await decide(before);
+      const changedAt = Math.max(clock.now(), (before?.changedAt ?? 0) + 1);
+      const after = next === before ? before : next && { ...next, changedAt };
+      if (after !== stored) {
+        if (!hasLease() || !this.holds(identity)) throw new Error(`this member no longer owns ${identity}`);
+        if (!(await this.#write(identity, after, entry?.version))) continue;
+      }
+      if (this.holds(identity) && after?.changedAt !== known?.changedAt) {
+        this.#remember(identity, after);
+        this.#options.onChange(identity);
+      }
+      return { before, after };
+    }
+    throw new Error(`another member keeps changing the binding of ${identity}`);
+  }
+
+  /** Returns false after a conflict. */
+  async #write(
+    identity: Identity,
+    binding: Binding | undefined,
+    version: string | undefined,
+  ): Promise<boolean> {
+    const { store } = this.#options;
+    if (binding === undefined)
+      return version === undefined || (await store.delete(space, identity, version)) === 'OK';
+    return (await store.put(space, identity, binding, { ifVersion: version ?? null })).status === 'OK';
+  }
+
+  #remember(identity: Identity, binding: Binding | undefined): void {
+    if (binding === undefined) return void this.#bindings.delete(identity);
+    const claims = binding.claims && (this.#claims.get(binding.claims) ?? binding.claims);
+    if (claims) this.#claims.set(claims, claims);
+    this.#bindings.set(identity, { ...binding, claims });
+  }
+}
+
+/**
+ * Returns up to `limit` stored bindings after a name, including those of other members.
+ *
+ * @throws the store's error
+ */
+export async function listBindings(
+  store: KeyedStore,
+  after: string,
+  limit: number,
+): Promise<[Identity, Binding][]> {
+  return (await store.list(space, after, limit)).map((entry) => [entry.key as Identity, toBinding(entry)]);
+}
+
+/** Returns a name's stored binding, also if another member owns it. @throws the store's error */
+export async function readBinding(store: KeyedStore, identity: Identity): Promise<Binding | undefined> {
+  const entry = await store.get(space, identity);
+  return entry && toBinding(entry);
+}
+
+/** Returns a name that is bound and not retired, if the store has one. @throws the store's error */
+export async function findBoundName(store: KeyedStore): Promise<Identity | undefined> {
+  for (let after: string | undefined = ''; after !== undefined; ) {
+    const page = await listBindings(store, after, 1_000);
+    const bound = page.find(([, { retired }]) => retired === undefined);
+    if (bound !== undefined) return bound[0];
+    after = page.at(-1)?.[0];
+  }
+  return undefined;
+}
+
+function toBinding({ value }: KeyedEntry): Binding {
+  return bindingSchema.safeParse(value).success ? (value as Binding) : unreadable;
+}

@@ -1,0 +1,214 @@
+// Executes an operator's commands for names: approve, retire, forget, allow a rebind, and open enrolment.
+
+import type { Clock } from '../../../../shared/async/clock.js';
+import type { Identity } from '../../../../shared/model/identity.js';
+import type { KeyFingerprint } from '../../../../shared/trust/node-key.js';
+import type { Fleet } from '../../fleet/fleet.js';
+import type { NodeRecords } from '../../history/records/node-records.js';
+import type { Binding, NodeKeysMode } from '../../model/binding.js';
+import type { EventSink } from '../../model/event.js';
+import { ControlError, refuseIfRetired } from '../../operator/control-error.js';
+import type { Confirmations } from '../../run/confirmations.js';
+import type { SiteRefusals } from '../../transport/sightings/site-refusals.js';
+import type { Adoption } from './adoption.js';
+import { bindingChanged } from './binding-event.js';
+import type { Bindings, Updated } from './bindings.js';
+import { bindingsLimitMessage } from './enroller.js';
+import type { EnrolmentSwitch } from './enrolment-switch.js';
+import type { KeyRefusals, PendingMachine } from './key-refusals.js';
+import type { BindingPublisher } from './publisher.js';
+
+export interface BindingCommandsOptions {
+  readonly mode: NodeKeysMode;
+  readonly bindings: Bindings;
+  readonly enrolmentSwitch: EnrolmentSwitch;
+  readonly keyRefusals: KeyRefusals;
+  readonly refusals: Pick<SiteRefusals, 'list'>;
+  readonly publisher: BindingPublisher;
+  readonly adoption: Adoption;
+  readonly fleet: Pick<Fleet, 'hostReader' | 'requests'>;
+  readonly confirmations: Pick<Confirmations, 'forget'>;
+  readonly records: Pick<NodeRecords, 'get' | 'flushBriefly'>;
+  readonly deliveries: { forget(identity: Identity): Promise<void> };
+  readonly events: EventSink;
+  readonly clock: Clock;
+}
+
+export interface Approval {
+  readonly identity: Identity;
+  readonly nodeKey: KeyFingerprint | undefined;
+  /** True if the operator has not compared `nodeKey` with the machine's. */
+  readonly unverified: boolean;
+}
+
+/** Methods throw a ControlError if the command is refused, and otherwise the store's error. */
+export class BindingCommands {
+  readonly #options: BindingCommandsOptions;
+
+  constructor(options: BindingCommandsOptions) {
+    this.#options = options;
+  }
+
+  async approve(approval: Approval, by: string): Promise<Updated & { readonly wasPending: boolean }> {
+    const { bindings, keyRefusals, publisher, fleet, events, clock } = this.#options;
+    const { identity } = approval;
+    this.#requireNodeKeys();
+    const { machines } = await keyRefusals.pending(identity);
+    // Ties the store to the event log, so that a restore is noticed on a site that enrols only by approval.
+    await this.#options.enrolmentSwitch.allows();
+    const updated = await bindings.update(identity, (current) => {
+      refuseIfRetired(identity, current);
+      const nodeKey = keyToApprove(approval, current, machines);
+      if (current === undefined && bindings.isFull)
+        throw new ControlError('NOT_NOW', 'BINDINGS_LIMIT', bindingsLimitMessage);
+      if (current?.nodeKey === nodeKey && !current.provisional) return current;
+      const replaced = current?.provisional
+        ? undefined
+        : current?.unusedApproval
+          ? current.unusedApproval.replaced
+          : current;
+      const approved = { nodeKey, boundAt: clock.now(), approvedBy: by, provisional: undefined };
+      // This undoes an approval that was never used, so the node needs no TPM.
+      if (replaced?.nodeKey === nodeKey) return { ...replaced, ...approved };
+      // A replacement inherits the node's claims, but not those of a machine that was never configured.
+      const claims = current?.provisional ? undefined : current?.claims;
+      const kept = current?.nodeKey === nodeKey ? current : { claims };
+      return { ...kept, ...approved, unusedApproval: { replaced } };
+    });
+    const { before, after } = updated;
+    const host = fleet.hostReader.get(identity);
+    if (host?.node.nodeKey !== after?.nodeKey || host?.state === 'BACKING_OFF')
+      fleet.requests.release(identity, by);
+    if (before !== after) events.publish(bindingChanged(identity, 'APPROVED', updated, by));
+    publisher.changed(identity, true);
+    return { ...updated, wasPending: machines.some(({ refusal }) => refusal.nodeKey === after?.nodeKey) };
+  }
+
+  async retire(identity: Identity, by: string): Promise<Updated> {
+    const { bindings, records, events, clock } = this.#options;
+    const isKnown = await this.#isKnown(identity);
+    const updated = await bindings.update(identity, (current) => {
+      if (current === undefined && !isKnown) throw unknownName('retire', identity);
+      if (current?.retired !== undefined) return current;
+      const { nodeKey, boundAt, token, approvedBy } = current ?? {};
+      return { nodeKey, boundAt, token, approvedBy, retired: { at: clock.now(), by } };
+    });
+    void this.#evict(identity, by);
+    if (updated.before !== updated.after) events.publish(bindingChanged(identity, 'RETIRED', updated, by));
+    else this.markRetired(identity);
+    await records.flushBriefly();
+    return updated;
+  }
+
+  async forget(identity: Identity, by: string): Promise<void> {
+    const { bindings, publisher, records, events } = this.#options;
+    const isKnown = await this.#isKnown(identity);
+    this.#options.adoption.cancel(identity);
+    const updated = await bindings.update(identity, () => undefined);
+    // Discovery may have a binding that the store has lost.
+    publisher.changed(identity);
+    if (updated.before === undefined && !isKnown) throw unknownName('forget', identity);
+    // The end of a run would create the record again.
+    await this.#evict(identity, by);
+    events.publish(bindingChanged(identity, 'FORGOTTEN', updated, by));
+    await records.flushBriefly();
+    await this.#options.deliveries.forget(identity);
+  }
+
+  /** @param ms 0 closes an open window */
+  async allowRebind(identity: Identity, ms: number, by: string): Promise<Updated> {
+    const { bindings, events, clock } = this.#options;
+    const updated = await bindings.update(identity, (current) => {
+      refuseIfRetired(identity, current);
+      if (current === undefined)
+        throw new ControlError(
+          'NOT_NOW',
+          'NOT_BOUND',
+          `${identity} is not bound to a node key, so there is nothing to replace`,
+        );
+      return { ...current, rebindUntil: ms === 0 ? undefined : clock.now() + ms };
+    });
+    events.publish(bindingChanged(identity, 'REBIND_ALLOWED', updated, by));
+    return updated;
+  }
+
+  /** Returns false if enrolment was already open. */
+  async openEnrolment(by: string): Promise<boolean> {
+    this.#requireNodeKeys();
+    const wasClosed = await this.#options.enrolmentSwitch.open();
+    if (wasClosed) this.#options.events.publish({ type: 'ENROLMENT_OPENED', by });
+    return wasClosed;
+  }
+
+  /** Emits the event for a retirement that the record lacks, because a process stopped after storing it. */
+  markRetired(identity: Identity): void {
+    const { bindings, records, events } = this.#options;
+    const [binding, record] = [bindings.get(identity), records.get(identity)];
+    if (binding?.retired === undefined || record === undefined || record.retiredAt !== undefined) return;
+    events.publish(
+      bindingChanged(identity, 'RETIRED', { before: binding, after: binding }, binding.retired.by),
+    );
+  }
+
+  /** Stops all work on the node. Resolves when its run, if it has one, has ended. */
+  async #evict(identity: Identity, by: string): Promise<void> {
+    const { fleet, confirmations } = this.#options;
+    await fleet.requests.release(identity, by)?.run?.outcome;
+    confirmations.forget((each) => each === identity);
+  }
+
+  /** A mistyped name must not look like a success. */
+  async #isKnown(identity: Identity): Promise<boolean> {
+    const { bindings, records, refusals } = this.#options;
+    if ((bindings.get(identity) ?? records.get(identity)) !== undefined) return true;
+    return (await refusals.list({ identity, limit: 1 })).refusals.length > 0;
+  }
+
+  #requireNodeKeys(): void {
+    if (this.#options.mode === 'off')
+      throw new ControlError(
+        'NOT_NOW',
+        'NODE_KEYS_OFF',
+        "node_keys is off, so names are not bound; set it to optional in the provisioner's configuration",
+      );
+  }
+}
+
+function keyToApprove(
+  { identity, nodeKey, unverified }: Approval,
+  current: Binding | undefined,
+  machines: readonly PendingMachine[],
+): KeyFingerprint {
+  if (nodeKey !== undefined && (!unverified || nodeKey === current?.nodeKey)) return nodeKey;
+  const machine = machines.find(({ refusal }) => nodeKey === undefined || refusal.nodeKey === nodeKey);
+  if (machine === undefined) {
+    const state =
+      current === undefined
+        ? 'no machine waits for approval under that name'
+        : 'it is bound, and no other machine waits for it';
+    throw new ControlError(
+      'UNKNOWN_HOST',
+      'NOT_PENDING',
+      `cannot approve ${identity}: ${state}; run "slipway identity pending", or give the fingerprint`,
+    );
+  }
+  if (machine.refusal.nodeKey === undefined)
+    throw new ControlError(
+      'NOT_NOW',
+      'FINGERPRINT_REQUIRED',
+      `cannot approve ${identity}: ${machine.needsFingerprint}; upgrade its agent`,
+    );
+  // The name may have been bound since the list was made.
+  const why = current === undefined ? machine.needsFingerprint : 'the name is bound to another key';
+  if (why === '') return machine.refusal.nodeKey as KeyFingerprint;
+  const message = `cannot approve ${identity} without a fingerprint, because ${why}; run "slipway agent status" on the machine, and pass the node key that it shows`;
+  throw new ControlError('NOT_NOW', 'FINGERPRINT_REQUIRED', message);
+}
+
+function unknownName(verb: string, identity: Identity): ControlError {
+  return new ControlError(
+    'UNKNOWN_HOST',
+    'HOST_NOT_FOUND',
+    `cannot ${verb} ${identity}: it has no binding and no record; check the name with "slipway fleet"`,
+  );
+}

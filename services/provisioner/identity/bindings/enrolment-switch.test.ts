@@ -1,0 +1,34 @@
+import { expect, test } from 'vitest';
+import { machine, openNodeKeys } from '../../../../test/support/harnesses/node-keys-harness.js';
+
+test('another event log closes enrolment for new nodes only, until it is opened', async () => {
+  const { enroller, enrolmentSwitch, eventLog, token, refused } = await openNodeKeys();
+  const [first, second, valid] = [machine('n1', 1), machine('n2', 2), await token()];
+  expect(await enroller.enrol(first, valid)).toMatchObject({ kind: 'BOUND' });
+  eventLog.logId = 'second';
+  expect(await enroller.enrol(first, valid)).toMatchObject({ kind: 'BOUND' });
+  expect(await enroller.enrol(second, valid)).toMatchObject({ kind: 'DEFERRED' });
+  expect(await refused()).toEqual(['ENROLMENT_CLOSED']);
+  expect([await enrolmentSwitch.open(), await enrolmentSwitch.open()]).toEqual([true, false]);
+  expect(await enroller.enrol(second, valid)).toMatchObject({ kind: 'BOUND' });
+});
+
+test('a running process notices that the store was restored to empty', async () => {
+  const { enrolmentSwitch, eventLog, store } = await openNodeKeys();
+  await enrolmentSwitch.allows();
+  await store.delete('site', 'enrolment', (await store.get('site', 'enrolment'))?.version ?? '');
+  eventLog.logId = 'second';
+  expect(await enrolmentSwitch.allows()).toBe(false);
+});
+
+test('a new process finds enrolment closed, and sees another member open it', async () => {
+  const first = await openNodeKeys();
+  await first.enrolmentSwitch.allows();
+  const { enrolmentSwitch, eventLog, clock } = await openNodeKeys({ store: first.store });
+  for (const log of [eventLog, first.eventLog]) log.logId = 'second';
+  await enrolmentSwitch.watch();
+  expect(enrolmentSwitch.isClosed).toBe(true);
+  await first.enrolmentSwitch.open();
+  await clock.advance(5_000);
+  expect(enrolmentSwitch.isClosed).toBe(false);
+});

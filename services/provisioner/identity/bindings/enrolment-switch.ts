@@ -1,0 +1,85 @@
+// Closes enrolment if the keyed store may have gone back in time, and so may have lost bindings and spent uses. The
+// store names the event log that it belongs to, and the log gets a new ID after a restore or a failover.
+
+import type { Clock, Timer } from '../../../../shared/async/clock.js';
+import type { Logger } from '../../../../shared/telemetry/logger.js';
+import type { KeyedStore } from '../../store/keyed-store.js';
+
+export interface EnrolmentSwitchOptions {
+  readonly store: KeyedStore;
+  readonly logId: () => string;
+  readonly clock: Clock;
+  readonly log: Pick<Logger, 'warn'>;
+}
+
+const [space, key] = ['site', 'enrolment'];
+/** Another member may open enrolment. */
+const refreshMs = 5_000;
+
+export class EnrolmentSwitch {
+  readonly #options: EnrolmentSwitchOptions;
+  /** The log that the store last named. Undefined until the first enrolment. */
+  #openFor: string | undefined;
+  #hasWarned = false;
+  #timer: Timer | undefined;
+  #isStopped = false;
+
+  constructor(options: EnrolmentSwitchOptions) {
+    this.#options = options;
+  }
+
+  /** As of the last read of the store. */
+  get isClosed(): boolean {
+    return this.#openFor !== undefined && this.#openFor !== this.#options.logId();
+  }
+
+  /** Keeps {@link isClosed} current until {@link stop}. */
+  async watch(): Promise<void> {
+    // The enrolments and the database's metrics report a failing store.
+    await this.#read().catch(() => {});
+    if (!this.#isStopped) this.#timer = this.#options.clock.setTimer(refreshMs, () => void this.watch());
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#timer?.cancel();
+  }
+
+  /** Returns true if a new node may enrol. The first enrolment opens an empty store. @throws the store's error */
+  async allows(): Promise<boolean> {
+    // A process that has seen the entry writes it back, so that a restore of an empty store is noticed.
+    while ((await this.#read()) === undefined)
+      await this.#write(this.#openFor ?? this.#options.logId(), null);
+    return !this.isClosed;
+  }
+
+  /** Returns false if enrolment was already open. @throws the store's error */
+  async open(): Promise<boolean> {
+    let version = await this.#read();
+    const wasClosed = this.isClosed;
+    while (this.isClosed) {
+      await this.#write(this.#options.logId(), version ?? null);
+      version = await this.#read();
+    }
+    return wasClosed;
+  }
+
+  /** Returns the entry's version. */
+  async #read(): Promise<string | undefined> {
+    const { store, log } = this.#options;
+    const entry = await store.get(space, key);
+    if (entry !== undefined) this.#openFor = String(Object(entry.value).logId);
+    if (this.isClosed && !this.#hasWarned) {
+      log.warn(
+        { event: 'enrolment_closed' },
+        'no new node can enrol, because the store was restored or failed over and may have lost bindings; check them, then run "slipway identity open"',
+      );
+    }
+    this.#hasWarned = this.isClosed;
+    return entry?.version;
+  }
+
+  #write(logId: string, ifVersion: string | null): Promise<unknown> {
+    return this.#options.store.put(space, key, { logId }, { ifVersion });
+  }
+}

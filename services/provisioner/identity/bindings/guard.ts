@@ -1,0 +1,31 @@
+// Checks the node key in every reply to Identify, so that no other call reaches a machine that may not use its name.
+
+import type { Clock } from '../../../../shared/async/clock.js';
+import { accessOf, type NamePolicy, needsTpm } from '../../model/binding.js';
+import { type NodeAgent, NodeCallError, type NodeDescription } from '../../model/node-agent.js';
+import type { Bindings } from './bindings.js';
+
+export interface GuardOptions extends NamePolicy {
+  readonly bindings: Pick<Bindings, 'get' | 'holds'>;
+  readonly clock: Clock;
+}
+
+/** Replaces the client's `identify` with one that applies the name's binding, and returns the client. */
+export function guarded(agent: NodeAgent, options: GuardOptions): NodeAgent {
+  const identify = agent.identify.bind(agent);
+  agent.identify = async (limits) => withAccess(await identify(limits), options);
+  return agent;
+}
+
+/** @throws NodeCallError */
+function withAccess(node: NodeDescription, options: GuardOptions): NodeDescription {
+  const { mode, bindings, clock } = options;
+  if (!bindings.holds(node.identity)) return { ...node, isOwnedElsewhere: true };
+  const binding = bindings.get(node.identity);
+  const access = accessOf(binding, node, options, clock.now());
+  if (typeof access === 'object') throw new NodeCallError({ kind: 'KEY_REFUSED', ...access });
+  if (access === 'UNBOUND' && (mode === 'off' || node.nodeKey === undefined)) return node;
+  const isSettled = !binding?.provisional && !needsTpm(binding, node.identity, options);
+  const enrolment = access === 'BOUND' && isSettled ? 'bound' : 'pending';
+  return { ...node, enrolment, isRebinding: access === 'REBIND' };
+}

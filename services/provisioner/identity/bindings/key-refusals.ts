@@ -1,0 +1,120 @@
+// Records the machines that the provisioner refuses a name, and lists those that an approval would admit.
+
+import type { Clock } from '../../../../shared/async/clock.js';
+import type { Identity } from '../../../../shared/model/identity.js';
+import { parseHostPort } from '../../../../shared/net/addresses.js';
+import type { Refusal } from '../../../../shared/refusals/recent-refusals.js';
+import type { Metrics } from '../../../../shared/telemetry/metrics.js';
+import type { Machine } from '../../model/binding.js';
+import { tpmReasons } from '../../model/tpm.js';
+import type { SiteRefusals } from '../../transport/sightings/site-refusals.js';
+import type { Bindings } from './bindings.js';
+
+export interface KeyRefusalsOptions {
+  readonly refusals: Pick<SiteRefusals, 'own' | 'list'>;
+  readonly bindings: Bindings;
+  readonly metrics: Metrics;
+  readonly clock: Clock;
+}
+
+export interface PendingMachine {
+  readonly refusal: Refusal;
+  /** Empty if the name is not bound. */
+  readonly boundKey: string;
+  /** Why the operator must give the fingerprint; empty if the name is enough. */
+  readonly needsFingerprint: string;
+}
+
+export interface PendingMachines {
+  readonly machines: readonly PendingMachine[];
+  /** One message for each service that could not be queried. */
+  readonly unavailable: readonly string[];
+}
+
+/** Other reasons are failures of a run, which its outcome reports. */
+const reasons = [
+  'APPROVAL_REQUIRED',
+  'ENROLMENT_CLOSED',
+  'KEY_MISMATCH',
+  'KEY_REQUIRED',
+  'KEY_UNKNOWN',
+  'NAME_CONTESTED',
+  'NODE_RETIRED',
+  'TOKEN_EXHAUSTED',
+  ...tpmReasons,
+] as const;
+
+export const maxPendingMachines = 1_000;
+
+export class KeyRefusals {
+  readonly #options: KeyRefusalsOptions;
+  readonly #counter;
+
+  constructor(options: KeyRefusalsOptions) {
+    this.#options = options;
+    this.#counter = options.metrics.counter({
+      name: 'names_refused_total',
+      help: 'Times that a machine was refused its name, by reason.',
+      labels: { reason: reasons },
+    });
+  }
+
+  record(
+    { identity, nodeKey, address }: Machine & { readonly address: string },
+    { reason: given, message, hasValidToken }: Pick<Refusal, 'reason' | 'message' | 'hasValidToken'>,
+  ): void {
+    const reason = reasons.find((each) => each === given);
+    if (reason === undefined) return;
+    this.#counter.inc({ reason });
+    this.#options.refusals.own.record({
+      reason,
+      identity,
+      source: parseHostPort(address).host,
+      message,
+      nodeKey,
+      hasValidToken,
+    });
+  }
+
+  /** Lists the pending machines of the names that this member owns, or of one name. Never rejects. */
+  async pending(identity: Identity | '' = ''): Promise<PendingMachines> {
+    const { refusals, bindings } = this.#options;
+    const query = { identity, limit: maxPendingMachines, pending: true };
+    const list = await refusals.list(query);
+    // Machines without a token must not push these off the list.
+    const withToken = refusals.own
+      .list({ ...query, limit: Number.POSITIVE_INFINITY })
+      .refusals.filter(({ hasValidToken }) => hasValidToken);
+    const byName = new Map<Identity, Map<string, Refusal>>();
+    for (const refusal of [...withToken, ...list.refusals]) {
+      const name = refusal.identity as Identity;
+      const binding = bindings.get(name);
+      // A machine that a later decision has left out is listed again when it next reports.
+      const isSettled =
+        binding !== undefined &&
+        (refusal.nodeKey === binding.nodeKey || refusal.lastAt < (binding.boundAt ?? 0));
+      if (!bindings.holds(name) || isSettled || binding?.retired !== undefined) continue;
+      const machines = byName.get(name) ?? new Map<string, Refusal>();
+      const machine = refusal.nodeKey ?? refusal.source;
+      byName.set(name, machines.set(machine, machines.get(machine) ?? refusal));
+    }
+    const machines = [...byName].flatMap(([name, claimants]) =>
+      [...claimants.values()].map((refusal) => {
+        const boundKey = bindings.get(name)?.nodeKey ?? '';
+        return { refusal, boundKey, needsFingerprint: whyFingerprint(refusal, boundKey, claimants.size) };
+      }),
+    );
+    return { machines, unavailable: list.unavailable };
+  }
+}
+
+function whyFingerprint(
+  { reason, nodeKey, hasValidToken }: Refusal,
+  boundKey: string,
+  claimants: number,
+): string {
+  if (nodeKey === undefined) return 'the machine has no node key';
+  if (boundKey !== '') return 'the name is bound to another key';
+  if (claimants > 1 || reason === 'NAME_CONTESTED') return 'several machines claim the name';
+  return hasValidToken ? '' : "the machine's token has not been checked";
+}

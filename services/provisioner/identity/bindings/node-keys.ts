@@ -1,0 +1,126 @@
+// Builds the parts that bind names to node keys, apart from those that need the fleet.
+
+import type { Clock } from '../../../../shared/async/clock.js';
+import { StartError } from '../../../../shared/process/start-error.js';
+import type { Logger } from '../../../../shared/telemetry/logger.js';
+import type { Metrics } from '../../../../shared/telemetry/metrics.js';
+import type { RecordedEventSource } from '../../history/records/node-records.js';
+import type { NodeKeysMode } from '../../model/binding.js';
+import type { EventSink } from '../../model/event.js';
+import type { RecordOf } from '../../model/node-record.js';
+import type { TokenTrust } from '../../run/token-check.js';
+import type { KeyedStore } from '../../store/keyed-store.js';
+import type { SiteRefusals } from '../../transport/sightings/site-refusals.js';
+import { Bindings, findBoundName } from './bindings.js';
+import { Enroller, type EnrollerOptions } from './enroller.js';
+import { EnrolmentSwitch } from './enrolment-switch.js';
+import { Gate } from './gate.js';
+import { KeyRefusals } from './key-refusals.js';
+import { BindingPublisher } from './publisher.js';
+import { Reservations } from './reservations.js';
+
+export interface NodeKeysOptions {
+  readonly mode: NodeKeysMode;
+  readonly tpms?: EnrollerOptions['tpms'];
+  readonly store: KeyedStore;
+  readonly maxCount: number;
+  /** Set in a cluster. */
+  readonly membership: { readonly hasLease: boolean } | undefined;
+  readonly eventLog: Pick<RecordedEventSource, 'position' | 'committed' | 'onCommitted'>;
+  readonly trust: TokenTrust;
+  readonly recordOf: RecordOf;
+  readonly refusals: SiteRefusals;
+  readonly events: EventSink;
+  readonly metrics: Metrics;
+  readonly clock: Clock;
+  readonly log: Logger;
+}
+
+export class NodeKeys {
+  readonly mode: NodeKeysMode;
+  readonly tpms: EnrollerOptions['tpms'];
+  readonly bindings: Bindings;
+  readonly reservations: Reservations;
+  readonly publisher: BindingPublisher;
+  readonly enrolmentSwitch: EnrolmentSwitch;
+  readonly keyRefusals: KeyRefusals;
+  readonly enroller: Enroller;
+  readonly gate: Gate;
+
+  constructor(options: NodeKeysOptions) {
+    const { mode, membership, eventLog, refusals, metrics } = options;
+    const reservations = new Reservations(options.clock, (identity) => this.publisher.changed(identity));
+    const bindings: Bindings = new Bindings({
+      ...options,
+      hasLease: () => membership?.hasLease ?? true,
+      onChange: (identity) => {
+        const { nodeKey, retired } = bindings.get(identity) ?? {};
+        if (nodeKey !== undefined && retired === undefined) refusals.own.remove(identity, nodeKey);
+        reservations.release(identity);
+        this.publisher.changed(identity);
+      },
+    });
+    const enrolmentSwitch = new EnrolmentSwitch({ ...options, logId: () => eventLog.position().logId });
+    const keyRefusals = new KeyRefusals({ ...options, bindings });
+    // A commit checks the log's head. A single provisioner's log changes its ID only at start.
+    const verifyStore = async () => membership && (await eventLog.committed());
+    this.mode = mode;
+    this.tpms = options.tpms;
+    this.bindings = bindings;
+    this.reservations = reservations;
+    this.enrolmentSwitch = enrolmentSwitch;
+    this.keyRefusals = keyRefusals;
+    this.publisher = new BindingPublisher({ ...options, bindings, reservations, isRequired: mode !== 'off' });
+    this.enroller = new Enroller({
+      ...options,
+      bindings,
+      reservations,
+      enrolmentSwitch,
+      verifyStore,
+      refusals: keyRefusals,
+    });
+    this.gate = new Gate({ ...options, bindings, reservations, refusals: keyRefusals });
+    let { logId } = eventLog.position();
+    eventLog.onCommitted(() => {
+      if (logId === eventLog.position().logId) return;
+      logId = eventLog.position().logId;
+      void bindings.repair();
+    });
+    metrics.gauge({
+      name: 'bindings',
+      help: 'Names of this provisioner that are bound to a node key or retired.',
+      read: () => bindings.all.size,
+    });
+    metrics.gauge({
+      name: 'enrolment_closed',
+      help: '1 if no new node can enrol until an operator opens enrolment, otherwise 0.',
+      read: () => Number(enrolmentSwitch.isClosed),
+    });
+  }
+
+  /** Returns undefined if node_keys is off. */
+  status(): { readonly mode: string; readonly enrolmentClosed: boolean } | undefined {
+    return this.mode === 'off'
+      ? undefined
+      : { mode: this.mode, enrolmentClosed: this.enrolmentSwitch.isClosed };
+  }
+
+  start(): void {
+    if (this.mode !== 'off') void this.enrolmentSwitch.watch();
+  }
+
+  close(): void {
+    this.enrolmentSwitch.stop();
+    this.reservations.close();
+    this.bindings.close();
+  }
+}
+
+/** @throws StartError if node_keys is off although names are bound, which is most likely a lost setting */
+export async function checkNodeKeysMode(mode: NodeKeysMode, store: KeyedStore): Promise<void> {
+  const bound = mode === 'off' ? await findBoundName(store) : undefined;
+  if (bound === undefined) return;
+  throw new StartError(
+    `node_keys is off, but names are bound to node keys, for example ${bound}; set it to optional or required. To turn it off, first run "slipway identity forget" for every bound name`,
+  );
+}

@@ -1,0 +1,105 @@
+// Provides the metrics about the nodes that this process owns, and warns while some have expired credentials.
+
+import type { Clock, Timer } from '../../../../shared/async/clock.js';
+import type { Logger } from '../../../../shared/telemetry/logger.js';
+import type { Metrics } from '../../../../shared/telemetry/metrics.js';
+import { ThrottledWarning } from '../../../../shared/telemetry/throttled-warning.js';
+import { credentialAlarm } from '../../model/credential-lifetime.js';
+import type { EventSink } from '../../model/event.js';
+import { type NodeRecord, type NodeState, nodeStates } from '../../model/node-record.js';
+
+export interface NodeMetricsOptions {
+  readonly metrics: Metrics;
+  readonly records: { all(): Iterable<NodeRecord> };
+  readonly clock: Clock;
+  readonly log: Pick<Logger, 'warn'>;
+}
+
+/** The gauges of one scrape share one pass over the records. */
+const cacheMs = 1_000;
+const checkIntervalMs = 60_000;
+
+/** Registers the metrics, and checks for expired credentials until it is closed. */
+export function createNodeMetrics({
+  metrics,
+  records,
+  clock,
+  log,
+}: NodeMetricsOptions): EventSink & { close(): void } {
+  const warning = new ThrottledWarning(clock, (message) =>
+    log.warn({ event: 'node_credentials_expired', count: cached?.EXPIRED }, message),
+  );
+  let cached: Tally | undefined;
+  let cachedAt = 0;
+  const current = (): Tally => {
+    if (cached !== undefined && clock.monotonic() - cachedAt < cacheMs) return cached;
+    cached = tally(records.all(), clock.now());
+    cachedAt = clock.monotonic();
+    if (cached.EXPIRED > 0)
+      warning.record(() => 'nodes have expired credentials; slipway fleet --expires-within 0s lists them');
+    return cached;
+  };
+  metrics.gauge({
+    name: 'nodes',
+    help: 'Nodes that this provisioner owns, by state.',
+    labels: { state: nodeStates },
+    read: (set) => {
+      for (const [state, count] of current().states) set({ state }, count);
+    },
+  });
+  metrics.gauge({
+    name: 'node_credential_expiry_seconds',
+    help: 'Seconds until the first credential of a node expires; negative if expired, +Inf if there is none.',
+    read: () => (current().earliest - clock.now()) / 1000,
+  });
+  metrics.gauge({
+    name: 'nodes_expiring',
+    help: 'Nodes whose credentials are past five sixths of their lifetime and have not expired.',
+    read: () => current().EXPIRING,
+  });
+  metrics.gauge({
+    name: 'nodes_expired',
+    help: 'Nodes whose credentials have expired.',
+    read: () => current().EXPIRED,
+  });
+  const schedule = (): Timer =>
+    clock.setTimer(checkIntervalMs, () => {
+      current();
+      timer = schedule();
+    });
+  let timer = schedule();
+  return { publish: updateCounter(metrics), close: () => timer.cancel() };
+}
+
+function updateCounter(metrics: Metrics): EventSink['publish'] {
+  const updates = metrics.counter({
+    name: 'updates_total',
+    help: 'Updates and renewals that have ended, by result.',
+    labels: { kind: ['UPDATE', 'RENEWAL'], result: ['CONFIRMED', 'UNCHANGED', 'FAILED', 'ROLLBACK_FAILED'] },
+  });
+  return (event) => {
+    if (!('renewal' in event)) return;
+    const kind = event.renewal ? 'RENEWAL' : 'UPDATE';
+    if (event.type === 'UPDATE_CONFIRMED') updates.inc({ kind, result: 'CONFIRMED' });
+    if (event.type === 'UPDATE_FINISHED' && event.state !== 'SENT')
+      updates.inc({ kind, result: event.state });
+    if (event.type === 'UPDATE_FAILED')
+      updates.inc({ kind, result: event.reason === 'ROLLBACK_FAILED' ? event.reason : 'FAILED' });
+  };
+}
+
+type Tally = ReturnType<typeof tally>;
+
+function tally(records: Iterable<NodeRecord>, now: number) {
+  const totals = { states: new Map<NodeState, number>(), earliest: Infinity, EXPIRING: 0, EXPIRED: 0 };
+  for (const record of records) {
+    const { state, credentialExpiresAt } = record;
+    totals.states.set(state, (totals.states.get(state) ?? 0) + 1);
+    // Retired nodes have this state too.
+    if (state === 'SHUT_DOWN' || credentialExpiresAt === undefined) continue;
+    totals.earliest = Math.min(totals.earliest, credentialExpiresAt);
+    const alarm = credentialAlarm(record, now);
+    if (alarm !== undefined) totals[alarm] += 1;
+  }
+  return totals;
+}

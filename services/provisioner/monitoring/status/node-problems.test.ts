@@ -1,0 +1,133 @@
+import { describe, expect, it } from 'vitest';
+import type { RunId } from '../../../../shared/model/identity.js';
+import { nodeRecord } from '../../../../test/support/node-records.js';
+import { updated } from '../../history/records/apply-update-event.js';
+import type { NodeRecord, RecordedRun, RecordedUpdate } from '../../model/node-record.js';
+import { problemReasons, problemsOf } from './node-problems.js';
+
+const now = Date.UTC(2040, 0, 1);
+const hour = 3_600_000;
+const hours = (count: number) => now + count * hour;
+
+function runIdAt(ms: number): RunId {
+  const hex = ms.toString(16).padStart(12, '0');
+  return `${hex.slice(0, 8)}-${hex.slice(8)}-7000-8000-000000000000` as RunId;
+}
+
+function attempt(state: RecordedUpdate['state'], since: number, reason = ''): RecordedUpdate {
+  const request = { by: '', force: false, revision: '', deadline: since };
+  return { ...request, runId: runIdAt(since), state, since, reason, message: 'hook output' };
+}
+
+function problems(over: Partial<NodeRecord>, isEnrolled = true) {
+  const confirmed = { at: hours(-100), runId: runIdAt(hours(-100)) };
+  return problemsOf(nodeRecord('n1', { state: 'CONFIRMED', confirmed, ...over }), isEnrolled, now);
+}
+
+const reasons = (over: Partial<NodeRecord>) => problems(over).map(({ reason }) => reason);
+
+describe('credentials', () => {
+  it.each([120_000, 365 * 24 * hour])('are expiring after five sixths of a lifetime of %i ms', (lifetime) => {
+    const after = (share: number) => {
+      const at = now - lifetime * share;
+      return reasons({ confirmed: { at, runId: runIdAt(at) }, credentialExpiresAt: at + lifetime });
+    };
+    expect([0.83, 0.84, 1].map(after)).toEqual([[], ['CREDENTIALS_EXPIRING'], ['CREDENTIALS_EXPIRED']]);
+  });
+
+  it('start a new lifetime at each confirmed update or renewal, also after the next attempt has begun', () => {
+    const credentialExpiresAt = hours(1);
+    const done = attempt('CONFIRMED', hours(-2));
+    const pending = attempt('PENDING', now);
+    const run = { outcome: 'PROVISIONED', configurationDigest: 'ab', endedAt: hours(-1) } as RecordedRun;
+    const changes = [
+      { update: done },
+      { renewal: done },
+      { renewal: pending, updatedBy: done.runId },
+      { run },
+    ];
+    for (const over of changes) expect(reasons({ credentialExpiresAt, ...over })).toEqual([]);
+    for (const over of [{ renewal: pending }, { update: attempt('UNCHANGED', now) }])
+      expect(reasons({ credentialExpiresAt, ...over })).toEqual(['CREDENTIALS_EXPIRING']);
+  });
+
+  it('are overdue only on an enrolled node that checks in, and otherwise need a reprovision', () => {
+    const over = { credentialExpiresAt: hours(1), checkIn: { at: now, trustedCas: [], caStatement: 0 } };
+    expect(problems(over)[0]?.summary).toContain('overdue');
+    expect(problems({ ...over, checkIn: undefined })).toEqual(problems(over, false));
+    expect(problems(over, false)).toMatchObject([
+      { summary: 'has credentials that expire in 1h', advice: 'Run slipway reprovision n1' },
+    ]);
+  });
+});
+
+it.each([
+  ['HELPER_EXIT', 'still has its old files', 'Fix the helper'],
+  ['ACTIVATION_FAILED', 'rolled back and has its old files', 'hooks'],
+  ['ROLLBACK_FAILED', 'may not have its old files', 'workload'],
+  ['CONFIRMATION_MISSED', 'the old or the new files', "node's log"],
+])('explains an update that failed with %s', (reason, files, advice) => {
+  expect(problems({ update: attempt('FAILED', now, reason) })).toEqual([
+    {
+      reason: 'UPDATE_FAILED',
+      summary: expect.stringContaining(files),
+      message: 'hook output',
+      advice: expect.stringMatching(`${advice}.*slipway update n1$`),
+    },
+  ]);
+});
+
+it('advises a longer wait for a call-home node that an update did not reach', () => {
+  const over = { address: '10.0.0.1:0', update: attempt('FAILED', now, 'UNREACHABLE') };
+  expect(problems(over)[0]?.advice).toContain('--wait');
+});
+
+it('drops a failed renewal after a later update, but not a failed update after a later renewal', () => {
+  const failed = attempt('FAILED', hours(-2), 'UNREACHABLE');
+  expect(reasons({ renewal: failed, update: attempt('CONFIRMED', hours(-1)) })).toEqual([]);
+  expect(reasons({ renewal: failed, update: attempt('CONFIRMED', hours(-3)) })).toEqual(['UPDATE_FAILED']);
+  expect(reasons({ update: failed, renewal: attempt('CONFIRMED', hours(-1)) })).toEqual(['UPDATE_FAILED']);
+});
+
+it('lists the problems by urgency, and only for a confirmed node', () => {
+  const checkIn = { at: hours(-3), trustedCas: [], caStatement: 0 };
+  const over = { credentialExpiresAt: hours(-1), renewal: attempt('SENT', now), checkIn };
+  expect(reasons(over)).toEqual(['CREDENTIALS_EXPIRED', 'UPDATE_UNCONFIRMED', 'NOT_CHECKING_IN']);
+  expect(reasons({ ...over, state: 'SHUT_DOWN' })).toEqual([]);
+  expect(reasons({ checkIn: { ...checkIn, at: hours(-1) } })).toEqual([]);
+});
+
+it.each<[Partial<NodeRecord>, string[]]>([
+  [{ credentialExpiresAt: hours(100), checkIn: { at: now, trustedCas: [], caStatement: 0 } }, []],
+  [{ credentialExpiresAt: hours(1) }, ['CREDENTIALS_EXPIRING']],
+  [{ credentialExpiresAt: now, state: 'SHUT_DOWN' }, []],
+  [{ checkIn: { at: hours(-3), trustedCas: [], caStatement: 0 } }, ['NOT_CHECKING_IN']],
+  [{ update: attempt('FAILED', now, 'CANCELLED'), renewal: attempt('SENT', now) }, []],
+  [{ update: attempt('FAILED', now, 'UNREACHABLE'), renewal: attempt('FAILED', now) }, ['UPDATE_FAILED']],
+  [{ update: attempt('CONFIRMED', now), renewal: attempt('FAILED', hours(-1)) }, []],
+  [
+    { renewal: attempt('FAILED', now, 'ROLLBACK_FAILED'), credentialExpiresAt: now },
+    ['ROLLBACK_FAILED', 'CREDENTIALS_EXPIRED'],
+  ],
+])('counts a node with %j under %j', (over, expected) => {
+  const confirmed = { at: hours(-100), runId: runIdAt(hours(-100)) };
+  expect(problemReasons(nodeRecord('n1', { state: 'CONFIRMED', confirmed, ...over }), now)).toEqual(expected);
+});
+
+it('keeps a failed rollback through attempts that activate nothing, until one is confirmed', () => {
+  let record = nodeRecord('n1', { state: 'CONFIRMED', update: attempt('SENT', hours(-2)) });
+  const after = (type: string, since: number, details: object) => {
+    const event = { type, runId: runIdAt(since), renewal: false, by: '', message: '', ...details };
+    record = { ...record, ...updated(record, event as unknown as Parameters<typeof updated>[1], since) };
+    return [problemReasons(record, now), problemsOf(record, true, now).map(({ reason }) => reason)];
+  };
+  const stillFailed = [['ROLLBACK_FAILED'], ['ROLLBACK_FAILED']];
+  expect(after('UPDATE_FAILED', hours(-2), { reason: 'ROLLBACK_FAILED' })).toEqual([
+    ['ROLLBACK_FAILED'],
+    ['UPDATE_FAILED'],
+  ]);
+  expect(after('UPDATE_STARTED', hours(-1), {})).toEqual(stillFailed);
+  expect(after('UPDATE_FINISHED', hours(-1), { state: 'UNCHANGED', reason: '' })).toEqual(stillFailed);
+  after('UPDATE_STARTED', now, {});
+  expect(after('UPDATE_CONFIRMED', now, {})).toEqual([[], []]);
+});

@@ -1,0 +1,114 @@
+// Finds the problems of a confirmed node, with advice for the operator.
+
+import { isCallHome } from '../../../../shared/model/route.js';
+import { credentialAlarm } from '../../model/credential-lifetime.js';
+import type { NodeRecord, RecordedUpdate } from '../../model/node-record.js';
+import { adviceFor, colon, formatSpan, joinSentences } from './waits/format.js';
+import { updateAdvice } from './waits/remediation.js';
+
+export interface NodeProblem {
+  readonly reason: string;
+  /** Continues a sentence that starts with the node's name. */
+  readonly summary: string;
+  /** Untrusted text from the node or the helper. */
+  readonly message: string;
+  readonly advice: string;
+}
+
+/** Exceeds the check-in interval of 500,000 nodes, which is 83 minutes. */
+const maxSilenceMs = 2 * 3_600_000;
+
+/** Returns the reasons under which ListNodeProblems counts a node. An update that an operator stopped has none. */
+export function problemReasons(record: NodeRecord, now: number): string[] {
+  if (record.state !== 'CONFIRMED') return [];
+  const reasons = new Set<string>(record.rollbackFailedAt === undefined ? [] : ['ROLLBACK_FAILED']);
+  for (const attempt of [record.update, unsupersededRenewal(record)])
+    if (attempt?.state === 'FAILED' && attempt.reason !== 'CANCELLED')
+      reasons.add(attempt.reason === 'ROLLBACK_FAILED' ? attempt.reason : 'UPDATE_FAILED');
+  const alarm = credentialAlarm(record, now);
+  if (alarm !== undefined) reasons.add(`CREDENTIALS_${alarm}`);
+  if (silenceMs(record, now) > maxSilenceMs) reasons.add('NOT_CHECKING_IN');
+  return [...reasons];
+}
+
+/** Returns the most urgent problem first. */
+export function problemsOf(record: NodeRecord, isEnrolled: boolean, now: number): NodeProblem[] {
+  const { state, identity, update, checkIn, credentialExpiresAt = now } = record;
+  if (state !== 'CONFIRMED') return [];
+  const alarm = credentialAlarm(record, now);
+  const span = formatSpan(Math.abs(credentialExpiresAt - now));
+  const canRenew = isEnrolled && checkIn !== undefined;
+  const advice = canRenew
+    ? `Check that the node checks in, and that slipway status shows no pause or fault. slipway update ${identity} --force sends new credentials and the current configuration`
+    : `Run slipway reprovision ${identity}`;
+  const credentials = (summary: string) => [{ reason: `CREDENTIALS_${alarm}`, summary, message: '', advice }];
+  const overdue = canRenew ? ', and their renewal is overdue' : '';
+  const silentMs = silenceMs(record, now);
+  const silence = {
+    reason: 'NOT_CHECKING_IN',
+    summary: `has stopped checking in, and was last seen ${formatSpan(silentMs)} ago`,
+    message: '',
+    advice: 'Check that the node is running and that its agent can reach discovery',
+  };
+  return [
+    ...earlierRollback(record, now),
+    ...(alarm === 'EXPIRED' ? credentials(`has credentials that expired ${span} ago`) : []),
+    ...updateProblem(record, update, 'an update', `Then run slipway update ${identity}`, now),
+    ...updateProblem(record, unsupersededRenewal(record), 'a renewal', 'The node asks again by itself', now),
+    ...(alarm === 'EXPIRING' ? credentials(`has credentials that expire in ${span}${overdue}`) : []),
+    ...(silentMs > maxSilenceMs ? [silence] : []),
+  ];
+}
+
+/** Returns a failed rollback whose update or renewal a later attempt has replaced in the record. */
+function earlierRollback(
+  { identity, update, renewal, rollbackFailedAt }: NodeRecord,
+  now: number,
+): NodeProblem[] {
+  if (rollbackFailedAt === undefined || [update, renewal].some((each) => each?.reason === 'ROLLBACK_FAILED'))
+    return [];
+  const summary = `failed to roll back ${formatSpan(now - rollbackFailedAt)} ago, and has activated nothing since`;
+  const advice = `Check the node's workload, because it may be down. Then run slipway update ${identity} --force`;
+  return [{ reason: 'ROLLBACK_FAILED', summary, message: '', advice }];
+}
+
+/** An update replaces the credentials too. */
+function unsupersededRenewal({ update, renewal }: NodeRecord): RecordedUpdate | undefined {
+  return update?.state === 'CONFIRMED' && update.since > (renewal?.since ?? 0) ? undefined : renewal;
+}
+
+function silenceMs({ checkIn }: NodeRecord, now: number): number {
+  return now - (checkIn?.at ?? now);
+}
+
+const filesAfter: ReadonlyMap<string, string> = new Map([
+  ['ACTIVATION_FAILED', 'It rolled back and has its old files'],
+  ['ROLLBACK_FAILED', 'The rollback failed too, so it may not have its old files'],
+  ['CONFIRMATION_MISSED', 'It may have the old or the new files'],
+]);
+
+function updateProblem(
+  { address }: NodeRecord,
+  update: RecordedUpdate | undefined,
+  kind: string,
+  retry: string,
+  now: number,
+): NodeProblem[] {
+  if (update?.state !== 'FAILED' && update?.state !== 'SENT') return [];
+  const { reason, message } = update;
+  const ago = `${formatSpan(now - update.since)} ago`;
+  if (update.state === 'SENT') {
+    const summary = `was sent ${kind} ${ago} and has not confirmed it yet. It may have the old or the new files`;
+    return [
+      { reason: 'UPDATE_UNCONFIRMED', summary, message, advice: "Wait for the node's hooks to finish" },
+    ];
+  }
+  const files = filesAfter.get(reason) ?? 'It still has its old files';
+  const summary = `had ${kind} fail ${ago}${colon(reason)}. ${files}`;
+  const remedy =
+    reason === 'UNREACHABLE' && isCallHome(address)
+      ? 'Check that the agent is running. If it has no open stream, set --wait to three times its check-in interval'
+      : (updateAdvice.get(reason) ?? adviceFor(reason));
+  const advice = joinSentences(remedy, retry);
+  return [{ reason: 'UPDATE_FAILED', summary, message, advice }];
+}

@@ -1,0 +1,67 @@
+// Types for the provisioner's status, as returned by GetStatus.
+
+import type { Readiness } from '../../../../shared/telemetry/monitor.js';
+import type { ProfilesStatus } from '../../configuration/profiles/profile-source.js';
+import type { BreakerStatus } from '../../fleet/breaker.js';
+import type { FleetStatus } from '../../fleet/fleet.js';
+import type { PauseRecord } from '../../store/pause-store.js';
+import type { WatchStatus } from '../../transport/sightings/watch.js';
+import type { CredentialState } from './credentials.js';
+import type { RateName } from './rates.js';
+import type { OutcomeCount } from './run-counters.js';
+
+export interface EventLogStatus {
+  readonly logId: string;
+  /** The oldest sequence number, or 0 if the log is empty. */
+  readonly first: number;
+  /** The newest sequence number, or 0 if there is none. */
+  readonly last: number;
+  readonly uncommittedBytes: number;
+  readonly failing: boolean;
+  /** The write error. Empty unless `failing` is true. */
+  readonly error: string;
+  /** Events that could not be written. */
+  readonly lost: number;
+  /** The number of open watches. */
+  readonly subscribers: number;
+}
+
+/** Identifies this provisioner process. */
+export interface ProvisionerInfo {
+  readonly site: string;
+  readonly provisioner: string;
+  readonly version: string;
+  /** Unix milliseconds. */
+  readonly startedAt: number;
+}
+
+/** Configured limits. */
+export interface ProvisionerLimits {
+  readonly workers: number;
+  readonly queueLimit: number;
+  /** The number of consecutive helper failures that opens the circuit breaker. */
+  readonly breakerLimit: number;
+}
+
+export interface ProvisionerStatus extends ProvisionerInfo {
+  readonly readiness: Readiness;
+  readonly pause: PauseRecord | undefined;
+  readonly fleet: FleetStatus;
+  readonly bounds: ProvisionerLimits;
+  readonly dropped: number;
+  readonly perSecond: Readonly<Record<RateName, number>>;
+  readonly outcomes: readonly OutcomeCount[];
+  readonly confirmations: {
+    readonly pending: number;
+    readonly confirmed: number;
+    readonly missed: number;
+  };
+  readonly breaker: BreakerStatus;
+  /** In configuration order. */
+  readonly discoveries: readonly WatchStatus[];
+  /** Undefined if there is no event log. */
+  readonly log: EventLogStatus | undefined;
+  readonly credentials: readonly CredentialState[];
+  /** Absent if the site has no profiles. */
+  readonly profiles?: ProfilesStatus & { readonly hasHelper: boolean };
+}

@@ -1,0 +1,44 @@
+// Formatting functions for wait messages.
+
+import { formatDuration } from '../../../../../shared/config/durations.js';
+import { adviceByReason, type Reason } from './remediation.js';
+
+/** Joins the non-empty sentences with full stops. The result has no final full stop. */
+export function joinSentences(...sentences: readonly (string | undefined)[]): string {
+  return sentences
+    .filter((sentence) => sentence !== undefined && sentence !== '')
+    .map((sentence) => sentence?.replace(/\.$/, ''))
+    .join('. ');
+}
+
+/** Formats Unix milliseconds to the second: `2030-01-01T00:00:00Z`. */
+export function formatTimestamp(moment: number): string {
+  return new Date(moment).toISOString().replace(/\.\d+Z$/, 'Z');
+}
+
+/** Rounds to seconds, or to minutes from one hour upwards. */
+export function formatSpan(ms: number): string {
+  if (ms < 1_000) return 'less than 1s';
+  const unit = ms < 3_600_000 ? 1_000 : 60_000;
+  return formatDuration(Math.round(ms / unit) * unit);
+}
+
+/** Formats the advice that ends a message, if any. The CLI starts a new line at "What to do: ". */
+export function formatAdvice(advice: string | undefined): string {
+  return advice === undefined || advice === '' ? '' : `What to do: ${advice}`;
+}
+
+/** Returns the advice for a failure reason, or undefined for an unknown reason. */
+export function adviceFor(reason = ''): string | undefined {
+  return Object.hasOwn(adviceByReason, reason) ? adviceByReason[reason as Reason] : undefined;
+}
+
+/** Prefixes non-empty text with a colon. */
+export function colon(text = ''): string {
+  return text === '' ? '' : `: ${text}`;
+}
+
+/** `1 run`, `2 runs`. */
+export function count(number: number, one: string, many: string): string {
+  return number === 1 ? `1 ${one}` : `${number} ${many}`;
+}

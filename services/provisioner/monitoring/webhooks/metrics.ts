@@ -1,0 +1,51 @@
+// Defines the webhooks' Prometheus metrics. In a cluster, only the delivering member reports a lag.
+
+import type { Metrics } from '../../../../shared/telemetry/metrics.js';
+import type { DeliveryObserver } from './delivery.js';
+import type { Webhook } from './webhook.js';
+
+/** Registers the metrics, and returns a function that creates the observer of a webhook. */
+export function registerWebhookMetrics(
+  metrics: Metrics,
+  names: readonly string[],
+  webhooks: () => readonly Webhook[],
+): (name: string) => DeliveryObserver {
+  const gauge = (name: string, help: string, read: (webhook: Webhook) => number) =>
+    metrics.gauge({
+      name,
+      help,
+      labels: { webhook: names },
+      read: (set) => {
+        for (const each of webhooks()) if (each.isDelivering) set({ webhook: each.name }, read(each));
+      },
+    });
+  gauge('webhook_delivering', '1 if this provisioner delivers the webhook, otherwise 0.', () => 1);
+  gauge(
+    'webhook_lag_events',
+    "Log entries after the webhook's cursor, before filtering.",
+    (webhook) => webhook.status().lagEvents,
+  );
+  gauge(
+    'webhook_lag_seconds',
+    'Age of the oldest event that is waiting for delivery.',
+    (webhook) => webhook.status().lagMs / 1000,
+  );
+  const requests = metrics.counter({
+    name: 'webhook_requests_total',
+    help: 'Webhook delivery attempts, by result.',
+    labels: { webhook: names, result: ['DELIVERED', 'REJECTED', 'NO_RESPONSE'] },
+  });
+  const events = metrics.counter({
+    name: 'webhook_events_total',
+    help: 'Events that a webhook delivered or an operator skipped. A delivered gap counts once, as GAP.',
+    labels: { webhook: names, result: ['DELIVERED', 'SKIPPED', 'GAP'] },
+  });
+  return (webhook) => ({
+    attempted: ({ delivered, status }) =>
+      requests.inc({ webhook, result: delivered ? 'DELIVERED' : status > 0 ? 'REJECTED' : 'NO_RESPONSE' }),
+    settled: (counts, result) => {
+      events.inc({ webhook, result }, counts.events);
+      events.inc({ webhook, result: result === 'DELIVERED' ? 'GAP' : result }, counts.gaps);
+    },
+  });
+}

@@ -1,0 +1,133 @@
+// One configured webhook: starts and stops its delivery, restarts it after storage errors, and reports its status.
+
+import { backoffMs } from '../../../../shared/async/backoff.js';
+import { sleep } from '../../../../shared/async/clock.js';
+import { messageOf } from '../../../../shared/errors.js';
+import { watchWorldReadable } from '../../../../shared/files/world-readable.js';
+import { printable } from '../../../../shared/telemetry/printable.js';
+import { newCursor, type WebhookCursor } from '../../model/webhook.js';
+import { sampleEvent } from './cloud-events.js';
+import { Delivery, type DeliveryOptions, type SkipResult } from './delivery.js';
+import { secretFilesOf } from './secret-files.js';
+import type { SendResult } from './sender.js';
+
+export interface WebhookStatus {
+  readonly name: string;
+  readonly cursor: WebhookCursor;
+  /** The number of log entries after the cursor, before filtering. */
+  readonly lagEvents: number;
+  /** The age of the oldest event that is waiting for delivery. */
+  readonly lagMs: number;
+  /** True if this provisioner owns the webhook, but cannot read the log or store the cursor. */
+  readonly isStalled: boolean;
+}
+
+export type TestResult = SendResult & { readonly eventId: string; readonly durationMs: number };
+
+const restartBackoff = { initialMs: 250, maxMs: 10_000 } as const;
+
+export class Webhook {
+  readonly name: string;
+  readonly #options: DeliveryOptions;
+  readonly #unwatchFiles: readonly (() => void)[];
+  /** The last cursor that this process knows. It applies if the store has none. */
+  #known: WebhookCursor;
+  #ownership: AbortController | undefined;
+  #running: Promise<void> = Promise.resolve();
+  #claiming: Promise<unknown> = Promise.resolve();
+  #delivery: Delivery | undefined;
+  #stall: Pick<WebhookCursor, 'lastError' | 'lastErrorAt'> | undefined;
+
+  constructor(options: DeliveryOptions) {
+    this.name = options.settings.name;
+    this.#options = options;
+    this.#unwatchFiles = secretFilesOf(options.settings).map(({ setting, path }) =>
+      watchWorldReadable(setting, path, options.log),
+    );
+    this.#known = newCursor(options.source.log.logId, options.source.log.last);
+  }
+
+  get isDelivering(): boolean {
+    return this.#delivery !== undefined;
+  }
+
+  setOwned(isOwned: boolean): void {
+    if (!isOwned) {
+      this.#ownership?.abort();
+      this.#ownership = undefined;
+    } else if (this.#ownership === undefined) {
+      this.#ownership = new AbortController();
+      const { signal } = this.#ownership;
+      this.#running = this.#running.then(() => this.#keepDelivering(signal));
+    }
+  }
+
+  /** @param stored applies unless this provisioner is delivering */
+  status(stored?: WebhookCursor): WebhookStatus {
+    const { source, clock } = this.#options;
+    const { logId, last } = source.log;
+    const cursor = { ...(this.#delivery?.cursor ?? stored ?? this.#known), ...this.#stall };
+    return {
+      name: this.name,
+      cursor,
+      lagEvents: cursor.logId === logId ? Math.max(last - cursor.sequence, 0) : last,
+      lagMs: cursor.pendingSince === 0 ? 0 : Math.max(clock.now() - cursor.pendingSince, 0),
+      isStalled: this.#stall !== undefined,
+    };
+  }
+
+  async test(signal: AbortSignal): Promise<TestResult> {
+    const { sender, source, clock } = this.#options;
+    const event = sampleEvent(source.site, this.name, clock.now());
+    const startedAt = clock.monotonic();
+    const result = await sender.send([event], signal);
+    return { ...result, eventId: event.id, durationMs: clock.monotonic() - startedAt };
+  }
+
+  /** @param by the caller's name, for the log */
+  async skip(by: string, signal: AbortSignal): Promise<SkipResult> {
+    // A call that waited for a takeover arrives while the cursor is being claimed.
+    await this.#claiming.catch(() => {});
+    return this.#delivery?.skip(by, signal) ?? { kind: 'INTERRUPTED' };
+  }
+
+  async close(): Promise<void> {
+    for (const unwatch of this.#unwatchFiles) unwatch();
+    this.setOwned(false);
+    await this.#running;
+    this.#options.sender.close();
+  }
+
+  async #keepDelivering(signal: AbortSignal): Promise<void> {
+    const { clock, random, log } = this.#options;
+    let errors = 0;
+    while (!signal.aborted) {
+      const startedAt = clock.monotonic();
+      try {
+        const claiming = this.#claim();
+        this.#claiming = claiming;
+        await (await claiming).run(signal);
+      } catch (error) {
+        this.#known = this.#delivery?.cursor ?? this.#known;
+        this.#delivery = undefined;
+        if (signal.aborted) break;
+        this.#stall = { lastError: printable(messageOf(error)), lastErrorAt: clock.now() };
+        log.warn({ event: 'webhook_stalled' }, `webhook delivery is stalled: ${this.#stall.lastError}`);
+      }
+      errors = clock.monotonic() - startedAt > restartBackoff.maxMs ? 1 : errors + 1;
+      await sleep(clock, backoffMs(errors, restartBackoff, random), signal).catch(() => {});
+    }
+    this.#stall = undefined;
+  }
+
+  /** A new claim also fences this process's own writes that timed out. */
+  async #claim(): Promise<Delivery> {
+    const { store, source } = this.#options;
+    const claimed = await store.claim(this.name, this.#known);
+    // The previous owner may have seen more of the log than this member has.
+    await source.log.refresh();
+    this.#stall = undefined;
+    this.#delivery = new Delivery(this.#options, claimed);
+    return this.#delivery;
+  }
+}

@@ -1,0 +1,117 @@
+// Runs the configured webhooks that this provisioner owns, and lists the status of all.
+
+import type { Clock } from '../../../../shared/async/clock.js';
+import type { Random } from '../../../../shared/async/random.js';
+import { TimeSlicer } from '../../../../shared/async/time-slicer.js';
+import { systemLookup } from '../../../../shared/net/lookup.js';
+import type { Logger } from '../../../../shared/telemetry/logger.js';
+import type { Metrics } from '../../../../shared/telemetry/metrics.js';
+import type { Membership } from '../../cluster/membership.js';
+import { everyEvent } from '../../history/events/watch/filter.js';
+import type { EventLogReader } from '../../model/log-reader.js';
+import { newCursor, type WebhookSettings } from '../../model/webhook.js';
+import { StoreError } from '../../store/log-store.js';
+import type { WebhookStore } from '../../store/webhook-store.js';
+import { registerWebhookMetrics } from './metrics.js';
+import type { MessageSource } from './next-message.js';
+import { ReceiverResolver } from './resolver.js';
+import { HttpSender } from './sender.js';
+import { defaultTypes, isNoteworthy } from './slack-topics.js';
+import { Webhook, type WebhookStatus } from './webhook.js';
+
+export interface WebhooksOptions {
+  readonly settings: readonly WebhookSettings[];
+  readonly site: string;
+  readonly events: EventLogReader;
+  readonly store: WebhookStore;
+  readonly membership: Pick<Membership, 'isShared' | 'owns' | 'ownerOf' | 'onChange'>;
+  readonly metrics: Metrics;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly log: Logger;
+}
+
+export interface OwnedWebhookStatus extends WebhookStatus {
+  /** The delivering member; empty without a cluster, or if there is none. */
+  readonly owner: string;
+}
+
+export class Webhooks {
+  readonly all: readonly Webhook[];
+  readonly #options: WebhooksOptions;
+  readonly #unsubscribe: () => void;
+  readonly #initial;
+
+  /** Create it before this process publishes an event or joins its cluster. Delivery begins with the membership. */
+  constructor(options: WebhooksOptions) {
+    const { site, events, store, membership, metrics, clock, random, log } = options;
+    const names = options.settings.map(({ name }) => name);
+    const observerOf = registerWebhookMetrics(metrics, names, () => this.all);
+    const timeSlicer = new TimeSlicer(clock);
+    const resolver = new ReceiverResolver(systemLookup);
+    this.#options = options;
+    this.#initial = newCursor(events.logId, events.last);
+    this.all = options.settings.map((settings) => {
+      return new Webhook({
+        settings,
+        source: { log: events, site, timeSlicer, ...selectionOf(settings) },
+        store,
+        sender: new HttpSender(settings, clock, resolver.lookup),
+        observer: observerOf(settings.name),
+        clock,
+        random,
+        log: log.child({ webhook: settings.name }),
+      });
+    });
+    this.#unsubscribe = membership.onChange(() => {
+      for (const webhook of this.all) webhook.setOwned(membership.owns(webhook.name));
+    });
+  }
+
+  /**
+   * Stores the start of each new webhook, so that it misses no event while it waits for an owner.
+   *
+   * @throws StartError if the stored cursors are damaged
+   */
+  async register(): Promise<void> {
+    const { store, log } = this.#options;
+    if (this.all.length === 0) return;
+    try {
+      const names = this.all.map(({ name }) => name);
+      await store.create(names, this.#initial);
+    } catch (error) {
+      // A full disk must not prevent provisioning. The first claim stores the cursor instead.
+      if (!(error instanceof StoreError)) throw error;
+      log.warn({ event: 'webhook_stalled' }, `cannot store the webhook cursors: ${error.message}`);
+    }
+  }
+
+  /** @throws StoreError */
+  async list(): Promise<OwnedWebhookStatus[]> {
+    const { store, membership, events } = this.#options;
+    if (this.all.length === 0) return [];
+    const [stored] = await Promise.all([store.list(), events.refresh()]);
+    return this.all.map((webhook) => {
+      const status = webhook.status(stored.get(webhook.name));
+      if (!membership.isShared) return { ...status, owner: '' };
+      const owner = membership.ownerOf(webhook.name)?.name ?? '';
+      return { ...status, owner, isStalled: status.isStalled || owner === '' };
+    });
+  }
+
+  /** Aborts the requests in progress, which the next owner repeats. */
+  async close(): Promise<void> {
+    this.#unsubscribe();
+    await Promise.all(this.all.map((webhook) => webhook.close()));
+  }
+}
+
+function selectionOf({
+  format,
+  types,
+  outcomes,
+}: WebhookSettings): Pick<MessageSource, 'filter' | 'accepts'> {
+  if (format === 'slack' && types.length + outcomes.length === 0)
+    return { filter: { ...everyEvent, types: new Set(defaultTypes) }, accepts: isNoteworthy };
+  return { filter: { ...everyEvent, types: new Set(types), outcomes: new Set(outcomes) } };
+}

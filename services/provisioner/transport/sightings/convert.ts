@@ -1,0 +1,129 @@
+// Validates discovery events and converts them from wire to domain types.
+
+import {
+  NodeEventType,
+  type NodeEvent as WireEvent,
+  NodeSource as WireSource,
+} from '../../../../shared/gen/slipway/discovery/v1/discovery.js';
+import type { CheckIn as WireCheckIn } from '../../../../shared/gen/slipway/discovery/v1/registry.js';
+import {
+  activationReason,
+  maxActivationMessageBytes,
+  rollbackFailedPrefix,
+} from '../../../../shared/model/activation-failure.js';
+import type { CheckIn } from '../../../../shared/model/check-in.js';
+import { parseBootId, parseIdentity, parseRunId } from '../../../../shared/model/identity.js';
+import { callHomePort } from '../../../../shared/model/route.js';
+import { parseHostPort, parseIp } from '../../../../shared/net/addresses.js';
+import { clip } from '../../../../shared/text.js';
+import { parseFingerprint } from '../../../../shared/trust/node-key.js';
+import type { NodeEvent, SightedNode, Sighting } from '../../model/node-event.js';
+
+/** A discovery event failed validation. The message describes the problem. */
+export class InvalidEventError extends Error {
+  override readonly name = 'InvalidEventError';
+}
+
+/**
+ * @param discovery the configured address of the service that sent the event
+ * @param discoveryAddress the IP address and port of the instance that sent it
+ * @throws InvalidEventError
+ */
+export function toNodeEvent(event: WireEvent, discovery: string, discoveryAddress?: string): NodeEvent {
+  const node = toNode(event, discovery, discoveryAddress);
+  switch (event.type) {
+    case NodeEventType.STARTUP:
+      return { type: 'STARTUP', node, ...activationFailureOf(event) };
+    case NodeEventType.SIGHTED:
+      return { type: 'SIGHTED', node, ...activationFailureOf(event) };
+    case NodeEventType.UPGRADED:
+      return { type: 'UPGRADED', node, ...activationFailureOf(event) };
+    case NodeEventType.SHUTDOWN:
+      return { type: 'SHUTDOWN', node };
+    case NodeEventType.EXPIRED:
+      return { type: 'EXPIRED', node };
+    case NodeEventType.PROVISIONED:
+    case NodeEventType.CHECKED_IN: {
+      const updateFailure = activationFailureOf(event).activationFailure;
+      return {
+        type: 'PROVISIONED',
+        node,
+        ...(event.type === NodeEventType.CHECKED_IN && { isCheckIn: true }),
+        ...(updateFailure && { updateFailure }),
+        at: event.time?.getTime() || undefined,
+        runId: parseRunId(event.runId),
+        configurationDigest: event.configurationDigest.length === 32 ? hex(event.configurationDigest) : '',
+      };
+    }
+    case NodeEventType.CONFLICT:
+      return {
+        type: 'CONFLICT',
+        node,
+        newcomerAddress: event.newcomer?.address ?? '',
+        newcomerBootId: parseBootId(event.newcomer?.bootId ?? ''),
+        newcomerKey: parseFingerprint(event.newcomer?.nodeKey ?? ''),
+      };
+    default:
+      throw new InvalidEventError(`unknown event type ${event.type}`);
+  }
+}
+
+/** Drops a failure that has no valid run ID, so that the node can still be provisioned. */
+function activationFailureOf({ node }: WireEvent): Pick<Sighting, 'activationFailure'> {
+  const failure = node?.activationFailure;
+  const runId = failure && parseRunId(failure.runId);
+  if (failure === undefined || runId === undefined) return {};
+  const needsPrefix = failure.rollbackFailed && activationReason(failure.message) !== 'ROLLBACK_FAILED';
+  const message = needsPrefix ? rollbackFailedPrefix + failure.message : failure.message;
+  return { activationFailure: { runId, message: clip(message, maxActivationMessageBytes) } };
+}
+
+function toNode({ node, epoch }: WireEvent, discovery: string, discoveryAddress?: string): SightedNode {
+  if (node === undefined) throw new InvalidEventError('the event has no node');
+  const identity = parseIdentity(node.identity);
+  if (identity === undefined) throw new InvalidEventError(`${quote(node.identity)} is not a valid identity`);
+  const bootId = parseBootId(node.bootId);
+  if (bootId === undefined) throw new InvalidEventError(`${quote(node.bootId)} is not a valid boot ID`);
+  if (!isIpAndPort(node.address, node.callHome === true)) {
+    throw new InvalidEventError(`${quote(node.address)} is not an IP address and port`);
+  }
+  const hash = node.certificateSha256;
+  if (hash.length !== 0 && hash.length !== 32) {
+    throw new InvalidEventError(`certificate_sha256 has ${hash.length} bytes, not 32`);
+  }
+  return {
+    identity,
+    bootId,
+    address: node.address,
+    certificateSha256: hex(hash),
+    source: node.source === WireSource.PROBED ? 'PROBED' : 'REPORTED',
+    discovery,
+    ...(discoveryAddress !== undefined && { discoveryAddress }),
+    epoch,
+    ...(node.nodeKey !== undefined && { nodeKey: parseFingerprint(node.nodeKey), enrolled: node.enrolled }),
+    ...(node.checkIn && { checkIn: toCheckIn(node.checkIn) }),
+    reported: { version: node.version, labels: node.labels },
+  };
+}
+
+function toCheckIn({ updateRunId, trustedCas, ...rest }: WireCheckIn): CheckIn {
+  const isHash = (text: string) => /^[0-9a-f]{64}$/.test(text);
+  return { ...rest, updateRunId: parseRunId(updateRunId), trustedCas: trustedCas.slice(0, 8).filter(isHash) };
+}
+
+function isIpAndPort(address: string, callsHome: boolean): boolean {
+  try {
+    const { host, port } = parseHostPort(address);
+    return (port === callHomePort) === callsHome && parseIp(host) !== undefined;
+  } catch {
+    return false;
+  }
+}
+
+function hex(bytes: Uint8Array): string {
+  return Buffer.from(bytes).toString('hex');
+}
+
+function quote(text: string): string {
+  return JSON.stringify(text.length > 100 ? `${text.slice(0, 100)}…` : text);
+}

@@ -1,0 +1,112 @@
+// gRPC client for one discovery service: streams node events, requests discovery cycles and sends bindings.
+
+import {
+  type ChannelCredentials,
+  type ClientReadableStream,
+  Metadata,
+  type ServiceError,
+} from '@grpc/grpc-js';
+import {
+  BindingServiceClient,
+  type NameBinding,
+} from '../../../../shared/gen/slipway/discovery/v1/bindings.js';
+import {
+  NodeDiscoveryServiceClient,
+  NodeDiscoveryServiceService,
+  type WatchNodesRequest,
+  WatchNodesResponse,
+} from '../../../../shared/gen/slipway/discovery/v1/discovery.js';
+import { callUnary } from '../../../../shared/grpc/client/call.js';
+import { fromServiceError, type RpcError } from '../../../../shared/grpc/errors.js';
+import { toDuration } from '../../../../shared/grpc/time.js';
+import { instanceChannelOptions } from './instance-channel.js';
+
+/** A message from the watch stream. `message` is undefined if it could not be decoded. */
+export type WatchMessage = WatchNodesResponse | { readonly message: undefined };
+
+/** A name's binding as discovery needs it. Without a key or a retirement, it frees the name. */
+export interface PublishedBinding extends Omit<NameBinding, 'rebindableFor' | 'expiresIn'> {
+  readonly rebindableForMs: number;
+  readonly expiresInMs?: number;
+}
+
+const setBindingsTimeoutMs = 10_000;
+
+export class DiscoveryClient {
+  readonly #bindings: BindingServiceClient;
+  readonly #client: NodeDiscoveryServiceClient;
+
+  /** @param discovery the configured host:port that resolved to `address` */
+  constructor(address: string, credentials: ChannelCredentials, discovery: string = address) {
+    this.#client = new NodeDiscoveryServiceClient(address, credentials, instanceChannelOptions(discovery));
+    this.#bindings = new BindingServiceClient(address, credentials, {
+      channelOverride: this.#client.getChannel(),
+    });
+  }
+
+  /**
+   * Opens the stream of node events. `ended` is called exactly once, and no callback follows it.
+   *
+   * @param ended receives the error, or undefined if the service closed the stream normally
+   * @returns a function that cancels the stream
+   */
+  watch(
+    request: WatchNodesRequest,
+    message: (message: WatchMessage) => void,
+    ended: (error: RpcError | undefined) => void,
+  ): () => void {
+    const { path, requestSerialize } = NodeDiscoveryServiceService.watchNodes;
+    const stream: ClientReadableStream<WatchMessage> = this.#client.makeServerStreamRequest(
+      path,
+      requestSerialize,
+      decodeLeniently,
+      request,
+      new Metadata(),
+      {},
+    );
+    let open = true;
+    const end = (error: RpcError | undefined) => {
+      if (!open) return;
+      open = false;
+      ended(error);
+    };
+    stream.on('data', (received: WatchMessage) => {
+      if (open) message(received);
+    });
+    stream.on('error', (error: ServiceError) => end(fromServiceError(error)));
+    stream.on('end', () => end(undefined));
+    return () => stream.cancel();
+  }
+
+  /** @throws RpcError */
+  async discover(timeoutMs: number): Promise<void> {
+    await callUnary(this.#client.discover.bind(this.#client), {}, { timeoutMs });
+  }
+
+  /** @throws RpcError; the signal's reason */
+  async setBindings(entries: readonly PublishedBinding[], signal: AbortSignal): Promise<void> {
+    const bindings = entries.map((each) => ({
+      ...each,
+      rebindableFor: toDuration(each.rebindableForMs),
+      expiresIn: each.expiresInMs === undefined ? undefined : toDuration(each.expiresInMs),
+    }));
+    await callUnary(
+      this.#bindings.setBindings.bind(this.#bindings),
+      { bindings },
+      { timeoutMs: setBindingsTimeoutMs, signal },
+    );
+  }
+
+  close(): void {
+    this.#client.close();
+  }
+}
+
+/** Returns an empty message for undecodable bytes, so that one bad event does not end the watch. */
+function decodeLeniently(bytes: Buffer): WatchMessage {
+  try {
+    return WatchNodesResponse.decode(bytes);
+  } catch {
+    return { message: undefined };
+  }
+}

@@ -1,0 +1,73 @@
+// Watches every instance of the configured discovery services, once each.
+
+import type { Logger } from '../../../../shared/telemetry/logger.js';
+import { ServiceWatches, type ServiceWatchesOptions } from './service-watches.js';
+import type { Watch, WatchStatus } from './watch.js';
+
+export interface SightingsOptions extends Omit<ServiceWatchesOptions, 'discovery' | 'isWatched'> {
+  /** host:port of each service. A name may resolve to several instances. */
+  readonly discoveries: readonly string[];
+}
+
+const discoverTimeoutMs = 10_000;
+
+export class Sightings {
+  readonly #services: readonly ServiceWatches[];
+  readonly #log: Logger;
+
+  constructor(options: SightingsOptions) {
+    this.#log = options.log;
+    const isWatched = (epoch: string) => this.#watches.some((watch) => watch.followedEpoch === epoch);
+    this.#services = [...new Set(options.discoveries)].map(
+      (discovery) => new ServiceWatches({ ...options, discovery, isWatched }),
+    );
+  }
+
+  /** Number of connected watches. */
+  get connected(): number {
+    return this.#watches.filter((watch) => watch.isConnected).length;
+  }
+
+  /** The status of each instance's watch, in configuration order. */
+  get statuses(): readonly WatchStatus[] {
+    return this.#services.flatMap((service) => service.statuses);
+  }
+
+  /** A human-readable reason why no watch is connected; undefined if any is. */
+  get disconnectedReason(): string | undefined {
+    if (this.connected > 0) return undefined;
+    const reasons = this.statuses.map(
+      ({ discovery, lastError }) => `${discovery}: ${lastError === '' ? 'not connected yet' : lastError}`,
+    );
+    return `no discovery service is watched (${[...new Set(reasons)].join('; ')})`;
+  }
+
+  start(): void {
+    for (const service of this.#services) service.start();
+  }
+
+  /** Requests a discovery cycle from every connected instance. Failures are logged. */
+  async discover(): Promise<void> {
+    await Promise.all(
+      this.#watches.map(async (watch) => {
+        try {
+          await watch.discover(discoverTimeoutMs);
+        } catch (error) {
+          this.#log.warn(
+            { event: 'discovery_cycle_failed', discovery: watch.discovery, err: error },
+            'cannot request a discovery cycle',
+          );
+        }
+      }),
+    );
+  }
+
+  /** Stops the watches and waits for them to end. */
+  async stop(): Promise<void> {
+    await Promise.all(this.#services.map((service) => service.stop()));
+  }
+
+  get #watches(): readonly Watch[] {
+    return this.#services.flatMap((service) => service.watches);
+  }
+}

@@ -1,0 +1,93 @@
+// Combines the provisioner's own refusals with those of its discovery services, which it fetches on demand.
+
+import type { ChannelCredentials } from '@grpc/grpc-js';
+import type { Clock } from '../../../../shared/async/clock.js';
+import { messageOf } from '../../../../shared/errors.js';
+import { RefusalServiceClient } from '../../../../shared/gen/slipway/discovery/v1/refusals.js';
+import { callUnary } from '../../../../shared/grpc/client/call.js';
+import { describeCallFailure } from '../../../../shared/grpc/client/describe-failure.js';
+import {
+  mergeRefusals,
+  RecentRefusals,
+  type RefusalList,
+  type RefusalQuery,
+} from '../../../../shared/refusals/recent-refusals.js';
+import { fromWireRefusals } from '../../../../shared/refusals/refusal-service.js';
+import type { Metrics } from '../../../../shared/telemetry/metrics.js';
+import { instanceChannelOptions } from './instance-channel.js';
+import type { WatchStatus } from './watch.js';
+
+export interface SiteRefusalsOptions {
+  readonly clock: Clock;
+  readonly metrics: Metrics;
+  readonly credentials: ChannelCredentials;
+  readonly watches: () => readonly Pick<WatchStatus, 'discovery' | 'address' | 'connected'>[];
+}
+
+/** GetStatus and GetHost wait for discovery, and must stay usable if it hangs. */
+const timeoutMs = 2000;
+
+export class SiteRefusals {
+  readonly #options: SiteRefusalsOptions;
+  readonly own: RecentRefusals;
+  readonly #counter;
+  readonly #clients = new Map<string, RefusalServiceClient>();
+
+  constructor(options: SiteRefusalsOptions) {
+    this.#options = options;
+    this.own = new RecentRefusals(options.clock, 'provisioner');
+    this.#counter = options.metrics.counter({
+      name: 'addresses_refused_total',
+      help: 'Connections to nodes that were not attempted because node_networks does not allow the address.',
+    });
+  }
+
+  addressRefused(identity: string, source: string, message: string): void {
+    this.#counter.inc();
+    this.own.record({ reason: 'ADDRESS_REFUSED', identity, source, message });
+  }
+
+  /** Never rejects. A discovery service that does not respond is listed as unavailable. */
+  async list(query: RefusalQuery): Promise<RefusalList> {
+    const instances = this.#options
+      .watches()
+      .map((watch) => ({ ...watch, address: watch.address ?? watch.discovery }));
+    for (const address of this.#clients.keys()) {
+      if (!instances.some((each) => each.connected && each.address === address)) this.#disconnect(address);
+    }
+    const fetched = await Promise.all(
+      instances.map(({ address, discovery, connected }) =>
+        connected ? this.#fetch(address, discovery, query) : unavailable(address, 'not connected'),
+      ),
+    );
+    return mergeRefusals([this.own.list(query), ...fetched], query.limit);
+  }
+
+  close(): void {
+    for (const address of this.#clients.keys()) this.#disconnect(address);
+  }
+
+  #disconnect(address: string): void {
+    this.#clients.get(address)?.close();
+    this.#clients.delete(address);
+  }
+
+  async #fetch(address: string, discovery: string, query: RefusalQuery): Promise<RefusalList> {
+    const client =
+      this.#clients.get(address) ??
+      new RefusalServiceClient(address, this.#options.credentials, instanceChannelOptions(discovery));
+    this.#clients.set(address, client);
+    try {
+      const response = await callUnary(client.listRefusals.bind(client), query, { timeoutMs });
+      return fromWireRefusals(response, `discovery ${address}`);
+    } catch (error) {
+      // A new client has no leftover reconnection backoff.
+      this.#disconnect(address);
+      return unavailable(address, describeCallFailure(messageOf(error)));
+    }
+  }
+}
+
+function unavailable(discovery: string, why: string): RefusalList {
+  return { refusals: [], reasons: [], unavailable: [`discovery ${discovery}: ${why}`] };
+}

@@ -1,0 +1,154 @@
+// Keeps each node's recent deliveries in the keyed store, and deletes those of nodes whose records were pruned.
+
+import { setImmediate } from 'node:timers/promises';
+import type { Clock } from '../../../../shared/async/clock.js';
+import type { Identity, RunId } from '../../../../shared/model/identity.js';
+import type { Logger } from '../../../../shared/telemetry/logger.js';
+import type { Secret } from '../../../../shared/trust/secret.js';
+import { collectivesOf } from '../../credentials/tokens/server-claims.js';
+import type { NodeKeysMode } from '../../model/binding.js';
+import type { Deliveries, Delivery } from '../../model/delivery.js';
+import type { HelperInput, HelperReply } from '../../model/helper.js';
+import type { KeyedStore } from '../../store/keyed-store.js';
+import type { NodeRecordStore } from '../../store/node-record-store.js';
+import { decodeEntry, encodeEntry } from './delivery-entry.js';
+import { storedDigestKey } from './digest-key.js';
+import { changesBetween, digestsOf, keyedDigest } from './digests.js';
+import { packInput, unpackInput } from './stored-input.js';
+
+export interface StoredDeliveriesOptions {
+  readonly config: {
+    readonly node_keys: NodeKeysMode;
+    readonly profiles?: string | undefined;
+    readonly helper_dry_run?: boolean;
+    /** The content of `digest_key_file`. */
+    readonly digestKey?: Secret | undefined;
+    readonly features: { readonly ed25519: boolean };
+    readonly records: { readonly max_count: number };
+  };
+  readonly keyedStore: KeyedStore;
+  readonly records: Pick<NodeRecordStore, 'list'>;
+  readonly clock: Clock;
+  readonly log: Pick<Logger, 'warn'>;
+}
+
+const space = 'deliveries';
+/** The number of new entries between two checks of the limit. */
+const sweepInterval = 1_000;
+const sweepPageSize = 200;
+/** Another member may not yet have written the record of a new node. */
+const minSweptAgeMs = 60_000;
+
+export class StoredDeliveries implements Deliveries {
+  readonly isEnabled: boolean;
+  readonly #options: StoredDeliveriesOptions;
+  #key: Secret | undefined;
+  #created = 0;
+  #sweeping = Promise.resolve();
+
+  constructor(options: StoredDeliveriesOptions) {
+    const { node_keys, profiles, helper_dry_run, digestKey } = options.config;
+    this.isEnabled = node_keys !== 'off' || profiles !== undefined || helper_dry_run === true;
+    this.#options = options;
+    this.#key = digestKey;
+  }
+
+  async describe(runId: RunId, input: HelperInput, reply: HelperReply): Promise<Delivery> {
+    return {
+      runId,
+      profile: reply.profile?.name ?? '',
+      revision: reply.profile?.revision ?? '',
+      credentials: {
+        serverClaims: { ...reply.serverClaims, collectives: collectivesOf(reply) },
+        issueCertificate: reply.issueCertificate,
+        helperSigns: reply.certificate !== '',
+        ssldir: reply.ssldir,
+      },
+      input: packInput(input),
+      ...(await this.digest(input.identity, reply)),
+    };
+  }
+
+  /** Returns the part of a delivery that is compared. @throws the store's error */
+  async digest(identity: Identity, reply: HelperReply): Promise<Pick<Delivery, 'digestKey' | 'digests'>> {
+    const { keyedStore, config } = this.#options;
+    this.#key ??= await storedDigestKey(keyedStore);
+    const key = this.#key.reveal();
+    return {
+      digestKey: keyedDigest(key, []),
+      digests: digestsOf(key, identity, reply, config.features.ed25519),
+    };
+  }
+
+  isSame(installed: Delivery, next: Delivery): boolean {
+    const changes = changesBetween(installed.digests, next.digests);
+    // The digests leave the helper's certificate out, because a dry run returns none.
+    if (installed.credentials.helperSigns !== next.credentials.helperSigns) return false;
+    return installed.digestKey === next.digestKey && Object.values(changes).flat().length === 0;
+  }
+
+  async store(identity: Identity, delivery: Delivery, installed: RunId | undefined): Promise<void> {
+    const { keyedStore, clock } = this.#options;
+    for (;;) {
+      const entry = await keyedStore.get(space, identity);
+      const others = decodeEntry(entry?.value).filter(({ runId }) => runId !== delivery.runId);
+      const kept = others.filter(({ runId }, index) => runId === installed || index === others.length - 1);
+      const value = encodeEntry([...kept, delivery], clock.now());
+      const { status } = await keyedStore.put(space, identity, value, { ifVersion: entry?.version ?? null });
+      if (status !== 'OK') continue;
+      if (entry === undefined && this.#created++ % sweepInterval === 0) void this.sweep();
+      return;
+    }
+  }
+
+  async find(identity: Identity, runId: RunId): Promise<Delivery | undefined> {
+    const entry = await this.#options.keyedStore.get(space, identity);
+    return decodeEntry(entry?.value).find((delivery) => delivery.runId === runId);
+  }
+
+  /** Returns the input of a node's newest delivery, as an update would send it. @throws the store's error */
+  async lastInput(identity: Identity): Promise<HelperInput | undefined> {
+    const { keyedStore, records } = this.#options;
+    const input = decodeEntry((await keyedStore.get(space, identity))?.value).at(-1)?.input;
+    if (input === undefined) return undefined;
+    const [record] = await records.list({ identities: [identity] }, '', 1);
+    return record && unpackInput(input, record);
+  }
+
+  /** Deletes a node's deliveries. @throws the store's error */
+  async forget(identity: Identity): Promise<void> {
+    const { keyedStore } = this.#options;
+    for (;;) {
+      const entry = await keyedStore.get(space, identity);
+      if (entry === undefined || (await keyedStore.delete(space, identity, entry.version)) === 'OK') return;
+    }
+  }
+
+  /** Deletes the entries that have no record, if there are more entries than `records.max_count`. Never rejects. */
+  sweep(): Promise<void> {
+    this.#sweeping = this.#sweeping
+      .then(() => this.#deleteOrphans())
+      .catch((err: unknown) =>
+        this.#options.log.warn(
+          { event: 'deliveries_sweep_failed', err },
+          'cannot delete the deliveries of pruned node records; a later run tries again',
+        ),
+      );
+    return this.#sweeping;
+  }
+
+  async #deleteOrphans(): Promise<void> {
+    const { keyedStore, records, config, clock } = this.#options;
+    if ((await keyedStore.count(space)) <= config.records.max_count) return;
+    for (let after: string | undefined = ''; after !== undefined; await setImmediate()) {
+      const entries = await keyedStore.list(space, after, sweepPageSize);
+      const identities = entries.map(({ key }) => key);
+      const found = await records.list({ identities }, after, sweepPageSize);
+      const recorded = new Set<string>(found.map(({ identity }) => identity));
+      const isNew = (value: unknown) => clock.now() - Object(value).storedAt < minSweptAgeMs;
+      const orphans = entries.filter(({ key, value }) => !recorded.has(key) && !isNew(value));
+      await Promise.all(orphans.map(({ key, version }) => keyedStore.delete(space, key, version)));
+      after = identities.at(-1);
+    }
+  }
+}

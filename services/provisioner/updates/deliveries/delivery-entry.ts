@@ -1,0 +1,83 @@
+// The stored form of one node's deliveries. Identical inputs and digests are stored once.
+
+import { z } from 'zod';
+import type { RunId } from '../../../../shared/model/identity.js';
+import type { Delivery } from '../../model/delivery.js';
+
+const text = z.string();
+const texts = z.array(text);
+const flag = z.boolean().exactOptional();
+const place = { directory: text, lifetimeMs: z.number() };
+
+const credentials = z.object({
+  serverClaims: z
+    .object({
+      ou: text.exactOptional(),
+      exp: z.number().exactOptional(),
+      collectives: texts,
+      pubSubjects: texts.exactOptional(),
+      permissions: z
+        .object({ submission: flag, streams: flag, governor: flag, serviceHost: flag })
+        .exactOptional(),
+    })
+    .optional(),
+  issueCertificate: z
+    .object({
+      tls: z
+        .object({ ...place, names: texts.optional(), owner: text, group: text })
+        .transform(({ names, ...rest }) => ({ ...rest, names }))
+        .exactOptional(),
+      ssh: z.object(place).exactOptional(),
+    })
+    .optional(),
+  helperSigns: z.boolean(),
+  ssldir: text,
+});
+
+const schema = z.object({
+  inputs: texts,
+  // Pairs, because a file can be named __proto__.
+  digests: z.array(z.array(z.tuple([text, text]))),
+  /** Oldest first. `input` and `digests` are indexes into the lists above. */
+  deliveries: z.array(
+    z.object({
+      runId: text.transform((id) => id as RunId),
+      renewal: z.literal(true).optional(),
+      refused: z.literal(true).optional(),
+      profile: text,
+      revision: text,
+      credentialExpiresAt: z.number().optional(),
+      credentials,
+      input: z.number().optional(),
+      digestKey: text,
+      digests: z.number(),
+    }),
+  ),
+});
+
+/** @param storedAt Unix milliseconds */
+export function encodeEntry(deliveries: readonly Delivery[], storedAt: number): object {
+  const inputs = [...new Set(deliveries.flatMap(({ input }) => input ?? []))];
+  const digestsJson = deliveries.map(({ digests }) => JSON.stringify(Object.entries(digests)));
+  const distinct = [...new Set(digestsJson)];
+  return {
+    storedAt,
+    inputs,
+    digests: distinct.map((json): unknown => JSON.parse(json)),
+    deliveries: deliveries.map((delivery, index) => ({
+      ...delivery,
+      input: delivery.input && inputs.indexOf(delivery.input),
+      digests: distinct.indexOf(digestsJson[index] ?? ''),
+    })),
+  };
+}
+
+/** Returns the deliveries, oldest first. An invalid entry has none, so the node's next run replaces it. */
+export function decodeEntry(value: unknown): Delivery[] {
+  const { data } = schema.safeParse(value);
+  return (data?.deliveries ?? []).flatMap((delivery) => {
+    const digests = data?.digests[delivery.digests];
+    const input = data?.inputs[delivery.input ?? -1];
+    return digests === undefined ? [] : { ...delivery, input, digests: Object.fromEntries(digests) };
+  });
+}

@@ -1,0 +1,63 @@
+// Compresses a helper's input for a delivery, and reads it back.
+
+import { deflateRawSync, inflateRawSync } from 'node:zlib';
+import { z } from 'zod';
+import type { HelperInput } from '../../model/helper.js';
+import type { NodeRecord } from '../../model/node-record.js';
+
+/** Bounds the time for which compression blocks the event loop. */
+const maxJsonBytes = 512 * 1_024;
+/** 18 KiB before base64. */
+const maxEncodedLength = 24 * 1_024;
+
+const text = z.string();
+const texts = z.array(text);
+const bytes = text.transform((hex) => Buffer.from(hex, 'hex'));
+
+const schema = z.object({
+  csr: z
+    .object({ csrPem: text, publicKeyPem: text, sslDir: text, dnsNames: texts.exactOptional() })
+    .optional(),
+  key: z.object({ publicKey: bytes, signature: bytes, directory: text }).optional(),
+  inventory: z.object({
+    version: text,
+    upgradable: z.boolean(),
+    agents: texts,
+    classes: texts,
+    collectives: texts,
+    mainCollective: text,
+    dataPlugins: texts,
+    machinesJson: text,
+    factsJson: text,
+  }),
+  claimsJson: text.optional(),
+  nodeKey: text.nullish(),
+  tpm: z.object({ ekSha256: text, certified: z.boolean() }).nullish(),
+  nodeSupportsFiles: z.boolean().exactOptional(),
+  nodeSupportsDirectories: z.boolean().optional(),
+  nodeSupportsCertificates: z.boolean().optional(),
+});
+
+/** Returns undefined if the input is too large. `previous` is left out, so that more runs have an identical input. */
+export function packInput({ identity: _, previous: __, key, ...rest }: HelperInput): string | undefined {
+  const hex = (data: Uint8Array) => Buffer.from(data).toString('hex');
+  const keyAsText = key && { ...key, publicKey: hex(key.publicKey), signature: hex(key.signature) };
+  const json = Buffer.from(JSON.stringify({ ...rest, key: keyAsText }));
+  if (json.length > maxJsonBytes) return undefined;
+  const encoded = deflateRawSync(json).toString('base64');
+  return encoded.length > maxEncodedLength ? undefined : encoded;
+}
+
+/** Returns the input as an update would send it, or undefined if the text is not a valid input. */
+export function unpackInput(
+  encoded: string,
+  { identity, confirmed }: Pick<NodeRecord, 'identity' | 'confirmed'>,
+): HelperInput | undefined {
+  try {
+    const json = inflateRawSync(Buffer.from(encoded, 'base64'), { maxOutputLength: maxJsonBytes });
+    const previous = confirmed && { at: confirmed.at, runId: confirmed.runId, requested: true };
+    return { ...schema.parse(JSON.parse(json.toString())), identity, previous };
+  } catch {
+    return undefined;
+  }
+}

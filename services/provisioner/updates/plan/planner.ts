@@ -1,0 +1,198 @@
+// Computes pages of a plan: evaluates each confirmed node's stored input, and compares the reply with its delivery.
+
+import { setImmediate } from 'node:timers/promises';
+import type { Clock } from '../../../../shared/async/clock.js';
+import type { Identity } from '../../../../shared/model/identity.js';
+import type { HelperDryRunner } from '../../configuration/helper/dry-run.js';
+import { encodeInput } from '../../configuration/helper/input.js';
+import type { ProfileHelper } from '../../configuration/profiles/profile-helper.js';
+import { RenderError } from '../../configuration/profiles/profile-set.js';
+import { maxReloadWaitMs, type ProfileSource } from '../../configuration/profiles/profile-source.js';
+import { readBinding } from '../../identity/bindings/bindings.js';
+import type { NodeKeysMode } from '../../model/binding.js';
+import type { HelperInput, HelperReply } from '../../model/helper.js';
+import { installedRun, type NodeFilter, type NodeRecord } from '../../model/node-record.js';
+import { ProfileError } from '../../model/profile.js';
+import type { TpmPolicy } from '../../model/tpm.js';
+import type { KeyedStore } from '../../store/keyed-store.js';
+import type { NodeRecordStore } from '../../store/node-record-store.js';
+import type { StoredDeliveries } from '../deliveries/deliveries.js';
+import { changesBetween, type PathChanges } from '../deliveries/digests.js';
+import { unpackInput } from '../deliveries/stored-input.js';
+import { type PredictedFailure, type PredictionContext, predictFailure } from './predict-failure.js';
+
+export interface PlannerOptions {
+  readonly config: Pick<PredictionContext, 'features'> & {
+    readonly node_keys: NodeKeysMode;
+    readonly helper_dry_run: boolean;
+    readonly upgrades_optional: boolean;
+  };
+  readonly trust: {
+    readonly enrolment: Pick<PredictionContext, 'serverJwtValidityMs' | 'certificateGuard' | 'issuer'>;
+    readonly tpms?: TpmPolicy | undefined;
+  };
+  readonly keyedStore: KeyedStore;
+  readonly records: Pick<NodeRecordStore, 'list'>;
+  readonly deliveries: Pick<StoredDeliveries, 'find' | 'digest' | 'isEnabled'>;
+  readonly profiles?: Pick<ProfileSource, 'status' | 'awaitReload'> | undefined;
+  readonly helper: Pick<ProfileHelper, 'askProfiles'>;
+  /** Its dry runs share one helper slot, and bypass the breaker and the metrics. */
+  readonly siteHelper: HelperDryRunner | undefined;
+  readonly clock: Clock;
+}
+
+type Verdict = Partial<PathChanges> & {
+  readonly result: PredictedFailure['result'] | 'UNCHANGED' | 'CHANGED' | 'UNKNOWN';
+  readonly reason?: string;
+  readonly message?: string;
+  readonly profile?: string | undefined;
+};
+
+export type NodePlan = Verdict & { readonly identity: Identity };
+
+export interface PlanRequest {
+  readonly filter: NodeFilter;
+  /** The page starts after this identity. */
+  readonly after: string;
+  readonly limit: number;
+  /** The time until the caller's deadline. */
+  readonly timeoutMs: number;
+}
+
+export interface PlanPage {
+  readonly nodes: readonly NodePlan[];
+  readonly isLast: boolean;
+  readonly revision: string;
+  readonly profilesProblem: string;
+  readonly updatesEnabled: boolean;
+}
+
+const unknownMessages = {
+  NO_DELIVERY: "the provisioner has not stored the node's last configuration",
+  INPUT_TOO_LARGE: "the node's inventory was too large to store",
+  DIGEST_KEY_CHANGED: "the digests of the node's last configuration have another key",
+  HELPER_NOT_CALLED: 'the node matches no profile, and helper_dry_run is off',
+  PLAN_TIMEOUT: "the node's evaluation did not finish before the call's deadline",
+} as const;
+
+/** A page ends with the node that exceeds one of these. One node's paths have at most 108 KiB. */
+const maxPageMs = 2_000;
+const maxPageBytes = 1 << 20;
+
+export class Planner {
+  readonly #options: PlannerOptions;
+
+  constructor(options: PlannerOptions) {
+    this.#options = options;
+  }
+
+  /**
+   * Returns a page whose nodes all used one revision. Only the last page can be empty.
+   *
+   * @throws the store's error; the signal's reason if it is aborted
+   */
+  async page({ filter, after, limit, timeoutMs }: PlanRequest, signal: AbortSignal): Promise<PlanPage> {
+    const { config, records, profiles, clock } = this.#options;
+    const late = new AbortController();
+    const timer = clock.setTimer(timeoutMs * 0.8, () => late.abort());
+    const stop = AbortSignal.any([signal, late.signal]);
+    try {
+      // A plan often follows an edit within a second, and must show its effect.
+      if (after === '') await profiles?.awaitReload(Math.min(maxReloadWaitMs, timeoutMs * 0.4));
+      const states = (filter.states ?? ['CONFIRMED' as const]).filter((state) => state === 'CONFIRMED');
+      const found = await records.list({ ...filter, states }, after, limit + 1);
+      const endsAt = clock.monotonic() + Math.min(maxPageMs, timeoutMs * 0.2);
+      const nodes: NodePlan[] = [];
+      let status = profiles?.status;
+      let bytes = 0;
+      for (const record of found.slice(0, limit)) {
+        const verdict = await this.#plan(record, stop).catch((error: unknown) => {
+          if (!late.signal.aborted) throw error;
+          return unknown('PLAN_TIMEOUT');
+        });
+        // The next page gives this node a whole deadline.
+        if (nodes.length > 0 && (late.signal.aborted || profiles?.status.revision !== status?.revision))
+          break;
+        status = profiles?.status;
+        nodes.push({ identity: record.identity, ...verdict });
+        bytes += Buffer.byteLength(JSON.stringify(nodes.at(-1)));
+        if (bytes > maxPageBytes || clock.monotonic() >= endsAt) break;
+      }
+      return {
+        nodes,
+        isLast: nodes.length === found.length,
+        revision: status?.revision ?? '',
+        profilesProblem: status?.problem ?? '',
+        updatesEnabled: config.node_keys !== 'off',
+      };
+    } finally {
+      timer.cancel();
+    }
+  }
+
+  async #plan(record: NodeRecord, signal: AbortSignal): Promise<Verdict> {
+    const { config, trust, deliveries, keyedStore, clock } = this.#options;
+    // The embedded store answers without yielding to the event loop.
+    await setImmediate();
+    signal.throwIfAborted();
+    if (!deliveries.isEnabled) return unknown('HELPER_NOT_CALLED');
+    const runId = installedRun(record);
+    const installed = runId && (await deliveries.find(record.identity, runId));
+    if (!installed) return unknown('NO_DELIVERY');
+    if (installed.input === undefined) return unknown('INPUT_TOO_LARGE');
+    const stored = unpackInput(installed.input, record);
+    if (stored === undefined) return unknown('NO_DELIVERY');
+    // A configured node can be adopted with a TPM after its delivery.
+    const tpm = trust.tpms && ((await readBinding(keyedStore, record.identity))?.tpm ?? null);
+    const input = { ...stored, tpm };
+    const reply = await this.#ask(input, record, signal);
+    if ('result' in reply) return reply;
+    const profile = reply.profile?.name;
+    const failure = predictFailure(input, reply, {
+      ...trust.enrolment,
+      features: config.features,
+      upgradesOptional: config.upgrades_optional,
+      version: record.version || input.inventory.version,
+      now: Math.floor(clock.now() / 1_000),
+    });
+    if (failure !== undefined) return { ...failure, profile };
+    // A renewal has no digests if the node had no delivery before it.
+    if (installed.digestKey === '') return { ...unknown('NO_DELIVERY'), profile };
+    const next = await deliveries.digest(record.identity, reply);
+    if (next.digestKey !== installed.digestKey) return { ...unknown('DIGEST_KEY_CHANGED'), profile };
+    const changes = changesBetween(installed.digests, next.digests);
+    return {
+      result: Object.values(changes).flat().length > 0 ? 'CHANGED' : 'UNCHANGED',
+      ...changes,
+      profile,
+    };
+  }
+
+  /** Returns the reply, or the verdict if there is none. */
+  async #ask(
+    input: HelperInput,
+    { labels }: NodeRecord,
+    signal: AbortSignal,
+  ): Promise<HelperReply | Verdict> {
+    const { config, helper, siteHelper } = this.#options;
+    try {
+      const reply = await helper.askProfiles(input, signal, labels);
+      if (reply !== undefined) return reply;
+    } catch (error) {
+      if (!(error instanceof ProfileError)) throw error;
+      const profile = error instanceof RenderError ? error.profile : undefined;
+      return { result: 'FAILED', reason: error.reason, message: error.message, profile };
+    }
+    if (!config.helper_dry_run || siteHelper === undefined) return unknown('HELPER_NOT_CALLED');
+    const json = encodeInput(input, undefined, { dryRun: true });
+    const { verdict } = await siteHelper.dryRun(Buffer.from(json), signal, input.identity);
+    if (verdict.kind === 'FAILED')
+      return { result: 'FAILED', reason: verdict.reason, message: verdict.message };
+    // The helper signs nothing in a dry run, so these are at best placeholders.
+    return { ...verdict.reply, certificate: '', key: undefined };
+  }
+}
+
+function unknown(reason: keyof typeof unknownMessages): Verdict {
+  return { result: 'UNKNOWN', reason, message: unknownMessages[reason] };
+}

@@ -1,0 +1,56 @@
+// Predicts whether an update would end without sending a reply to the node, with the checks that runs use.
+
+import { newX25519Pair } from '../../../../shared/trust/key-transfer.js';
+import { encodeInput } from '../../configuration/helper/input.js';
+import type { HelperInput, HelperReply } from '../../model/helper.js';
+import { readInput } from '../../operator/dry-run/input.js';
+import { predictOutcome } from '../../operator/dry-run/predict-outcome.js';
+import { type DecisionContext, deferralOf, refusalOf, whyNotUpdatable } from '../../run/decision.js';
+import type { RunFeatures } from '../../run/run-context.js';
+import { encryptFor } from '../../run/steps/make-credentials.js';
+
+export interface PredictedFailure {
+  readonly result: 'FAILED' | 'REFUSED' | 'DEFERRED';
+  readonly reason: string;
+  readonly message: string;
+}
+
+export interface PredictionContext
+  extends Pick<
+    DecisionContext,
+    'serverJwtValidityMs' | 'certificateGuard' | 'issuer' | 'now' | 'upgradesOptional'
+  > {
+  readonly features: RunFeatures;
+  /** The node's current release; empty if it is unknown. */
+  readonly version: string;
+}
+
+/** Returns undefined if the node would accept the reply. */
+export function predictFailure(
+  input: HelperInput,
+  reply: HelperReply,
+  context: PredictionContext,
+): PredictedFailure | undefined {
+  const { features, version } = context;
+  if (reply.refuse) return { result: 'REFUSED', reason: 'NODE_REFUSED', message: refusalOf(reply).message };
+  const deferral = deferralOf(reply);
+  if (deferral !== undefined) return { result: 'DEFERRED', reason: 'DEFERRED', message: deferral.message };
+  const obstacle = whyNotUpdatable(reply, version, features.upgrades && !context.upgradesOptional);
+  if (obstacle !== undefined) return { result: 'FAILED', reason: 'NOT_UPDATABLE', message: obstacle };
+  const node = readInput(encodeInput(input));
+  const { outcome, reason, message } = predictOutcome(reply, {
+    ...context,
+    ...input,
+    features: { ...features, upgrades: false },
+    node,
+    publicKey: node.publicKey ?? '',
+    // The recipient does not affect the outcome.
+    encryptKey: features.jwt && reply.key ? encryptFor(newX25519Pair().publicKey) : undefined,
+    upgradesRepository: undefined,
+    upgradedFrom: [],
+    provisioningByDefault: node.provisioningByDefault,
+    hasCsr: features.pki,
+    csrPublicKey: node.csrPublicKey,
+  });
+  return outcome === 'FAILED' ? { result: 'FAILED', reason, message } : undefined;
+}

@@ -1,0 +1,118 @@
+// Defines each rolling operation: the nodes that it skips, and when a node is finished.
+
+import { lastFinishedRun, type NodeRecord, type NodeState } from '../../model/node-record.js';
+import type { Claim, NodeResult, Rollout } from './rollout.js';
+
+type Baseline = Claim['before'];
+
+interface Operation {
+  /** True if the operation needs runs, and therefore a provisioner that is ready and not paused. */
+  readonly needsRuns: boolean;
+  /** Nodes in this state are skipped without a request. */
+  readonly skippedState?: NodeState;
+  /** Refusals that mean that the operation does not apply to the node. */
+  readonly skippedReasons: readonly string[];
+  /** True if the request needs a connection that a node which only checks in offers at its next check-in. */
+  readonly awaitsCheckIn?: true;
+  /** Returns true if the record shows that the work has begun, although no request is known to be accepted. */
+  isUnderway?(before: Baseline, record: NodeRecord): boolean;
+  /** Returns undefined if the node is not finished. */
+  resultOf(claim: Claim, record: NodeRecord): NodeResult | undefined;
+}
+
+const succeeded: NodeResult = { result: 'SUCCEEDED', reason: '', message: '' };
+
+export const operations: Readonly<Record<Rollout['operation'], Operation>> = {
+  PROVISION: {
+    needsRuns: true,
+    skippedState: 'CONFIRMED',
+    skippedReasons: ['NOT_PROVISIONING'],
+    // The provisioner's own retry may have come first, and a node that is restarting does not answer.
+    isUnderway: (before, record) =>
+      isNewlyConfirmed(before, record) || record.state === 'AWAITING_CONFIRMATION',
+    resultOf: provisioningResult,
+  },
+  REPROVISION: {
+    needsRuns: true,
+    skippedState: 'SHUT_DOWN',
+    skippedReasons: ['PROVISIONING'],
+    awaitsCheckIn: true,
+    resultOf: provisioningResult,
+  },
+  RESTART: {
+    needsRuns: false,
+    skippedState: 'SHUT_DOWN',
+    skippedReasons: ['PROVISIONING', 'PROVISIONING_ENABLED'],
+    awaitsCheckIn: true,
+    resultOf({ before, receipt }, record) {
+      if (record.bootId === receipt || record.bootId === before.bootId) return undefined;
+      const isUnconfigured = record.state !== 'CONFIRMED' || isNewlyConfirmed(before, record);
+      if (before.state !== 'CONFIRMED' || !isUnconfigured) return succeeded;
+      return failed('RESTARTED_UNCONFIGURED', 'the node came back in provisioning mode');
+    },
+  },
+  SHUTDOWN: {
+    needsRuns: false,
+    skippedState: 'SHUT_DOWN',
+    skippedReasons: [],
+    awaitsCheckIn: true,
+    resultOf: ({ receipt }, { state }) =>
+      receipt !== undefined || state === 'SHUT_DOWN' ? succeeded : undefined,
+  },
+  UPDATE: {
+    needsRuns: true,
+    skippedReasons: ['PROVISIONING', 'NOT_ENROLLED', 'NODE_RETIRED'],
+    isUnderway: (before, { update }) => update !== undefined && update.runId !== before.updateRunId,
+    resultOf({ before, receipt }, { update }) {
+      const isRequested = receipt ? update?.runId === receipt : update?.runId !== before.updateRunId;
+      if (update === undefined || !isRequested) return undefined;
+      if (update.state === 'UNCHANGED')
+        return skipped('UNCHANGED', 'the node already has this configuration');
+      if (update.state === 'FAILED') return failed(update.reason, firstLine(update));
+      return update.state === 'CONFIRMED' ? succeeded : undefined;
+    },
+  },
+};
+
+export function baselineOf(record: NodeRecord): Baseline {
+  const { state, stateSince, bootId, confirmed, update } = record;
+  const lastRunAt = lastFinishedRun(record)?.endedAt;
+  return {
+    state,
+    stateSince,
+    bootId,
+    confirmedRunId: confirmed?.runId,
+    lastRunAt,
+    updateRunId: update?.runId,
+  };
+}
+
+function isNewlyConfirmed(before: Baseline, { state, confirmed }: NodeRecord): boolean {
+  return state === 'CONFIRMED' && confirmed?.runId !== before.confirmedRunId;
+}
+
+/** A node succeeds with a new confirmation. It fails with its first run that leaves it unconfigured. */
+function provisioningResult({ before }: Claim, record: NodeRecord): NodeResult | undefined {
+  if (isNewlyConfirmed(before, record)) return succeeded;
+  const { outcome, endedAt } = lastFinishedRun(record) ?? {};
+  const hasRun = endedAt !== before.lastRunAt;
+  if (hasRun && (outcome === 'DEFERRED' || outcome === 'SHUT_DOWN'))
+    return failed(outcome, firstLine(record));
+  // A failed node can be queued again between two polls, so its state alone does not show the failure.
+  const hasFailed =
+    (record.stateSince !== before.stateSince && record.state === 'FAILED') ||
+    (hasRun && record.reason !== '' && outcome !== 'CANCELLED' && outcome !== 'SUPERSEDED');
+  return hasFailed ? failed(record.reason, firstLine(record)) : undefined;
+}
+
+function firstLine({ message }: { readonly message: string }): string {
+  return message.trim().split('\n', 1)[0] ?? '';
+}
+
+export function failed(reason: string, message: string): NodeResult {
+  return { result: 'FAILED', reason, message };
+}
+
+export function skipped(reason: string, message: string): NodeResult {
+  return { result: 'SKIPPED', reason, message };
+}

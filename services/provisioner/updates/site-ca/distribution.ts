@@ -1,0 +1,173 @@
+// Sends the CA statements to each enrolled node that is behind: when they change, and when such a node checks in.
+
+import { backoffMs } from '../../../../shared/async/backoff.js';
+import { type Clock, sleep, type Timer } from '../../../../shared/async/clock.js';
+import type { Random } from '../../../../shared/async/random.js';
+import { Semaphore } from '../../../../shared/async/semaphore.js';
+import { messageOf } from '../../../../shared/errors.js';
+import type { CheckIn } from '../../../../shared/model/check-in.js';
+import type { Identity } from '../../../../shared/model/identity.js';
+import type { Logger } from '../../../../shared/telemetry/logger.js';
+import type { TlsMaterial } from '../../../../shared/tls/tls-material.js';
+import { type CaStatement, formatStatements, wouldAccept } from '../../../../shared/trust/ca-statement.js';
+import type { Bindings } from '../../identity/bindings/bindings.js';
+import { type Dial, type NodeAddress, NodeCallError } from '../../model/node-agent.js';
+import type { NodeEvent } from '../../model/node-event.js';
+import type { RecordOf } from '../../model/node-record.js';
+import { recordedLocation } from '../../operator/recorded-location.js';
+import { isTransient, showsAnotherCertificate } from '../../run/retry/retry-policy.js';
+import { safeStatements } from './statement-file.js';
+
+export interface DistributionOptions {
+  readonly trust: {
+    readonly caStatements?: { readonly current: readonly CaStatement[] } | undefined;
+    readonly tls:
+      | { readonly files: { readonly current: Pick<TlsMaterial, 'chainToRootPem' | 'caPem'> } }
+      | undefined;
+  };
+  readonly bindings: Pick<Bindings, 'all'>;
+  readonly recordOf: RecordOf;
+  readonly dial: Dial;
+  readonly identifyTimeoutMs: number;
+  readonly rpcTimeoutMs: number;
+  readonly isPaused: () => boolean;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly log: Pick<Logger, 'warn'>;
+}
+
+const pollIntervalMs = 1_000;
+const maxConcurrentAttempts = 32;
+/** The node's next check-in starts the attempts again. */
+const maxAttempts = 6;
+const backoff = { initialMs: 2_000, maxMs: 60_000 };
+
+export class CaDistribution {
+  readonly #options: DistributionOptions;
+  /** Separate, so that nodes that are switched off cannot delay one that has just checked in. */
+  readonly #slots = {
+    sweep: new Semaphore(maxConcurrentAttempts),
+    checkIn: new Semaphore(maxConcurrentAttempts),
+  };
+  readonly #inProgress = new Map<Identity, AbortController>();
+  /** The values from which {@link #statements} was computed. */
+  #inputs: readonly unknown[] = [];
+  #statements: readonly CaStatement[] = [];
+  #timer: Timer | undefined;
+
+  constructor(options: DistributionOptions) {
+    this.#options = options;
+  }
+
+  /** Sends the statements, and watches for changes. */
+  start(): void {
+    const { trust, isPaused, clock, log } = this.#options;
+    if (trust.caStatements === undefined || trust.tls === undefined) return;
+    this.#timer = clock.setTimer(pollIntervalMs, () => this.start());
+    const [all, tls, paused] = [trust.caStatements.current, trust.tls.files.current, isPaused()];
+    if ([all, tls, paused].every((each, index) => each === this.#inputs[index])) return;
+    this.#inputs = [all, tls, paused];
+    this.#statements = paused ? [] : safeStatements(all, tls);
+    if (!paused && this.#statements.length < all.length) {
+      log.warn(
+        { event: 'ca_statement_withheld', statement: all.at(-1)?.number },
+        "the last CA statement is not sent yet: it must list the CA of the provisioner's certificate, and a CA that it drops must be removed from tls.ca",
+      );
+    }
+    this.sweep();
+  }
+
+  /** Dials the nodes that are behind, according to their records. Call it after taking over partitions. */
+  sweep(): void {
+    const { bindings, recordOf } = this.#options;
+    this.#abortAll();
+    if (this.#statements.length === 0) return;
+    for (const identity of bindings.all.keys()) {
+      const record = recordOf(identity);
+      const location = recordedLocation(record);
+      if (location?.kind === 'KNOWN')
+        this.#begin(identity, location.node, record?.checkIn, this.#slots.sweep);
+    }
+  }
+
+  /** Call it with each event that has passed the gate. */
+  consider(event: NodeEvent): void {
+    if (event.type !== 'PROVISIONED') return;
+    this.#begin(event.node.identity, event.node, event.node.checkIn, this.#slots.checkIn);
+  }
+
+  close(): void {
+    this.#timer?.cancel();
+    this.#statements = [];
+    this.#abortAll();
+  }
+
+  #abortAll(): void {
+    for (const attempts of this.#inProgress.values()) attempts.abort();
+  }
+
+  #begin(
+    identity: Identity,
+    node: NodeAddress,
+    state: Pick<CheckIn, 'trustedCas' | 'caStatement'> | undefined,
+    slots: Semaphore,
+  ): void {
+    this.#inProgress.get(identity)?.abort();
+    if (state === undefined || !wouldAccept(this.#statements, state)) return;
+    const attempts = new AbortController();
+    this.#inProgress.set(identity, attempts);
+    // The only rejection is the abort.
+    void this.#deliver(identity, node, slots, attempts.signal)
+      .catch(() => {})
+      .then(() => this.#inProgress.get(identity) === attempts && this.#inProgress.delete(identity));
+  }
+
+  async #deliver(
+    identity: Identity,
+    node: NodeAddress,
+    slots: Semaphore,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const { bindings, clock, random, log } = this.#options;
+    const isEnrolledHere = () =>
+      bindings.all.has(identity) && bindings.all.get(identity)?.retired === undefined;
+    for (let attempt = 1; isEnrolledHere(); attempt++) {
+      try {
+        return await slots.use(() => this.#send(identity, node, signal), signal);
+      } catch (error) {
+        signal.throwIfAborted();
+        const failure = error instanceof NodeCallError ? error.failure : undefined;
+        // The next boot checks in by itself.
+        if (failure !== undefined && showsAnotherCertificate(failure)) return;
+        if (failure === undefined || !isTransient(failure) || attempt === maxAttempts) {
+          log.warn(
+            { event: 'ca_statement_failed', identity, why: messageOf(error) },
+            'cannot send the CA statements to a node; retrying when it checks in',
+          );
+          return;
+        }
+      }
+      await sleep(clock, backoffMs(attempt, backoff, random), signal);
+    }
+  }
+
+  async #send(identity: Identity, node: NodeAddress, signal: AbortSignal): Promise<void> {
+    const { dial, identifyTimeoutMs, rpcTimeoutMs } = this.#options;
+    const statements = this.#statements;
+    const agent = dial(node);
+    try {
+      const found = await agent.identify({ timeoutMs: identifyTimeoutMs, signal });
+      if (found.isOwnedElsewhere) return;
+      if (found.identity !== identity || found.enrolment === undefined || found.isRebinding)
+        throw new Error('the machine that answered is not the enrolled node');
+      const accepted = await agent.applyCaStatements(formatStatements(statements), {
+        timeoutMs: rpcTimeoutMs,
+        signal,
+      });
+      if (accepted < (statements.at(-1)?.number ?? 0))
+        throw new Error('the node does not trust the CA that signed the statement');
+    } finally {
+      agent.close();
+    }
+  }
+}

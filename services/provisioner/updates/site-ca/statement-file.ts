@@ -1,0 +1,45 @@
+// Watches the `ca_statements` file, and selects the statements that are safe to send.
+
+import type { Clock } from '../../../../shared/async/clock.js';
+import { ConfigError } from '../../../../shared/config-error.js';
+import { messageOf } from '../../../../shared/errors.js';
+import type { Logger } from '../../../../shared/telemetry/logger.js';
+import { parseCertificates } from '../../../../shared/tls/certificate-chain.js';
+import type { TlsMaterial } from '../../../../shared/tls/tls-material.js';
+import { type CaStatement, keysOf, parseStatements } from '../../../../shared/trust/ca-statement.js';
+import { WatchedFiles } from '../../credentials/certificates/watched-files.js';
+
+export type StatementFile = WatchedFiles<readonly CaStatement[]>;
+
+/** @throws ConfigError */
+export async function openStatementFile(
+  path: string | undefined,
+  options: { readonly clock: Clock; readonly log: Logger },
+): Promise<StatementFile | undefined> {
+  if (path === undefined) return undefined;
+  const setting = 'ca_statements';
+  const parse = ([text = '']: readonly string[]) => parseStatements(text);
+  return await WatchedFiles.open({ ...options, setting, paths: [path], parse }).catch((cause: unknown) => {
+    const problem = { path: setting, message: messageOf(cause) };
+    throw new ConfigError('the configuration of provisioner', [problem], { cause });
+  });
+}
+
+/**
+ * Returns the statements up to the last one that leaves the services reachable. It must list a CA of the provisioner's
+ * certificate, and must not drop a CA that is still in tls.ca, which discovery or another member may be using.
+ */
+export function safeStatements(
+  statements: readonly CaStatement[],
+  tls: Pick<TlsMaterial, 'chainToRootPem' | 'caPem'>,
+): readonly CaStatement[] {
+  const own = keysOf(parseCertificates(tls.chainToRootPem));
+  const inUse = keysOf(parseCertificates(tls.caPem));
+  const last = statements.findLastIndex(({ cas }, index) => {
+    const listed = keysOf(cas);
+    const earlier = keysOf(statements.slice(0, index).flatMap((each) => each.cas));
+    const dropsUsedCa = earlier.some((key) => inUse.includes(key) && !listed.includes(key));
+    return own.some((key) => listed.includes(key)) && !dropsUsedCa;
+  });
+  return statements.slice(0, last + 1);
+}
