@@ -90,7 +90,7 @@ export function createSwarm(config: MockNodeConfig, parts: SwarmParts): Swarm {
         log,
         onPhase,
         onCommitted: parts.metrics.countConfiguration,
-        cutConnections: (graceMs) => parts.listeners.disconnect(index, graceMs),
+        cutConnections: () => parts.listeners.disconnect(index),
         meanTimeToCrashMs: behaviour.meanTimeToCrashMs,
         decorate: behaviour.decorate,
       });

@@ -49,8 +49,8 @@ export interface ListenersOptions {
   readonly selectEffects: (index: number, rpc: FaultedRpc) => readonly Effect[];
   /** Returns how a node handles connections. */
   readonly connectionHandlingOf: (index: number) => ConnectionHandling;
-  /** Crashes a node. Replies that are already sent have `graceMs` to arrive. */
-  readonly crash: (index: number, graceMs: number) => void;
+  readonly crash: (index: number) => void;
+  readonly reboot: (index: number) => void;
   readonly onCall: DispatcherOptions['onCall'];
   readonly onProofRefused: DispatcherOptions['onProofRefused'];
   readonly log: Logger;
@@ -62,8 +62,8 @@ export interface Listeners {
   portOf(index: number): number;
   /** Serves a node's tunnel. */
   accept(index: number, socket: Socket): void;
-  /** Closes a node's currently open connections after `graceMs`. */
-  disconnect(index: number, graceMs: number): void;
+  /** Closes a node's currently open connections. */
+  disconnect(index: number): void;
   /** Closes the connections that use these credentials, after a grace period for running calls. */
   release(credentials: ServerCredentials): void;
   stop(graceMs: number): Promise<void>;
@@ -92,9 +92,9 @@ export async function startListeners(options: ListenersOptions): Promise<Listene
     portOf: (index) => (servers[index] ?? first).port,
     // The server selects the node by this address, as it does for a dialled connection.
     accept: (index, socket) => first.accept(Object.assign(socket, { localAddress: loopbackHost(index) })),
-    disconnect: (index, graceMs) => {
+    disconnect: (index) => {
       const isOpenTo = (socket: Socket) => nodeAt === undefined || nodeAt(localHostOf(socket)) === index;
-      (servers[index] ?? first).disconnect(isOpenTo, graceMs);
+      (servers[index] ?? first).disconnect(isOpenTo);
     },
     release: (credentials) => {
       for (const server of servers) server.release(credentials, callGraceMs);
@@ -190,7 +190,8 @@ async function serve(
     return {
       selectEffects: (rpc) => forHost(host, (index) => options.selectEffects(index, rpc)) ?? [],
       reset: () => (callHome ? forHost(host, (index) => callHome.cut(index)) : server.reset(isCallSocket)),
-      crash: (graceMs) => forHost(host, (index) => options.crash(index, graceMs)),
+      crash: () => forHost(host, options.crash),
+      reboot: () => forHost(host, options.reboot),
     };
   }
 

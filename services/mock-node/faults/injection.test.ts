@@ -32,7 +32,8 @@ function call(list: string, rpc: FaultedRpc = 'Configure'): Promise<{ text: stri
     target: {
       selectEffects: (called) => faults.select('web-1', called),
       reset: () => events.push('reset'),
-      crash: (graceMs) => events.push(`crash ${graceMs}`),
+      crash: () => events.push('crash'),
+      reboot: () => events.push('reboot'),
     },
     work: async (effects) => {
       events.push(['work', ...effects].join(' '));
@@ -72,10 +73,10 @@ describe('the reply is withheld until the caller cancels', () => {
   test.each([
     ['drop-request', ['reset']],
     ['hang', []],
-    ['crash-before', ['crash 0']],
+    ['crash-before', ['crash']],
     ['drop-reply', ['work drop-reply', 'reset']],
     ['hang-after', ['work hang-after']],
-    ['crash-after', ['work crash-after', 'crash 0']],
+    ['crash-after', ['work crash-after', 'crash']],
   ])('%s', async (kind, expected) => {
     const pending = call(`configure:${kind}`);
     expect(await outcomeOf(pending)).toBe('open');
@@ -138,11 +139,11 @@ describe('a duplicated request', () => {
   });
 });
 
-test('reboot crashes the node after a reply or a refusal', async () => {
+test('reboot restarts the node after a reply or a refusal', async () => {
   expect(await call('configure:reboot')).toEqual({ text: 'done' });
   results = [failing('refused')];
   await expect(call('configure:reboot')).rejects.toThrow('refused');
-  expect(events).toEqual(['work reboot', 'crash 50', 'work reboot', 'crash 50']);
+  expect(events).toEqual(['work reboot', 'reboot', 'work reboot', 'reboot']);
 });
 
 test('wrong-identity executes Identify and refuses other RPCs', async () => {

@@ -12,8 +12,10 @@ export interface FaultTarget {
   selectEffects(rpc: FaultedRpc): readonly Effect[];
   /** Resets the call's connection. */
   reset(): void;
-  /** Crashes and reboots the node. Replies that are already sent have `graceMs` to arrive. */
-  crash(graceMs: number): void;
+  /** Cuts the node's connections and reboots it. */
+  crash(): void;
+  /** Reboots the node, and lets its connections deliver the replies in progress. */
+  reboot(): void;
 }
 
 export interface FaultableCall<T> {
@@ -38,9 +40,6 @@ export type Effects = ReadonlySet<EffectKind>;
 export class UnansweredError extends Error {
   override readonly name = 'UnansweredError';
 }
-
-/** How long the `reboot` fault lets the reply travel before it closes the node's connections. */
-const replyGraceMs = 50;
 
 export class FaultInjector {
   readonly #clock: Clock;
@@ -102,7 +101,7 @@ export class FaultInjector {
       case 'hang':
         return await withholdReply(signal);
       case 'crash-before':
-        target.crash(0);
+        target.crash();
         return await withholdReply(signal);
     }
     const kinds = new Set(effects.map(({ kind }) => kind));
@@ -116,10 +115,10 @@ export class FaultInjector {
       case 'hang-after':
         return await withholdReply(signal);
       case 'crash-after':
-        target.crash(0);
+        target.crash();
         return await withholdReply(signal);
       case 'reboot':
-        target.crash(replyGraceMs);
+        target.reboot();
         break;
       case 'garbage':
         if (answer.ok) call.garble(answer.reply);

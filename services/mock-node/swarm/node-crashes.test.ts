@@ -21,7 +21,7 @@ describe('a crash', () => {
     await harness.configure(node, runId);
     node.crash();
     expect(node.agent).toBeUndefined();
-    expect(harness.cuts).toEqual([0]);
+    expect(harness.cuts).toBe(1);
     await harness.clock.advance(99);
     expect([node.phase, harness.released]).toEqual(['DOWN', 1]);
     await harness.clock.advance(1);
@@ -36,8 +36,8 @@ describe('a crash', () => {
     await node.start();
     const runId = newRunId();
     await agentOf(node).shutdown(harness.callTo(node, runId));
-    node.crash(50);
-    expect(harness.cuts).toEqual([50]);
+    node.reboot();
+    expect(harness.cuts).toBe(0);
     await harness.clock.advance(10_000);
     expect(node.phase).toBe('PROVISIONING');
   });
@@ -49,7 +49,7 @@ describe('a crash', () => {
     await node.start();
     node.crash();
     node.crash();
-    expect(harness.cuts).toEqual([0]);
+    expect(harness.cuts).toBe(1);
     await node.end(0);
     await harness.clock.advance(10_000);
     expect(node.phase).toBe('STOPPED');
@@ -151,7 +151,7 @@ describe('a flapping node', () => {
     for (let crash = 1; crash <= 3; crash++) {
       await harness.clock.advance(mean - 1);
       boots.add(agentOf(node).identify().bootId);
-      expect([boots.size, harness.cuts.length]).toEqual([crash, crash - 1]);
+      expect([boots.size, harness.cuts]).toEqual([crash, crash - 1]);
       await harness.clock.advance(1);
       boots.add(agentOf(node).identify().bootId);
     }
@@ -161,7 +161,7 @@ describe('a flapping node', () => {
     await harness.clock.advance(mean);
     expect(node.phase).toBe('CONFIGURED');
     await harness.clock.advance(10 * mean);
-    expect(harness.cuts).toHaveLength(4);
+    expect(harness.cuts).toBe(4);
   });
 
   test('draws a new crash delay for each boot', async () => {
@@ -169,12 +169,12 @@ describe('a flapping node', () => {
     const node = harness.newNode({
       meanTimeToCrashMs: mean,
       downMs: 0,
-      random: () => draws[harness.cuts.length] ?? 0.999,
+      random: () => draws[harness.cuts] ?? 0.999,
     });
     await node.start();
     for (const [crash, draw] of draws.entries()) {
       await harness.clock.advance(-Math.log(1 - draw) * mean + 1);
-      expect(harness.cuts).toHaveLength(crash + 1);
+      expect(harness.cuts).toBe(crash + 1);
     }
   });
 });

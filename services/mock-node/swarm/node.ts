@@ -25,8 +25,8 @@ export interface NodeOptions extends BootOptions {
   readonly onPhase: (from: Phase, to: Phase) => void;
   /** The mean time until a boot in provisioning mode crashes. If undefined, the node never crashes. */
   readonly meanTimeToCrashMs?: number | undefined;
-  /** Closes the node's currently open connections after `graceMs`. */
-  readonly cutConnections: (graceMs: number) => void;
+  /** Closes the node's currently open connections. */
+  readonly cutConnections: () => void;
 }
 
 /** How long an in-flight SHUTDOWN report may delay a stop. */
@@ -105,16 +105,19 @@ export class Node {
     this.#enter('STOPPED');
   }
 
+  /** Like {@link reboot}, but cuts the node's connections first. */
+  crash(): void {
+    if (this.#boot !== undefined) this.#options.cutConnections();
+    this.reboot();
+  }
+
   /**
    * Stops the node without a report, then boots it again from its disk. A commit that is in progress
-   * completes. Does nothing if the node is down.
-   *
-   * @param graceMs how long replies that are already sent have to arrive
+   * completes, and connections drain as they do after Restart. Does nothing if the node is down.
    */
-  crash(graceMs = 0): void {
+  reboot(): void {
     const boot = this.#takeBoot();
     if (boot === undefined) return;
-    this.#options.cutConnections(graceMs);
     this.#trackTransition(this.#stopBoot(boot, { again: true, reportGraceMs: 0 }));
   }
 

@@ -94,11 +94,9 @@ export class Injectors {
     for (const socket of [...this.#sockets].filter(matches)) socket.resetAndDestroy();
   }
 
-  /** Closes the connections that match now, after `graceMs`. */
-  disconnect(matches: (socket: Socket) => boolean, graceMs: number): void {
-    const selected = [...this.#sockets].filter(matches);
-    if (graceMs === 0) destroyAll(selected);
-    else if (selected.length > 0) this.#schedule(graceMs, () => destroyAll(selected));
+  /** Closes the matching connections. */
+  disconnect(matches: (socket: Socket) => boolean): void {
+    destroyAll([...this.#sockets].filter(matches));
   }
 
   /** Closes all connections, including those still in a TLS handshake, which grpc-js does not track. */

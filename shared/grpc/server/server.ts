@@ -99,8 +99,8 @@ export interface RunningServer {
   markAuthenticated(connection: Endpoints): void;
   /** Sends a TCP reset on the matching connections. Their open calls get no response. */
   reset(matches: (socket: Socket) => boolean): void;
-  /** Closes the connections that match now after `graceMs`, even if they have open calls. */
-  disconnect(matches: (socket: Socket) => boolean, graceMs: number): void;
+  /** Closes the matching connections, even if they have open calls. */
+  disconnect(matches: (socket: Socket) => boolean): void;
   /**
    * Stops gracefully. Health becomes NOT_SERVING, new calls are rejected and streams end with UNAVAILABLE.
    * Unary calls are aborted after `graceMs`. Idempotent, and never rejects.
@@ -233,7 +233,7 @@ export async function startServer(options: StartServerOptions): Promise<RunningS
       );
     },
     reset: (matches) => injectors.reset(matches),
-    disconnect: (matches, graceMs) => injectors.disconnect(matches, graceMs),
+    disconnect: (matches) => injectors.disconnect(matches),
     stop: (graceMs) => {
       stopped ??= stop(graceMs);
       return stopped;

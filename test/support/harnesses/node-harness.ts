@@ -23,8 +23,8 @@ export class NodeHarness {
   readonly registry = new FakeRegistry();
   /** The phases that the nodes have entered, in order. */
   readonly phases: Phase[] = [];
-  /** The grace period of each call to cutConnections. */
-  readonly cuts: number[] = [];
+  /** The number of calls to cutConnections. */
+  cuts = 0;
   /** The number of boots that opened the store. */
   opened = 0;
   /** The number of boots that released their credentials. */
@@ -71,7 +71,7 @@ export class NodeHarness {
       log: silentLogger(),
       onPhase: (_from, to) => this.phases.push(to),
       onCommitted: () => {},
-      cutConnections: (graceMs) => this.cuts.push(graceMs),
+      cutConnections: () => this.cuts++,
       ...changes,
     });
   }
