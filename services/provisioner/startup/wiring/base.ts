@@ -1,0 +1,106 @@
+// Defines the wiring's inputs, and builds the components that most others need.
+
+import { type Clock, systemClock } from '../../../../shared/async/clock.js';
+import { type Random, systemRandom } from '../../../../shared/async/random.js';
+import type { systemLookup } from '../../../../shared/net/lookup.js';
+import type { Logger } from '../../../../shared/telemetry/logger.js';
+import type { Metrics } from '../../../../shared/telemetry/metrics.js';
+import type { FleetWork } from '../../cluster/fleet-work.js';
+import type { Membership } from '../../cluster/membership.js';
+import type { ProvisionerConfig } from '../../config.js';
+import type { ProgramRunner } from '../../configuration/helper/spawner/client.js';
+import type { ProfileSource } from '../../configuration/profiles/profile-source.js';
+import type { Fleet } from '../../fleet/fleet.js';
+import { StalenessPolicy } from '../../fleet/staleness.js';
+import { FanOut } from '../../history/events/fan-out.js';
+import type { EventStore } from '../../history/events/log/event-store.js';
+import { NodeRecords, type RecordedEventSource } from '../../history/records/node-records.js';
+import type { Dial, FirstContact } from '../../model/node-agent.js';
+import type { Tracer } from '../../model/trace.js';
+import { createMeters, type Meters } from '../../monitoring/metrics/metrics.js';
+import type { DatabaseHealth } from '../../store/database-health.js';
+import type { KeyedStore } from '../../store/keyed-store.js';
+import type { NodeRecordStore } from '../../store/node-record-store.js';
+import type { PauseStore } from '../../store/pause-store.js';
+import type { ConnectDiscovery } from '../../transport/sightings/watch.js';
+import type { Trust } from '../trust.js';
+
+/** Resources that the caller opens and closes. */
+export interface Dependencies {
+  /** This provisioner's instance ID. */
+  readonly instance: string;
+  /** The environment that helpers inherit. */
+  readonly env: NodeJS.ProcessEnv;
+  readonly log: Logger;
+  readonly metrics: Metrics;
+  readonly trust: Trust;
+  readonly profiles?: ProfileSource | undefined;
+  readonly tracer?: Tracer | undefined;
+  readonly eventLog: Pick<EventStore, 'publish' | 'status'>;
+  readonly pauseStore: PauseStore;
+  readonly database?: DatabaseHealth | undefined;
+  readonly recordStore: NodeRecordStore;
+  readonly keyedStore: KeyedStore;
+  readonly recordedEvents: RecordedEventSource;
+  /** Set in a cluster. Without it, this provisioner is responsible for every node. */
+  readonly membership?: Membership | undefined;
+  /** Returns the number of open WatchEvents streams. */
+  readonly subscribers: () => number;
+  /** Called when readiness may have changed. */
+  readonly onReadinessChange: () => void;
+}
+
+/** Replacements for tests. Each defaults to the real implementation. */
+export interface Overrides {
+  readonly clock?: Clock;
+  readonly random?: Random;
+  /** Connects to a sighted node. */
+  readonly dial?: Dial;
+  /** Connects to an address whose certificate is unknown. */
+  readonly firstContact?: FirstContact;
+  readonly helperRunner?: ProgramRunner;
+  readonly connectDiscovery?: ConnectDiscovery;
+  /** Resolves the names of discovery services. By default, a replaced `connectDiscovery` gets them unresolved. */
+  readonly lookupDiscovery?: typeof systemLookup;
+}
+
+export interface Base extends Dependencies {
+  readonly config: ProvisionerConfig;
+  readonly overrides: Overrides;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly meters: Meters;
+  readonly staleness: StalenessPolicy;
+  readonly events: FanOut;
+  readonly records: NodeRecords;
+}
+
+/** The components that earlier ones call back into. They exist before the first callback. */
+export type Later = () => { readonly fleet: Fleet; readonly work: FleetWork | undefined };
+
+export function createBase(
+  config: ProvisionerConfig,
+  dependencies: Dependencies,
+  overrides: Overrides,
+): Base {
+  const { log, metrics } = dependencies;
+  const { clock = systemClock, random = systemRandom } = overrides;
+  const meters = createMeters(metrics);
+  const staleness = new StalenessPolicy(clock, config.interval);
+  const events = new FanOut((err, event) =>
+    log.error(
+      { event: 'event_sink_failed', err, event_type: event.type },
+      'an event sink failed to handle an event',
+    ),
+  );
+
+  const records = new NodeRecords({
+    store: dependencies.recordStore,
+    events: dependencies.recordedEvents,
+    maxCount: config.records.max_count,
+    isShared: config.member !== undefined,
+    clock,
+    log,
+  });
+  return { ...dependencies, config, overrides, clock, random, meters, staleness, events, records };
+}

@@ -1,0 +1,86 @@
+// Builds the status view and the readiness check, and registers the gauges.
+
+import type { Readiness } from '../../../../shared/telemetry/monitor.js';
+import { productVersion } from '../../../../shared/telemetry/version.js';
+import type { Fleet } from '../../fleet/fleet.js';
+import type { OperatorPause } from '../../fleet/pause.js';
+import { registerDatabaseMetrics } from '../../monitoring/metrics/database.js';
+import { registerGauges } from '../../monitoring/metrics/metrics.js';
+import { credentialStates } from '../../monitoring/status/credentials.js';
+import { Overview } from '../../monitoring/status/overview.js';
+import { readinessOf } from '../../monitoring/status/readiness.js';
+import { secondsToExpiry } from '../trust.js';
+import type { Base } from './base.js';
+import type { Runs } from './run.js';
+import type { Network } from './transport.js';
+
+export function createStatus(
+  base: Base,
+  { sightings }: Network,
+  { confirmations, siteHelper, breaker }: Runs,
+  fleet: Fleet,
+  pause: OperatorPause,
+  isStopping: () => boolean,
+): { readonly overview: Overview; readonly readiness: () => Readiness } {
+  const { config, instance, trust, records, staleness, eventLog, database, membership } = base;
+  const { subscribers, onReadinessChange, metrics, clock } = base;
+  const { tls, signing } = trust;
+  const readiness = () =>
+    readinessOf({
+      stopping: isStopping(),
+      certificate: tls?.files,
+      signer: signing,
+      staleFiles: trust.staleFiles(),
+      sightings,
+      eventLog,
+      database,
+      membership,
+      breaker,
+      profiles: base.profiles,
+    });
+  const logStatus = () => ({ ...eventLog.status, subscribers: subscribers() });
+  const hasSigningToken = config.jwt_signing_token !== undefined;
+  const overview = new Overview({
+    about: { site: config.site, provisioner: instance, version: productVersion(), startedAt: clock.now() },
+    bounds: {
+      workers: config.workers,
+      queueLimit: config.queue_limit,
+      breakerLimit: config.helper_breaker,
+      helperSlots: config.helper_concurrency,
+      helperTimeoutMs: config.helper_timeout,
+    },
+    fleet,
+    records,
+    freshness: staleness,
+    confirmations,
+    helper: siteHelper,
+    profiles: base.profiles,
+    breaker,
+    sightings,
+    pause,
+    readiness,
+    suspendedReason: () =>
+      membership?.suspendedReason ??
+      (database?.outage && `no runs start while the database is unavailable: ${database.outage}`),
+    log: logStatus,
+    credentials: () =>
+      credentialStates({
+        certificate: tls?.files,
+        signer: signing,
+        hasSigningToken,
+        staleFiles: trust.staleFiles(),
+      }).concat(trust.authorities?.() ?? []),
+    clock,
+  });
+  registerGauges(metrics, {
+    fleet: () => fleet.status,
+    paused: () => pause.record !== undefined,
+    discoveriesConnected: () => sightings.connected,
+    eventLog: logStatus,
+    credentialExpiry: () => secondsToExpiry(trust, clock.now()),
+  });
+  tls?.files.onExpiryChange(onReadinessChange);
+  registerDatabaseMetrics(metrics, database);
+  database?.onOutageChange(onReadinessChange);
+  return { overview, readiness };
+}

@@ -1,0 +1,100 @@
+// Builds the operator's commands for nodes and names.
+
+import { systemLookup } from '../../../../shared/net/lookup.js';
+import type { Fleet } from '../../fleet/fleet.js';
+import { Adoption } from '../../identity/bindings/adoption.js';
+import { BindingCommands } from '../../identity/bindings/commands.js';
+import { upgradedFrom } from '../../model/node-past.js';
+import type { Overview } from '../../monitoring/status/overview.js';
+import { ByteBudget } from '../../operator/dry-run/byte-budget.js';
+import { OperatorControl } from '../../operator/operator-control.js';
+import type { Base } from './base.js';
+import type { Runs } from './run.js';
+import type { Network } from './transport.js';
+
+export function createControl(
+  base: Base,
+  network: Network,
+  runs: Runs,
+  fleet: Fleet,
+  overview: Overview,
+): OperatorControl {
+  const { config, records, events, clock, random } = base;
+  const { tokens, enrolment } = base.trust;
+  const { dial, firstContact, networks, timeouts, nodeKeys } = network;
+  const { fences, helper, inputs } = runs;
+  return new OperatorControl({
+    ...timeouts,
+    operatorRequests: fleet.requests,
+    hostReader: fleet.hostReader,
+    records,
+    events,
+    getHost: (identity) => overview.hosts.of(identity)?.host,
+    dial,
+    firstContact,
+    bindingOf: (identity) => nodeKeys.bindings.get(identity),
+    networks,
+    lookup: systemLookup,
+    tokens,
+    fences,
+    clock,
+    random,
+    dryRuns: {
+      helper,
+      budget: new ByteBudget(),
+      inputs,
+      storedInput: (identity) => runs.deliveries.lastInput(identity),
+      hasRefusedRestart: (identity) =>
+        overview.hosts.of(identity)?.runs.some(({ reason }) => reason === 'PROVISIONING_ENABLED') === true,
+      upgradedFrom: (identity) => upgradedFrom(records.get(identity), clock.now()),
+      features: config.features,
+      upgradesRepository: config.upgrades_repository,
+      upgradesOptional: config.upgrades_optional,
+      serverJwtValidityMs: enrolment.serverJwtValidityMs,
+      signing: enrolment.signing,
+      certificateGuard: enrolment.certificateGuard,
+      issuer: enrolment.issuer,
+      clock,
+    },
+  });
+}
+
+/** Builds the operator's commands for names, and the adoption of configured nodes. */
+export function createBindingWork(
+  { trust, records, events, clock, random, log }: Base,
+  { nodeKeys, dial, timeouts, refusals }: Network,
+  { fences, confirmations, deliveries }: Runs,
+  fleet: Fleet,
+  isPaused: () => boolean,
+): { readonly adoption: Adoption; readonly bindingCommands: BindingCommands } {
+  const { mode, bindings, enroller, enrolmentSwitch, keyRefusals, publisher } = nodeKeys;
+  const adoption = new Adoption({
+    ...timeouts,
+    bindings,
+    enroller,
+    recordOf: records.get,
+    dial,
+    tokens: trust.tokens,
+    fences,
+    isPaused,
+    clock,
+    random,
+    log,
+  });
+  const bindingCommands = new BindingCommands({
+    mode,
+    bindings,
+    enrolmentSwitch,
+    keyRefusals,
+    refusals,
+    publisher,
+    adoption,
+    fleet,
+    confirmations,
+    records,
+    deliveries,
+    events,
+    clock,
+  });
+  return { adoption, bindingCommands };
+}

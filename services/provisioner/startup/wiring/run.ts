@@ -1,0 +1,112 @@
+// Builds the helper, the confirmations and the runner's other dependencies.
+
+import { randomBytes } from 'node:crypto';
+import type { Identity } from '../../../../shared/model/identity.js';
+import { createHelper, SiteHelper, type SiteHelperOptions } from '../../configuration/helper/site-helper.js';
+import { ProfileHelper } from '../../configuration/profiles/profile-helper.js';
+import { Breaker } from '../../fleet/breaker.js';
+import { newMarkedRunId } from '../../model/run-id.js';
+import { LastInputs } from '../../operator/dry-run/last-inputs.js';
+import { Confirmations, confirmTimeoutMs } from '../../run/confirmations.js';
+import { Fences } from '../../run/fences.js';
+import { createConfirmationPoller } from '../../run/probe.js';
+import type { RunnerDependencies } from '../../run/runner.js';
+import { StoredDeliveries } from '../../updates/deliveries/deliveries.js';
+import type { Base, Later } from './base.js';
+import type { Network } from './transport.js';
+
+export interface Runs {
+  readonly fences: Fences;
+  readonly owns: (identity: Identity) => boolean;
+  readonly confirmations: Confirmations;
+  readonly resultTimeoutMs: () => number;
+  readonly helper: ProfileHelper;
+  readonly siteHelper: SiteHelper | undefined;
+  readonly inputs: LastInputs;
+  readonly breaker: Breaker;
+  readonly deliveries: StoredDeliveries;
+  readonly runner: RunnerDependencies;
+}
+
+/** Builds the components that provisioning runs and updates share. */
+export function createRuns(base: Base, { dial, timeouts, nodeKeys }: Network, later: Later): Runs {
+  const { config, overrides, env, staleness, events, meters, membership, clock, random, log } = base;
+  const { keyedStore, records } = base;
+  const { tokens, enrolment } = base.trust;
+  const fences = new Fences(clock);
+  const owns = (identity: Identity) => later().work?.isCurrent(identity) ?? true;
+  const resultTimeoutMs = () =>
+    config.confirm_timeout ?? confirmTimeoutMs(staleness.intervalMs, config.restart_splay);
+  const confirmations = new Confirmations({
+    clock,
+    events,
+    pollConfirmation: createConfirmationPoller({ ...timeouts, dial, tokens, clock, random }),
+    timeoutMs: resultTimeoutMs,
+    owns,
+  });
+  const helperOptions: SiteHelperOptions | undefined = config.helper && {
+    command: config.helper,
+    mode: config.helper_mode,
+    timeoutMs: config.helper_timeout,
+    concurrency: config.helper_concurrency,
+    filesEnabled: config.features.files,
+    env,
+    clock,
+    log,
+    observe: (observation) => meters.helperRan(observation),
+  };
+  const siteHelper =
+    helperOptions &&
+    (overrides.helperRunner
+      ? new SiteHelper(helperOptions, {}, overrides.helperRunner)
+      : createHelper(helperOptions));
+  const labelsOf = (identity: Identity) => records.get(identity)?.labels ?? {};
+  const helper = new ProfileHelper({ profiles: base.profiles, helper: siteHelper, labelsOf, clock });
+  const inputs = new LastInputs();
+  const breaker = new Breaker({ limit: config.helper_breaker, clock, random, sink: events });
+  const deliveries = new StoredDeliveries({ config, keyedStore, records, clock, log });
+  const runner: RunnerDependencies = {
+    settings: {
+      ...timeouts,
+      runTimeoutMs: config.run_timeout,
+      restartSplayMs: config.restart_splay,
+      upgrades: {
+        repository: config.upgrades_repository,
+        optional: config.upgrades_optional,
+        timeoutMs: config.upgrade_timeout,
+      },
+      features: config.features,
+    },
+    helper: inputs.recording(helper),
+    breaker,
+    dial,
+    fences,
+    confirmations,
+    deliveries,
+    profilesRevision: () => base.profiles?.current.revision,
+    bindings: nodeKeys.enroller,
+    enrolment,
+    tokens,
+    tracer: base.tracer,
+    newRunId: (identity) => newMarkedRunId(base.recordedEvents.position().logId, identity),
+    hasLease: () => membership?.hasLease ?? true,
+    newNonce: () => randomBytes(32),
+    intervalMs: () => staleness.intervalMs,
+    events,
+    clock,
+    random,
+    log,
+  };
+  return {
+    fences,
+    owns,
+    confirmations,
+    resultTimeoutMs,
+    helper,
+    siteHelper,
+    inputs,
+    breaker,
+    deliveries,
+    runner,
+  };
+}

@@ -1,0 +1,116 @@
+// Builds the connections to discovery and to nodes, and the node keys that guard them.
+
+import type { Clock } from '../../../../shared/async/clock.js';
+import { insecureNodeCredentials } from '../../../../shared/grpc/client/node-credentials.js';
+import { serviceCredentials } from '../../../../shared/grpc/client/service-credentials.js';
+import { parseCidr } from '../../../../shared/net/dial-policy.js';
+import { systemLookup } from '../../../../shared/net/lookup.js';
+import { IdleStreams } from '../../fleet/intake/idle-streams.js';
+import { watchListener } from '../../fleet/intake/watch-listener.js';
+import { guarded } from '../../identity/bindings/guard.js';
+import { NodeKeys } from '../../identity/bindings/node-keys.js';
+import type { Dial, FirstContact } from '../../model/node-agent.js';
+import type { NodeEvent } from '../../model/node-event.js';
+import { createDialer, createFirstContact, type DialerOptions } from '../../transport/node-client/dialer.js';
+import { DiscoveryClient } from '../../transport/sightings/discovery-client.js';
+import { Sightings } from '../../transport/sightings/sightings.js';
+import { SiteRefusals } from '../../transport/sightings/site-refusals.js';
+import { Tunnels } from '../../transport/tunnels.js';
+import type { Trust } from '../trust.js';
+import type { Base, Later } from './base.js';
+
+export interface Network {
+  readonly sightings: Sightings;
+  readonly refusals: SiteRefusals;
+  readonly nodeKeys: NodeKeys;
+  readonly tunnels: Tunnels;
+  readonly idleStreams: IdleStreams;
+  readonly networks: DialerOptions['networks'];
+  readonly dial: Dial;
+  readonly firstContact: FirstContact;
+  readonly timeouts: { readonly identifyTimeoutMs: number; readonly rpcTimeoutMs: number };
+}
+
+/** Builds the connections without opening them. `onEvent` receives discovery's events. */
+export function createNetwork(base: Base, later: Later, onEvent: (event: NodeEvent) => void): Network {
+  const { config, overrides, instance, trust, staleness, meters, metrics, clock, random, log } = base;
+  const { events, onReadinessChange } = base;
+  const credentials = discoveryCredentials(trust, clock);
+  const watches = () => sightings.statuses;
+  const refusals = new SiteRefusals({
+    clock,
+    metrics,
+    credentials: discoveryCredentials(trust, clock),
+    watches,
+  });
+  const nodeKeys = new NodeKeys({
+    mode: config.node_keys,
+    tpms: trust.tpms,
+    store: base.keyedStore,
+    maxCount: config.records.max_count,
+    membership: base.membership,
+    eventLog: base.recordedEvents,
+    trust: { enrolment: trust.enrolment, tokens: trust.tokens, clock },
+    recordOf: base.records.get,
+    refusals,
+    events,
+    metrics,
+    clock,
+    log,
+  });
+  const sightings: Sightings = new Sightings({
+    bindings: nodeKeys.publisher,
+    discoveries: config.discovery,
+    components: config.lifecycle_component,
+    connect:
+      overrides.connectDiscovery ?? ((address, name) => new DiscoveryClient(address, credentials, name)),
+    lookup: overrides.lookupDiscovery ?? (overrides.connectDiscovery ? undefined : systemLookup),
+    listener: watchListener({ onEvent, onReadinessChange, meters, staleness, clock, log }),
+    clock,
+    random,
+    log,
+  });
+  const tunnels = new Tunnels({
+    instances: watches,
+    credentials: discoveryCredentials(trust, clock),
+    // Shorter than the timeout, so that the error names the cause.
+    reconnectWaitMs: config.identify_timeout * 0.75,
+    clock,
+  });
+  const idleStreams = new IdleStreams({
+    tunnels,
+    hostOf: (identity) => later().fleet.hostReader.get(identity),
+    intervalMs: () => staleness.intervalMs,
+    clock,
+  });
+  const networks = config.node_networks.map(parseCidr);
+  const dialing: DialerOptions = {
+    openTunnel: (node, signal) => tunnels.open(node, signal),
+    site: config.site,
+    provisioner: instance,
+    maxInventoryBytes: config.max_inventory,
+    networks,
+    tlsMode: config.tls.mode,
+    clientCertificate: trust.tls?.files,
+    handshakeMs: Math.max(config.identify_timeout, config.rpc_timeout),
+    clock,
+    observer: meters,
+    onAddressRefused: (identity, ip, message) => refusals.addressRefused(identity, ip, message),
+  };
+  const guard = { mode: nodeKeys.mode, tpms: nodeKeys.tpms, bindings: nodeKeys.bindings, clock };
+  const connect = overrides.dial ?? createDialer(dialing);
+  const contact = overrides.firstContact ?? createFirstContact(dialing);
+  const dial: Dial = (node) => guarded(connect(node), guard);
+  const firstContact: FirstContact = (address) => {
+    const { agent, certificateSha256 } = contact(address);
+    return { agent: guarded(agent, guard), certificateSha256 };
+  };
+  const timeouts = { identifyTimeoutMs: config.identify_timeout, rpcTimeoutMs: config.rpc_timeout };
+  return { sightings, refusals, nodeKeys, tunnels, idleStreams, networks, dial, firstContact, timeouts };
+}
+
+function discoveryCredentials({ tls }: Trust, clock: Clock) {
+  return tls === undefined
+    ? insecureNodeCredentials(clock)
+    : serviceCredentials(tls.files, 'discovery', clock);
+}
