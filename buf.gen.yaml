@@ -3,7 +3,7 @@ clean: true
 inputs:
   - directory: proto
 plugins:
-  - local: ./node_modules/.bin/protoc-gen-ts_proto
+  - local: [node, --import, tsx, packaging/protoc-gen-messages.ts]
     out: shared/gen
     strategy: all
     include_imports: true

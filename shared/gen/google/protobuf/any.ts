@@ -83,10 +83,10 @@ function createBaseAny(): Any {
 
 export const Any: MessageFns<Any> = {
   encode(message: Any, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.typeUrl !== "") {
+    if (message.typeUrl !== undefined && message.typeUrl !== "") {
       writer.uint32(10).string(message.typeUrl);
     }
-    if (message.value.length !== 0) {
+    if (message.value !== undefined && message.value.length !== 0) {
       writer.uint32(18).bytes(message.value);
     }
     return writer;

@@ -57,7 +57,7 @@ function createBaseSetBindingsRequest(): SetBindingsRequest {
 
 export const SetBindingsRequest: MessageFns<SetBindingsRequest> = {
   encode(message: SetBindingsRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.bindings) {
+    for (const v of message.bindings ?? []) {
       NameBinding.encode(v!, writer.uint32(10).fork()).join();
     }
     return writer;
@@ -112,19 +112,19 @@ function createBaseNameBinding(): NameBinding {
 
 export const NameBinding: MessageFns<NameBinding> = {
   encode(message: NameBinding, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.identity !== "") {
+    if (message.identity !== undefined && message.identity !== "") {
       writer.uint32(10).string(message.identity);
     }
-    if (message.nodeKey !== "") {
+    if (message.nodeKey !== undefined && message.nodeKey !== "") {
       writer.uint32(18).string(message.nodeKey);
     }
     if (message.rebindableFor !== undefined) {
       Duration.encode(message.rebindableFor, writer.uint32(26).fork()).join();
     }
-    if (message.retired !== false) {
+    if (message.retired !== undefined && message.retired !== false) {
       writer.uint32(32).bool(message.retired);
     }
-    if (message.announce !== false) {
+    if (message.announce !== undefined && message.announce !== false) {
       writer.uint32(40).bool(message.announce);
     }
     if (message.expiresIn !== undefined) {

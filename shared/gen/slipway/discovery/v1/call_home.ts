@@ -456,7 +456,7 @@ function createBaseChallenge(): Challenge {
 
 export const Challenge: MessageFns<Challenge> = {
   encode(message: Challenge, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.nonce.length !== 0) {
+    if (message.nonce !== undefined && message.nonce.length !== 0) {
       writer.uint32(10).bytes(message.nonce);
     }
     if (message.heartbeatInterval !== undefined) {
@@ -528,13 +528,13 @@ export const Hello: MessageFns<Hello> = {
     if (message.report !== undefined) {
       ReportRequest.encode(message.report, writer.uint32(10).fork()).join();
     }
-    if (message.nonceSignature.length !== 0) {
+    if (message.nonceSignature !== undefined && message.nonceSignature.length !== 0) {
       writer.uint32(18).bytes(message.nonceSignature);
     }
-    if (message.keepOpen !== false) {
+    if (message.keepOpen !== undefined && message.keepOpen !== false) {
       writer.uint32(24).bool(message.keepOpen);
     }
-    if (message.repeated !== false) {
+    if (message.repeated !== undefined && message.repeated !== false) {
       writer.uint32(32).bool(message.repeated);
     }
     return writer;
@@ -621,7 +621,7 @@ export const ReportAccepted: MessageFns<ReportAccepted> = {
     if (message.nextReportIn !== undefined) {
       Duration.encode(message.nextReportIn, writer.uint32(10).fork()).join();
     }
-    if (message.held !== false) {
+    if (message.held !== undefined && message.held !== false) {
       writer.uint32(16).bool(message.held);
     }
     return writer;
@@ -687,7 +687,7 @@ function createBaseHeartbeat(): Heartbeat {
 
 export const Heartbeat: MessageFns<Heartbeat> = {
   encode(message: Heartbeat, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.number !== 0) {
+    if (message.number !== undefined && message.number !== 0) {
       writer.uint32(8).uint32(message.number);
     }
     return writer;
@@ -785,16 +785,16 @@ function createBaseFrame(): Frame {
 
 export const Frame: MessageFns<Frame> = {
   encode(message: Frame, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.tunnel !== 0) {
+    if (message.tunnel !== undefined && message.tunnel !== 0) {
       writer.uint32(8).uint32(message.tunnel);
     }
-    if (message.type !== 0) {
+    if (message.type !== undefined && message.type !== 0) {
       writer.uint32(16).int32(message.type);
     }
-    if (message.data.length !== 0) {
+    if (message.data !== undefined && message.data.length !== 0) {
       writer.uint32(26).bytes(message.data);
     }
-    if (message.consumed !== 0) {
+    if (message.consumed !== undefined && message.consumed !== 0) {
       writer.uint32(32).uint32(message.consumed);
     }
     return writer;
@@ -957,10 +957,10 @@ function createBaseTunnelTarget(): TunnelTarget {
 
 export const TunnelTarget: MessageFns<TunnelTarget> = {
   encode(message: TunnelTarget, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.identity !== "") {
+    if (message.identity !== undefined && message.identity !== "") {
       writer.uint32(10).string(message.identity);
     }
-    if (message.bootId !== "") {
+    if (message.bootId !== undefined && message.bootId !== "") {
       writer.uint32(18).string(message.bootId);
     }
     return writer;

@@ -263,10 +263,10 @@ function createBaseNodeFilter(): NodeFilter {
 
 export const NodeFilter: MessageFns<NodeFilter> = {
   encode(message: NodeFilter, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.components) {
+    for (const v of message.components ?? []) {
       writer.uint32(10).string(v!);
     }
-    globalThis.Object.entries(message.labels).forEach(([key, value]: [string, string]) => {
+    globalThis.Object.entries(message.labels ?? {}).forEach(([key, value]: [string, string]) => {
       NodeFilter_LabelsEntry.encode({ key: key as any, value }, writer.uint32(18).fork()).join();
     });
     return writer;
@@ -341,10 +341,10 @@ function createBaseNodeFilter_LabelsEntry(): NodeFilter_LabelsEntry {
 
 export const NodeFilter_LabelsEntry: MessageFns<NodeFilter_LabelsEntry> = {
   encode(message: NodeFilter_LabelsEntry, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.key !== "") {
+    if (message.key !== undefined && message.key !== "") {
       writer.uint32(10).string(message.key);
     }
-    if (message.value !== "") {
+    if (message.value !== undefined && message.value !== "") {
       writer.uint32(18).string(message.value);
     }
     return writer;
@@ -408,10 +408,10 @@ function createBasePosition(): Position {
 
 export const Position: MessageFns<Position> = {
   encode(message: Position, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.epoch !== "") {
+    if (message.epoch !== undefined && message.epoch !== "") {
       writer.uint32(10).string(message.epoch);
     }
-    if (message.revision !== 0n) {
+    if (message.revision !== undefined && message.revision !== 0n) {
       if (BigInt.asIntN(64, message.revision) !== message.revision) {
         throw new globalThis.Error("value provided for field message.revision of type int64 too large");
       }
@@ -718,25 +718,25 @@ function createBaseNode(): Node {
 
 export const Node: MessageFns<Node> = {
   encode(message: Node, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.identity !== "") {
+    if (message.identity !== undefined && message.identity !== "") {
       writer.uint32(10).string(message.identity);
     }
-    if (message.address !== "") {
+    if (message.address !== undefined && message.address !== "") {
       writer.uint32(18).string(message.address);
     }
-    if (message.bootId !== "") {
+    if (message.bootId !== undefined && message.bootId !== "") {
       writer.uint32(26).string(message.bootId);
     }
-    if (message.version !== "") {
+    if (message.version !== undefined && message.version !== "") {
       writer.uint32(34).string(message.version);
     }
-    if (message.component !== "") {
+    if (message.component !== undefined && message.component !== "") {
       writer.uint32(42).string(message.component);
     }
-    if (message.certificateSha256.length !== 0) {
+    if (message.certificateSha256 !== undefined && message.certificateSha256.length !== 0) {
       writer.uint32(50).bytes(message.certificateSha256);
     }
-    globalThis.Object.entries(message.labels).forEach(([key, value]: [string, string]) => {
+    globalThis.Object.entries(message.labels ?? {}).forEach(([key, value]: [string, string]) => {
       Node_LabelsEntry.encode({ key: key as any, value }, writer.uint32(58).fork()).join();
     });
     if (message.firstSeen !== undefined) {
@@ -745,7 +745,7 @@ export const Node: MessageFns<Node> = {
     if (message.lastSeen !== undefined) {
       Timestamp.encode(toTimestamp(message.lastSeen), writer.uint32(74).fork()).join();
     }
-    if (message.source !== 0) {
+    if (message.source !== undefined && message.source !== 0) {
       writer.uint32(80).int32(message.source);
     }
     if (message.activationFailure !== undefined) {
@@ -968,10 +968,10 @@ function createBaseNode_LabelsEntry(): Node_LabelsEntry {
 
 export const Node_LabelsEntry: MessageFns<Node_LabelsEntry> = {
   encode(message: Node_LabelsEntry, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.key !== "") {
+    if (message.key !== undefined && message.key !== "") {
       writer.uint32(10).string(message.key);
     }
-    if (message.value !== "") {
+    if (message.value !== undefined && message.value !== "") {
       writer.uint32(18).string(message.value);
     }
     return writer;
@@ -1044,10 +1044,10 @@ function createBaseNodeEvent(): NodeEvent {
 
 export const NodeEvent: MessageFns<NodeEvent> = {
   encode(message: NodeEvent, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.epoch !== "") {
+    if (message.epoch !== undefined && message.epoch !== "") {
       writer.uint32(10).string(message.epoch);
     }
-    if (message.revision !== 0n) {
+    if (message.revision !== undefined && message.revision !== 0n) {
       if (BigInt.asIntN(64, message.revision) !== message.revision) {
         throw new globalThis.Error("value provided for field message.revision of type int64 too large");
       }
@@ -1056,16 +1056,16 @@ export const NodeEvent: MessageFns<NodeEvent> = {
     if (message.time !== undefined) {
       Timestamp.encode(toTimestamp(message.time), writer.uint32(26).fork()).join();
     }
-    if (message.type !== 0) {
+    if (message.type !== undefined && message.type !== 0) {
       writer.uint32(32).int32(message.type);
     }
     if (message.node !== undefined) {
       Node.encode(message.node, writer.uint32(42).fork()).join();
     }
-    if (message.runId !== "") {
+    if (message.runId !== undefined && message.runId !== "") {
       writer.uint32(50).string(message.runId);
     }
-    if (message.configurationDigest.length !== 0) {
+    if (message.configurationDigest !== undefined && message.configurationDigest.length !== 0) {
       writer.uint32(58).bytes(message.configurationDigest);
     }
     if (message.newcomer !== undefined) {
@@ -1188,10 +1188,10 @@ function createBaseListNodesRequest(): ListNodesRequest {
 
 export const ListNodesRequest: MessageFns<ListNodesRequest> = {
   encode(message: ListNodesRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.pageSize !== 0) {
+    if (message.pageSize !== undefined && message.pageSize !== 0) {
       writer.uint32(8).int32(message.pageSize);
     }
-    if (message.pageToken !== "") {
+    if (message.pageToken !== undefined && message.pageToken !== "") {
       writer.uint32(18).string(message.pageToken);
     }
     if (message.filter !== undefined) {
@@ -1269,10 +1269,10 @@ function createBaseListNodesResponse(): ListNodesResponse {
 
 export const ListNodesResponse: MessageFns<ListNodesResponse> = {
   encode(message: ListNodesResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.nodes) {
+    for (const v of message.nodes ?? []) {
       Node.encode(v!, writer.uint32(10).fork()).join();
     }
-    if (message.nextPageToken !== "") {
+    if (message.nextPageToken !== undefined && message.nextPageToken !== "") {
       writer.uint32(18).string(message.nextPageToken);
     }
     return writer;
@@ -1379,10 +1379,10 @@ function createBaseDiscoverResponse(): DiscoverResponse {
 
 export const DiscoverResponse: MessageFns<DiscoverResponse> = {
   encode(message: DiscoverResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.sighted !== 0) {
+    if (message.sighted !== undefined && message.sighted !== 0) {
       writer.uint32(8).int32(message.sighted);
     }
-    if (message.probed !== 0) {
+    if (message.probed !== undefined && message.probed !== 0) {
       writer.uint32(16).int32(message.probed);
     }
     return writer;

@@ -47,10 +47,10 @@ function createBaseListRefusalsRequest(): ListRefusalsRequest {
 
 export const ListRefusalsRequest: MessageFns<ListRefusalsRequest> = {
   encode(message: ListRefusalsRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.identity !== "") {
+    if (message.identity !== undefined && message.identity !== "") {
       writer.uint32(10).string(message.identity);
     }
-    if (message.limit !== 0) {
+    if (message.limit !== undefined && message.limit !== 0) {
       writer.uint32(16).int32(message.limit);
     }
     if (message.pending !== undefined) {
@@ -126,7 +126,7 @@ function createBaseListRefusalsResponse(): ListRefusalsResponse {
 
 export const ListRefusalsResponse: MessageFns<ListRefusalsResponse> = {
   encode(message: ListRefusalsResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.refusals) {
+    for (const v of message.refusals ?? []) {
       Refusal.encode(v!, writer.uint32(10).fork()).join();
     }
     if (message.summary !== undefined) {

@@ -198,13 +198,13 @@ function createBaseReportRequest(): ReportRequest {
 
 export const ReportRequest: MessageFns<ReportRequest> = {
   encode(message: ReportRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.report.length !== 0) {
+    if (message.report !== undefined && message.report.length !== 0) {
       writer.uint32(10).bytes(message.report);
     }
-    if (message.certificate.length !== 0) {
+    if (message.certificate !== undefined && message.certificate.length !== 0) {
       writer.uint32(18).bytes(message.certificate);
     }
-    if (message.signature.length !== 0) {
+    if (message.signature !== undefined && message.signature.length !== 0) {
       writer.uint32(26).bytes(message.signature);
     }
     return writer;
@@ -366,46 +366,46 @@ function createBaseNodeReport(): NodeReport {
 
 export const NodeReport: MessageFns<NodeReport> = {
   encode(message: NodeReport, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.eventId !== "") {
+    if (message.eventId !== undefined && message.eventId !== "") {
       writer.uint32(10).string(message.eventId);
     }
-    if (message.type !== 0) {
+    if (message.type !== undefined && message.type !== 0) {
       writer.uint32(16).int32(message.type);
     }
-    if (message.identity !== "") {
+    if (message.identity !== undefined && message.identity !== "") {
       writer.uint32(26).string(message.identity);
     }
-    if (message.component !== "") {
+    if (message.component !== undefined && message.component !== "") {
       writer.uint32(34).string(message.component);
     }
-    if (message.version !== "") {
+    if (message.version !== undefined && message.version !== "") {
       writer.uint32(42).string(message.version);
     }
     if (message.time !== undefined) {
       Timestamp.encode(toTimestamp(message.time), writer.uint32(50).fork()).join();
     }
-    if (message.bootId !== "") {
+    if (message.bootId !== undefined && message.bootId !== "") {
       writer.uint32(58).string(message.bootId);
     }
-    if (message.sequence !== 0n) {
+    if (message.sequence !== undefined && message.sequence !== 0n) {
       if (BigInt.asUintN(64, message.sequence) !== message.sequence) {
         throw new globalThis.Error("value provided for field message.sequence of type uint64 too large");
       }
       writer.uint32(64).uint64(message.sequence);
     }
-    if (message.port !== 0) {
+    if (message.port !== undefined && message.port !== 0) {
       writer.uint32(72).uint32(message.port);
     }
-    if (message.host !== "") {
+    if (message.host !== undefined && message.host !== "") {
       writer.uint32(82).string(message.host);
     }
-    globalThis.Object.entries(message.labels).forEach(([key, value]: [string, string]) => {
+    globalThis.Object.entries(message.labels ?? {}).forEach(([key, value]: [string, string]) => {
       NodeReport_LabelsEntry.encode({ key: key as any, value }, writer.uint32(90).fork()).join();
     });
-    if (message.runId !== "") {
+    if (message.runId !== undefined && message.runId !== "") {
       writer.uint32(98).string(message.runId);
     }
-    if (message.configurationDigest.length !== 0) {
+    if (message.configurationDigest !== undefined && message.configurationDigest.length !== 0) {
       writer.uint32(106).bytes(message.configurationDigest);
     }
     if (message.activationFailure !== undefined) {
@@ -633,10 +633,10 @@ function createBaseNodeReport_LabelsEntry(): NodeReport_LabelsEntry {
 
 export const NodeReport_LabelsEntry: MessageFns<NodeReport_LabelsEntry> = {
   encode(message: NodeReport_LabelsEntry, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.key !== "") {
+    if (message.key !== undefined && message.key !== "") {
       writer.uint32(10).string(message.key);
     }
-    if (message.value !== "") {
+    if (message.value !== undefined && message.value !== "") {
       writer.uint32(18).string(message.value);
     }
     return writer;
@@ -700,19 +700,19 @@ function createBaseCheckIn(): CheckIn {
 
 export const CheckIn: MessageFns<CheckIn> = {
   encode(message: CheckIn, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.updateRunId !== "") {
+    if (message.updateRunId !== undefined && message.updateRunId !== "") {
       writer.uint32(10).string(message.updateRunId);
     }
-    if (message.renewalDue !== false) {
+    if (message.renewalDue !== undefined && message.renewalDue !== false) {
       writer.uint32(16).bool(message.renewalDue);
     }
-    if (message.routine !== false) {
+    if (message.routine !== undefined && message.routine !== false) {
       writer.uint32(24).bool(message.routine);
     }
-    for (const v of message.trustedCas) {
+    for (const v of message.trustedCas ?? []) {
       writer.uint32(34).string(v!);
     }
-    if (message.caStatement !== 0) {
+    if (message.caStatement !== undefined && message.caStatement !== 0) {
       writer.uint32(40).uint32(message.caStatement);
     }
     return writer;
@@ -803,10 +803,10 @@ function createBaseActivationFailure(): ActivationFailure {
 
 export const ActivationFailure: MessageFns<ActivationFailure> = {
   encode(message: ActivationFailure, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.runId !== "") {
+    if (message.runId !== undefined && message.runId !== "") {
       writer.uint32(10).string(message.runId);
     }
-    if (message.message !== "") {
+    if (message.message !== undefined && message.message !== "") {
       writer.uint32(18).string(message.message);
     }
     if (message.rollbackFailed !== undefined) {

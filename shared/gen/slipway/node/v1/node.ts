@@ -562,19 +562,19 @@ function createBaseIdentifyResponse(): IdentifyResponse {
 
 export const IdentifyResponse: MessageFns<IdentifyResponse> = {
   encode(message: IdentifyResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.identity !== "") {
+    if (message.identity !== undefined && message.identity !== "") {
       writer.uint32(10).string(message.identity);
     }
-    if (message.bootId !== "") {
+    if (message.bootId !== undefined && message.bootId !== "") {
       writer.uint32(18).string(message.bootId);
     }
-    if (message.challenge.length !== 0) {
+    if (message.challenge !== undefined && message.challenge.length !== 0) {
       writer.uint32(26).bytes(message.challenge);
     }
-    if (message.provisioning !== false) {
+    if (message.provisioning !== undefined && message.provisioning !== false) {
       writer.uint32(32).bool(message.provisioning);
     }
-    if (message.version !== "") {
+    if (message.version !== undefined && message.version !== "") {
       writer.uint32(42).string(message.version);
     }
     if (message.features !== undefined) {
@@ -705,10 +705,10 @@ function createBaseNodeKeyProof(): NodeKeyProof {
 
 export const NodeKeyProof: MessageFns<NodeKeyProof> = {
   encode(message: NodeKeyProof, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.publicKey.length !== 0) {
+    if (message.publicKey !== undefined && message.publicKey.length !== 0) {
       writer.uint32(10).bytes(message.publicKey);
     }
-    if (message.signature.length !== 0) {
+    if (message.signature !== undefined && message.signature.length !== 0) {
       writer.uint32(18).bytes(message.signature);
     }
     return writer;
@@ -781,16 +781,16 @@ function createBaseFeatures(): Features {
 
 export const Features: MessageFns<Features> = {
   encode(message: Features, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.jwt !== false) {
+    if (message.jwt !== undefined && message.jwt !== false) {
       writer.uint32(8).bool(message.jwt);
     }
-    if (message.ed25519 !== false) {
+    if (message.ed25519 !== undefined && message.ed25519 !== false) {
       writer.uint32(16).bool(message.ed25519);
     }
-    if (message.pki !== false) {
+    if (message.pki !== undefined && message.pki !== false) {
       writer.uint32(24).bool(message.pki);
     }
-    if (message.upgrades !== false) {
+    if (message.upgrades !== undefined && message.upgrades !== false) {
       writer.uint32(32).bool(message.upgrades);
     }
     if (message.files !== undefined) {
@@ -963,10 +963,10 @@ function createBaseGetJwtResponse(): GetJwtResponse {
 
 export const GetJwtResponse: MessageFns<GetJwtResponse> = {
   encode(message: GetJwtResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.jwt !== "") {
+    if (message.jwt !== undefined && message.jwt !== "") {
       writer.uint32(10).string(message.jwt);
     }
-    if (message.ecdhPublic.length !== 0) {
+    if (message.ecdhPublic !== undefined && message.ecdhPublic.length !== 0) {
       writer.uint32(18).bytes(message.ecdhPublic);
     }
     return writer;
@@ -1030,7 +1030,7 @@ function createBaseGenerateEd25519KeyRequest(): GenerateEd25519KeyRequest {
 
 export const GenerateEd25519KeyRequest: MessageFns<GenerateEd25519KeyRequest> = {
   encode(message: GenerateEd25519KeyRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.nonce.length !== 0) {
+    if (message.nonce !== undefined && message.nonce.length !== 0) {
       writer.uint32(10).bytes(message.nonce);
     }
     return writer;
@@ -1085,13 +1085,13 @@ function createBaseGenerateEd25519KeyResponse(): GenerateEd25519KeyResponse {
 
 export const GenerateEd25519KeyResponse: MessageFns<GenerateEd25519KeyResponse> = {
   encode(message: GenerateEd25519KeyResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.publicKey.length !== 0) {
+    if (message.publicKey !== undefined && message.publicKey.length !== 0) {
       writer.uint32(10).bytes(message.publicKey);
     }
-    if (message.signature.length !== 0) {
+    if (message.signature !== undefined && message.signature.length !== 0) {
       writer.uint32(18).bytes(message.signature);
     }
-    if (message.directory !== "") {
+    if (message.directory !== undefined && message.directory !== "") {
       writer.uint32(26).string(message.directory);
     }
     return writer;
@@ -1217,31 +1217,31 @@ function createBaseGetInventoryResponse(): GetInventoryResponse {
 
 export const GetInventoryResponse: MessageFns<GetInventoryResponse> = {
   encode(message: GetInventoryResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.version !== "") {
+    if (message.version !== undefined && message.version !== "") {
       writer.uint32(10).string(message.version);
     }
-    if (message.upgradable !== false) {
+    if (message.upgradable !== undefined && message.upgradable !== false) {
       writer.uint32(16).bool(message.upgradable);
     }
-    for (const v of message.agents) {
+    for (const v of message.agents ?? []) {
       writer.uint32(26).string(v!);
     }
-    for (const v of message.classes) {
+    for (const v of message.classes ?? []) {
       writer.uint32(34).string(v!);
     }
-    for (const v of message.collectives) {
+    for (const v of message.collectives ?? []) {
       writer.uint32(42).string(v!);
     }
-    if (message.mainCollective !== "") {
+    if (message.mainCollective !== undefined && message.mainCollective !== "") {
       writer.uint32(50).string(message.mainCollective);
     }
-    for (const v of message.dataPlugins) {
+    for (const v of message.dataPlugins ?? []) {
       writer.uint32(58).string(v!);
     }
-    if (message.machinesJson !== "") {
+    if (message.machinesJson !== undefined && message.machinesJson !== "") {
       writer.uint32(66).string(message.machinesJson);
     }
-    if (message.factsJson !== "") {
+    if (message.factsJson !== undefined && message.factsJson !== "") {
       writer.uint32(74).string(message.factsJson);
     }
     return writer;
@@ -1368,22 +1368,22 @@ function createBaseGenerateCsrRequest(): GenerateCsrRequest {
 
 export const GenerateCsrRequest: MessageFns<GenerateCsrRequest> = {
   encode(message: GenerateCsrRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.commonName !== "") {
+    if (message.commonName !== undefined && message.commonName !== "") {
       writer.uint32(10).string(message.commonName);
     }
-    if (message.country !== "") {
+    if (message.country !== undefined && message.country !== "") {
       writer.uint32(18).string(message.country);
     }
-    if (message.locality !== "") {
+    if (message.locality !== undefined && message.locality !== "") {
       writer.uint32(26).string(message.locality);
     }
-    if (message.organization !== "") {
+    if (message.organization !== undefined && message.organization !== "") {
       writer.uint32(34).string(message.organization);
     }
-    if (message.organizationalUnit !== "") {
+    if (message.organizationalUnit !== undefined && message.organizationalUnit !== "") {
       writer.uint32(42).string(message.organizationalUnit);
     }
-    if (message.province !== "") {
+    if (message.province !== undefined && message.province !== "") {
       writer.uint32(50).string(message.province);
     }
     return writer;
@@ -1483,13 +1483,13 @@ function createBaseGenerateCsrResponse(): GenerateCsrResponse {
 
 export const GenerateCsrResponse: MessageFns<GenerateCsrResponse> = {
   encode(message: GenerateCsrResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.csrPem !== "") {
+    if (message.csrPem !== undefined && message.csrPem !== "") {
       writer.uint32(10).string(message.csrPem);
     }
-    if (message.publicKeyPem !== "") {
+    if (message.publicKeyPem !== undefined && message.publicKeyPem !== "") {
       writer.uint32(18).string(message.publicKeyPem);
     }
-    if (message.sslDir !== "") {
+    if (message.sslDir !== undefined && message.sslDir !== "") {
       writer.uint32(26).string(message.sslDir);
     }
     return writer;
@@ -1562,10 +1562,10 @@ function createBasePrepareCertificatesRequest(): PrepareCertificatesRequest {
 
 export const PrepareCertificatesRequest: MessageFns<PrepareCertificatesRequest> = {
   encode(message: PrepareCertificatesRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.tls !== false) {
+    if (message.tls !== undefined && message.tls !== false) {
       writer.uint32(8).bool(message.tls);
     }
-    if (message.sshDirectory !== "") {
+    if (message.sshDirectory !== undefined && message.sshDirectory !== "") {
       writer.uint32(18).string(message.sshDirectory);
     }
     return writer;
@@ -1629,10 +1629,10 @@ function createBasePrepareCertificatesResponse(): PrepareCertificatesResponse {
 
 export const PrepareCertificatesResponse: MessageFns<PrepareCertificatesResponse> = {
   encode(message: PrepareCertificatesResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.csrPem !== "") {
+    if (message.csrPem !== undefined && message.csrPem !== "") {
       writer.uint32(10).string(message.csrPem);
     }
-    if (message.sshHostKey !== "") {
+    if (message.sshHostKey !== undefined && message.sshHostKey !== "") {
       writer.uint32(18).string(message.sshHostKey);
     }
     return writer;
@@ -1696,10 +1696,10 @@ function createBaseUpdateReleaseRequest(): UpdateReleaseRequest {
 
 export const UpdateReleaseRequest: MessageFns<UpdateReleaseRequest> = {
   encode(message: UpdateReleaseRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.repository !== "") {
+    if (message.repository !== undefined && message.repository !== "") {
       writer.uint32(10).string(message.repository);
     }
-    if (message.version !== "") {
+    if (message.version !== undefined && message.version !== "") {
       writer.uint32(18).string(message.version);
     }
     return writer;
@@ -1763,7 +1763,7 @@ function createBaseUpdateReleaseResponse(): UpdateReleaseResponse {
 
 export const UpdateReleaseResponse: MessageFns<UpdateReleaseResponse> = {
   encode(message: UpdateReleaseResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.message !== "") {
+    if (message.message !== undefined && message.message !== "") {
       writer.uint32(10).string(message.message);
     }
     return writer;
@@ -1833,34 +1833,34 @@ function createBaseConfigureRequest(): ConfigureRequest {
 
 export const ConfigureRequest: MessageFns<ConfigureRequest> = {
   encode(message: ConfigureRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.configurationJson !== "") {
+    if (message.configurationJson !== undefined && message.configurationJson !== "") {
       writer.uint32(10).string(message.configurationJson);
     }
-    if (message.keyPem !== "") {
+    if (message.keyPem !== undefined && message.keyPem !== "") {
       writer.uint32(18).string(message.keyPem);
     }
-    if (message.certificatePem !== "") {
+    if (message.certificatePem !== undefined && message.certificatePem !== "") {
       writer.uint32(26).string(message.certificatePem);
     }
-    if (message.caPem !== "") {
+    if (message.caPem !== undefined && message.caPem !== "") {
       writer.uint32(34).string(message.caPem);
     }
-    if (message.sslDir !== "") {
+    if (message.sslDir !== undefined && message.sslDir !== "") {
       writer.uint32(42).string(message.sslDir);
     }
-    if (message.nodeEcdhPublic.length !== 0) {
+    if (message.nodeEcdhPublic !== undefined && message.nodeEcdhPublic.length !== 0) {
       writer.uint32(50).bytes(message.nodeEcdhPublic);
     }
-    if (message.provisionerEcdhPublic.length !== 0) {
+    if (message.provisionerEcdhPublic !== undefined && message.provisionerEcdhPublic.length !== 0) {
       writer.uint32(58).bytes(message.provisionerEcdhPublic);
     }
-    if (message.serverJwt !== "") {
+    if (message.serverJwt !== undefined && message.serverJwt !== "") {
       writer.uint32(66).string(message.serverJwt);
     }
-    globalThis.Object.entries(message.actionPolicies).forEach(([key, value]: [string, string]) => {
+    globalThis.Object.entries(message.actionPolicies ?? {}).forEach(([key, value]: [string, string]) => {
       ConfigureRequest_ActionPoliciesEntry.encode({ key: key as any, value }, writer.uint32(74).fork()).join();
     });
-    globalThis.Object.entries(message.opaPolicies).forEach(([key, value]: [string, string]) => {
+    globalThis.Object.entries(message.opaPolicies ?? {}).forEach(([key, value]: [string, string]) => {
       ConfigureRequest_OpaPoliciesEntry.encode({ key: key as any, value }, writer.uint32(82).fork()).join();
     });
     if (message.files !== undefined) {
@@ -2074,10 +2074,10 @@ function createBaseConfigureRequest_ActionPoliciesEntry(): ConfigureRequest_Acti
 
 export const ConfigureRequest_ActionPoliciesEntry: MessageFns<ConfigureRequest_ActionPoliciesEntry> = {
   encode(message: ConfigureRequest_ActionPoliciesEntry, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.key !== "") {
+    if (message.key !== undefined && message.key !== "") {
       writer.uint32(10).string(message.key);
     }
-    if (message.value !== "") {
+    if (message.value !== undefined && message.value !== "") {
       writer.uint32(18).string(message.value);
     }
     return writer;
@@ -2141,10 +2141,10 @@ function createBaseConfigureRequest_OpaPoliciesEntry(): ConfigureRequest_OpaPoli
 
 export const ConfigureRequest_OpaPoliciesEntry: MessageFns<ConfigureRequest_OpaPoliciesEntry> = {
   encode(message: ConfigureRequest_OpaPoliciesEntry, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.key !== "") {
+    if (message.key !== undefined && message.key !== "") {
       writer.uint32(10).string(message.key);
     }
-    if (message.value !== "") {
+    if (message.value !== undefined && message.value !== "") {
       writer.uint32(18).string(message.value);
     }
     return writer;
@@ -2208,7 +2208,7 @@ function createBaseDirectoryList(): DirectoryList {
 
 export const DirectoryList: MessageFns<DirectoryList> = {
   encode(message: DirectoryList, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.items) {
+    for (const v of message.items ?? []) {
       Directory.encode(v!, writer.uint32(10).fork()).join();
     }
     return writer;
@@ -2263,16 +2263,16 @@ function createBaseDirectory(): Directory {
 
 export const Directory: MessageFns<Directory> = {
   encode(message: Directory, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.path !== "") {
+    if (message.path !== undefined && message.path !== "") {
       writer.uint32(10).string(message.path);
     }
     if (message.mode !== undefined) {
       writer.uint32(16).uint32(message.mode);
     }
-    if (message.owner !== "") {
+    if (message.owner !== undefined && message.owner !== "") {
       writer.uint32(26).string(message.owner);
     }
-    if (message.group !== "") {
+    if (message.group !== undefined && message.group !== "") {
       writer.uint32(34).string(message.group);
     }
     return writer;
@@ -2354,7 +2354,7 @@ function createBaseFileList(): FileList {
 
 export const FileList: MessageFns<FileList> = {
   encode(message: FileList, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.items) {
+    for (const v of message.items ?? []) {
       File.encode(v!, writer.uint32(10).fork()).join();
     }
     return writer;
@@ -2409,19 +2409,19 @@ function createBaseFile(): File {
 
 export const File: MessageFns<File> = {
   encode(message: File, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.path !== "") {
+    if (message.path !== undefined && message.path !== "") {
       writer.uint32(10).string(message.path);
     }
-    if (message.content.length !== 0) {
+    if (message.content !== undefined && message.content.length !== 0) {
       writer.uint32(18).bytes(message.content);
     }
     if (message.mode !== undefined) {
       writer.uint32(24).uint32(message.mode);
     }
-    if (message.owner !== "") {
+    if (message.owner !== undefined && message.owner !== "") {
       writer.uint32(34).string(message.owner);
     }
-    if (message.group !== "") {
+    if (message.group !== undefined && message.group !== "") {
       writer.uint32(42).string(message.group);
     }
     return writer;
@@ -2512,10 +2512,10 @@ function createBaseConfigureResponse(): ConfigureResponse {
 
 export const ConfigureResponse: MessageFns<ConfigureResponse> = {
   encode(message: ConfigureResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.message !== "") {
+    if (message.message !== undefined && message.message !== "") {
       writer.uint32(10).string(message.message);
     }
-    if (message.configurationDigest.length !== 0) {
+    if (message.configurationDigest !== undefined && message.configurationDigest.length !== 0) {
       writer.uint32(18).bytes(message.configurationDigest);
     }
     return writer;
@@ -2636,7 +2636,7 @@ function createBaseRestartResponse(): RestartResponse {
 
 export const RestartResponse: MessageFns<RestartResponse> = {
   encode(message: RestartResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.message !== "") {
+    if (message.message !== undefined && message.message !== "") {
       writer.uint32(10).string(message.message);
     }
     if (message.restartingIn !== undefined) {
@@ -2748,7 +2748,7 @@ function createBaseShutdownResponse(): ShutdownResponse {
 
 export const ShutdownResponse: MessageFns<ShutdownResponse> = {
   encode(message: ShutdownResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.message !== "") {
+    if (message.message !== undefined && message.message !== "") {
       writer.uint32(10).string(message.message);
     }
     if (message.stoppingIn !== undefined) {
@@ -2860,7 +2860,7 @@ function createBaseReprovisionResponse(): ReprovisionResponse {
 
 export const ReprovisionResponse: MessageFns<ReprovisionResponse> = {
   encode(message: ReprovisionResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.message !== "") {
+    if (message.message !== undefined && message.message !== "") {
       writer.uint32(10).string(message.message);
     }
     if (message.restartingIn !== undefined) {
@@ -2929,7 +2929,7 @@ function createBaseGetRunStatusRequest(): GetRunStatusRequest {
 
 export const GetRunStatusRequest: MessageFns<GetRunStatusRequest> = {
   encode(message: GetRunStatusRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.runId !== "") {
+    if (message.runId !== undefined && message.runId !== "") {
       writer.uint32(10).string(message.runId);
     }
     return writer;
@@ -2984,10 +2984,10 @@ function createBaseGetRunStatusResponse(): GetRunStatusResponse {
 
 export const GetRunStatusResponse: MessageFns<GetRunStatusResponse> = {
   encode(message: GetRunStatusResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.stage !== 0) {
+    if (message.stage !== undefined && message.stage !== 0) {
       writer.uint32(8).int32(message.stage);
     }
-    if (message.configurationDigest.length !== 0) {
+    if (message.configurationDigest !== undefined && message.configurationDigest.length !== 0) {
       writer.uint32(18).bytes(message.configurationDigest);
     }
     if (message.updatedAt !== undefined) {

@@ -50,7 +50,7 @@ function createBaseApplyCaStatementsRequest(): ApplyCaStatementsRequest {
 
 export const ApplyCaStatementsRequest: MessageFns<ApplyCaStatementsRequest> = {
   encode(message: ApplyCaStatementsRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.statementsJson !== "") {
+    if (message.statementsJson !== undefined && message.statementsJson !== "") {
       writer.uint32(10).string(message.statementsJson);
     }
     return writer;
@@ -105,7 +105,7 @@ function createBaseApplyCaStatementsResponse(): ApplyCaStatementsResponse {
 
 export const ApplyCaStatementsResponse: MessageFns<ApplyCaStatementsResponse> = {
   encode(message: ApplyCaStatementsResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.caStatement !== 0) {
+    if (message.caStatement !== undefined && message.caStatement !== 0) {
       writer.uint32(8).uint32(message.caStatement);
     }
     return writer;

@@ -112,13 +112,13 @@ function createBaseGetTpmKeysResponse(): GetTpmKeysResponse {
 
 export const GetTpmKeysResponse: MessageFns<GetTpmKeysResponse> = {
   encode(message: GetTpmKeysResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.endorsementKeys) {
+    for (const v of message.endorsementKeys ?? []) {
       EndorsementKey.encode(v!, writer.uint32(10).fork()).join();
     }
-    if (message.attestationKey.length !== 0) {
+    if (message.attestationKey !== undefined && message.attestationKey.length !== 0) {
       writer.uint32(18).bytes(message.attestationKey);
     }
-    if (message.intermediates.length !== 0) {
+    if (message.intermediates !== undefined && message.intermediates.length !== 0) {
       writer.uint32(26).bytes(message.intermediates);
     }
     return writer;
@@ -191,10 +191,10 @@ function createBaseEndorsementKey(): EndorsementKey {
 
 export const EndorsementKey: MessageFns<EndorsementKey> = {
   encode(message: EndorsementKey, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.publicArea.length !== 0) {
+    if (message.publicArea !== undefined && message.publicArea.length !== 0) {
       writer.uint32(10).bytes(message.publicArea);
     }
-    if (message.certificate.length !== 0) {
+    if (message.certificate !== undefined && message.certificate.length !== 0) {
       writer.uint32(18).bytes(message.certificate);
     }
     return writer;
@@ -258,13 +258,13 @@ function createBaseActivateCredentialRequest(): ActivateCredentialRequest {
 
 export const ActivateCredentialRequest: MessageFns<ActivateCredentialRequest> = {
   encode(message: ActivateCredentialRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.algorithm !== "") {
+    if (message.algorithm !== undefined && message.algorithm !== "") {
       writer.uint32(10).string(message.algorithm);
     }
-    if (message.credential.length !== 0) {
+    if (message.credential !== undefined && message.credential.length !== 0) {
       writer.uint32(18).bytes(message.credential);
     }
-    if (message.runId !== "") {
+    if (message.runId !== undefined && message.runId !== "") {
       writer.uint32(26).string(message.runId);
     }
     return writer;
@@ -337,7 +337,7 @@ function createBaseActivateCredentialResponse(): ActivateCredentialResponse {
 
 export const ActivateCredentialResponse: MessageFns<ActivateCredentialResponse> = {
   encode(message: ActivateCredentialResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.proof.length !== 0) {
+    if (message.proof !== undefined && message.proof.length !== 0) {
       writer.uint32(10).bytes(message.proof);
     }
     return writer;

@@ -169,7 +169,7 @@ function createBaseGetSettingsRequest(): GetSettingsRequest {
 
 export const GetSettingsRequest: MessageFns<GetSettingsRequest> = {
   encode(message: GetSettingsRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.peerToken !== "") {
+    if (message.peerToken !== undefined && message.peerToken !== "") {
       writer.uint32(10).string(message.peerToken);
     }
     return writer;
@@ -224,7 +224,7 @@ function createBaseGetSettingsResponse(): GetSettingsResponse {
 
 export const GetSettingsResponse: MessageFns<GetSettingsResponse> = {
   encode(message: GetSettingsResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    globalThis.Object.entries(message.digests).forEach(([key, value]: [string, string]) => {
+    globalThis.Object.entries(message.digests ?? {}).forEach(([key, value]: [string, string]) => {
       GetSettingsResponse_DigestsEntry.encode({ key: key as any, value }, writer.uint32(10).fork()).join();
     });
     return writer;
@@ -290,10 +290,10 @@ function createBaseGetSettingsResponse_DigestsEntry(): GetSettingsResponse_Diges
 
 export const GetSettingsResponse_DigestsEntry: MessageFns<GetSettingsResponse_DigestsEntry> = {
   encode(message: GetSettingsResponse_DigestsEntry, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.key !== "") {
+    if (message.key !== undefined && message.key !== "") {
       writer.uint32(10).string(message.key);
     }
-    if (message.value !== "") {
+    if (message.value !== undefined && message.value !== "") {
       writer.uint32(18).string(message.value);
     }
     return writer;
@@ -357,16 +357,16 @@ function createBaseForwardRequest(): ForwardRequest {
 
 export const ForwardRequest: MessageFns<ForwardRequest> = {
   encode(message: ForwardRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.peerToken !== "") {
+    if (message.peerToken !== undefined && message.peerToken !== "") {
       writer.uint32(10).string(message.peerToken);
     }
-    if (message.caller !== "") {
+    if (message.caller !== undefined && message.caller !== "") {
       writer.uint32(18).string(message.caller);
     }
-    if (message.path !== "") {
+    if (message.path !== undefined && message.path !== "") {
       writer.uint32(26).string(message.path);
     }
-    if (message.request.length !== 0) {
+    if (message.request !== undefined && message.request.length !== 0) {
       writer.uint32(34).bytes(message.request);
     }
     return writer;
@@ -448,16 +448,16 @@ function createBaseForwardResponse(): ForwardResponse {
 
 export const ForwardResponse: MessageFns<ForwardResponse> = {
   encode(message: ForwardResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.response.length !== 0) {
+    if (message.response !== undefined && message.response.length !== 0) {
       writer.uint32(10).bytes(message.response);
     }
-    if (message.code !== 0) {
+    if (message.code !== undefined && message.code !== 0) {
       writer.uint32(16).int32(message.code);
     }
-    if (message.message !== "") {
+    if (message.message !== undefined && message.message !== "") {
       writer.uint32(26).string(message.message);
     }
-    if (message.details.length !== 0) {
+    if (message.details !== undefined && message.details.length !== 0) {
       writer.uint32(34).bytes(message.details);
     }
     return writer;
@@ -539,16 +539,16 @@ function createBaseClusterStatus(): ClusterStatus {
 
 export const ClusterStatus: MessageFns<ClusterStatus> = {
   encode(message: ClusterStatus, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.answeredBy !== "") {
+    if (message.answeredBy !== undefined && message.answeredBy !== "") {
       writer.uint32(10).string(message.answeredBy);
     }
-    for (const v of message.members) {
+    for (const v of message.members ?? []) {
       Member.encode(v!, writer.uint32(18).fork()).join();
     }
-    if (message.partitions !== 0) {
+    if (message.partitions !== undefined && message.partitions !== 0) {
       writer.uint32(24).int32(message.partitions);
     }
-    if (message.unownedPartitions !== 0) {
+    if (message.unownedPartitions !== undefined && message.unownedPartitions !== 0) {
       writer.uint32(32).int32(message.unownedPartitions);
     }
     if (message.asOf !== undefined) {
@@ -653,22 +653,22 @@ function createBaseMember(): Member {
 
 export const Member: MessageFns<Member> = {
   encode(message: Member, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.name !== "") {
+    if (message.name !== undefined && message.name !== "") {
       writer.uint32(10).string(message.name);
     }
-    if (message.provisioner !== "") {
+    if (message.provisioner !== undefined && message.provisioner !== "") {
       writer.uint32(18).string(message.provisioner);
     }
-    if (message.address !== "") {
+    if (message.address !== undefined && message.address !== "") {
       writer.uint32(26).string(message.address);
     }
-    if (message.version !== "") {
+    if (message.version !== undefined && message.version !== "") {
       writer.uint32(34).string(message.version);
     }
-    if (message.state !== 0) {
+    if (message.state !== undefined && message.state !== 0) {
       writer.uint32(40).int32(message.state);
     }
-    if (message.partitions !== 0) {
+    if (message.partitions !== undefined && message.partitions !== 0) {
       writer.uint32(48).int32(message.partitions);
     }
     if (message.lastHeartbeatAt !== undefined) {
@@ -677,10 +677,10 @@ export const Member: MessageFns<Member> = {
     if (message.status !== undefined) {
       MemberStatus.encode(message.status, writer.uint32(66).fork()).join();
     }
-    if (message.error !== "") {
+    if (message.error !== undefined && message.error !== "") {
       writer.uint32(74).string(message.error);
     }
-    for (const v of message.differingSettings) {
+    for (const v of message.differingSettings ?? []) {
       writer.uint32(82).string(v!);
     }
     return writer;
@@ -830,25 +830,25 @@ export const MemberStatus: MessageFns<MemberStatus> = {
     if (message.startedAt !== undefined) {
       Timestamp.encode(toTimestamp(message.startedAt), writer.uint32(10).fork()).join();
     }
-    if (message.ready !== false) {
+    if (message.ready !== undefined && message.ready !== false) {
       writer.uint32(16).bool(message.ready);
     }
-    if (message.notReadyBecause !== "") {
+    if (message.notReadyBecause !== undefined && message.notReadyBecause !== "") {
       writer.uint32(26).string(message.notReadyBecause);
     }
-    if (message.queued !== 0) {
+    if (message.queued !== undefined && message.queued !== 0) {
       writer.uint32(32).int32(message.queued);
     }
-    if (message.busyWorkers !== 0) {
+    if (message.busyWorkers !== undefined && message.busyWorkers !== 0) {
       writer.uint32(40).int32(message.busyWorkers);
     }
-    if (message.workers !== 0) {
+    if (message.workers !== undefined && message.workers !== 0) {
       writer.uint32(48).int32(message.workers);
     }
-    if (message.runsPerSecond !== 0) {
+    if (message.runsPerSecond !== undefined && message.runsPerSecond !== 0) {
       writer.uint32(57).double(message.runsPerSecond);
     }
-    if (message.breakerOpen !== false) {
+    if (message.breakerOpen !== undefined && message.breakerOpen !== false) {
       writer.uint32(64).bool(message.breakerOpen);
     }
     return writer;

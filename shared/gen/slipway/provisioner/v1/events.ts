@@ -923,10 +923,10 @@ function createBaseLogPosition(): LogPosition {
 
 export const LogPosition: MessageFns<LogPosition> = {
   encode(message: LogPosition, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.logId !== "") {
+    if (message.logId !== undefined && message.logId !== "") {
       writer.uint32(10).string(message.logId);
     }
-    if (message.sequence !== 0n) {
+    if (message.sequence !== undefined && message.sequence !== 0n) {
       if (BigInt.asIntN(64, message.sequence) !== message.sequence) {
         throw new globalThis.Error("value provided for field message.sequence of type int64 too large");
       }
@@ -1079,27 +1079,27 @@ function createBaseEventFilter(): EventFilter {
 
 export const EventFilter: MessageFns<EventFilter> = {
   encode(message: EventFilter, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.types.length !== 0) {
+    if (message.types !== undefined && message.types.length !== 0) {
       writer.uint32(10).fork();
-      for (const v of message.types) {
+      for (const v of message.types ?? []) {
         writer.int32(v);
       }
       writer.join();
     }
-    if (message.identityPrefix !== "") {
+    if (message.identityPrefix !== undefined && message.identityPrefix !== "") {
       writer.uint32(18).string(message.identityPrefix);
     }
-    if (message.outcomes.length !== 0) {
+    if (message.outcomes !== undefined && message.outcomes.length !== 0) {
       writer.uint32(26).fork();
-      for (const v of message.outcomes) {
+      for (const v of message.outcomes ?? []) {
         writer.int32(v);
       }
       writer.join();
     }
-    if (message.identity !== "") {
+    if (message.identity !== undefined && message.identity !== "") {
       writer.uint32(34).string(message.identity);
     }
-    if (message.runId !== "") {
+    if (message.runId !== undefined && message.runId !== "") {
       writer.uint32(42).string(message.runId);
     }
     return writer;
@@ -1420,10 +1420,10 @@ function createBaseEventBatch(): EventBatch {
 
 export const EventBatch: MessageFns<EventBatch> = {
   encode(message: EventBatch, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.logId !== "") {
+    if (message.logId !== undefined && message.logId !== "") {
       writer.uint32(10).string(message.logId);
     }
-    for (const v of message.events) {
+    for (const v of message.events ?? []) {
       Event.encode(v!, writer.uint32(18).fork()).join();
     }
     return writer;
@@ -1544,22 +1544,22 @@ function createBaseGap(): Gap {
 
 export const Gap: MessageFns<Gap> = {
   encode(message: Gap, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.logId !== "") {
+    if (message.logId !== undefined && message.logId !== "") {
       writer.uint32(10).string(message.logId);
     }
-    if (message.first !== 0n) {
+    if (message.first !== undefined && message.first !== 0n) {
       if (BigInt.asIntN(64, message.first) !== message.first) {
         throw new globalThis.Error("value provided for field message.first of type int64 too large");
       }
       writer.uint32(16).int64(message.first);
     }
-    if (message.last !== 0n) {
+    if (message.last !== undefined && message.last !== 0n) {
       if (BigInt.asIntN(64, message.last) !== message.last) {
         throw new globalThis.Error("value provided for field message.last of type int64 too large");
       }
       writer.uint32(24).int64(message.last);
     }
-    if (message.reason !== 0) {
+    if (message.reason !== undefined && message.reason !== 0) {
       writer.uint32(32).int32(message.reason);
     }
     return writer;
@@ -1641,16 +1641,16 @@ function createBaseListEventsRequest(): ListEventsRequest {
 
 export const ListEventsRequest: MessageFns<ListEventsRequest> = {
   encode(message: ListEventsRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.pageSize !== 0) {
+    if (message.pageSize !== undefined && message.pageSize !== 0) {
       writer.uint32(8).int32(message.pageSize);
     }
-    if (message.pageToken !== "") {
+    if (message.pageToken !== undefined && message.pageToken !== "") {
       writer.uint32(18).string(message.pageToken);
     }
     if (message.filter !== undefined) {
       EventFilter.encode(message.filter, writer.uint32(26).fork()).join();
     }
-    if (message.newestFirst !== false) {
+    if (message.newestFirst !== undefined && message.newestFirst !== false) {
       writer.uint32(32).bool(message.newestFirst);
     }
     return writer;
@@ -1734,16 +1734,16 @@ function createBaseListEventsResponse(): ListEventsResponse {
 
 export const ListEventsResponse: MessageFns<ListEventsResponse> = {
   encode(message: ListEventsResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.logId !== "") {
+    if (message.logId !== undefined && message.logId !== "") {
       writer.uint32(10).string(message.logId);
     }
-    for (const v of message.events) {
+    for (const v of message.events ?? []) {
       Event.encode(v!, writer.uint32(18).fork()).join();
     }
-    for (const v of message.gaps) {
+    for (const v of message.gaps ?? []) {
       Gap.encode(v!, writer.uint32(26).fork()).join();
     }
-    if (message.nextPageToken !== "") {
+    if (message.nextPageToken !== undefined && message.nextPageToken !== "") {
       writer.uint32(34).string(message.nextPageToken);
     }
     return writer;
@@ -1835,31 +1835,31 @@ function createBaseEvent(): Event {
 
 export const Event: MessageFns<Event> = {
   encode(message: Event, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.sequence !== 0n) {
+    if (message.sequence !== undefined && message.sequence !== 0n) {
       if (BigInt.asIntN(64, message.sequence) !== message.sequence) {
         throw new globalThis.Error("value provided for field message.sequence of type int64 too large");
       }
       writer.uint32(8).int64(message.sequence);
     }
-    if (message.id !== "") {
+    if (message.id !== undefined && message.id !== "") {
       writer.uint32(18).string(message.id);
     }
     if (message.time !== undefined) {
       Timestamp.encode(toTimestamp(message.time), writer.uint32(26).fork()).join();
     }
-    if (message.site !== "") {
+    if (message.site !== undefined && message.site !== "") {
       writer.uint32(34).string(message.site);
     }
-    if (message.provisioner !== "") {
+    if (message.provisioner !== undefined && message.provisioner !== "") {
       writer.uint32(42).string(message.provisioner);
     }
-    if (message.identity !== "") {
+    if (message.identity !== undefined && message.identity !== "") {
       writer.uint32(50).string(message.identity);
     }
-    if (message.runId !== "") {
+    if (message.runId !== undefined && message.runId !== "") {
       writer.uint32(58).string(message.runId);
     }
-    if (message.type !== 0) {
+    if (message.type !== undefined && message.type !== 0) {
       writer.uint32(64).int32(message.type);
     }
     switch (message.details?.$case) {
@@ -2446,13 +2446,13 @@ function createBaseHostQueued(): HostQueued {
 
 export const HostQueued: MessageFns<HostQueued> = {
   encode(message: HostQueued, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.cause !== 0) {
+    if (message.cause !== undefined && message.cause !== 0) {
       writer.uint32(8).int32(message.cause);
     }
-    if (message.address !== "") {
+    if (message.address !== undefined && message.address !== "") {
       writer.uint32(18).string(message.address);
     }
-    if (message.bootId !== "") {
+    if (message.bootId !== undefined && message.bootId !== "") {
       writer.uint32(26).string(message.bootId);
     }
     if (message.unexpectedReturn !== undefined) {
@@ -2549,13 +2549,13 @@ function createBaseHostDropped(): HostDropped {
 
 export const HostDropped: MessageFns<HostDropped> = {
   encode(message: HostDropped, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.count !== 0n) {
+    if (message.count !== undefined && message.count !== 0n) {
       if (BigInt.asIntN(64, message.count) !== message.count) {
         throw new globalThis.Error("value provided for field message.count of type int64 too large");
       }
       writer.uint32(8).int64(message.count);
     }
-    for (const v of message.examples) {
+    for (const v of message.examples ?? []) {
       writer.uint32(18).string(v!);
     }
     return writer;
@@ -2619,10 +2619,10 @@ function createBaseHostReleased(): HostReleased {
 
 export const HostReleased: MessageFns<HostReleased> = {
   encode(message: HostReleased, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.cause !== 0) {
+    if (message.cause !== undefined && message.cause !== 0) {
       writer.uint32(8).int32(message.cause);
     }
-    if (message.message !== "") {
+    if (message.message !== undefined && message.message !== "") {
       writer.uint32(18).string(message.message);
     }
     return writer;
@@ -2686,19 +2686,19 @@ function createBaseRunStarted(): RunStarted {
 
 export const RunStarted: MessageFns<RunStarted> = {
   encode(message: RunStarted, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.fence !== 0n) {
+    if (message.fence !== undefined && message.fence !== 0n) {
       if (BigInt.asIntN(64, message.fence) !== message.fence) {
         throw new globalThis.Error("value provided for field message.fence of type int64 too large");
       }
       writer.uint32(8).int64(message.fence);
     }
-    if (message.bootId !== "") {
+    if (message.bootId !== undefined && message.bootId !== "") {
       writer.uint32(18).string(message.bootId);
     }
-    if (message.address !== "") {
+    if (message.address !== undefined && message.address !== "") {
       writer.uint32(26).string(message.address);
     }
-    if (message.failuresInARow !== 0) {
+    if (message.failuresInARow !== undefined && message.failuresInARow !== 0) {
       writer.uint32(32).int32(message.failuresInARow);
     }
     return writer;
@@ -2780,10 +2780,10 @@ function createBaseStepCompleted(): StepCompleted {
 
 export const StepCompleted: MessageFns<StepCompleted> = {
   encode(message: StepCompleted, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.step !== 0) {
+    if (message.step !== undefined && message.step !== 0) {
       writer.uint32(8).int32(message.step);
     }
-    if (message.tries !== 0) {
+    if (message.tries !== undefined && message.tries !== 0) {
       writer.uint32(16).int32(message.tries);
     }
     if (message.duration !== undefined) {
@@ -2861,22 +2861,22 @@ function createBaseStepFailed(): StepFailed {
 
 export const StepFailed: MessageFns<StepFailed> = {
   encode(message: StepFailed, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.step !== 0) {
+    if (message.step !== undefined && message.step !== 0) {
       writer.uint32(8).int32(message.step);
     }
-    if (message.attempt !== 0) {
+    if (message.attempt !== undefined && message.attempt !== 0) {
       writer.uint32(16).int32(message.attempt);
     }
-    if (message.code !== "") {
+    if (message.code !== undefined && message.code !== "") {
       writer.uint32(26).string(message.code);
     }
-    if (message.reason !== "") {
+    if (message.reason !== undefined && message.reason !== "") {
       writer.uint32(34).string(message.reason);
     }
-    if (message.message !== "") {
+    if (message.message !== undefined && message.message !== "") {
       writer.uint32(42).string(message.message);
     }
-    if (message.willRetry !== false) {
+    if (message.willRetry !== undefined && message.willRetry !== false) {
       writer.uint32(48).bool(message.willRetry);
     }
     if (message.duration !== undefined) {
@@ -3006,28 +3006,28 @@ function createBaseRunFinished(): RunFinished {
 
 export const RunFinished: MessageFns<RunFinished> = {
   encode(message: RunFinished, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.outcome !== 0) {
+    if (message.outcome !== undefined && message.outcome !== 0) {
       writer.uint32(8).int32(message.outcome);
     }
-    if (message.reason !== "") {
+    if (message.reason !== undefined && message.reason !== "") {
       writer.uint32(18).string(message.reason);
     }
-    if (message.message !== "") {
+    if (message.message !== undefined && message.message !== "") {
       writer.uint32(26).string(message.message);
     }
     if (message.duration !== undefined) {
       Duration.encode(message.duration, writer.uint32(34).fork()).join();
     }
-    if (message.nextState !== 0) {
+    if (message.nextState !== undefined && message.nextState !== 0) {
       writer.uint32(40).int32(message.nextState);
     }
     if (message.nextStateUntil !== undefined) {
       Timestamp.encode(toTimestamp(message.nextStateUntil), writer.uint32(50).fork()).join();
     }
-    if (message.unsettled !== false) {
+    if (message.unsettled !== undefined && message.unsettled !== false) {
       writer.uint32(56).bool(message.unsettled);
     }
-    if (message.failuresInARow !== 0) {
+    if (message.failuresInARow !== undefined && message.failuresInARow !== 0) {
       writer.uint32(64).int32(message.failuresInARow);
     }
     if (message.credentialExpiresAt !== undefined) {
@@ -3231,10 +3231,10 @@ function createBaseNodeConfirmed(): NodeConfirmed {
 
 export const NodeConfirmed: MessageFns<NodeConfirmed> = {
   encode(message: NodeConfirmed, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.configurationDigest.length !== 0) {
+    if (message.configurationDigest !== undefined && message.configurationDigest.length !== 0) {
       writer.uint32(10).bytes(message.configurationDigest);
     }
-    if (message.onItsOwnWord !== false) {
+    if (message.onItsOwnWord !== undefined && message.onItsOwnWord !== false) {
       writer.uint32(16).bool(message.onItsOwnWord);
     }
     if (message.after !== undefined) {
@@ -3312,10 +3312,10 @@ function createBaseNodeReconfirmed(): NodeReconfirmed {
 
 export const NodeReconfirmed: MessageFns<NodeReconfirmed> = {
   encode(message: NodeReconfirmed, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.address !== "") {
+    if (message.address !== undefined && message.address !== "") {
       writer.uint32(10).string(message.address);
     }
-    if (message.bootId !== "") {
+    if (message.bootId !== undefined && message.bootId !== "") {
       writer.uint32(18).string(message.bootId);
     }
     return writer;
@@ -3436,10 +3436,10 @@ function createBaseActivationFailed(): ActivationFailed {
 
 export const ActivationFailed: MessageFns<ActivationFailed> = {
   encode(message: ActivationFailed, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.message !== "") {
+    if (message.message !== undefined && message.message !== "") {
       writer.uint32(10).string(message.message);
     }
-    if (message.failuresInARow !== 0) {
+    if (message.failuresInARow !== undefined && message.failuresInARow !== 0) {
       writer.uint32(16).int32(message.failuresInARow);
     }
     if (message.nextAttemptAt !== undefined) {
@@ -3527,7 +3527,7 @@ function createBaseProvisionLoop(): ProvisionLoop {
 
 export const ProvisionLoop: MessageFns<ProvisionLoop> = {
   encode(message: ProvisionLoop, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.times !== 0) {
+    if (message.times !== undefined && message.times !== 0) {
       writer.uint32(8).int32(message.times);
     }
     if (message.within !== undefined) {
@@ -3608,16 +3608,16 @@ function createBaseNodeConflict(): NodeConflict {
 
 export const NodeConflict: MessageFns<NodeConflict> = {
   encode(message: NodeConflict, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.address !== "") {
+    if (message.address !== undefined && message.address !== "") {
       writer.uint32(10).string(message.address);
     }
-    if (message.newcomerAddress !== "") {
+    if (message.newcomerAddress !== undefined && message.newcomerAddress !== "") {
       writer.uint32(18).string(message.newcomerAddress);
     }
-    if (message.bootId !== "") {
+    if (message.bootId !== undefined && message.bootId !== "") {
       writer.uint32(26).string(message.bootId);
     }
-    if (message.newcomerBootId !== "") {
+    if (message.newcomerBootId !== undefined && message.newcomerBootId !== "") {
       writer.uint32(34).string(message.newcomerBootId);
     }
     return writer;
@@ -3699,10 +3699,10 @@ function createBasePaused(): Paused {
 
 export const Paused: MessageFns<Paused> = {
   encode(message: Paused, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.by !== "") {
+    if (message.by !== undefined && message.by !== "") {
       writer.uint32(10).string(message.by);
     }
-    if (message.message !== "") {
+    if (message.message !== undefined && message.message !== "") {
       writer.uint32(18).string(message.message);
     }
     return writer;
@@ -3766,10 +3766,10 @@ function createBaseResumed(): Resumed {
 
 export const Resumed: MessageFns<Resumed> = {
   encode(message: Resumed, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.by !== "") {
+    if (message.by !== undefined && message.by !== "") {
       writer.uint32(10).string(message.by);
     }
-    if (message.message !== "") {
+    if (message.message !== undefined && message.message !== "") {
       writer.uint32(18).string(message.message);
     }
     return writer;
@@ -3833,22 +3833,22 @@ function createBaseOperatorCommand(): OperatorCommand {
 
 export const OperatorCommand: MessageFns<OperatorCommand> = {
   encode(message: OperatorCommand, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.action !== 0) {
+    if (message.action !== undefined && message.action !== 0) {
       writer.uint32(8).int32(message.action);
     }
-    if (message.by !== "") {
+    if (message.by !== undefined && message.by !== "") {
       writer.uint32(18).string(message.by);
     }
-    if (message.address !== "") {
+    if (message.address !== undefined && message.address !== "") {
       writer.uint32(26).string(message.address);
     }
-    if (message.bootId !== "") {
+    if (message.bootId !== undefined && message.bootId !== "") {
       writer.uint32(34).string(message.bootId);
     }
-    if (message.unsettled !== false) {
+    if (message.unsettled !== undefined && message.unsettled !== false) {
       writer.uint32(40).bool(message.unsettled);
     }
-    if (message.force !== false) {
+    if (message.force !== undefined && message.force !== false) {
       writer.uint32(48).bool(message.force);
     }
     return writer;
@@ -3948,13 +3948,13 @@ function createBaseWebhookSkipped(): WebhookSkipped {
 
 export const WebhookSkipped: MessageFns<WebhookSkipped> = {
   encode(message: WebhookSkipped, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.by !== "") {
+    if (message.by !== undefined && message.by !== "") {
       writer.uint32(10).string(message.by);
     }
-    if (message.webhook !== "") {
+    if (message.webhook !== undefined && message.webhook !== "") {
       writer.uint32(18).string(message.webhook);
     }
-    if (message.eventId !== "") {
+    if (message.eventId !== undefined && message.eventId !== "") {
       writer.uint32(26).string(message.eventId);
     }
     return writer;
@@ -4027,19 +4027,19 @@ function createBaseBindingChanged(): BindingChanged {
 
 export const BindingChanged: MessageFns<BindingChanged> = {
   encode(message: BindingChanged, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.change !== 0) {
+    if (message.change !== undefined && message.change !== 0) {
       writer.uint32(8).int32(message.change);
     }
-    if (message.nodeKey !== "") {
+    if (message.nodeKey !== undefined && message.nodeKey !== "") {
       writer.uint32(18).string(message.nodeKey);
     }
-    if (message.previousNodeKey !== "") {
+    if (message.previousNodeKey !== undefined && message.previousNodeKey !== "") {
       writer.uint32(26).string(message.previousNodeKey);
     }
-    if (message.token !== "") {
+    if (message.token !== undefined && message.token !== "") {
       writer.uint32(34).string(message.token);
     }
-    if (message.by !== "") {
+    if (message.by !== undefined && message.by !== "") {
       writer.uint32(42).string(message.by);
     }
     return writer;
@@ -4130,7 +4130,7 @@ function createBaseEnrolmentOpened(): EnrolmentOpened {
 
 export const EnrolmentOpened: MessageFns<EnrolmentOpened> = {
   encode(message: EnrolmentOpened, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.by !== "") {
+    if (message.by !== undefined && message.by !== "") {
       writer.uint32(10).string(message.by);
     }
     return writer;
@@ -4185,16 +4185,16 @@ function createBaseUpdateStarted(): UpdateStarted {
 
 export const UpdateStarted: MessageFns<UpdateStarted> = {
   encode(message: UpdateStarted, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.renewal !== false) {
+    if (message.renewal !== undefined && message.renewal !== false) {
       writer.uint32(8).bool(message.renewal);
     }
-    if (message.by !== "") {
+    if (message.by !== undefined && message.by !== "") {
       writer.uint32(18).string(message.by);
     }
-    if (message.force !== false) {
+    if (message.force !== undefined && message.force !== false) {
       writer.uint32(24).bool(message.force);
     }
-    if (message.revision !== "") {
+    if (message.revision !== undefined && message.revision !== "") {
       writer.uint32(34).string(message.revision);
     }
     if (message.deadline !== undefined) {
@@ -4288,22 +4288,22 @@ function createBaseUpdateFinished(): UpdateFinished {
 
 export const UpdateFinished: MessageFns<UpdateFinished> = {
   encode(message: UpdateFinished, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.renewal !== false) {
+    if (message.renewal !== undefined && message.renewal !== false) {
       writer.uint32(8).bool(message.renewal);
     }
-    if (message.state !== 0) {
+    if (message.state !== undefined && message.state !== 0) {
       writer.uint32(16).int32(message.state);
     }
-    if (message.reason !== "") {
+    if (message.reason !== undefined && message.reason !== "") {
       writer.uint32(26).string(message.reason);
     }
-    if (message.message !== "") {
+    if (message.message !== undefined && message.message !== "") {
       writer.uint32(34).string(message.message);
     }
-    if (message.profile !== "") {
+    if (message.profile !== undefined && message.profile !== "") {
       writer.uint32(42).string(message.profile);
     }
-    if (message.revision !== "") {
+    if (message.revision !== undefined && message.revision !== "") {
       writer.uint32(50).string(message.revision);
     }
     return writer;
@@ -4403,16 +4403,16 @@ function createBaseUpdateConfirmed(): UpdateConfirmed {
 
 export const UpdateConfirmed: MessageFns<UpdateConfirmed> = {
   encode(message: UpdateConfirmed, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.renewal !== false) {
+    if (message.renewal !== undefined && message.renewal !== false) {
       writer.uint32(8).bool(message.renewal);
     }
     if (message.credentialExpiresAt !== undefined) {
       Timestamp.encode(toTimestamp(message.credentialExpiresAt), writer.uint32(18).fork()).join();
     }
-    if (message.profile !== "") {
+    if (message.profile !== undefined && message.profile !== "") {
       writer.uint32(26).string(message.profile);
     }
-    if (message.revision !== "") {
+    if (message.revision !== undefined && message.revision !== "") {
       writer.uint32(34).string(message.revision);
     }
     return writer;
@@ -4494,13 +4494,13 @@ function createBaseUpdateFailed(): UpdateFailed {
 
 export const UpdateFailed: MessageFns<UpdateFailed> = {
   encode(message: UpdateFailed, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.renewal !== false) {
+    if (message.renewal !== undefined && message.renewal !== false) {
       writer.uint32(8).bool(message.renewal);
     }
-    if (message.reason !== "") {
+    if (message.reason !== undefined && message.reason !== "") {
       writer.uint32(18).string(message.reason);
     }
-    if (message.message !== "") {
+    if (message.message !== undefined && message.message !== "") {
       writer.uint32(26).string(message.message);
     }
     return writer;
@@ -4616,7 +4616,7 @@ function createBaseLeaderLost(): LeaderLost {
 
 export const LeaderLost: MessageFns<LeaderLost> = {
   encode(message: LeaderLost, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.message !== "") {
+    if (message.message !== undefined && message.message !== "") {
       writer.uint32(10).string(message.message);
     }
     return writer;
@@ -4671,13 +4671,13 @@ function createBaseBreakerOpened(): BreakerOpened {
 
 export const BreakerOpened: MessageFns<BreakerOpened> = {
   encode(message: BreakerOpened, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.failures !== 0) {
+    if (message.failures !== undefined && message.failures !== 0) {
       writer.uint32(8).int32(message.failures);
     }
-    if (message.reason !== "") {
+    if (message.reason !== undefined && message.reason !== "") {
       writer.uint32(18).string(message.reason);
     }
-    if (message.message !== "") {
+    if (message.message !== undefined && message.message !== "") {
       writer.uint32(26).string(message.message);
     }
     return writer;

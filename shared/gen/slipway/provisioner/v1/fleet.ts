@@ -412,23 +412,23 @@ function createBaseNodeFilter(): NodeFilter {
 
 export const NodeFilter: MessageFns<NodeFilter> = {
   encode(message: NodeFilter, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.states.length !== 0) {
+    if (message.states !== undefined && message.states.length !== 0) {
       writer.uint32(10).fork();
-      for (const v of message.states) {
+      for (const v of message.states ?? []) {
         writer.int32(v);
       }
       writer.join();
     }
-    for (const v of message.reasons) {
+    for (const v of message.reasons ?? []) {
       writer.uint32(18).string(v!);
     }
-    if (message.match !== "") {
+    if (message.match !== undefined && message.match !== "") {
       writer.uint32(26).string(message.match);
     }
-    globalThis.Object.entries(message.labels).forEach(([key, value]: [string, string]) => {
+    globalThis.Object.entries(message.labels ?? {}).forEach(([key, value]: [string, string]) => {
       NodeFilter_LabelsEntry.encode({ key: key as any, value }, writer.uint32(34).fork()).join();
     });
-    for (const v of message.identities) {
+    for (const v of message.identities ?? []) {
       writer.uint32(42).string(v!);
     }
     if (message.expiresBy !== undefined) {
@@ -552,10 +552,10 @@ function createBaseNodeFilter_LabelsEntry(): NodeFilter_LabelsEntry {
 
 export const NodeFilter_LabelsEntry: MessageFns<NodeFilter_LabelsEntry> = {
   encode(message: NodeFilter_LabelsEntry, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.key !== "") {
+    if (message.key !== undefined && message.key !== "") {
       writer.uint32(10).string(message.key);
     }
-    if (message.value !== "") {
+    if (message.value !== undefined && message.value !== "") {
       writer.uint32(18).string(message.value);
     }
     return writer;
@@ -647,25 +647,25 @@ function createBaseNodeRecord(): NodeRecord {
 
 export const NodeRecord: MessageFns<NodeRecord> = {
   encode(message: NodeRecord, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.identity !== "") {
+    if (message.identity !== undefined && message.identity !== "") {
       writer.uint32(10).string(message.identity);
     }
-    if (message.state !== 0) {
+    if (message.state !== undefined && message.state !== 0) {
       writer.uint32(16).int32(message.state);
     }
     if (message.stateSince !== undefined) {
       Timestamp.encode(toTimestamp(message.stateSince), writer.uint32(26).fork()).join();
     }
-    if (message.lastOutcome !== 0) {
+    if (message.lastOutcome !== undefined && message.lastOutcome !== 0) {
       writer.uint32(32).int32(message.lastOutcome);
     }
-    if (message.reason !== "") {
+    if (message.reason !== undefined && message.reason !== "") {
       writer.uint32(42).string(message.reason);
     }
-    if (message.message !== "") {
+    if (message.message !== undefined && message.message !== "") {
       writer.uint32(50).string(message.message);
     }
-    if (message.runId !== "") {
+    if (message.runId !== undefined && message.runId !== "") {
       writer.uint32(58).string(message.runId);
     }
     if (message.firstSeenAt !== undefined) {
@@ -680,25 +680,25 @@ export const NodeRecord: MessageFns<NodeRecord> = {
     if (message.confirmedAt !== undefined) {
       Timestamp.encode(toTimestamp(message.confirmedAt), writer.uint32(90).fork()).join();
     }
-    if (message.confirmedRunId !== "") {
+    if (message.confirmedRunId !== undefined && message.confirmedRunId !== "") {
       writer.uint32(98).string(message.confirmedRunId);
     }
-    if (message.consecutiveFailures !== 0) {
+    if (message.consecutiveFailures !== undefined && message.consecutiveFailures !== 0) {
       writer.uint32(104).int32(message.consecutiveFailures);
     }
     if (message.nextRetryAt !== undefined) {
       Timestamp.encode(toTimestamp(message.nextRetryAt), writer.uint32(114).fork()).join();
     }
-    if (message.address !== "") {
+    if (message.address !== undefined && message.address !== "") {
       writer.uint32(122).string(message.address);
     }
-    if (message.bootId !== "") {
+    if (message.bootId !== undefined && message.bootId !== "") {
       writer.uint32(130).string(message.bootId);
     }
-    if (message.version !== "") {
+    if (message.version !== undefined && message.version !== "") {
       writer.uint32(138).string(message.version);
     }
-    globalThis.Object.entries(message.labels).forEach(([key, value]: [string, string]) => {
+    globalThis.Object.entries(message.labels ?? {}).forEach(([key, value]: [string, string]) => {
       NodeRecord_LabelsEntry.encode({ key: key as any, value }, writer.uint32(146).fork()).join();
     });
     if (message.credentialExpiresAt !== undefined) {
@@ -722,7 +722,7 @@ export const NodeRecord: MessageFns<NodeRecord> = {
     if (message.renewal !== undefined) {
       UpdateStatus.encode(message.renewal, writer.uint32(202).fork()).join();
     }
-    for (const v of message.trustedCas) {
+    for (const v of message.trustedCas ?? []) {
       writer.uint32(242).string(v!);
     }
     if (message.caStatement !== undefined) {
@@ -1029,10 +1029,10 @@ function createBaseNodeRecord_LabelsEntry(): NodeRecord_LabelsEntry {
 
 export const NodeRecord_LabelsEntry: MessageFns<NodeRecord_LabelsEntry> = {
   encode(message: NodeRecord_LabelsEntry, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.key !== "") {
+    if (message.key !== undefined && message.key !== "") {
       writer.uint32(10).string(message.key);
     }
-    if (message.value !== "") {
+    if (message.value !== undefined && message.value !== "") {
       writer.uint32(18).string(message.value);
     }
     return writer;
@@ -1096,22 +1096,22 @@ function createBaseUpdateStatus(): UpdateStatus {
 
 export const UpdateStatus: MessageFns<UpdateStatus> = {
   encode(message: UpdateStatus, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.runId !== "") {
+    if (message.runId !== undefined && message.runId !== "") {
       writer.uint32(10).string(message.runId);
     }
-    if (message.state !== 0) {
+    if (message.state !== undefined && message.state !== 0) {
       writer.uint32(16).int32(message.state);
     }
     if (message.since !== undefined) {
       Timestamp.encode(toTimestamp(message.since), writer.uint32(26).fork()).join();
     }
-    if (message.reason !== "") {
+    if (message.reason !== undefined && message.reason !== "") {
       writer.uint32(34).string(message.reason);
     }
-    if (message.message !== "") {
+    if (message.message !== undefined && message.message !== "") {
       writer.uint32(42).string(message.message);
     }
-    if (message.by !== "") {
+    if (message.by !== undefined && message.by !== "") {
       writer.uint32(50).string(message.by);
     }
     return writer;
@@ -1214,10 +1214,10 @@ export const ListNodeRecordsRequest: MessageFns<ListNodeRecordsRequest> = {
     if (message.filter !== undefined) {
       NodeFilter.encode(message.filter, writer.uint32(10).fork()).join();
     }
-    if (message.pageSize !== 0) {
+    if (message.pageSize !== undefined && message.pageSize !== 0) {
       writer.uint32(16).int32(message.pageSize);
     }
-    if (message.pageToken !== "") {
+    if (message.pageToken !== undefined && message.pageToken !== "") {
       writer.uint32(26).string(message.pageToken);
     }
     if (message.order !== undefined) {
@@ -1316,10 +1316,10 @@ function createBaseListNodeRecordsResponse(): ListNodeRecordsResponse {
 
 export const ListNodeRecordsResponse: MessageFns<ListNodeRecordsResponse> = {
   encode(message: ListNodeRecordsResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.records) {
+    for (const v of message.records ?? []) {
       NodeRecord.encode(v!, writer.uint32(10).fork()).join();
     }
-    if (message.nextPageToken !== "") {
+    if (message.nextPageToken !== undefined && message.nextPageToken !== "") {
       writer.uint32(18).string(message.nextPageToken);
     }
     if (message.expiryFiltered !== undefined) {
@@ -1464,13 +1464,13 @@ function createBaseGetFleetTotalsResponse(): GetFleetTotalsResponse {
 
 export const GetFleetTotalsResponse: MessageFns<GetFleetTotalsResponse> = {
   encode(message: GetFleetTotalsResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.total !== 0) {
+    if (message.total !== undefined && message.total !== 0) {
       writer.uint32(8).int32(message.total);
     }
-    for (const v of message.states) {
+    for (const v of message.states ?? []) {
       NodeStateCount.encode(v!, writer.uint32(18).fork()).join();
     }
-    for (const v of message.reasons) {
+    for (const v of message.reasons ?? []) {
       NodeReasonCount.encode(v!, writer.uint32(26).fork()).join();
     }
     if (message.expiryFiltered !== undefined) {
@@ -1555,10 +1555,10 @@ function createBaseNodeStateCount(): NodeStateCount {
 
 export const NodeStateCount: MessageFns<NodeStateCount> = {
   encode(message: NodeStateCount, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.state !== 0) {
+    if (message.state !== undefined && message.state !== 0) {
       writer.uint32(8).int32(message.state);
     }
-    if (message.count !== 0) {
+    if (message.count !== undefined && message.count !== 0) {
       writer.uint32(16).int32(message.count);
     }
     return writer;
@@ -1622,13 +1622,13 @@ function createBaseNodeReasonCount(): NodeReasonCount {
 
 export const NodeReasonCount: MessageFns<NodeReasonCount> = {
   encode(message: NodeReasonCount, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.reason !== "") {
+    if (message.reason !== undefined && message.reason !== "") {
       writer.uint32(10).string(message.reason);
     }
-    if (message.count !== 0) {
+    if (message.count !== undefined && message.count !== 0) {
       writer.uint32(16).int32(message.count);
     }
-    if (message.advice !== "") {
+    if (message.advice !== undefined && message.advice !== "") {
       writer.uint32(26).string(message.advice);
     }
     return writer;
@@ -1701,10 +1701,10 @@ function createBaseRestartNodeRequest(): RestartNodeRequest {
 
 export const RestartNodeRequest: MessageFns<RestartNodeRequest> = {
   encode(message: RestartNodeRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.identity !== "") {
+    if (message.identity !== undefined && message.identity !== "") {
       writer.uint32(10).string(message.identity);
     }
-    if (message.address !== "") {
+    if (message.address !== undefined && message.address !== "") {
       writer.uint32(18).string(message.address);
     }
     if (message.ifBootId !== undefined) {
@@ -1780,13 +1780,13 @@ function createBaseRestartNodeResponse(): RestartNodeResponse {
 
 export const RestartNodeResponse: MessageFns<RestartNodeResponse> = {
   encode(message: RestartNodeResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.runId !== "") {
+    if (message.runId !== undefined && message.runId !== "") {
       writer.uint32(10).string(message.runId);
     }
-    if (message.message !== "") {
+    if (message.message !== undefined && message.message !== "") {
       writer.uint32(18).string(message.message);
     }
-    if (message.bootId !== "") {
+    if (message.bootId !== undefined && message.bootId !== "") {
       writer.uint32(26).string(message.bootId);
     }
     return writer;
@@ -1859,10 +1859,10 @@ function createBaseShutdownNodeRequest(): ShutdownNodeRequest {
 
 export const ShutdownNodeRequest: MessageFns<ShutdownNodeRequest> = {
   encode(message: ShutdownNodeRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.identity !== "") {
+    if (message.identity !== undefined && message.identity !== "") {
       writer.uint32(10).string(message.identity);
     }
-    if (message.address !== "") {
+    if (message.address !== undefined && message.address !== "") {
       writer.uint32(18).string(message.address);
     }
     if (message.ifBootId !== undefined) {
@@ -1938,13 +1938,13 @@ function createBaseShutdownNodeResponse(): ShutdownNodeResponse {
 
 export const ShutdownNodeResponse: MessageFns<ShutdownNodeResponse> = {
   encode(message: ShutdownNodeResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.runId !== "") {
+    if (message.runId !== undefined && message.runId !== "") {
       writer.uint32(10).string(message.runId);
     }
-    if (message.message !== "") {
+    if (message.message !== undefined && message.message !== "") {
       writer.uint32(18).string(message.message);
     }
-    if (message.bootId !== "") {
+    if (message.bootId !== undefined && message.bootId !== "") {
       writer.uint32(26).string(message.bootId);
     }
     return writer;
@@ -2017,13 +2017,13 @@ function createBaseUpdateNodeRequest(): UpdateNodeRequest {
 
 export const UpdateNodeRequest: MessageFns<UpdateNodeRequest> = {
   encode(message: UpdateNodeRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.identity !== "") {
+    if (message.identity !== undefined && message.identity !== "") {
       writer.uint32(10).string(message.identity);
     }
-    if (message.force !== false) {
+    if (message.force !== undefined && message.force !== false) {
       writer.uint32(16).bool(message.force);
     }
-    if (message.revision !== "") {
+    if (message.revision !== undefined && message.revision !== "") {
       writer.uint32(26).string(message.revision);
     }
     if (message.wait !== undefined) {
@@ -2108,7 +2108,7 @@ function createBaseUpdateNodeResponse(): UpdateNodeResponse {
 
 export const UpdateNodeResponse: MessageFns<UpdateNodeResponse> = {
   encode(message: UpdateNodeResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.runId !== "") {
+    if (message.runId !== undefined && message.runId !== "") {
       writer.uint32(10).string(message.runId);
     }
     return writer;
@@ -2163,10 +2163,10 @@ function createBaseCancelUpdateRequest(): CancelUpdateRequest {
 
 export const CancelUpdateRequest: MessageFns<CancelUpdateRequest> = {
   encode(message: CancelUpdateRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.identity !== "") {
+    if (message.identity !== undefined && message.identity !== "") {
       writer.uint32(10).string(message.identity);
     }
-    if (message.runId !== "") {
+    if (message.runId !== undefined && message.runId !== "") {
       writer.uint32(18).string(message.runId);
     }
     return writer;
@@ -2230,7 +2230,7 @@ function createBaseCancelUpdateResponse(): CancelUpdateResponse {
 
 export const CancelUpdateResponse: MessageFns<CancelUpdateResponse> = {
   encode(message: CancelUpdateResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.cancelled !== false) {
+    if (message.cancelled !== undefined && message.cancelled !== false) {
       writer.uint32(8).bool(message.cancelled);
     }
     return writer;

@@ -263,22 +263,22 @@ function createBaseRefusal(): Refusal {
 
 export const Refusal: MessageFns<Refusal> = {
   encode(message: Refusal, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.reason !== "") {
+    if (message.reason !== undefined && message.reason !== "") {
       writer.uint32(10).string(message.reason);
     }
-    if (message.identity !== "") {
+    if (message.identity !== undefined && message.identity !== "") {
       writer.uint32(18).string(message.identity);
     }
-    if (message.source !== "") {
+    if (message.source !== undefined && message.source !== "") {
       writer.uint32(26).string(message.source);
     }
-    if (message.message !== "") {
+    if (message.message !== undefined && message.message !== "") {
       writer.uint32(34).string(message.message);
     }
-    if (message.advice !== "") {
+    if (message.advice !== undefined && message.advice !== "") {
       writer.uint32(42).string(message.advice);
     }
-    if (message.count !== 0n) {
+    if (message.count !== undefined && message.count !== 0n) {
       if (BigInt.asIntN(64, message.count) !== message.count) {
         throw new globalThis.Error("value provided for field message.count of type int64 too large");
       }
@@ -290,7 +290,7 @@ export const Refusal: MessageFns<Refusal> = {
     if (message.lastAt !== undefined) {
       Timestamp.encode(toTimestamp(message.lastAt), writer.uint32(66).fork()).join();
     }
-    if (message.refusedBy !== "") {
+    if (message.refusedBy !== undefined && message.refusedBy !== "") {
       writer.uint32(74).string(message.refusedBy);
     }
     if (message.nodeKey !== undefined) {
@@ -429,10 +429,10 @@ function createBaseRefusalSummary(): RefusalSummary {
 
 export const RefusalSummary: MessageFns<RefusalSummary> = {
   encode(message: RefusalSummary, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.reasons) {
+    for (const v of message.reasons ?? []) {
       RefusalCount.encode(v!, writer.uint32(10).fork()).join();
     }
-    for (const v of message.unavailable) {
+    for (const v of message.unavailable ?? []) {
       writer.uint32(18).string(v!);
     }
     return writer;
@@ -496,13 +496,13 @@ function createBaseRefusalCount(): RefusalCount {
 
 export const RefusalCount: MessageFns<RefusalCount> = {
   encode(message: RefusalCount, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.reason !== "") {
+    if (message.reason !== undefined && message.reason !== "") {
       writer.uint32(10).string(message.reason);
     }
-    if (message.nodes !== 0) {
+    if (message.nodes !== undefined && message.nodes !== 0) {
       writer.uint32(16).int32(message.nodes);
     }
-    if (message.count !== 0n) {
+    if (message.count !== undefined && message.count !== 0n) {
       if (BigInt.asIntN(64, message.count) !== message.count) {
         throw new globalThis.Error("value provided for field message.count of type int64 too large");
       }
@@ -590,7 +590,7 @@ function createBaseHostRefusals(): HostRefusals {
 
 export const HostRefusals: MessageFns<HostRefusals> = {
   encode(message: HostRefusals, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.refusals) {
+    for (const v of message.refusals ?? []) {
       Refusal.encode(v!, writer.uint32(10).fork()).join();
     }
     return writer;

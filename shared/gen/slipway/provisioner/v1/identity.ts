@@ -222,22 +222,22 @@ function createBaseBinding(): Binding {
 
 export const Binding: MessageFns<Binding> = {
   encode(message: Binding, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.identity !== "") {
+    if (message.identity !== undefined && message.identity !== "") {
       writer.uint32(10).string(message.identity);
     }
-    if (message.state !== 0) {
+    if (message.state !== undefined && message.state !== 0) {
       writer.uint32(16).int32(message.state);
     }
-    if (message.nodeKey !== "") {
+    if (message.nodeKey !== undefined && message.nodeKey !== "") {
       writer.uint32(26).string(message.nodeKey);
     }
-    if (message.token !== "") {
+    if (message.token !== undefined && message.token !== "") {
       writer.uint32(34).string(message.token);
     }
     if (message.boundAt !== undefined) {
       Timestamp.encode(toTimestamp(message.boundAt), writer.uint32(42).fork()).join();
     }
-    if (message.approvedBy !== "") {
+    if (message.approvedBy !== undefined && message.approvedBy !== "") {
       writer.uint32(50).string(message.approvedBy);
     }
     if (message.rebindableUntil !== undefined) {
@@ -246,7 +246,7 @@ export const Binding: MessageFns<Binding> = {
     if (message.retiredAt !== undefined) {
       Timestamp.encode(toTimestamp(message.retiredAt), writer.uint32(66).fork()).join();
     }
-    if (message.retiredBy !== "") {
+    if (message.retiredBy !== undefined && message.retiredBy !== "") {
       writer.uint32(74).string(message.retiredBy);
     }
     return writer;
@@ -373,10 +373,10 @@ function createBaseNodeKeysStatus(): NodeKeysStatus {
 
 export const NodeKeysStatus: MessageFns<NodeKeysStatus> = {
   encode(message: NodeKeysStatus, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.mode !== "") {
+    if (message.mode !== undefined && message.mode !== "") {
       writer.uint32(10).string(message.mode);
     }
-    if (message.enrolmentClosed !== false) {
+    if (message.enrolmentClosed !== undefined && message.enrolmentClosed !== false) {
       writer.uint32(16).bool(message.enrolmentClosed);
     }
     return writer;
@@ -440,16 +440,16 @@ function createBaseListIdentitiesRequest(): ListIdentitiesRequest {
 
 export const ListIdentitiesRequest: MessageFns<ListIdentitiesRequest> = {
   encode(message: ListIdentitiesRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.match !== "") {
+    if (message.match !== undefined && message.match !== "") {
       writer.uint32(10).string(message.match);
     }
-    if (message.token !== "") {
+    if (message.token !== undefined && message.token !== "") {
       writer.uint32(18).string(message.token);
     }
-    if (message.pageSize !== 0) {
+    if (message.pageSize !== undefined && message.pageSize !== 0) {
       writer.uint32(24).int32(message.pageSize);
     }
-    if (message.pageToken !== "") {
+    if (message.pageToken !== undefined && message.pageToken !== "") {
       writer.uint32(34).string(message.pageToken);
     }
     return writer;
@@ -531,10 +531,10 @@ function createBaseListIdentitiesResponse(): ListIdentitiesResponse {
 
 export const ListIdentitiesResponse: MessageFns<ListIdentitiesResponse> = {
   encode(message: ListIdentitiesResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.bindings) {
+    for (const v of message.bindings ?? []) {
       Binding.encode(v!, writer.uint32(10).fork()).join();
     }
-    if (message.nextPageToken !== "") {
+    if (message.nextPageToken !== undefined && message.nextPageToken !== "") {
       writer.uint32(18).string(message.nextPageToken);
     }
     return writer;
@@ -644,10 +644,10 @@ export const PendingMachine: MessageFns<PendingMachine> = {
     if (message.refusal !== undefined) {
       Refusal.encode(message.refusal, writer.uint32(10).fork()).join();
     }
-    if (message.boundKey !== "") {
+    if (message.boundKey !== undefined && message.boundKey !== "") {
       writer.uint32(18).string(message.boundKey);
     }
-    if (message.needsFingerprint !== "") {
+    if (message.needsFingerprint !== undefined && message.needsFingerprint !== "") {
       writer.uint32(26).string(message.needsFingerprint);
     }
     return writer;
@@ -722,10 +722,10 @@ function createBaseListPendingMachinesResponse(): ListPendingMachinesResponse {
 
 export const ListPendingMachinesResponse: MessageFns<ListPendingMachinesResponse> = {
   encode(message: ListPendingMachinesResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.machines) {
+    for (const v of message.machines ?? []) {
       PendingMachine.encode(v!, writer.uint32(10).fork()).join();
     }
-    for (const v of message.unavailable) {
+    for (const v of message.unavailable ?? []) {
       writer.uint32(18).string(v!);
     }
     return writer;
@@ -789,13 +789,13 @@ function createBaseApproveIdentityRequest(): ApproveIdentityRequest {
 
 export const ApproveIdentityRequest: MessageFns<ApproveIdentityRequest> = {
   encode(message: ApproveIdentityRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.identity !== "") {
+    if (message.identity !== undefined && message.identity !== "") {
       writer.uint32(10).string(message.identity);
     }
-    if (message.nodeKey !== "") {
+    if (message.nodeKey !== undefined && message.nodeKey !== "") {
       writer.uint32(18).string(message.nodeKey);
     }
-    if (message.unverified !== false) {
+    if (message.unverified !== undefined && message.unverified !== false) {
       writer.uint32(24).bool(message.unverified);
     }
     return writer;
@@ -871,10 +871,10 @@ export const ApproveIdentityResponse: MessageFns<ApproveIdentityResponse> = {
     if (message.binding !== undefined) {
       Binding.encode(message.binding, writer.uint32(10).fork()).join();
     }
-    if (message.previousNodeKey !== "") {
+    if (message.previousNodeKey !== undefined && message.previousNodeKey !== "") {
       writer.uint32(18).string(message.previousNodeKey);
     }
-    if (message.wasPending !== false) {
+    if (message.wasPending !== undefined && message.wasPending !== false) {
       writer.uint32(24).bool(message.wasPending);
     }
     return writer;
@@ -949,7 +949,7 @@ function createBaseRetireIdentityRequest(): RetireIdentityRequest {
 
 export const RetireIdentityRequest: MessageFns<RetireIdentityRequest> = {
   encode(message: RetireIdentityRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.identity !== "") {
+    if (message.identity !== undefined && message.identity !== "") {
       writer.uint32(10).string(message.identity);
     }
     return writer;
@@ -1061,7 +1061,7 @@ function createBaseForgetIdentityRequest(): ForgetIdentityRequest {
 
 export const ForgetIdentityRequest: MessageFns<ForgetIdentityRequest> = {
   encode(message: ForgetIdentityRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.identity !== "") {
+    if (message.identity !== undefined && message.identity !== "") {
       writer.uint32(10).string(message.identity);
     }
     return writer;
@@ -1159,7 +1159,7 @@ function createBaseAllowRebindRequest(): AllowRebindRequest {
 
 export const AllowRebindRequest: MessageFns<AllowRebindRequest> = {
   encode(message: AllowRebindRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.identity !== "") {
+    if (message.identity !== undefined && message.identity !== "") {
       writer.uint32(10).string(message.identity);
     }
     if (message.duration !== undefined) {
@@ -1328,7 +1328,7 @@ function createBaseOpenEnrolmentResponse(): OpenEnrolmentResponse {
 
 export const OpenEnrolmentResponse: MessageFns<OpenEnrolmentResponse> = {
   encode(message: OpenEnrolmentResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.wasClosed !== false) {
+    if (message.wasClosed !== undefined && message.wasClosed !== false) {
       writer.uint32(8).bool(message.wasClosed);
     }
     return writer;

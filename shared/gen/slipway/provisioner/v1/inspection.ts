@@ -95,7 +95,7 @@ function createBaseListNodeProblemsRequest(): ListNodeProblemsRequest {
 
 export const ListNodeProblemsRequest: MessageFns<ListNodeProblemsRequest> = {
   encode(message: ListNodeProblemsRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.limit !== 0) {
+    if (message.limit !== undefined && message.limit !== 0) {
       writer.uint32(8).int32(message.limit);
     }
     return writer;
@@ -150,13 +150,13 @@ function createBaseProblemGroup(): ProblemGroup {
 
 export const ProblemGroup: MessageFns<ProblemGroup> = {
   encode(message: ProblemGroup, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.reason !== "") {
+    if (message.reason !== undefined && message.reason !== "") {
       writer.uint32(10).string(message.reason);
     }
-    if (message.count !== 0) {
+    if (message.count !== undefined && message.count !== 0) {
       writer.uint32(16).int32(message.count);
     }
-    for (const v of message.identities) {
+    for (const v of message.identities ?? []) {
       writer.uint32(26).string(v!);
     }
     return writer;
@@ -229,10 +229,10 @@ function createBaseListNodeProblemsResponse(): ListNodeProblemsResponse {
 
 export const ListNodeProblemsResponse: MessageFns<ListNodeProblemsResponse> = {
   encode(message: ListNodeProblemsResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.groups) {
+    for (const v of message.groups ?? []) {
       ProblemGroup.encode(v!, writer.uint32(10).fork()).join();
     }
-    for (const v of message.unavailable) {
+    for (const v of message.unavailable ?? []) {
       writer.uint32(18).string(v!);
     }
     return writer;
@@ -296,7 +296,7 @@ function createBaseGetDeliveryRequest(): GetDeliveryRequest {
 
 export const GetDeliveryRequest: MessageFns<GetDeliveryRequest> = {
   encode(message: GetDeliveryRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.identity !== "") {
+    if (message.identity !== undefined && message.identity !== "") {
       writer.uint32(10).string(message.identity);
     }
     return writer;
@@ -408,16 +408,16 @@ function createBaseDelivery(): Delivery {
 
 export const Delivery: MessageFns<Delivery> = {
   encode(message: Delivery, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.runId !== "") {
+    if (message.runId !== undefined && message.runId !== "") {
       writer.uint32(10).string(message.runId);
     }
-    for (const v of message.paths) {
+    for (const v of message.paths ?? []) {
       writer.uint32(18).string(v!);
     }
-    for (const v of message.credentials) {
+    for (const v of message.credentials ?? []) {
       DeliveredCredential.encode(v!, writer.uint32(26).fork()).join();
     }
-    if (message.factsJson !== "") {
+    if (message.factsJson !== undefined && message.factsJson !== "") {
       writer.uint32(34).string(message.factsJson);
     }
     return writer;
@@ -499,13 +499,13 @@ function createBaseDeliveredCredential(): DeliveredCredential {
 
 export const DeliveredCredential: MessageFns<DeliveredCredential> = {
   encode(message: DeliveredCredential, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.kind !== "") {
+    if (message.kind !== undefined && message.kind !== "") {
       writer.uint32(10).string(message.kind);
     }
-    if (message.directory !== "") {
+    if (message.directory !== undefined && message.directory !== "") {
       writer.uint32(18).string(message.directory);
     }
-    for (const v of message.names) {
+    for (const v of message.names ?? []) {
       writer.uint32(26).string(v!);
     }
     if (message.lifetime !== undefined) {

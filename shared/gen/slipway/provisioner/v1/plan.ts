@@ -116,28 +116,28 @@ function createBaseNodePlan(): NodePlan {
 
 export const NodePlan: MessageFns<NodePlan> = {
   encode(message: NodePlan, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.identity !== "") {
+    if (message.identity !== undefined && message.identity !== "") {
       writer.uint32(10).string(message.identity);
     }
-    if (message.result !== 0) {
+    if (message.result !== undefined && message.result !== 0) {
       writer.uint32(16).int32(message.result);
     }
-    for (const v of message.added) {
+    for (const v of message.added ?? []) {
       writer.uint32(26).string(v!);
     }
-    for (const v of message.changed) {
+    for (const v of message.changed ?? []) {
       writer.uint32(34).string(v!);
     }
-    for (const v of message.removed) {
+    for (const v of message.removed ?? []) {
       writer.uint32(42).string(v!);
     }
-    if (message.reason !== "") {
+    if (message.reason !== undefined && message.reason !== "") {
       writer.uint32(50).string(message.reason);
     }
-    if (message.message !== "") {
+    if (message.message !== undefined && message.message !== "") {
       writer.uint32(58).string(message.message);
     }
-    if (message.profile !== "") {
+    if (message.profile !== undefined && message.profile !== "") {
       writer.uint32(66).string(message.profile);
     }
     return writer;
@@ -258,10 +258,10 @@ export const PlanNodesRequest: MessageFns<PlanNodesRequest> = {
     if (message.filter !== undefined) {
       NodeFilter.encode(message.filter, writer.uint32(10).fork()).join();
     }
-    if (message.pageSize !== 0) {
+    if (message.pageSize !== undefined && message.pageSize !== 0) {
       writer.uint32(16).int32(message.pageSize);
     }
-    if (message.pageToken !== "") {
+    if (message.pageToken !== undefined && message.pageToken !== "") {
       writer.uint32(26).string(message.pageToken);
     }
     return writer;
@@ -336,19 +336,19 @@ function createBasePlanNodesResponse(): PlanNodesResponse {
 
 export const PlanNodesResponse: MessageFns<PlanNodesResponse> = {
   encode(message: PlanNodesResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.nodes) {
+    for (const v of message.nodes ?? []) {
       NodePlan.encode(v!, writer.uint32(10).fork()).join();
     }
-    if (message.nextPageToken !== "") {
+    if (message.nextPageToken !== undefined && message.nextPageToken !== "") {
       writer.uint32(18).string(message.nextPageToken);
     }
-    if (message.revision !== "") {
+    if (message.revision !== undefined && message.revision !== "") {
       writer.uint32(26).string(message.revision);
     }
-    if (message.profilesProblem !== "") {
+    if (message.profilesProblem !== undefined && message.profilesProblem !== "") {
       writer.uint32(34).string(message.profilesProblem);
     }
-    if (message.updatesEnabled !== false) {
+    if (message.updatesEnabled !== undefined && message.updatesEnabled !== false) {
       writer.uint32(40).bool(message.updatesEnabled);
     }
     return writer;

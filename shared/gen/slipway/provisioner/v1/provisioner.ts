@@ -887,22 +887,22 @@ function createBaseGetStatusResponse(): GetStatusResponse {
 
 export const GetStatusResponse: MessageFns<GetStatusResponse> = {
   encode(message: GetStatusResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.site !== "") {
+    if (message.site !== undefined && message.site !== "") {
       writer.uint32(10).string(message.site);
     }
-    if (message.provisioner !== "") {
+    if (message.provisioner !== undefined && message.provisioner !== "") {
       writer.uint32(18).string(message.provisioner);
     }
-    if (message.version !== "") {
+    if (message.version !== undefined && message.version !== "") {
       writer.uint32(26).string(message.version);
     }
     if (message.startedAt !== undefined) {
       Timestamp.encode(toTimestamp(message.startedAt), writer.uint32(34).fork()).join();
     }
-    if (message.ready !== false) {
+    if (message.ready !== undefined && message.ready !== false) {
       writer.uint32(40).bool(message.ready);
     }
-    if (message.notReadyBecause !== "") {
+    if (message.notReadyBecause !== undefined && message.notReadyBecause !== "") {
       writer.uint32(50).string(message.notReadyBecause);
     }
     if (message.pause !== undefined) {
@@ -920,7 +920,7 @@ export const GetStatusResponse: MessageFns<GetStatusResponse> = {
     if (message.rates !== undefined) {
       Rates.encode(message.rates, writer.uint32(90).fork()).join();
     }
-    for (const v of message.outcomes) {
+    for (const v of message.outcomes ?? []) {
       OutcomeCount.encode(v!, writer.uint32(98).fork()).join();
     }
     if (message.confirmations !== undefined) {
@@ -929,13 +929,13 @@ export const GetStatusResponse: MessageFns<GetStatusResponse> = {
     if (message.breaker !== undefined) {
       BreakerStatus.encode(message.breaker, writer.uint32(114).fork()).join();
     }
-    for (const v of message.discoveries) {
+    for (const v of message.discoveries ?? []) {
       DiscoveryStatus.encode(v!, writer.uint32(122).fork()).join();
     }
     if (message.log !== undefined) {
       LogStatus.encode(message.log, writer.uint32(130).fork()).join();
     }
-    for (const v of message.credentials) {
+    for (const v of message.credentials ?? []) {
       CredentialStatus.encode(v!, writer.uint32(138).fork()).join();
     }
     if (message.cluster !== undefined) {
@@ -1216,22 +1216,22 @@ function createBaseProfilesStatus(): ProfilesStatus {
 
 export const ProfilesStatus: MessageFns<ProfilesStatus> = {
   encode(message: ProfilesStatus, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.revision !== "") {
+    if (message.revision !== undefined && message.revision !== "") {
       writer.uint32(10).string(message.revision);
     }
-    if (message.profiles !== 0) {
+    if (message.profiles !== undefined && message.profiles !== 0) {
       writer.uint32(16).int32(message.profiles);
     }
-    if (message.dataRows !== 0) {
+    if (message.dataRows !== undefined && message.dataRows !== 0) {
       writer.uint32(24).int32(message.dataRows);
     }
     if (message.loadedAt !== undefined) {
       Timestamp.encode(toTimestamp(message.loadedAt), writer.uint32(34).fork()).join();
     }
-    if (message.problem !== "") {
+    if (message.problem !== undefined && message.problem !== "") {
       writer.uint32(42).string(message.problem);
     }
-    if (message.hasHelper !== false) {
+    if (message.hasHelper !== undefined && message.hasHelper !== false) {
       writer.uint32(48).bool(message.hasHelper);
     }
     return writer;
@@ -1331,10 +1331,10 @@ function createBaseCaller(): Caller {
 
 export const Caller: MessageFns<Caller> = {
   encode(message: Caller, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.name !== "") {
+    if (message.name !== undefined && message.name !== "") {
       writer.uint32(10).string(message.name);
     }
-    for (const v of message.roles) {
+    for (const v of message.roles ?? []) {
       writer.uint32(18).string(v!);
     }
     return writer;
@@ -1398,22 +1398,22 @@ function createBasePauseStatus(): PauseStatus {
 
 export const PauseStatus: MessageFns<PauseStatus> = {
   encode(message: PauseStatus, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.paused !== false) {
+    if (message.paused !== undefined && message.paused !== false) {
       writer.uint32(8).bool(message.paused);
     }
-    if (message.byOperator !== false) {
+    if (message.byOperator !== undefined && message.byOperator !== false) {
       writer.uint32(16).bool(message.byOperator);
     }
-    if (message.notLeader !== false) {
+    if (message.notLeader !== undefined && message.notLeader !== false) {
       writer.uint32(24).bool(message.notLeader);
     }
     if (message.since !== undefined) {
       Timestamp.encode(toTimestamp(message.since), writer.uint32(34).fork()).join();
     }
-    if (message.by !== "") {
+    if (message.by !== undefined && message.by !== "") {
       writer.uint32(42).string(message.by);
     }
-    if (message.message !== "") {
+    if (message.message !== undefined && message.message !== "") {
       writer.uint32(50).string(message.message);
     }
     return writer;
@@ -1513,16 +1513,16 @@ function createBaseQueueStatus(): QueueStatus {
 
 export const QueueStatus: MessageFns<QueueStatus> = {
   encode(message: QueueStatus, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.entries !== 0) {
+    if (message.entries !== undefined && message.entries !== 0) {
       writer.uint32(8).int32(message.entries);
     }
-    if (message.limit !== 0) {
+    if (message.limit !== undefined && message.limit !== 0) {
       writer.uint32(16).int32(message.limit);
     }
     if (message.oldest !== undefined) {
       Duration.encode(message.oldest, writer.uint32(26).fork()).join();
     }
-    if (message.dropped !== 0n) {
+    if (message.dropped !== undefined && message.dropped !== 0n) {
       if (BigInt.asIntN(64, message.dropped) !== message.dropped) {
         throw new globalThis.Error("value provided for field message.dropped of type int64 too large");
       }
@@ -1609,10 +1609,10 @@ function createBaseWorkerStatus(): WorkerStatus {
 
 export const WorkerStatus: MessageFns<WorkerStatus> = {
   encode(message: WorkerStatus, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.busy !== 0) {
+    if (message.busy !== undefined && message.busy !== 0) {
       writer.uint32(8).int32(message.busy);
     }
-    if (message.total !== 0) {
+    if (message.total !== undefined && message.total !== 0) {
       writer.uint32(16).int32(message.total);
     }
     return writer;
@@ -1676,16 +1676,16 @@ function createBaseHostCounts(): HostCounts {
 
 export const HostCounts: MessageFns<HostCounts> = {
   encode(message: HostCounts, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.queued !== 0) {
+    if (message.queued !== undefined && message.queued !== 0) {
       writer.uint32(8).int32(message.queued);
     }
-    if (message.running !== 0) {
+    if (message.running !== undefined && message.running !== 0) {
       writer.uint32(16).int32(message.running);
     }
-    if (message.held !== 0) {
+    if (message.held !== undefined && message.held !== 0) {
       writer.uint32(24).int32(message.held);
     }
-    if (message.backingOff !== 0) {
+    if (message.backingOff !== undefined && message.backingOff !== 0) {
       writer.uint32(32).int32(message.backingOff);
     }
     return writer;
@@ -1767,19 +1767,19 @@ function createBaseRates(): Rates {
 
 export const Rates: MessageFns<Rates> = {
   encode(message: Rates, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.sightings !== 0) {
+    if (message.sightings !== undefined && message.sightings !== 0) {
       writer.uint32(9).double(message.sightings);
     }
-    if (message.runs !== 0) {
+    if (message.runs !== undefined && message.runs !== 0) {
       writer.uint32(17).double(message.runs);
     }
-    if (message.provisioned !== 0) {
+    if (message.provisioned !== undefined && message.provisioned !== 0) {
       writer.uint32(25).double(message.provisioned);
     }
-    if (message.failed !== 0) {
+    if (message.failed !== undefined && message.failed !== 0) {
       writer.uint32(33).double(message.failed);
     }
-    if (message.confirmed !== 0) {
+    if (message.confirmed !== undefined && message.confirmed !== 0) {
       writer.uint32(41).double(message.confirmed);
     }
     return writer;
@@ -1870,13 +1870,13 @@ function createBaseOutcomeCount(): OutcomeCount {
 
 export const OutcomeCount: MessageFns<OutcomeCount> = {
   encode(message: OutcomeCount, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.outcome !== 0) {
+    if (message.outcome !== undefined && message.outcome !== 0) {
       writer.uint32(8).int32(message.outcome);
     }
-    if (message.reason !== "") {
+    if (message.reason !== undefined && message.reason !== "") {
       writer.uint32(18).string(message.reason);
     }
-    if (message.count !== 0n) {
+    if (message.count !== undefined && message.count !== 0n) {
       if (BigInt.asIntN(64, message.count) !== message.count) {
         throw new globalThis.Error("value provided for field message.count of type int64 too large");
       }
@@ -1952,16 +1952,16 @@ function createBaseConfirmationStatus(): ConfirmationStatus {
 
 export const ConfirmationStatus: MessageFns<ConfirmationStatus> = {
   encode(message: ConfirmationStatus, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.pending !== 0) {
+    if (message.pending !== undefined && message.pending !== 0) {
       writer.uint32(8).int32(message.pending);
     }
-    if (message.confirmed !== 0n) {
+    if (message.confirmed !== undefined && message.confirmed !== 0n) {
       if (BigInt.asIntN(64, message.confirmed) !== message.confirmed) {
         throw new globalThis.Error("value provided for field message.confirmed of type int64 too large");
       }
       writer.uint32(16).int64(message.confirmed);
     }
-    if (message.missed !== 0n) {
+    if (message.missed !== undefined && message.missed !== 0n) {
       if (BigInt.asIntN(64, message.missed) !== message.missed) {
         throw new globalThis.Error("value provided for field message.missed of type int64 too large");
       }
@@ -2037,13 +2037,13 @@ function createBaseBreakerStatus(): BreakerStatus {
 
 export const BreakerStatus: MessageFns<BreakerStatus> = {
   encode(message: BreakerStatus, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.open !== false) {
+    if (message.open !== undefined && message.open !== false) {
       writer.uint32(8).bool(message.open);
     }
-    if (message.failures !== 0) {
+    if (message.failures !== undefined && message.failures !== 0) {
       writer.uint32(16).int32(message.failures);
     }
-    if (message.limit !== 0) {
+    if (message.limit !== undefined && message.limit !== 0) {
       writer.uint32(24).int32(message.limit);
     }
     if (message.since !== undefined) {
@@ -2052,10 +2052,10 @@ export const BreakerStatus: MessageFns<BreakerStatus> = {
     if (message.nextProbeAt !== undefined) {
       Timestamp.encode(toTimestamp(message.nextProbeAt), writer.uint32(42).fork()).join();
     }
-    if (message.reason !== "") {
+    if (message.reason !== undefined && message.reason !== "") {
       writer.uint32(50).string(message.reason);
     }
-    if (message.message !== "") {
+    if (message.message !== undefined && message.message !== "") {
       writer.uint32(58).string(message.message);
     }
     return writer;
@@ -2174,19 +2174,19 @@ function createBaseDiscoveryStatus(): DiscoveryStatus {
 
 export const DiscoveryStatus: MessageFns<DiscoveryStatus> = {
   encode(message: DiscoveryStatus, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.address !== "") {
+    if (message.address !== undefined && message.address !== "") {
       writer.uint32(10).string(message.address);
     }
-    if (message.connected !== false) {
+    if (message.connected !== undefined && message.connected !== false) {
       writer.uint32(16).bool(message.connected);
     }
     if (message.since !== undefined) {
       Timestamp.encode(toTimestamp(message.since), writer.uint32(26).fork()).join();
     }
-    if (message.epoch !== "") {
+    if (message.epoch !== undefined && message.epoch !== "") {
       writer.uint32(34).string(message.epoch);
     }
-    if (message.revision !== 0n) {
+    if (message.revision !== undefined && message.revision !== 0n) {
       if (BigInt.asIntN(64, message.revision) !== message.revision) {
         throw new globalThis.Error("value provided for field message.revision of type int64 too large");
       }
@@ -2195,13 +2195,13 @@ export const DiscoveryStatus: MessageFns<DiscoveryStatus> = {
     if (message.interval !== undefined) {
       Duration.encode(message.interval, writer.uint32(50).fork()).join();
     }
-    if (message.skipped !== 0n) {
+    if (message.skipped !== undefined && message.skipped !== 0n) {
       if (BigInt.asIntN(64, message.skipped) !== message.skipped) {
         throw new globalThis.Error("value provided for field message.skipped of type int64 too large");
       }
       writer.uint32(56).int64(message.skipped);
     }
-    if (message.lastError !== "") {
+    if (message.lastError !== undefined && message.lastError !== "") {
       writer.uint32(66).string(message.lastError);
     }
     if (message.instanceAddress !== undefined) {
@@ -2333,40 +2333,40 @@ function createBaseLogStatus(): LogStatus {
 
 export const LogStatus: MessageFns<LogStatus> = {
   encode(message: LogStatus, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.logId !== "") {
+    if (message.logId !== undefined && message.logId !== "") {
       writer.uint32(10).string(message.logId);
     }
-    if (message.first !== 0n) {
+    if (message.first !== undefined && message.first !== 0n) {
       if (BigInt.asIntN(64, message.first) !== message.first) {
         throw new globalThis.Error("value provided for field message.first of type int64 too large");
       }
       writer.uint32(16).int64(message.first);
     }
-    if (message.last !== 0n) {
+    if (message.last !== undefined && message.last !== 0n) {
       if (BigInt.asIntN(64, message.last) !== message.last) {
         throw new globalThis.Error("value provided for field message.last of type int64 too large");
       }
       writer.uint32(24).int64(message.last);
     }
-    if (message.uncommittedBytes !== 0n) {
+    if (message.uncommittedBytes !== undefined && message.uncommittedBytes !== 0n) {
       if (BigInt.asIntN(64, message.uncommittedBytes) !== message.uncommittedBytes) {
         throw new globalThis.Error("value provided for field message.uncommittedBytes of type int64 too large");
       }
       writer.uint32(32).int64(message.uncommittedBytes);
     }
-    if (message.failing !== false) {
+    if (message.failing !== undefined && message.failing !== false) {
       writer.uint32(40).bool(message.failing);
     }
-    if (message.error !== "") {
+    if (message.error !== undefined && message.error !== "") {
       writer.uint32(50).string(message.error);
     }
-    if (message.lost !== 0n) {
+    if (message.lost !== undefined && message.lost !== 0n) {
       if (BigInt.asIntN(64, message.lost) !== message.lost) {
         throw new globalThis.Error("value provided for field message.lost of type int64 too large");
       }
       writer.uint32(56).int64(message.lost);
     }
-    if (message.subscribers !== 0) {
+    if (message.subscribers !== undefined && message.subscribers !== 0) {
       writer.uint32(64).int32(message.subscribers);
     }
     return writer;
@@ -2486,16 +2486,16 @@ function createBaseCredentialStatus(): CredentialStatus {
 
 export const CredentialStatus: MessageFns<CredentialStatus> = {
   encode(message: CredentialStatus, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.name !== "") {
+    if (message.name !== undefined && message.name !== "") {
       writer.uint32(10).string(message.name);
     }
     if (message.expiresAt !== undefined) {
       Timestamp.encode(toTimestamp(message.expiresAt), writer.uint32(18).fork()).join();
     }
-    if (message.usable !== false) {
+    if (message.usable !== undefined && message.usable !== false) {
       writer.uint32(24).bool(message.usable);
     }
-    if (message.message !== "") {
+    if (message.message !== undefined && message.message !== "") {
       writer.uint32(34).string(message.message);
     }
     return writer;
@@ -2577,20 +2577,20 @@ function createBaseListHostsRequest(): ListHostsRequest {
 
 export const ListHostsRequest: MessageFns<ListHostsRequest> = {
   encode(message: ListHostsRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.pageSize !== 0) {
+    if (message.pageSize !== undefined && message.pageSize !== 0) {
       writer.uint32(8).int32(message.pageSize);
     }
-    if (message.pageToken !== "") {
+    if (message.pageToken !== undefined && message.pageToken !== "") {
       writer.uint32(18).string(message.pageToken);
     }
-    if (message.states.length !== 0) {
+    if (message.states !== undefined && message.states.length !== 0) {
       writer.uint32(26).fork();
-      for (const v of message.states) {
+      for (const v of message.states ?? []) {
         writer.int32(v);
       }
       writer.join();
     }
-    if (message.identityPrefix !== "") {
+    if (message.identityPrefix !== undefined && message.identityPrefix !== "") {
       writer.uint32(34).string(message.identityPrefix);
     }
     return writer;
@@ -2682,10 +2682,10 @@ function createBaseListHostsResponse(): ListHostsResponse {
 
 export const ListHostsResponse: MessageFns<ListHostsResponse> = {
   encode(message: ListHostsResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.hosts) {
+    for (const v of message.hosts ?? []) {
       Host.encode(v!, writer.uint32(10).fork()).join();
     }
-    if (message.nextPageToken !== "") {
+    if (message.nextPageToken !== undefined && message.nextPageToken !== "") {
       writer.uint32(18).string(message.nextPageToken);
     }
     return writer;
@@ -2771,10 +2771,10 @@ function createBaseHost(): Host {
 
 export const Host: MessageFns<Host> = {
   encode(message: Host, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.identity !== "") {
+    if (message.identity !== undefined && message.identity !== "") {
       writer.uint32(10).string(message.identity);
     }
-    if (message.state !== 0) {
+    if (message.state !== undefined && message.state !== 0) {
       writer.uint32(16).int32(message.state);
     }
     if (message.stateSince !== undefined) {
@@ -2783,19 +2783,19 @@ export const Host: MessageFns<Host> = {
     if (message.stateUntil !== undefined) {
       Timestamp.encode(toTimestamp(message.stateUntil), writer.uint32(34).fork()).join();
     }
-    if (message.address !== "") {
+    if (message.address !== undefined && message.address !== "") {
       writer.uint32(42).string(message.address);
     }
-    if (message.bootId !== "") {
+    if (message.bootId !== undefined && message.bootId !== "") {
       writer.uint32(50).string(message.bootId);
     }
-    if (message.version !== "") {
+    if (message.version !== undefined && message.version !== "") {
       writer.uint32(58).string(message.version);
     }
-    if (message.certificateSha256.length !== 0) {
+    if (message.certificateSha256 !== undefined && message.certificateSha256.length !== 0) {
       writer.uint32(66).bytes(message.certificateSha256);
     }
-    if (message.discovery !== "") {
+    if (message.discovery !== undefined && message.discovery !== "") {
       writer.uint32(74).string(message.discovery);
     }
     if (message.admittedAt !== undefined) {
@@ -2804,25 +2804,25 @@ export const Host: MessageFns<Host> = {
     if (message.lastSightedAt !== undefined) {
       Timestamp.encode(toTimestamp(message.lastSightedAt), writer.uint32(90).fork()).join();
     }
-    if (message.queuePlace !== 0) {
+    if (message.queuePlace !== undefined && message.queuePlace !== 0) {
       writer.uint32(96).int32(message.queuePlace);
     }
-    if (message.runId !== "") {
+    if (message.runId !== undefined && message.runId !== "") {
       writer.uint32(106).string(message.runId);
     }
-    if (message.step !== 0) {
+    if (message.step !== undefined && message.step !== 0) {
       writer.uint32(112).int32(message.step);
     }
-    if (message.failuresInARow !== 0) {
+    if (message.failuresInARow !== undefined && message.failuresInARow !== 0) {
       writer.uint32(120).int32(message.failuresInARow);
     }
-    if (message.lastOutcome !== 0) {
+    if (message.lastOutcome !== undefined && message.lastOutcome !== 0) {
       writer.uint32(128).int32(message.lastOutcome);
     }
-    if (message.lastReason !== "") {
+    if (message.lastReason !== undefined && message.lastReason !== "") {
       writer.uint32(138).string(message.lastReason);
     }
-    if (message.lastMessage !== "") {
+    if (message.lastMessage !== undefined && message.lastMessage !== "") {
       writer.uint32(146).string(message.lastMessage);
     }
     if (message.lastConfirmation !== undefined) {
@@ -3066,7 +3066,7 @@ function createBaseGetHostRequest(): GetHostRequest {
 
 export const GetHostRequest: MessageFns<GetHostRequest> = {
   encode(message: GetHostRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.identity !== "") {
+    if (message.identity !== undefined && message.identity !== "") {
       writer.uint32(10).string(message.identity);
     }
     return writer;
@@ -3133,10 +3133,10 @@ export const GetHostResponse: MessageFns<GetHostResponse> = {
     if (message.host !== undefined) {
       Host.encode(message.host, writer.uint32(10).fork()).join();
     }
-    for (const v of message.waits) {
+    for (const v of message.waits ?? []) {
       Wait.encode(v!, writer.uint32(18).fork()).join();
     }
-    for (const v of message.runs) {
+    for (const v of message.runs ?? []) {
       Run.encode(v!, writer.uint32(26).fork()).join();
     }
     if (message.provisionerStartedAt !== undefined) {
@@ -3151,7 +3151,7 @@ export const GetHostResponse: MessageFns<GetHostResponse> = {
     if (message.binding !== undefined) {
       Binding.encode(message.binding, writer.uint32(250).fork()).join();
     }
-    for (const v of message.problems) {
+    for (const v of message.problems ?? []) {
       NodeProblem.encode(v!, writer.uint32(258).fork()).join();
     }
     return writer;
@@ -3275,16 +3275,16 @@ function createBaseNodeProblem(): NodeProblem {
 
 export const NodeProblem: MessageFns<NodeProblem> = {
   encode(message: NodeProblem, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.reason !== "") {
+    if (message.reason !== undefined && message.reason !== "") {
       writer.uint32(10).string(message.reason);
     }
-    if (message.summary !== "") {
+    if (message.summary !== undefined && message.summary !== "") {
       writer.uint32(18).string(message.summary);
     }
-    if (message.message !== "") {
+    if (message.message !== undefined && message.message !== "") {
       writer.uint32(26).string(message.message);
     }
-    if (message.advice !== "") {
+    if (message.advice !== undefined && message.advice !== "") {
       writer.uint32(34).string(message.advice);
     }
     return writer;
@@ -3366,13 +3366,13 @@ function createBaseWait(): Wait {
 
 export const Wait: MessageFns<Wait> = {
   encode(message: Wait, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.cause !== 0) {
+    if (message.cause !== undefined && message.cause !== 0) {
       writer.uint32(8).int32(message.cause);
     }
     if (message.until !== undefined) {
       Timestamp.encode(toTimestamp(message.until), writer.uint32(18).fork()).join();
     }
-    if (message.message !== "") {
+    if (message.message !== undefined && message.message !== "") {
       writer.uint32(26).string(message.message);
     }
     return writer;
@@ -3460,16 +3460,16 @@ function createBaseRun(): Run {
 
 export const Run: MessageFns<Run> = {
   encode(message: Run, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.runId !== "") {
+    if (message.runId !== undefined && message.runId !== "") {
       writer.uint32(10).string(message.runId);
     }
-    if (message.fence !== 0n) {
+    if (message.fence !== undefined && message.fence !== 0n) {
       if (BigInt.asIntN(64, message.fence) !== message.fence) {
         throw new globalThis.Error("value provided for field message.fence of type int64 too large");
       }
       writer.uint32(16).int64(message.fence);
     }
-    if (message.bootId !== "") {
+    if (message.bootId !== undefined && message.bootId !== "") {
       writer.uint32(26).string(message.bootId);
     }
     if (message.startedAt !== undefined) {
@@ -3478,28 +3478,28 @@ export const Run: MessageFns<Run> = {
     if (message.duration !== undefined) {
       Duration.encode(message.duration, writer.uint32(42).fork()).join();
     }
-    if (message.outcome !== 0) {
+    if (message.outcome !== undefined && message.outcome !== 0) {
       writer.uint32(48).int32(message.outcome);
     }
-    if (message.reason !== "") {
+    if (message.reason !== undefined && message.reason !== "") {
       writer.uint32(58).string(message.reason);
     }
-    if (message.message !== "") {
+    if (message.message !== undefined && message.message !== "") {
       writer.uint32(66).string(message.message);
     }
-    if (message.lastStep !== 0) {
+    if (message.lastStep !== undefined && message.lastStep !== 0) {
       writer.uint32(72).int32(message.lastStep);
     }
-    if (message.unsettled !== false) {
+    if (message.unsettled !== undefined && message.unsettled !== false) {
       writer.uint32(80).bool(message.unsettled);
     }
-    if (message.confirmation !== 0) {
+    if (message.confirmation !== undefined && message.confirmation !== 0) {
       writer.uint32(88).int32(message.confirmation);
     }
     if (message.confirmationAt !== undefined) {
       Timestamp.encode(toTimestamp(message.confirmationAt), writer.uint32(98).fork()).join();
     }
-    if (message.earlier !== false) {
+    if (message.earlier !== undefined && message.earlier !== false) {
       writer.uint32(104).bool(message.earlier);
     }
     if (message.activationMessage !== undefined) {
@@ -3676,7 +3676,7 @@ function createBasePauseRequest(): PauseRequest {
 
 export const PauseRequest: MessageFns<PauseRequest> = {
   encode(message: PauseRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.message !== "") {
+    if (message.message !== undefined && message.message !== "") {
       writer.uint32(10).string(message.message);
     }
     return writer;
@@ -3788,7 +3788,7 @@ function createBaseResumeRequest(): ResumeRequest {
 
 export const ResumeRequest: MessageFns<ResumeRequest> = {
   encode(message: ResumeRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.message !== "") {
+    if (message.message !== undefined && message.message !== "") {
       writer.uint32(10).string(message.message);
     }
     return writer;
@@ -3900,13 +3900,13 @@ function createBaseProvisionHostRequest(): ProvisionHostRequest {
 
 export const ProvisionHostRequest: MessageFns<ProvisionHostRequest> = {
   encode(message: ProvisionHostRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.identity !== "") {
+    if (message.identity !== undefined && message.identity !== "") {
       writer.uint32(10).string(message.identity);
     }
-    if (message.address !== "") {
+    if (message.address !== undefined && message.address !== "") {
       writer.uint32(18).string(message.address);
     }
-    if (message.force !== false) {
+    if (message.force !== undefined && message.force !== false) {
       writer.uint32(24).bool(message.force);
     }
     return writer;
@@ -4034,10 +4034,10 @@ function createBaseReprovisionHostRequest(): ReprovisionHostRequest {
 
 export const ReprovisionHostRequest: MessageFns<ReprovisionHostRequest> = {
   encode(message: ReprovisionHostRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.identity !== "") {
+    if (message.identity !== undefined && message.identity !== "") {
       writer.uint32(10).string(message.identity);
     }
-    if (message.address !== "") {
+    if (message.address !== undefined && message.address !== "") {
       writer.uint32(18).string(message.address);
     }
     if (message.ifBootId !== undefined) {
@@ -4113,10 +4113,10 @@ function createBaseReprovisionHostResponse(): ReprovisionHostResponse {
 
 export const ReprovisionHostResponse: MessageFns<ReprovisionHostResponse> = {
   encode(message: ReprovisionHostResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.runId !== "") {
+    if (message.runId !== undefined && message.runId !== "") {
       writer.uint32(10).string(message.runId);
     }
-    if (message.message !== "") {
+    if (message.message !== undefined && message.message !== "") {
       writer.uint32(18).string(message.message);
     }
     if (message.restartingIn !== undefined) {
@@ -4194,7 +4194,7 @@ function createBaseReleaseHostRequest(): ReleaseHostRequest {
 
 export const ReleaseHostRequest: MessageFns<ReleaseHostRequest> = {
   encode(message: ReleaseHostRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.identity !== "") {
+    if (message.identity !== undefined && message.identity !== "") {
       writer.uint32(10).string(message.identity);
     }
     return writer;
@@ -4249,13 +4249,13 @@ function createBaseReleaseHostResponse(): ReleaseHostResponse {
 
 export const ReleaseHostResponse: MessageFns<ReleaseHostResponse> = {
   encode(message: ReleaseHostResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.previousState !== 0) {
+    if (message.previousState !== undefined && message.previousState !== 0) {
       writer.uint32(8).int32(message.previousState);
     }
-    if (message.runId !== "") {
+    if (message.runId !== undefined && message.runId !== "") {
       writer.uint32(18).string(message.runId);
     }
-    if (message.outcome !== 0) {
+    if (message.outcome !== undefined && message.outcome !== 0) {
       writer.uint32(24).int32(message.outcome);
     }
     return writer;
@@ -4422,37 +4422,37 @@ function createBaseTestHelperResponse(): TestHelperResponse {
 
 export const TestHelperResponse: MessageFns<TestHelperResponse> = {
   encode(message: TestHelperResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.outcome !== 0) {
+    if (message.outcome !== undefined && message.outcome !== 0) {
       writer.uint32(8).int32(message.outcome);
     }
-    if (message.reason !== "") {
+    if (message.reason !== undefined && message.reason !== "") {
       writer.uint32(18).string(message.reason);
     }
-    if (message.message !== "") {
+    if (message.message !== undefined && message.message !== "") {
       writer.uint32(26).string(message.message);
     }
-    if (message.inputJson !== "") {
+    if (message.inputJson !== undefined && message.inputJson !== "") {
       writer.uint32(34).string(message.inputJson);
     }
     if (message.duration !== undefined) {
       Duration.encode(message.duration, writer.uint32(42).fork()).join();
     }
-    if (message.exitCode !== 0) {
+    if (message.exitCode !== undefined && message.exitCode !== 0) {
       writer.uint32(48).int32(message.exitCode);
     }
-    if (message.stderr !== "") {
+    if (message.stderr !== undefined && message.stderr !== "") {
       writer.uint32(58).string(message.stderr);
     }
     if (message.reply !== undefined) {
       HelperReply.encode(message.reply, writer.uint32(66).fork()).join();
     }
-    if (message.serverClaimsJson !== "") {
+    if (message.serverClaimsJson !== undefined && message.serverClaimsJson !== "") {
       writer.uint32(74).string(message.serverClaimsJson);
     }
-    if (message.currentVersion !== "") {
+    if (message.currentVersion !== undefined && message.currentVersion !== "") {
       writer.uint32(82).string(message.currentVersion);
     }
-    for (const v of message.warnings) {
+    for (const v of message.warnings ?? []) {
       writer.uint32(90).string(v!);
     }
     if (message.profile !== undefined) {
@@ -4628,37 +4628,37 @@ function createBaseHelperReply(): HelperReply {
 
 export const HelperReply: MessageFns<HelperReply> = {
   encode(message: HelperReply, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.defer !== false) {
+    if (message.defer !== undefined && message.defer !== false) {
       writer.uint32(8).bool(message.defer);
     }
-    if (message.shutdown !== false) {
+    if (message.shutdown !== undefined && message.shutdown !== false) {
       writer.uint32(16).bool(message.shutdown);
     }
-    if (message.msg !== "") {
+    if (message.msg !== undefined && message.msg !== "") {
       writer.uint32(26).string(message.msg);
     }
-    if (message.upgrade !== "") {
+    if (message.upgrade !== undefined && message.upgrade !== "") {
       writer.uint32(34).string(message.upgrade);
     }
-    globalThis.Object.entries(message.configuration).forEach(([key, value]: [string, string]) => {
+    globalThis.Object.entries(message.configuration ?? {}).forEach(([key, value]: [string, string]) => {
       HelperReply_ConfigurationEntry.encode({ key: key as any, value }, writer.uint32(42).fork()).join();
     });
-    globalThis.Object.entries(message.actionPolicies).forEach(([key, value]: [string, string]) => {
+    globalThis.Object.entries(message.actionPolicies ?? {}).forEach(([key, value]: [string, string]) => {
       HelperReply_ActionPoliciesEntry.encode({ key: key as any, value }, writer.uint32(50).fork()).join();
     });
-    globalThis.Object.entries(message.opaPolicies).forEach(([key, value]: [string, string]) => {
+    globalThis.Object.entries(message.opaPolicies ?? {}).forEach(([key, value]: [string, string]) => {
       HelperReply_OpaPoliciesEntry.encode({ key: key as any, value }, writer.uint32(58).fork()).join();
     });
-    if (message.hasKey !== false) {
+    if (message.hasKey !== undefined && message.hasKey !== false) {
       writer.uint32(64).bool(message.hasKey);
     }
-    if (message.certificate !== "") {
+    if (message.certificate !== undefined && message.certificate !== "") {
       writer.uint32(74).string(message.certificate);
     }
-    if (message.ca !== "") {
+    if (message.ca !== undefined && message.ca !== "") {
       writer.uint32(82).string(message.ca);
     }
-    if (message.sslDir !== "") {
+    if (message.sslDir !== undefined && message.sslDir !== "") {
       writer.uint32(90).string(message.sslDir);
     }
     if (message.retryAfter !== undefined) {
@@ -4878,10 +4878,10 @@ function createBaseHelperReply_ConfigurationEntry(): HelperReply_ConfigurationEn
 
 export const HelperReply_ConfigurationEntry: MessageFns<HelperReply_ConfigurationEntry> = {
   encode(message: HelperReply_ConfigurationEntry, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.key !== "") {
+    if (message.key !== undefined && message.key !== "") {
       writer.uint32(10).string(message.key);
     }
-    if (message.value !== "") {
+    if (message.value !== undefined && message.value !== "") {
       writer.uint32(18).string(message.value);
     }
     return writer;
@@ -4945,10 +4945,10 @@ function createBaseHelperReply_ActionPoliciesEntry(): HelperReply_ActionPolicies
 
 export const HelperReply_ActionPoliciesEntry: MessageFns<HelperReply_ActionPoliciesEntry> = {
   encode(message: HelperReply_ActionPoliciesEntry, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.key !== "") {
+    if (message.key !== undefined && message.key !== "") {
       writer.uint32(10).string(message.key);
     }
-    if (message.value !== "") {
+    if (message.value !== undefined && message.value !== "") {
       writer.uint32(18).string(message.value);
     }
     return writer;
@@ -5012,10 +5012,10 @@ function createBaseHelperReply_OpaPoliciesEntry(): HelperReply_OpaPoliciesEntry 
 
 export const HelperReply_OpaPoliciesEntry: MessageFns<HelperReply_OpaPoliciesEntry> = {
   encode(message: HelperReply_OpaPoliciesEntry, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.key !== "") {
+    if (message.key !== undefined && message.key !== "") {
       writer.uint32(10).string(message.key);
     }
-    if (message.value !== "") {
+    if (message.value !== undefined && message.value !== "") {
       writer.uint32(18).string(message.value);
     }
     return writer;
@@ -5079,7 +5079,7 @@ function createBaseHelperFileList(): HelperFileList {
 
 export const HelperFileList: MessageFns<HelperFileList> = {
   encode(message: HelperFileList, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.items) {
+    for (const v of message.items ?? []) {
       HelperFile.encode(v!, writer.uint32(10).fork()).join();
     }
     return writer;
@@ -5134,19 +5134,19 @@ function createBaseHelperFile(): HelperFile {
 
 export const HelperFile: MessageFns<HelperFile> = {
   encode(message: HelperFile, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.path !== "") {
+    if (message.path !== undefined && message.path !== "") {
       writer.uint32(10).string(message.path);
     }
-    if (message.size !== 0) {
+    if (message.size !== undefined && message.size !== 0) {
       writer.uint32(16).uint32(message.size);
     }
-    if (message.mode !== "") {
+    if (message.mode !== undefined && message.mode !== "") {
       writer.uint32(26).string(message.mode);
     }
-    if (message.owner !== "") {
+    if (message.owner !== undefined && message.owner !== "") {
       writer.uint32(34).string(message.owner);
     }
-    if (message.group !== "") {
+    if (message.group !== undefined && message.group !== "") {
       writer.uint32(42).string(message.group);
     }
     return writer;

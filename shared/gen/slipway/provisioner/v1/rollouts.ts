@@ -323,70 +323,70 @@ function createBaseRollout(): Rollout {
 
 export const Rollout: MessageFns<Rollout> = {
   encode(message: Rollout, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.id !== "") {
+    if (message.id !== undefined && message.id !== "") {
       writer.uint32(10).string(message.id);
     }
-    if (message.operation !== 0) {
+    if (message.operation !== undefined && message.operation !== 0) {
       writer.uint32(16).int32(message.operation);
     }
-    if (message.state !== 0) {
+    if (message.state !== undefined && message.state !== 0) {
       writer.uint32(24).int32(message.state);
     }
-    if (message.startedBy !== "") {
+    if (message.startedBy !== undefined && message.startedBy !== "") {
       writer.uint32(34).string(message.startedBy);
     }
     if (message.startedAt !== undefined) {
       Timestamp.encode(toTimestamp(message.startedAt), writer.uint32(42).fork()).join();
     }
-    if (message.resumedBy !== "") {
+    if (message.resumedBy !== undefined && message.resumedBy !== "") {
       writer.uint32(50).string(message.resumedBy);
     }
     if (message.endedAt !== undefined) {
       Timestamp.encode(toTimestamp(message.endedAt), writer.uint32(58).fork()).join();
     }
-    if (message.stopReason !== "") {
+    if (message.stopReason !== undefined && message.stopReason !== "") {
       writer.uint32(66).string(message.stopReason);
     }
-    if (message.stopMessage !== "") {
+    if (message.stopMessage !== undefined && message.stopMessage !== "") {
       writer.uint32(74).string(message.stopMessage);
     }
-    if (message.batchSize !== 0) {
+    if (message.batchSize !== undefined && message.batchSize !== 0) {
       writer.uint32(80).int32(message.batchSize);
     }
-    if (message.maxFailures !== 0) {
+    if (message.maxFailures !== undefined && message.maxFailures !== 0) {
       writer.uint32(88).int32(message.maxFailures);
     }
     if (message.wait !== undefined) {
       Duration.encode(message.wait, writer.uint32(98).fork()).join();
     }
-    if (message.force !== false) {
+    if (message.force !== undefined && message.force !== false) {
       writer.uint32(104).bool(message.force);
     }
-    if (message.revision !== "") {
+    if (message.revision !== undefined && message.revision !== "") {
       writer.uint32(114).string(message.revision);
     }
-    if (message.batch !== 0) {
+    if (message.batch !== undefined && message.batch !== 0) {
       writer.uint32(120).int32(message.batch);
     }
-    if (message.nodes !== 0) {
+    if (message.nodes !== undefined && message.nodes !== 0) {
       writer.uint32(128).int32(message.nodes);
     }
-    if (message.succeeded !== 0) {
+    if (message.succeeded !== undefined && message.succeeded !== 0) {
       writer.uint32(136).int32(message.succeeded);
     }
-    if (message.failed !== 0) {
+    if (message.failed !== undefined && message.failed !== 0) {
       writer.uint32(144).int32(message.failed);
     }
-    if (message.skipped !== 0) {
+    if (message.skipped !== undefined && message.skipped !== 0) {
       writer.uint32(152).int32(message.skipped);
     }
-    if (message.unfinished !== 0) {
+    if (message.unfinished !== undefined && message.unfinished !== 0) {
       writer.uint32(160).int32(message.unfinished);
     }
-    if (message.untouched !== 0) {
+    if (message.untouched !== undefined && message.untouched !== 0) {
       writer.uint32(168).int32(message.untouched);
     }
-    if (message.entries !== 0) {
+    if (message.entries !== undefined && message.entries !== 0) {
       writer.uint32(176).int32(message.entries);
     }
     return writer;
@@ -701,16 +701,16 @@ function createBaseRolloutBatch(): RolloutBatch {
 
 export const RolloutBatch: MessageFns<RolloutBatch> = {
   encode(message: RolloutBatch, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.number !== 0) {
+    if (message.number !== undefined && message.number !== 0) {
       writer.uint32(8).int32(message.number);
     }
-    if (message.total !== 0) {
+    if (message.total !== undefined && message.total !== 0) {
       writer.uint32(16).int32(message.total);
     }
-    if (message.first !== "") {
+    if (message.first !== undefined && message.first !== "") {
       writer.uint32(26).string(message.first);
     }
-    if (message.last !== "") {
+    if (message.last !== undefined && message.last !== "") {
       writer.uint32(34).string(message.last);
     }
     return writer;
@@ -792,16 +792,16 @@ function createBaseRolloutNode(): RolloutNode {
 
 export const RolloutNode: MessageFns<RolloutNode> = {
   encode(message: RolloutNode, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.identity !== "") {
+    if (message.identity !== undefined && message.identity !== "") {
       writer.uint32(10).string(message.identity);
     }
-    if (message.result !== 0) {
+    if (message.result !== undefined && message.result !== 0) {
       writer.uint32(16).int32(message.result);
     }
-    if (message.reason !== "") {
+    if (message.reason !== undefined && message.reason !== "") {
       writer.uint32(26).string(message.reason);
     }
-    if (message.message !== "") {
+    if (message.message !== undefined && message.message !== "") {
       writer.uint32(34).string(message.message);
     }
     return writer;
@@ -883,25 +883,25 @@ function createBaseStartRolloutRequest(): StartRolloutRequest {
 
 export const StartRolloutRequest: MessageFns<StartRolloutRequest> = {
   encode(message: StartRolloutRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.operation !== 0) {
+    if (message.operation !== undefined && message.operation !== 0) {
       writer.uint32(8).int32(message.operation);
     }
-    for (const v of message.identities) {
+    for (const v of message.identities ?? []) {
       writer.uint32(18).string(v!);
     }
-    if (message.batchSize !== 0) {
+    if (message.batchSize !== undefined && message.batchSize !== 0) {
       writer.uint32(24).int32(message.batchSize);
     }
-    if (message.maxFailures !== 0) {
+    if (message.maxFailures !== undefined && message.maxFailures !== 0) {
       writer.uint32(32).int32(message.maxFailures);
     }
     if (message.wait !== undefined) {
       Duration.encode(message.wait, writer.uint32(42).fork()).join();
     }
-    if (message.force !== false) {
+    if (message.force !== undefined && message.force !== false) {
       writer.uint32(48).bool(message.force);
     }
-    if (message.revision !== "") {
+    if (message.revision !== undefined && message.revision !== "") {
       writer.uint32(58).string(message.revision);
     }
     return writer;
@@ -1067,10 +1067,10 @@ function createBaseGetRolloutRequest(): GetRolloutRequest {
 
 export const GetRolloutRequest: MessageFns<GetRolloutRequest> = {
   encode(message: GetRolloutRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.id !== "") {
+    if (message.id !== undefined && message.id !== "") {
       writer.uint32(10).string(message.id);
     }
-    if (message.offset !== 0) {
+    if (message.offset !== undefined && message.offset !== 0) {
       writer.uint32(16).int32(message.offset);
     }
     return writer;
@@ -1137,7 +1137,7 @@ export const GetRolloutResponse: MessageFns<GetRolloutResponse> = {
     if (message.rollout !== undefined) {
       Rollout.encode(message.rollout, writer.uint32(10).fork()).join();
     }
-    for (const v of message.entries) {
+    for (const v of message.entries ?? []) {
       RolloutEntry.encode(v!, writer.uint32(18).fork()).join();
     }
     return writer;
@@ -1246,7 +1246,7 @@ function createBaseListRolloutsResponse(): ListRolloutsResponse {
 
 export const ListRolloutsResponse: MessageFns<ListRolloutsResponse> = {
   encode(message: ListRolloutsResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.rollouts) {
+    for (const v of message.rollouts ?? []) {
       Rollout.encode(v!, writer.uint32(10).fork()).join();
     }
     return writer;
@@ -1301,10 +1301,10 @@ function createBaseListUntouchedNodesRequest(): ListUntouchedNodesRequest {
 
 export const ListUntouchedNodesRequest: MessageFns<ListUntouchedNodesRequest> = {
   encode(message: ListUntouchedNodesRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.id !== "") {
+    if (message.id !== undefined && message.id !== "") {
       writer.uint32(10).string(message.id);
     }
-    if (message.offset !== 0) {
+    if (message.offset !== undefined && message.offset !== 0) {
       writer.uint32(16).int32(message.offset);
     }
     return writer;
@@ -1368,7 +1368,7 @@ function createBaseListUntouchedNodesResponse(): ListUntouchedNodesResponse {
 
 export const ListUntouchedNodesResponse: MessageFns<ListUntouchedNodesResponse> = {
   encode(message: ListUntouchedNodesResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.identities) {
+    for (const v of message.identities ?? []) {
       writer.uint32(10).string(v!);
     }
     return writer;
@@ -1423,7 +1423,7 @@ function createBaseStopRolloutRequest(): StopRolloutRequest {
 
 export const StopRolloutRequest: MessageFns<StopRolloutRequest> = {
   encode(message: StopRolloutRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.id !== "") {
+    if (message.id !== undefined && message.id !== "") {
       writer.uint32(10).string(message.id);
     }
     return writer;
@@ -1535,7 +1535,7 @@ function createBaseResumeRolloutRequest(): ResumeRolloutRequest {
 
 export const ResumeRolloutRequest: MessageFns<ResumeRolloutRequest> = {
   encode(message: ResumeRolloutRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.id !== "") {
+    if (message.id !== undefined && message.id !== "") {
       writer.uint32(10).string(message.id);
     }
     return writer;

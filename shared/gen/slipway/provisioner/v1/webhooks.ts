@@ -150,19 +150,19 @@ function createBaseWebhook(): Webhook {
 
 export const Webhook: MessageFns<Webhook> = {
   encode(message: Webhook, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.name !== "") {
+    if (message.name !== undefined && message.name !== "") {
       writer.uint32(10).string(message.name);
     }
-    if (message.state !== 0) {
+    if (message.state !== undefined && message.state !== 0) {
       writer.uint32(16).int32(message.state);
     }
-    if (message.owner !== "") {
+    if (message.owner !== undefined && message.owner !== "") {
       writer.uint32(26).string(message.owner);
     }
     if (message.position !== undefined) {
       LogPosition.encode(message.position, writer.uint32(34).fork()).join();
     }
-    if (message.lagEvents !== 0n) {
+    if (message.lagEvents !== undefined && message.lagEvents !== 0n) {
       if (BigInt.asIntN(64, message.lagEvents) !== message.lagEvents) {
         throw new globalThis.Error("value provided for field message.lagEvents of type int64 too large");
       }
@@ -171,10 +171,10 @@ export const Webhook: MessageFns<Webhook> = {
     if (message.lag !== undefined) {
       Duration.encode(message.lag, writer.uint32(50).fork()).join();
     }
-    if (message.failures !== 0) {
+    if (message.failures !== undefined && message.failures !== 0) {
       writer.uint32(56).int32(message.failures);
     }
-    if (message.lastError !== "") {
+    if (message.lastError !== undefined && message.lastError !== "") {
       writer.uint32(66).string(message.lastError);
     }
     if (message.lastErrorAt !== undefined) {
@@ -373,7 +373,7 @@ function createBaseListWebhooksResponse(): ListWebhooksResponse {
 
 export const ListWebhooksResponse: MessageFns<ListWebhooksResponse> = {
   encode(message: ListWebhooksResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.webhooks) {
+    for (const v of message.webhooks ?? []) {
       Webhook.encode(v!, writer.uint32(10).fork()).join();
     }
     return writer;
@@ -428,7 +428,7 @@ function createBaseTestWebhookRequest(): TestWebhookRequest {
 
 export const TestWebhookRequest: MessageFns<TestWebhookRequest> = {
   encode(message: TestWebhookRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.name !== "") {
+    if (message.name !== undefined && message.name !== "") {
       writer.uint32(10).string(message.name);
     }
     return writer;
@@ -483,19 +483,19 @@ function createBaseTestWebhookResponse(): TestWebhookResponse {
 
 export const TestWebhookResponse: MessageFns<TestWebhookResponse> = {
   encode(message: TestWebhookResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.delivered !== false) {
+    if (message.delivered !== undefined && message.delivered !== false) {
       writer.uint32(8).bool(message.delivered);
     }
-    if (message.status !== 0) {
+    if (message.status !== undefined && message.status !== 0) {
       writer.uint32(16).int32(message.status);
     }
-    if (message.error !== "") {
+    if (message.error !== undefined && message.error !== "") {
       writer.uint32(26).string(message.error);
     }
     if (message.duration !== undefined) {
       Duration.encode(message.duration, writer.uint32(34).fork()).join();
     }
-    if (message.eventId !== "") {
+    if (message.eventId !== undefined && message.eventId !== "") {
       writer.uint32(42).string(message.eventId);
     }
     return writer;
@@ -588,7 +588,7 @@ function createBaseSkipWebhookEventRequest(): SkipWebhookEventRequest {
 
 export const SkipWebhookEventRequest: MessageFns<SkipWebhookEventRequest> = {
   encode(message: SkipWebhookEventRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.name !== "") {
+    if (message.name !== undefined && message.name !== "") {
       writer.uint32(10).string(message.name);
     }
     return writer;
@@ -643,13 +643,13 @@ function createBaseSkipWebhookEventResponse(): SkipWebhookEventResponse {
 
 export const SkipWebhookEventResponse: MessageFns<SkipWebhookEventResponse> = {
   encode(message: SkipWebhookEventResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.eventId !== "") {
+    if (message.eventId !== undefined && message.eventId !== "") {
       writer.uint32(10).string(message.eventId);
     }
-    if (message.eventType !== "") {
+    if (message.eventType !== undefined && message.eventType !== "") {
       writer.uint32(18).string(message.eventType);
     }
-    if (message.identity !== "") {
+    if (message.identity !== undefined && message.identity !== "") {
       writer.uint32(26).string(message.identity);
     }
     if (message.position !== undefined) {
