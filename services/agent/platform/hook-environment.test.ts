@@ -15,3 +15,8 @@ test('removes the SLIPWAY_ variables that can hold a secret', () => {
   expect(env).toMatchObject(others);
   expect(Object.values(env)).not.toContain('secret');
 });
+
+test("passes on the user's own SLIPWAY_ variables and those of the CLI", () => {
+  const env = { SLIPWAY_RACK: 'a1', SLIPWAY_TOKEN_URL: 'u', SLIPWAY_HOOKS_DIR: '/h', SLIPWAY_CONTEXT: 'lab' };
+  expect(hookEnvironment(env)).toMatchObject(env);
+});

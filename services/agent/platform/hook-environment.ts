@@ -2,15 +2,16 @@
 
 import { userInfo } from 'node:os';
 
-/** These settings are not secret, and `slipway agent status` in a hook needs them if they are not in the file. */
-const passedSettings =
-  /^SLIPWAY_(?:CONFIG|DISCOVERY|JWT_FILE|CA|PROVISIONER_NAMES|LISTEN|CALL_HOME(?:_KEEP_OPEN)?|ADVERTISE_HOST|LABELS|(?:STATE|FACTS)_DIR|ALLOWED_PATHS|(?:HOOKS|CLOUD_INIT)_TIMEOUT|EXIT_AFTER_UPGRADE|LOGLEVEL|LOGFILE)$/;
+/**
+ * Matches the settings that can hold a secret, including commands and URLs. The provisioner's are listed because it may
+ * share the agent's environment. test/integration/hook-environment-contract.test.ts compares this with the schemas.
+ */
+const secretSettings =
+  /^SLIPWAY_(?:PROXY|HOOKS_(?:ACTIVATE|CHECK|ROLLBACK|DEACTIVATE|UPGRADE)|SERVICES|TOKEN|CLUSTER_URL|WEBHOOKS|HELPER|UPGRADES_REPOSITORY)$/;
 
-/** Adds the variables that systemd omits for a system service, and removes the other SLIPWAY_ variables. */
+/** Adds the variables that systemd omits for a system service, and removes Slipway's secrets. */
 export function hookEnvironment(env: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
-  const inherited = Object.entries(env).filter(
-    ([name]) => !name.startsWith('SLIPWAY_') || passedSettings.test(name),
-  );
+  const inherited = Object.entries(env).filter(([name]) => !secretSettings.test(name));
   const login = loginVariables();
   return { ...login, ...Object.fromEntries(inherited), HOME: env.HOME || login.HOME };
 }
