@@ -3,6 +3,7 @@
 import type { Clock } from '../../../../shared/async/clock.js';
 import { ConfigError, type Problem } from '../../../../shared/config-error.js';
 import { messageOf } from '../../../../shared/errors.js';
+import { WatchedFiles } from '../../../../shared/files/watched-files.js';
 import { warnIfWorldReadable } from '../../../../shared/files/world-readable.js';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
 import type { CertificateSettings } from '../../model/certificate-settings.js';
@@ -11,7 +12,9 @@ import { LocalSigner, parseAuthority } from './local-signer.js';
 import { parseSshAuthority } from './ssh-authority.js';
 import { VaultSigner } from './vault-signer.js';
 import { expiryOf, verifyAuthority } from './verify.js';
-import { WatchedFiles } from './watched-files.js';
+
+/** How the reloads of CA files are logged. */
+export const caLogNames = { noun: 'CA', reloaded: 'ca_reloaded', failed: 'ca_reload_failed' } as const;
 
 export interface OpenOptions extends Omit<IssuerOptions, 'signer' | 'sshAuthority'> {
   readonly clock: Clock;
@@ -47,7 +50,7 @@ export async function openCertificates(
   const attempt = <T>(path: string, opening: Promise<T>) =>
     opening.catch((error: unknown) => void problems.push({ path, message: messageOf(error) }));
   const watch = <T>(setting: string, paths: string[], parse: (texts: readonly string[]) => T | Promise<T>) =>
-    attempt(setting, WatchedFiles.open({ setting, paths, parse, clock, log }));
+    attempt(setting, WatchedFiles.open({ setting, paths, parse, logAs: caLogNames, clock, log }));
 
   for (const [key, path] of Object.entries({
     ca_key,

@@ -3,11 +3,12 @@
 import type { Clock } from '../../../../shared/async/clock.js';
 import { ConfigError } from '../../../../shared/config-error.js';
 import { messageOf } from '../../../../shared/errors.js';
+import { WatchedFiles } from '../../../../shared/files/watched-files.js';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
 import { parseCertificates } from '../../../../shared/tls/certificate-chain.js';
 import type { TlsMaterial } from '../../../../shared/tls/tls-material.js';
 import { type CaStatement, keysOf, parseStatements } from '../../../../shared/trust/ca-statement.js';
-import { WatchedFiles } from '../../credentials/certificates/watched-files.js';
+import { caLogNames } from '../../credentials/certificates/open.js';
 
 export type StatementFile = WatchedFiles<readonly CaStatement[]>;
 
@@ -19,7 +20,8 @@ export async function openStatementFile(
   if (path === undefined) return undefined;
   const setting = 'ca_statements';
   const parse = ([text = '']: readonly string[]) => parseStatements(text);
-  return await WatchedFiles.open({ ...options, setting, paths: [path], parse }).catch((cause: unknown) => {
+  const opening = WatchedFiles.open({ ...options, setting, paths: [path], parse, logAs: caLogNames });
+  return await opening.catch((cause: unknown) => {
     const problem = { path: setting, message: messageOf(cause) };
     throw new ConfigError('the configuration of provisioner', [problem], { cause });
   });

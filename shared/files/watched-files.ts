@@ -1,9 +1,10 @@
 // Keeps a value that is parsed from files up to date. While the files are invalid, the previous value stays in use.
 
-import type { Clock, Timer } from '../../../../shared/async/clock.js';
-import { messageOf } from '../../../../shared/errors.js';
-import { maxFileBytes, readTextFileAsync } from '../../../../shared/files/text-file.js';
-import type { Logger } from '../../../../shared/telemetry/logger.js';
+import type { Clock } from '../async/clock.js';
+import { messageOf } from '../errors.js';
+import type { Logger } from '../telemetry/logger.js';
+import { FilePoller } from './file-poller.js';
+import { maxFileBytes, readTextFileAsync } from './text-file.js';
 
 export interface WatchedFilesOptions<T> {
   /** Names the files in messages. */
@@ -11,26 +12,24 @@ export interface WatchedFilesOptions<T> {
   readonly paths: readonly string[];
   /** Receives the content of each file. */
   readonly parse: (texts: readonly string[]) => T | Promise<T>;
+  /** The value's name in "the previous ... stays in use", and the `event` of each log line. */
+  readonly logAs: { readonly noun: string; readonly reloaded: string; readonly failed: string };
   readonly clock: Clock;
   readonly log: Pick<Logger, 'info' | 'warn'>;
 }
 
-const pollIntervalMs = 1_000;
-
-export class WatchedFiles<T> {
+/** Applies a change at the first poll that sees it, so `parse` must reject a partly written file. */
+export class WatchedFiles<T> extends FilePoller {
   current: T;
-  /** Why the files are ignored. Undefined if they are valid. */
-  problem: string | undefined;
   readonly #options: WatchedFilesOptions<T>;
   #texts: readonly string[];
-  #timer: Timer | undefined;
-  #closed = false;
 
   private constructor(options: WatchedFilesOptions<T>, texts: readonly string[], value: T) {
+    super(options.clock);
     this.#options = options;
     this.#texts = texts;
     this.current = value;
-    this.#schedule();
+    this.watch();
   }
 
   /** @throws Error if a file cannot be read; errors from `parse` */
@@ -39,32 +38,19 @@ export class WatchedFiles<T> {
     return new WatchedFiles(options, texts, await options.parse(texts));
   }
 
-  close(): void {
-    this.#closed = true;
-    this.#timer?.cancel();
-  }
-
-  #schedule(): void {
-    if (this.#closed) return;
-    this.#timer = this.#options.clock.setTimer(pollIntervalMs, () => {
-      void this.#poll().then(() => this.#schedule());
-    });
-  }
-
-  async #poll(): Promise<void> {
-    const { setting, paths, parse, log } = this.#options;
+  protected async poll(): Promise<void> {
+    const { setting, paths, parse, logAs, log } = this.#options;
     try {
       const texts = await readAll(paths);
       if (texts.some((text, index) => text !== this.#texts[index])) {
         this.current = await parse(texts);
         this.#texts = texts;
-        log.info({ event: 'ca_reloaded' }, `${setting} has changed and was read again`);
+        log.info({ event: logAs.reloaded }, `${setting} has changed and was read again`);
       }
-      this.problem = undefined;
+      this.setProblem(undefined);
     } catch (error) {
-      const problem = `${messageOf(error)}; the previous CA stays in use`;
-      if (problem !== this.problem) log.warn({ event: 'ca_reload_failed' }, `${setting}: ${problem}`);
-      this.problem = problem;
+      const problem = `${messageOf(error)}; the previous ${logAs.noun} stays in use`;
+      if (this.setProblem(problem)) log.warn({ event: logAs.failed }, `${setting}: ${problem}`);
     }
   }
 }
