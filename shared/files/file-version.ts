@@ -11,3 +11,9 @@ export async function fileVersion(path: string): Promise<string> {
   const { dev, ino, size, mtimeNs, ctimeNs } = await stat(path, { bigint: true });
   return [dev, ino, size, mtimeNs, ctimeNs].join(' ');
 }
+
+/** Returns the combined version of the files. It is empty if one is inaccessible, which reading it then reports. */
+export async function versionOf(...paths: string[]): Promise<string> {
+  const versions = await Promise.all(paths.map(fileVersion)).catch(() => []);
+  return versions.join('; ');
+}

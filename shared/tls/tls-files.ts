@@ -1,8 +1,9 @@
 // Loads a service's certificate, key and CA, and reloads them when they change without dropping connections.
 
-import type { Clock, Timer } from '../async/clock.js';
+import type { Clock } from '../async/clock.js';
 import { ConfigError, type Problem } from '../config-error.js';
 import { messageOf } from '../errors.js';
+import { FilePoller, type PollTrigger } from '../files/file-poller.js';
 import { maxFileBytes, readTextFileAsync } from '../files/text-file.js';
 import { warnIfWorldReadable } from '../files/world-readable.js';
 import type { Logger } from '../telemetry/logger.js';
@@ -27,13 +28,11 @@ export interface TlsFilesOptions {
   readonly usages?: readonly Usage[];
 }
 
-/** Polling compares contents, because the files are small and modification times are unreliable. */
-const pollIntervalMs = 1000;
-
 /** Warn when this fraction of the certificate's lifetime has passed. */
 const expiryWarningFraction = 0.9;
 
-export class TlsFiles {
+/** Polling compares contents, because the files are small and modification times are unreliable. */
+export class TlsFiles extends FilePoller {
   readonly #paths: TlsPaths;
   readonly #options: TlsFilesOptions;
   readonly #listeners = new Set<(material: TlsMaterial) => void>();
@@ -41,21 +40,20 @@ export class TlsFiles {
   /** The file contents from which `#material` was built. */
   #loadedTexts: TlsTexts;
   #material: TlsMaterial;
-  /** The error from the latest poll, and the last error that was logged. */
+  /** The error from the latest poll. */
   #lastFailure = '';
-  #lastWarning = '';
   #validity: 'VALID' | 'EXPIRING' | 'EXPIRED' = 'VALID';
   /** The state last reported to the expiry listeners. */
   #expired = false;
-  #refreshing = Promise.resolve();
-  #timer: Timer | undefined;
 
   private constructor(paths: TlsPaths, options: TlsFilesOptions, texts: TlsTexts, material: TlsMaterial) {
+    super(options.clock);
     this.#paths = paths;
     this.#options = options;
     this.#loadedTexts = texts;
     this.#material = material;
-    this.#poll();
+    this.#checkExpiry();
+    this.watch();
   }
 
   /**
@@ -89,41 +87,18 @@ export class TlsFiles {
     return `the TLS certificate ${this.#paths.cert} expired at ${when}: peers refuse it until it is replaced`;
   }
 
-  /** Why the files on disk are not in use, or undefined if they are. */
-  get problem(): string | undefined {
-    return this.#lastWarning === '' ? undefined : `${this.#lastWarning}; the previous files stay in use`;
-  }
-
   /** Calls the listener within about a second after the certificate expires or an expired one is replaced. */
   onExpiryChange(listener: () => void): void {
     this.#expiryListeners.add(listener);
   }
 
-  /** Checks the files for changes now. */
-  refresh(): Promise<void> {
-    this.#refreshing = this.#refreshing.then(() => this.#refresh());
-    return this.#refreshing;
-  }
-
-  close(): void {
-    this.#timer?.cancel();
-    this.#timer = undefined;
+  override close(): void {
+    super.close();
     this.#listeners.clear();
     this.#expiryListeners.clear();
   }
 
-  /** Checks for expiry and schedules the next poll. */
-  #poll(): void {
-    this.#logValidityChange();
-    this.#notifyExpiryChange();
-    this.#timer = this.#options.clock.setTimer(pollIntervalMs, () => {
-      void this.refresh().then(() => {
-        if (this.#timer !== undefined) this.#poll();
-      });
-    });
-  }
-
-  async #refresh(): Promise<void> {
+  protected async poll(trigger: PollTrigger): Promise<void> {
     const { clock, usages = [] } = this.#options;
     try {
       const texts = await readTexts(this.#paths);
@@ -131,13 +106,14 @@ export class TlsFiles {
         const material = checkTlsTexts(texts, clock.now(), usages);
         await warnIfWorldReadable('tls.key', this.#paths.key, this.#options.log);
         this.#apply(texts, material);
-      } else if (this.#lastWarning !== '')
+      } else if (this.problem !== undefined)
         this.#options.log.info({ event: 'tls_files_restored' }, 'the TLS files match the loaded ones again');
       this.#lastFailure = '';
-      this.#lastWarning = '';
+      this.setProblem(undefined);
     } catch (error) {
       this.#reportFailure(error);
     }
+    if (trigger === 'TIMER' && !this.isClosed) this.#checkExpiry();
   }
 
   #apply(texts: TlsTexts, material: TlsMaterial): void {
@@ -158,13 +134,13 @@ export class TlsFiles {
     const failure = formatOneLine(error);
     const isRepeated = failure === this.#lastFailure;
     this.#lastFailure = failure;
-    if (!isRepeated || failure === this.#lastWarning) return;
-    this.#lastWarning = failure;
+    if (!isRepeated || !this.setProblem(`${failure}; the previous files stay in use`)) return;
     const summary = 'the TLS files have changed and cannot be used; the previous files stay in use';
     this.#options.log.warn({ event: 'tls_files_invalid' }, `${summary}: ${failure}`);
   }
 
-  #notifyExpiryChange(): void {
+  #checkExpiry(): void {
+    this.#logValidityChange();
     const expired = this.expiryMessage !== undefined;
     if (expired === this.#expired) return;
     this.#expired = expired;

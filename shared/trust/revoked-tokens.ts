@@ -1,9 +1,10 @@
 // Reads and polls `revoked_tokens`: a file with one `sha256:FINGERPRINT` or `jti:ID` per line, and `#` comments.
 
-import type { Clock, Timer } from '../async/clock.js';
+import type { Clock } from '../async/clock.js';
 import { ConfigError } from '../config-error.js';
 import { errorCode, messageOf } from '../errors.js';
-import { fileVersion } from '../files/file-version.js';
+import { FilePoller } from '../files/file-poller.js';
+import { versionOf } from '../files/file-version.js';
 import { maxFileBytes, readTextFileAsync, TextFileError } from '../files/text-file.js';
 import type { Logger } from '../telemetry/logger.js';
 import type { ProvisioningClaims } from './provisioning-token.js';
@@ -77,26 +78,23 @@ export interface RevokedTokensOptions {
   readonly log: Pick<Logger, 'info' | 'warn'>;
 }
 
-const pollIntervalMs = 1_000;
-
 /** The file's current entries. While the file is missing or has an invalid line, entries are only added. */
-export class RevokedTokens {
+export class RevokedTokens extends FilePoller {
   readonly #path: string;
   readonly #options: RevokedTokensOptions;
   #entries: RevocationList;
   /** The result of the last read, and the file's version before it. */
   #lastRead: RevocationList;
   #version: string;
-  #problem: string | undefined;
-  #timer: Timer | undefined;
 
   private constructor(path: string, version: string, entries: RevocationList, options: RevokedTokensOptions) {
+    super(options.clock);
     this.#path = path;
     this.#version = version;
     this.#entries = entries;
     this.#lastRead = entries;
     this.#options = options;
-    this.#schedulePoll();
+    this.watch();
   }
 
   /**
@@ -128,13 +126,8 @@ export class RevokedTokens {
     return this.#entries;
   }
 
-  /** Why the file cannot be applied in full. Undefined if it is valid. */
-  get problem(): string | undefined {
-    return this.#problem;
-  }
-
-  /** Checks the file now. Additions apply at once, and removals when a second check finds the file unchanged. */
-  async refresh(): Promise<void> {
+  /** Additions apply at once, and removals when a second poll finds the file unchanged. */
+  protected async poll(): Promise<void> {
     const { log } = this.#options;
     const version = await versionOf(this.#path);
     if (version !== '' && version === this.#version) {
@@ -146,36 +139,17 @@ export class RevokedTokens {
       await readEntries(this.#path, read);
       this.#lastRead = read;
       this.#version = version;
-      this.#problem = undefined;
+      this.setProblem(undefined);
       const fields = { event: 'revoked_tokens_reloaded', entries: this.#lastRead.size };
       log.info(fields, `revoked_tokens ${this.#path} has changed and was read again`);
     } catch (error) {
       const problem = `${messageOf(error)}; the previous list stays in use, with any valid new entries`;
-      if (problem !== this.#problem)
+      if (this.setProblem(problem))
         log.warn({ event: 'revoked_tokens_invalid' }, `revoked_tokens: ${problem}`);
-      this.#problem = problem;
       this.#version = '';
     } finally {
       // A file that is being rewritten lacks entries for a moment, and one typo must not hold up a revocation.
       if (read.size > 0) this.#entries = new Set([...this.#entries, ...read]);
     }
   }
-
-  close(): void {
-    this.#timer?.cancel();
-    this.#timer = undefined;
-  }
-
-  #schedulePoll(): void {
-    this.#timer = this.#options.clock.setTimer(pollIntervalMs, () => {
-      void this.refresh().then(() => {
-        if (this.#timer !== undefined) this.#schedulePoll();
-      });
-    });
-  }
-}
-
-/** Returns an empty string for a missing file, which the read then reports. */
-function versionOf(path: string): Promise<string> {
-  return fileVersion(path).catch(() => '');
 }

@@ -2,6 +2,7 @@
 
 import type { Clock } from '../async/clock.js';
 import { messageOf } from '../errors.js';
+import { FilePoller } from '../files/file-poller.js';
 import { fileVersion } from '../files/file-version.js';
 import { maxFileBytes, readTextFileAsync } from '../files/text-file.js';
 import { TrustError } from './trust-error.js';
@@ -18,13 +19,12 @@ export interface VerificationKeyOptions {
   readonly checkChange?: () => Promise<void>;
 }
 
-/** A key from a file or an inline setting. File changes take effect within a second. */
-export class VerificationKeySource {
+/** A key from a file or an inline setting. The file is polled on demand, so there is no timer to close. */
+export class VerificationKeySource extends FilePoller {
   readonly #file: string | undefined;
   readonly #options: VerificationKeyOptions;
   #key: VerificationKey;
   #loadedVersion: string;
-  #lastProblem = '';
   #pendingRefresh: Promise<void> | undefined;
   /** The monotonic start time of the last check. */
   #lastCheckAt = Number.NEGATIVE_INFINITY;
@@ -34,6 +34,7 @@ export class VerificationKeySource {
     { key, version }: LoadedKey,
     options: VerificationKeyOptions,
   ) {
+    super(options.clock);
     this.#file = file;
     this.#key = key;
     this.#loadedVersion = version;
@@ -67,7 +68,7 @@ export class VerificationKeySource {
   async current(): Promise<VerificationKey> {
     if (this.#file !== undefined && (this.#pendingRefresh !== undefined || this.#isDue)) {
       // Concurrent callers share one refresh.
-      this.#pendingRefresh ??= this.#refresh(this.#file).finally(() => {
+      this.#pendingRefresh ??= this.refresh().finally(() => {
         this.#pendingRefresh = undefined;
       });
       await this.#pendingRefresh;
@@ -79,7 +80,9 @@ export class VerificationKeySource {
     return this.#options.clock.monotonic() - this.#lastCheckAt >= checkIntervalMs;
   }
 
-  async #refresh(file: string): Promise<void> {
+  protected async poll(): Promise<void> {
+    const file = this.#file;
+    if (file === undefined) return;
     this.#lastCheckAt = this.#options.clock.monotonic();
     try {
       // Read the version first, so that the next check detects a write that happens during the read.
@@ -89,14 +92,12 @@ export class VerificationKeySource {
       await this.#options.checkChange?.();
       this.#key = key;
       this.#loadedVersion = version;
-      this.#lastProblem = '';
+      this.setProblem(undefined);
     } catch (error) {
       // Retry even if the file is unchanged, because the error may be transient, such as EMFILE.
       this.#loadedVersion = '';
       const problem = describe(file, error);
-      if (problem === this.#lastProblem) return;
-      this.#lastProblem = problem;
-      this.#options.warn(`${problem}; the previous key stays in use`);
+      if (this.setProblem(problem)) this.#options.warn(`${problem}; the previous key stays in use`);
     }
   }
 }

@@ -1,7 +1,8 @@
 // Loads --fault-file and polls it for changes.
 
-import type { Clock, Timer } from '../../../shared/async/clock.js';
+import type { Clock } from '../../../shared/async/clock.js';
 import { messageOf } from '../../../shared/errors.js';
+import { FilePoller, type PollTrigger } from '../../../shared/files/file-poller.js';
 import { StartError } from '../../../shared/process/start-error.js';
 import type { Fault } from './fault.js';
 import { readFaultText } from './fault-text.js';
@@ -24,18 +25,16 @@ const pollIntervalMs = 250;
 /** Limits the error output. More problems than this suggest that the path is wrong. */
 const maxProblems = 10;
 
-export class FaultFile {
+export class FaultFile extends FilePoller {
   readonly #options: FaultFileOptions;
   readonly #read: (path: string) => Promise<string>;
   #faults: readonly Fault[] = [];
   /** The result of the last poll, and the last result that was applied or warned about. */
   #lastPolled: Snapshot;
   #lastHandled: Snapshot;
-  #pendingRead = Promise.resolve();
-  #timer: Timer | undefined;
-  #closed = false;
 
   private constructor(options: FaultFileOptions) {
+    super(options.clock, pollIntervalMs);
     this.#options = options;
     this.#read = options.read ?? readFaultText;
     this.#lastPolled = this.#lastHandled = { text: undefined, problem: '' };
@@ -51,7 +50,7 @@ export class FaultFile {
     }
     file.#faults = parsed.faults;
     file.#lastPolled = file.#lastHandled = snapshot;
-    file.#schedulePoll();
+    file.watch();
     return file;
   }
 
@@ -60,30 +59,15 @@ export class FaultFile {
     return this.#faults;
   }
 
-  /** Reads and applies the file immediately, without waiting for a second poll. */
-  refresh(): Promise<void> {
-    this.#pendingRead = this.#pendingRead.then(async () => this.#apply(await this.#readSnapshot()));
-    return this.#pendingRead;
-  }
-
-  close(): void {
-    this.#closed = true;
-    this.#timer?.cancel();
-  }
-
-  #schedulePoll(): void {
-    this.#timer = this.#options.clock.setTimer(pollIntervalMs, () => {
-      this.#pendingRead = this.#pendingRead.then(async () => {
-        const snapshot = await this.#readSnapshot();
-        if (isSame(snapshot, this.#lastPolled)) this.#apply(snapshot);
-        this.#lastPolled = snapshot;
-        if (!this.#closed) this.#schedulePoll();
-      });
-    });
+  /** A refresh applies the file immediately, without waiting for a second poll. */
+  protected async poll(trigger: PollTrigger): Promise<void> {
+    const snapshot = await this.#readSnapshot();
+    if (trigger === 'REFRESH' || isSame(snapshot, this.#lastPolled)) this.#apply(snapshot);
+    if (trigger === 'TIMER') this.#lastPolled = snapshot;
   }
 
   #apply(snapshot: Snapshot): void {
-    if (this.#closed || isSame(snapshot, this.#lastHandled)) return;
+    if (this.isClosed || isSame(snapshot, this.#lastHandled)) return;
     this.#lastHandled = snapshot;
     const { faults, problems } = parse(snapshot);
     if (problems.length > 0) {

@@ -4,7 +4,7 @@ import { createHash } from 'node:crypto';
 import { readFile, stat } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import { errorCode, messageOf } from '../../../../shared/errors.js';
-import { fileVersion } from '../../../../shared/files/file-version.js';
+import { versionOf } from '../../../../shared/files/file-version.js';
 import { decodeText, TextFileError } from '../../../../shared/files/text-file.js';
 import { maxFilesBytes } from '../../../../shared/model/node-files.js';
 import { ProfileError } from '../../model/profile.js';
@@ -75,10 +75,6 @@ export class ProfileFiles {
     for (const [path, version] of this.#versions) if ((await versionOf(path)) !== version) return true;
     return false;
   }
-}
-
-function versionOf(path: string): Promise<string> {
-  return fileVersion(path).catch(() => '');
 }
 
 async function readBounded(path: string, limit: number): Promise<Buffer> {

@@ -1,8 +1,9 @@
 // Holds the current profile set, and reloads it when one of its files changes.
 
-import { type Clock, sleep, type Timer } from '../../../../shared/async/clock.js';
+import { type Clock, sleep } from '../../../../shared/async/clock.js';
 import { ConfigError } from '../../../../shared/config-error.js';
 import { messageOf } from '../../../../shared/errors.js';
+import { FilePoller } from '../../../../shared/files/file-poller.js';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
 import { clip } from '../../../../shared/text.js';
 import { ProfileFiles } from './files.js';
@@ -32,17 +33,14 @@ const retryIntervalMs = 30_000;
 export const maxReloadWaitMs = 4_000;
 const maxProblemBytes = 1_024;
 
-export class ProfileSource {
+export class ProfileSource extends FilePoller {
   readonly #options: ProfileSourceOptions;
   #set: ProfileSet;
   #loadedAt: number;
-  #problem = '';
   /** The files of the latest attempt to load the set. */
   #files: ProfileFiles;
   /** When the files are loaded again although they have not changed, in monotonic milliseconds. */
   #dueAt = 0;
-  #timer: Timer | undefined;
-  #closed = false;
   #listener: (() => void) | undefined;
 
   /** Loads the profiles and logs their warnings. @throws ConfigError */
@@ -52,6 +50,7 @@ export class ProfileSource {
   }
 
   private constructor(files: ProfileFiles, { set, warnings }: LoadedProfiles, options: ProfileSourceOptions) {
+    super(options.clock, pollIntervalMs);
     this.#options = options;
     this.#files = files;
     this.#set = set;
@@ -67,21 +66,12 @@ export class ProfileSource {
   get status(): ProfilesStatus {
     const { revision, profiles, data } = this.#set;
     const counts = { profiles: profiles.length, dataRows: data?.rows.size ?? 0 };
-    return { revision, ...counts, loadedAt: this.#loadedAt, problem: this.#problem };
+    return { revision, ...counts, loadedAt: this.#loadedAt, problem: this.problem ?? '' };
   }
 
   /** Sets the only listener, which is called when another revision comes into use. */
   onChange(listener: () => void): void {
     this.#listener = listener;
-  }
-
-  /** Polls the files until the source is closed. */
-  watch(): void {
-    if (this.#closed) return;
-    this.#timer = this.#options.clock.setTimer(
-      pollIntervalMs,
-      () => void this.poll().then(() => this.watch()),
-    );
   }
 
   /** Waits until a recent change of the files is in use or rejected, for at most `maxMs`. */
@@ -90,11 +80,6 @@ export class ProfileSource {
     const endsAt = clock.monotonic() + maxMs;
     while (((await this.#files.hasChanged()) || this.#dueAt === 0) && clock.monotonic() < endsAt)
       await sleep(clock, pollIntervalMs / 10);
-  }
-
-  close(): void {
-    this.#closed = true;
-    this.#timer?.cancel();
   }
 
   /**
@@ -118,7 +103,7 @@ export class ProfileSource {
   #use({ set, warnings }: LoadedProfiles): void {
     const { clock, log } = this.#options;
     this.#dueAt = Number.POSITIVE_INFINITY;
-    this.#problem = '';
+    this.setProblem(undefined);
     const { revision } = set;
     if (revision === this.#set.revision) return;
     this.#set = set;
@@ -134,12 +119,11 @@ export class ProfileSource {
   #reject(problem: string): void {
     const { clock, log } = this.#options;
     this.#dueAt = clock.monotonic() + retryIntervalMs;
-    if (problem !== this.#problem)
+    if (this.setProblem(problem))
       log.warn(
         { event: 'profiles_invalid' },
         `the profiles are invalid, so the previous ones stay in use: ${problem}`,
       );
-    this.#problem = problem;
   }
 
   #warn(warnings: readonly string[]): void {

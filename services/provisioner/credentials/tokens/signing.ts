@@ -1,9 +1,10 @@
 // Loads the key and chain token that sign server tokens. The files are checked for each node, so they can be rotated
 // without a restart.
 
-import type { Clock, Timer } from '../../../../shared/async/clock.js';
+import type { Clock } from '../../../../shared/async/clock.js';
 import { messageOf } from '../../../../shared/errors.js';
-import { fileVersion } from '../../../../shared/files/file-version.js';
+import { FilePoller } from '../../../../shared/files/file-poller.js';
+import { versionOf } from '../../../../shared/files/file-version.js';
 import { maxFileBytes, readTextFileAsync } from '../../../../shared/files/text-file.js';
 import { warnIfWorldReadable } from '../../../../shared/files/world-readable.js';
 import { createServerTokenIssuer, type ServerTokenIssuer } from '../../../../shared/trust/server-token.js';
@@ -61,20 +62,17 @@ interface Signer {
   readonly version: string;
 }
 
-export class SigningFiles implements SigningSource {
+export class SigningFiles extends FilePoller implements SigningSource {
   readonly #paths: SigningPaths;
   readonly #options: SigningFilesOptions;
   #last: Signer | undefined;
   #loading: Promise<SigningState> | undefined;
   #lastSeen: SigningState | undefined;
-  /** The last problem that was logged; empty if the files were usable. */
-  #loggedProblem = '';
-  #timer: Timer | undefined;
   /** The file versions whose permissions were last checked. */
   #checkedVersion = '';
-  #closed = false;
 
   constructor(paths: SigningPaths, options: SigningFilesOptions) {
+    super(options.clock, pollIntervalMs);
     this.#paths = paths;
     this.#options = options;
   }
@@ -89,20 +87,10 @@ export class SigningFiles implements SigningSource {
     return this.#lastSeen;
   }
 
-  /** Starts polling the files. */
-  watch(): void {
-    this.#timer = this.#options.clock.setTimer(pollIntervalMs, () => {
-      // Force a reload, in case the file metadata does not reflect a change.
-      if (this.#last !== undefined) this.#last = { ...this.#last, version: '' };
-      void this.current().then(() => {
-        if (!this.#closed) this.watch();
-      });
-    });
-  }
-
-  close(): void {
-    this.#closed = true;
-    this.#timer?.cancel();
+  protected async poll(): Promise<void> {
+    // Force a reload, in case the file metadata does not reflect a change.
+    if (this.#last !== undefined) this.#last = { ...this.#last, version: '' };
+    await this.current();
   }
 
   /** Loads the files. Logs each new problem once, and logs the recovery. */
@@ -114,16 +102,16 @@ export class SigningFiles implements SigningSource {
     const state = await this.#loading;
     this.#lastSeen = state;
     const { log } = this.#options;
-    const why = state.kind === 'UNUSABLE' ? `${state.setting} ${state.why}` : '';
-    if (why !== '' && why !== this.#loggedProblem) {
+    const why = state.kind === 'UNUSABLE' ? `${state.setting} ${state.why}` : undefined;
+    if (!this.setProblem(why)) return state;
+    if (why !== undefined) {
       log.warn(
         { event: 'signing_unavailable' },
         `server tokens cannot be signed: ${why}; runs wait until they can`,
       );
-    } else if (why === '' && this.#loggedProblem !== '') {
+    } else {
       log.info({ event: 'signing_restored' }, 'server tokens can be signed again');
     }
-    this.#loggedProblem = why;
     return state;
   }
 
@@ -132,7 +120,7 @@ export class SigningFiles implements SigningSource {
     const { key: keyPath, token: tokenPath, verificationKey } = this.#paths;
     const now = this.#options.clock.now() / 1000;
     // Get the version before reading, so that the next load detects a concurrent write.
-    const version = await versionOf(tokenPath === undefined ? [keyPath] : [keyPath, tokenPath]);
+    const version = await (tokenPath === undefined ? versionOf(keyPath) : versionOf(keyPath, tokenPath));
     if (version !== '' && version === this.#last?.version) return this.#checkExpiry(this.#last.issuer, now);
     const [key, token] = await Promise.all([
       readText(keyPath),
@@ -201,15 +189,6 @@ export async function isSameKeyText(...settings: [string, string]): Promise<bool
 
 function unusable(setting: SigningSetting, path: string, why: string): SigningState {
   return { kind: 'UNUSABLE', setting, why: `${path}: ${why}` };
-}
-
-/** Returns the combined version of the files, or an empty string if it cannot be determined. */
-async function versionOf(paths: readonly string[]): Promise<string> {
-  try {
-    return (await Promise.all(paths.map(fileVersion))).join('; ');
-  } catch {
-    return '';
-  }
 }
 
 async function readText(path: string): Promise<string | { readonly why: string }> {

@@ -1,7 +1,8 @@
 // Reads the provisioning secrets from `token_file` and polls it, so that they can be rotated without a restart.
 
-import type { Clock, Timer } from '../../../../shared/async/clock.js';
+import type { Clock } from '../../../../shared/async/clock.js';
 import { messageOf } from '../../../../shared/errors.js';
+import { FilePoller } from '../../../../shared/files/file-poller.js';
 import { maxFileBytes, readTextFile, readTextFileAsync } from '../../../../shared/files/text-file.js';
 import { warnIfWorldReadable } from '../../../../shared/files/world-readable.js';
 import { Secret } from '../../../../shared/trust/secret.js';
@@ -29,50 +30,29 @@ export interface TokenFileOptions {
   readonly log: { warn(fields: object, message: string): void; info(fields: object, message: string): void };
 }
 
-const pollIntervalMs = 1_000;
-
 /** The file's current secrets. Keeps the previous secrets while the file is unreadable or invalid. */
-export class TokenFile {
+export class TokenFile extends FilePoller {
   readonly #path: string;
   readonly #options: TokenFileOptions;
   #tokens: readonly Secret[];
   /** The secrets from the last successful poll. */
   #lastRead: readonly Secret[];
-  #problem: string | undefined;
-  #timer: Timer | undefined;
-  #closed = false;
 
   /** @param tokens the secrets that were read at startup */
   constructor(path: string, tokens: readonly Secret[], options: TokenFileOptions) {
+    super(options.clock);
     this.#path = path;
     this.#tokens = tokens;
     this.#lastRead = tokens;
     this.#options = options;
-    this.#schedulePoll();
+    this.watch();
   }
 
   get current(): readonly Secret[] {
     return this.#tokens;
   }
 
-  /** Why the file is ignored. Undefined if it is valid. */
-  get problem(): string | undefined {
-    return this.#problem;
-  }
-
-  close(): void {
-    this.#closed = true;
-    this.#timer?.cancel();
-  }
-
-  #schedulePoll(): void {
-    if (this.#closed) return;
-    this.#timer = this.#options.clock.setTimer(pollIntervalMs, () => {
-      void this.#poll().then(() => this.#schedulePoll());
-    });
-  }
-
-  async #poll(): Promise<void> {
+  protected async poll(): Promise<void> {
     const { log } = this.#options;
     try {
       const text = await readTextFileAsync(this.#path, maxFileBytes.credential, { secret: true });
@@ -80,12 +60,11 @@ export class TokenFile {
       // A partly written secret looks valid, so wait until two polls in a row read the same content.
       if (isSame(tokens, this.#lastRead)) await this.#use(tokens);
       this.#lastRead = tokens;
-      this.#problem = undefined;
+      this.setProblem(undefined);
     } catch (error) {
       const { message } = toTokenFileError(this.#path, error);
       const problem = `${message}; the previous secrets stay in use. To withdraw them, write a new secret to the file`;
-      if (problem !== this.#problem) log.warn({ event: 'token_file_invalid' }, `token_file: ${problem}`);
-      this.#problem = problem;
+      if (this.setProblem(problem)) log.warn({ event: 'token_file_invalid' }, `token_file: ${problem}`);
     }
   }
 

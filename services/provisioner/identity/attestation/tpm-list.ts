@@ -1,9 +1,10 @@
 // Holds the list of names and their TPMs, and the manufacturers' CAs. Reloads them when a file changes.
 
 import { createHash, X509Certificate } from 'node:crypto';
-import type { Clock, Timer } from '../../../../shared/async/clock.js';
+import type { Clock } from '../../../../shared/async/clock.js';
 import { ConfigError } from '../../../../shared/config-error.js';
 import { messageOf } from '../../../../shared/errors.js';
+import { FilePoller } from '../../../../shared/files/file-poller.js';
 import { decodeText } from '../../../../shared/files/text-file.js';
 import type { Identity } from '../../../../shared/model/identity.js';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
@@ -18,43 +19,46 @@ export interface AttestationSettings {
   readonly required: boolean;
 }
 
+type Parse<T> = (name: string, bytes: Buffer) => T | Promise<T>;
+
 interface Options {
   readonly clock: Clock;
   readonly log: Pick<Logger, 'info' | 'warn'>;
 }
 
-const pollIntervalMs = 1_000;
 /** A read error can end without a change to the file. */
 const retryIntervalMs = 30_000;
 const maxAuthorities = 1_000;
 
 /** One file, of which the last valid content is in use. */
-class Reloaded<T> {
+class Reloaded<T> extends FilePoller {
   current!: T;
-  problem: string | undefined;
   readonly setting: string;
-  readonly #parse: (name: string, bytes: Buffer) => T | Promise<T>;
+  readonly #parse: Parse<T>;
+  readonly #options: Options;
   #files: ProfileFiles;
   /** When the file is read although it has not changed, in monotonic milliseconds. */
   #dueAt = Number.POSITIVE_INFINITY;
 
-  constructor(setting: string, path: string, parse: (name: string, bytes: Buffer) => T | Promise<T>) {
+  constructor(setting: string, path: string, options: Options, parse: Parse<T>) {
+    super(options.clock);
+    this.#options = options;
     this.setting = setting;
     this.#files = new ProfileFiles(path);
     this.#parse = parse;
   }
 
   /** @throws ConfigError */
-  async open(): Promise<this> {
+  async open(): Promise<void> {
     this.current = await this.#read().catch((cause: unknown) => {
       const problems = [{ path: this.setting, message: messageOf(cause) }];
       throw new ConfigError('the configuration of provisioner', problems, { cause });
     });
-    return this;
   }
 
   /** A partly written list would free names, so a file is used only if it has not changed since the previous poll. */
-  async poll({ clock, log }: Options): Promise<void> {
+  protected async poll(): Promise<void> {
+    const { clock, log } = this.#options;
     const previous = this.#files;
     const hasChanged = await previous.hasChanged();
     if (!hasChanged && clock.monotonic() < this.#dueAt) return;
@@ -64,13 +68,15 @@ class Reloaded<T> {
       if (hasChanged) return void (await this.#files.read(previous.path, 'data').catch(() => {}));
       const value = await this.#read();
       if (await previous.hasChanged()) return;
-      [this.current, this.problem, this.#dueAt] = [value, undefined, Number.POSITIVE_INFINITY];
+      this.current = value;
+      this.#dueAt = Number.POSITIVE_INFINITY;
+      this.setProblem(undefined);
       log.info({ event: 'attestation_reloaded' }, `${this.setting} has changed and was read again`);
     } catch (error) {
       const problem = `${messageOf(error)}; the previous content stays in use`;
-      if (problem !== this.problem)
+      if (this.setProblem(problem))
         log.warn({ event: 'attestation_reload_failed' }, `${this.setting}: ${problem}`);
-      [this.problem, this.#dueAt] = [problem, clock.monotonic() + retryIntervalMs];
+      this.#dueAt = clock.monotonic() + retryIntervalMs;
     }
   }
 
@@ -86,8 +92,6 @@ export class TpmList implements TpmPolicy {
   readonly #isRequired: boolean;
   readonly #list: Reloaded<{ hashes: ReadonlyMap<Identity, string>; digest: string }>;
   readonly #authorities: Reloaded<X509Certificate[]> | undefined;
-  #timer: Timer | undefined;
-  #isClosed = false;
 
   /** Returns undefined if attestation.tpm is not set. @throws ConfigError */
   static async open(
@@ -97,15 +101,15 @@ export class TpmList implements TpmPolicy {
     if (tpm === undefined) return undefined;
     const list = new TpmList(tpm, settings, options);
     for (const file of list.#files) await file.open();
-    list.#watch(options);
+    for (const file of list.#files) file.watch();
     return list;
   }
 
-  private constructor(path: string, { tpm_ca: ca, required }: AttestationSettings, { log }: Options) {
+  private constructor(path: string, { tpm_ca: ca, required }: AttestationSettings, options: Options) {
     this.#isRequired = required;
-    this.#list = new Reloaded('attestation.tpm', path, async (name, bytes) => {
+    this.#list = new Reloaded('attestation.tpm', path, options, async (name, bytes) => {
       const hashes = await parseTpmList(name, bytes, (warning) =>
-        log.warn({ event: 'attestation_warning' }, warning),
+        options.log.warn({ event: 'attestation_warning' }, warning),
       );
       return {
         hashes,
@@ -115,7 +119,7 @@ export class TpmList implements TpmPolicy {
       };
     });
     this.#authorities =
-      ca === undefined ? undefined : new Reloaded('attestation.tpm_ca', ca, parseAuthorities);
+      ca === undefined ? undefined : new Reloaded('attestation.tpm_ca', ca, options, parseAuthorities);
   }
 
   covers(identity: Identity): boolean {
@@ -143,19 +147,11 @@ export class TpmList implements TpmPolicy {
   }
 
   close(): void {
-    this.#isClosed = true;
-    this.#timer?.cancel();
+    for (const file of this.#files) file.close();
   }
 
   get #files() {
     return this.#authorities ? [this.#list, this.#authorities] : [this.#list];
-  }
-
-  #watch(options: Options): void {
-    if (this.#isClosed) return;
-    const poll = () =>
-      Promise.all(this.#files.map((file) => file.poll(options))).then(() => this.#watch(options));
-    this.#timer = options.clock.setTimer(pollIntervalMs, () => void poll());
   }
 }
 
