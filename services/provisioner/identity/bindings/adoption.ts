@@ -1,20 +1,18 @@
 // Enrols confirmed nodes that were configured before they had a node key, without provisioning them again.
 
-import { backoffMs } from '../../../../shared/async/backoff.js';
-import { type Clock, sleep } from '../../../../shared/async/clock.js';
+import type { Clock } from '../../../../shared/async/clock.js';
 import type { Random } from '../../../../shared/async/random.js';
 import { Semaphore } from '../../../../shared/async/semaphore.js';
-import { messageOf } from '../../../../shared/errors.js';
 import { type Identity, newRunId } from '../../../../shared/model/identity.js';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
 import type { Secret } from '../../../../shared/trust/secret.js';
 import { needsTpm, tpmListChanged } from '../../model/binding.js';
-import { type Dial, type NodeAgent, NodeCallError } from '../../model/node-agent.js';
+import type { Dial, NodeAgent } from '../../model/node-agent.js';
 import type { NodeEvent, SightedNode } from '../../model/node-event.js';
 import type { RecordOf } from '../../model/node-record.js';
 import { attestationTimeoutMs } from '../../model/tpm.js';
 import type { Fences } from '../../run/fences.js';
-import { isTransient, showsAnotherCertificate } from '../../run/retry/retry-policy.js';
+import { NodeTasks, type TaskFailure } from '../../run/retry/node-tasks.js';
 import { Session } from '../../run/session.js';
 import type { Bindings } from './bindings.js';
 import type { Enroller } from './enroller.js';
@@ -34,12 +32,6 @@ export interface AdoptionOptions {
   readonly log: Pick<Logger, 'warn'>;
 }
 
-/** Why an attempt failed, and whether another may succeed. */
-interface Failure {
-  readonly why: string;
-  readonly isTransient: boolean;
-}
-
 const maxConcurrentAttempts = 32;
 /** A node that calls home can be summoned for as long as it repeats its report. */
 const retryForMs = 600_000;
@@ -48,11 +40,12 @@ const backoff = { initialMs: 1_000, maxMs: 15_000 };
 export class Adoption {
   readonly #options: AdoptionOptions;
   readonly #slots = new Semaphore(maxConcurrentAttempts);
-  readonly #inProgress = new Map<Identity, AbortController>();
+  readonly #tasks: NodeTasks;
   #isClosed = false;
 
   constructor(options: AdoptionOptions) {
     this.#options = options;
+    this.#tasks = new NodeTasks(options.clock, options.random);
   }
 
   /** Starts an adoption if the event calls for one. Call it after the event has passed the gate and been applied. */
@@ -70,66 +63,49 @@ export class Adoption {
         : enrolled !== true || needsTpm(binding, identity, enroller);
     // A running node has now used its approval, so it needs no TPM if its name is listed later.
     if (!isDue && binding?.unusedApproval) void enroller.settle(event.node);
-    if (!isDue) return;
-    this.#inProgress.get(identity)?.abort();
-    const attempts = new AbortController();
-    this.#inProgress.set(identity, attempts);
-    // The only rejection is the abort.
-    void this.#adopt(event.node, attempts.signal)
-      .catch(() => {})
-      .then(() => this.#inProgress.get(identity) === attempts && this.#inProgress.delete(identity));
+    if (isDue) this.#adopt(event.node);
   }
 
   /** Ends a name's adoption, which would otherwise bind a forgotten name again. */
   cancel(identity: Identity): void {
-    this.#inProgress.get(identity)?.abort();
+    this.#tasks.cancel(identity);
   }
 
   close(): void {
     this.#isClosed = true;
-    for (const attempts of this.#inProgress.values()) attempts.abort();
+    this.#tasks.cancelAll();
   }
 
-  async #adopt(node: SightedNode, signal: AbortSignal): Promise<void> {
-    const { bindings, isPaused, clock, random, log } = this.#options;
+  #adopt(node: SightedNode): void {
+    const { bindings, clock, log } = this.#options;
     const deadline = clock.monotonic() + retryForMs;
-    for (let attempt = 1; bindings.holds(node.identity); attempt++) {
-      const failure = isPaused()
-        ? { why: 'the provisioner is paused', isTransient: true }
-        : await this.#slots.use(() => this.#attempt(node, signal), signal);
-      signal.throwIfAborted();
-      if (failure === undefined) return;
-      if (!failure.isTransient || clock.monotonic() >= deadline) {
+    this.#tasks.start(node.identity, {
+      backoff,
+      isWanted: () => bindings.holds(node.identity),
+      attempt: (signal) => this.#attempt(node, signal),
+      mayRetry: () => clock.monotonic() < deadline,
+      onFailed: (why) =>
         log.warn(
-          { event: 'adoption_failed', identity: node.identity, why: failure.why },
+          { event: 'adoption_failed', identity: node.identity, why },
           'cannot enrol a configured node; fix the cause, then restart its agent',
-        );
-        return;
-      }
-      await sleep(clock, backoffMs(attempt, backoff, random), signal);
-    }
+        ),
+    });
   }
 
-  async #attempt(node: SightedNode, signal: AbortSignal): Promise<Failure | undefined> {
-    let agent: NodeAgent | undefined;
-    try {
-      agent = this.#options.dial(node);
-      return await this.#enrol(agent, node, signal);
-    } catch (error) {
-      const failure = error instanceof NodeCallError ? error.failure : undefined;
-      // The next boot reports by itself.
-      if (failure !== undefined && showsAnotherCertificate(failure)) return undefined;
-      return { why: messageOf(error), isTransient: failure !== undefined && isTransient(failure) };
-    } finally {
-      agent?.close();
-    }
+  async #attempt(node: SightedNode, signal: AbortSignal): Promise<TaskFailure | undefined> {
+    const { isPaused, dial } = this.#options;
+    if (isPaused()) return { why: 'the provisioner is paused', isTransient: true };
+    return await this.#slots.use(async () => {
+      const agent = dial(node);
+      return await this.#enrol(agent, node, signal).finally(() => agent.close());
+    }, signal);
   }
 
   async #enrol(
     agent: NodeAgent,
     { identity, nodeKey, address }: SightedNode,
     signal: AbortSignal,
-  ): Promise<Failure | undefined> {
+  ): Promise<TaskFailure | undefined> {
     const { enroller, tokens, fences, identifyTimeoutMs, rpcTimeoutMs } = this.#options;
     const found = await agent.identify({ timeoutMs: identifyTimeoutMs, signal });
     if (

@@ -1,21 +1,19 @@
 // Sends the CA statements to each enrolled node that is behind: when they change, and when such a node checks in.
 
-import { backoffMs } from '../../../../shared/async/backoff.js';
-import { type Clock, sleep, type Timer } from '../../../../shared/async/clock.js';
+import type { Clock, Timer } from '../../../../shared/async/clock.js';
 import type { Random } from '../../../../shared/async/random.js';
 import { Semaphore } from '../../../../shared/async/semaphore.js';
-import { messageOf } from '../../../../shared/errors.js';
 import type { CheckIn } from '../../../../shared/model/check-in.js';
 import type { Identity } from '../../../../shared/model/identity.js';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
 import type { TlsMaterial } from '../../../../shared/tls/tls-material.js';
 import { type CaStatement, formatStatements, wouldAccept } from '../../../../shared/trust/ca-statement.js';
 import type { Bindings } from '../../identity/bindings/bindings.js';
-import { type Dial, type NodeAddress, NodeCallError } from '../../model/node-agent.js';
+import type { Dial, NodeAddress } from '../../model/node-agent.js';
 import type { NodeEvent } from '../../model/node-event.js';
 import type { RecordOf } from '../../model/node-record.js';
 import { recordedLocation } from '../../operator/recorded-location.js';
-import { isTransient, showsAnotherCertificate } from '../../run/retry/retry-policy.js';
+import { NodeTasks } from '../../run/retry/node-tasks.js';
 import { safeStatements } from './statement-file.js';
 
 export interface DistributionOptions {
@@ -49,7 +47,7 @@ export class CaDistribution {
     sweep: new Semaphore(maxConcurrentAttempts),
     checkIn: new Semaphore(maxConcurrentAttempts),
   };
-  readonly #inProgress = new Map<Identity, AbortController>();
+  readonly #tasks: NodeTasks;
   /** The values from which {@link #statements} was computed. */
   #inputs: readonly unknown[] = [];
   #statements: readonly CaStatement[] = [];
@@ -57,6 +55,7 @@ export class CaDistribution {
 
   constructor(options: DistributionOptions) {
     this.#options = options;
+    this.#tasks = new NodeTasks(options.clock, options.random);
   }
 
   /** Sends the statements, and watches for changes. */
@@ -80,7 +79,7 @@ export class CaDistribution {
   /** Dials the nodes that are behind, according to their records. Call it after taking over partitions. */
   sweep(): void {
     const { bindings, recordOf } = this.#options;
-    this.#abortAll();
+    this.#tasks.cancelAll();
     if (this.#statements.length === 0) return;
     for (const identity of bindings.all.keys()) {
       const record = recordOf(identity);
@@ -99,11 +98,7 @@ export class CaDistribution {
   close(): void {
     this.#timer?.cancel();
     this.#statements = [];
-    this.#abortAll();
-  }
-
-  #abortAll(): void {
-    for (const attempts of this.#inProgress.values()) attempts.abort();
+    this.#tasks.cancelAll();
   }
 
   #begin(
@@ -112,46 +107,23 @@ export class CaDistribution {
     state: Pick<CheckIn, 'trustedCas' | 'caStatement'> | undefined,
     slots: Semaphore,
   ): void {
-    this.#inProgress.get(identity)?.abort();
+    const { bindings, log } = this.#options;
+    this.#tasks.cancel(identity);
     if (state === undefined || !wouldAccept(this.#statements, state)) return;
-    const attempts = new AbortController();
-    this.#inProgress.set(identity, attempts);
-    // The only rejection is the abort.
-    void this.#deliver(identity, node, slots, attempts.signal)
-      .catch(() => {})
-      .then(() => this.#inProgress.get(identity) === attempts && this.#inProgress.delete(identity));
+    this.#tasks.start(identity, {
+      backoff,
+      isWanted: () => bindings.all.has(identity) && bindings.all.get(identity)?.retired === undefined,
+      attempt: (signal) => slots.use(() => this.#send(identity, node, signal), signal),
+      mayRetry: (attempts) => attempts < maxAttempts,
+      onFailed: (why) =>
+        log.warn(
+          { event: 'ca_statement_failed', identity, why },
+          'cannot send the CA statements to a node; retrying when it checks in',
+        ),
+    });
   }
 
-  async #deliver(
-    identity: Identity,
-    node: NodeAddress,
-    slots: Semaphore,
-    signal: AbortSignal,
-  ): Promise<void> {
-    const { bindings, clock, random, log } = this.#options;
-    const isEnrolledHere = () =>
-      bindings.all.has(identity) && bindings.all.get(identity)?.retired === undefined;
-    for (let attempt = 1; isEnrolledHere(); attempt++) {
-      try {
-        return await slots.use(() => this.#send(identity, node, signal), signal);
-      } catch (error) {
-        signal.throwIfAborted();
-        const failure = error instanceof NodeCallError ? error.failure : undefined;
-        // The next boot checks in by itself.
-        if (failure !== undefined && showsAnotherCertificate(failure)) return;
-        if (failure === undefined || !isTransient(failure) || attempt === maxAttempts) {
-          log.warn(
-            { event: 'ca_statement_failed', identity, why: messageOf(error) },
-            'cannot send the CA statements to a node; retrying when it checks in',
-          );
-          return;
-        }
-      }
-      await sleep(clock, backoffMs(attempt, backoff, random), signal);
-    }
-  }
-
-  async #send(identity: Identity, node: NodeAddress, signal: AbortSignal): Promise<void> {
+  async #send(identity: Identity, node: NodeAddress, signal: AbortSignal): Promise<undefined> {
     const { dial, identifyTimeoutMs, rpcTimeoutMs } = this.#options;
     const statements = this.#statements;
     const agent = dial(node);
