@@ -56,6 +56,19 @@ export class RpcError extends Error {
   }
 }
 
+/** Builds the INVALID_ARGUMENT error for a request. By default, the message lists the violations. */
+export function invalidRequest(
+  violations: readonly FieldViolation[],
+  message = violations.map(({ field, description }) => `${field}: ${description}`).join('; '),
+): RpcError {
+  return new RpcError(status.INVALID_ARGUMENT, message, { reason: 'ARGUMENT_INVALID', violations });
+}
+
+/** Builds the INVALID_ARGUMENT error for one field. */
+export function invalidField(field: string, description: string): RpcError {
+  return invalidRequest([{ field, description }]);
+}
+
 /** Returns the name of a status code, such as `UNAVAILABLE`, or `UNKNOWN` for an invalid code. */
 export function statusName(code: number): StatusName {
   return isCode(code) ? (status[code] as StatusName) : 'UNKNOWN';

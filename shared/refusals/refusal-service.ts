@@ -1,13 +1,12 @@
 // Implements slipway.discovery.v1.RefusalService, which both services serve, and converts its messages.
 
-import { status } from '@grpc/grpc-js';
 import {
   type ListRefusalsRequest,
   type ListRefusalsResponse,
   RefusalServiceService,
 } from '../gen/slipway/discovery/v1/refusals.js';
 import type { Refusal as WireRefusal } from '../gen/slipway/provisioner/v1/host.js';
-import { RpcError } from '../grpc/errors.js';
+import { invalidField } from '../grpc/errors.js';
 import { pageSizeOf, pageSizeProblem } from '../grpc/pages.js';
 import type { Access, AccessTable } from '../grpc/server/access.js';
 import { unary } from '../grpc/server/handler.js';
@@ -35,15 +34,10 @@ export function refusalService(reader: RefusalReader, log: Logger): ServedServic
 
 function queryOf(request: ListRefusalsRequest): RefusalQuery {
   const limit = pageSizeOf(request.limit);
-  if (limit === undefined) throw invalid('limit', pageSizeProblem);
+  if (limit === undefined) throw invalidField('limit', pageSizeProblem);
   const identity = request.identity === '' ? '' : parseIdentity(request.identity);
-  if (identity === undefined) throw invalid('identity', 'is not a valid identity');
+  if (identity === undefined) throw invalidField('identity', 'is not a valid identity');
   return { identity, limit, pending: request.pending };
-}
-
-function invalid(field: string, description: string): RpcError {
-  const details = { reason: 'ARGUMENT_INVALID', violations: [{ field, description }] } as const;
-  return new RpcError(status.INVALID_ARGUMENT, `${field}: ${description}`, details);
 }
 
 export function toWireRefusal(refusal: Refusal): WireRefusal {

@@ -1,12 +1,11 @@
 // Validates the request fields of NodeDiscoveryService. Sizes are limited because a watch keeps its filter in
 // memory until it ends, and one message could hold a million entries.
 
-import { status } from '@grpc/grpc-js';
 import type {
   NodeFilter as WireFilter,
   Position as WirePosition,
 } from '../../../shared/gen/slipway/discovery/v1/discovery.js';
-import { RpcError } from '../../../shared/grpc/errors.js';
+import { invalidField } from '../../../shared/grpc/errors.js';
 import type { Position } from '../watch/event-log.js';
 import type { NodeFilter } from '../watch/filter.js';
 import { domainFilter, domainPosition } from './convert.js';
@@ -29,21 +28,13 @@ export function filterArgument(filter: WireFilter | undefined): NodeFilter {
 /** @throws RpcError INVALID_ARGUMENT */
 export function positionArgument(position: WirePosition | undefined): Position | undefined {
   if ((position?.epoch.length ?? 0) > maxTextLength)
-    throw invalid('resume.epoch', `expected at most ${maxTextLength} characters`);
+    throw invalidField('resume.epoch', `expected at most ${maxTextLength} characters`);
   return domainPosition(position);
 }
 
-/** Builds the INVALID_ARGUMENT error for one field. */
-export function invalid(field: string, description: string): RpcError {
-  return new RpcError(status.INVALID_ARGUMENT, `${field}: ${description}`, {
-    reason: 'ARGUMENT_INVALID',
-    violations: [{ field, description }],
-  });
-}
-
 function checkEntries(field: string, texts: readonly string[]): void {
-  if (texts.length > maxEntries) throw invalid(field, `expected at most ${maxEntries} entries`);
+  if (texts.length > maxEntries) throw invalidField(field, `expected at most ${maxEntries} entries`);
   if (texts.some((text) => text.length > maxTextLength)) {
-    throw invalid(field, `expected at most ${maxTextLength} characters in each`);
+    throw invalidField(field, `expected at most ${maxTextLength} characters in each`);
   }
 }

@@ -5,13 +5,13 @@ import type {
   SetBindingsRequest,
   NameBinding as WireBinding,
 } from '../../../shared/gen/slipway/discovery/v1/bindings.js';
+import { invalidField } from '../../../shared/grpc/errors.js';
 import { unary } from '../../../shared/grpc/server/handler.js';
 import { fromDuration } from '../../../shared/grpc/time.js';
 import { parseIdentity } from '../../../shared/model/identity.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
 import { fingerprintFormat, parseFingerprint } from '../../../shared/trust/node-key.js';
 import type { NameBinding } from '../registry/bindings.js';
-import { invalid } from './arguments.js';
 
 const maxBindings = 200;
 
@@ -19,7 +19,8 @@ const maxBindings = 200;
 export function bindingService(bind: (binding: NameBinding) => void, log: Logger): BindingServiceServer {
   return {
     setBindings: unary(log, ({ bindings }: SetBindingsRequest) => {
-      if (bindings.length > maxBindings) throw invalid('bindings', `expected at most ${maxBindings} entries`);
+      if (bindings.length > maxBindings)
+        throw invalidField('bindings', `expected at most ${maxBindings} entries`);
       for (const binding of bindings.map(toBinding)) bind(binding);
       return {};
     }),
@@ -28,10 +29,10 @@ export function bindingService(bind: (binding: NameBinding) => void, log: Logger
 
 function toBinding(wire: WireBinding, index: number): NameBinding {
   const identity = parseIdentity(wire.identity);
-  if (identity === undefined) throw invalid(`bindings.${index}.identity`, 'is not a valid identity');
+  if (identity === undefined) throw invalidField(`bindings.${index}.identity`, 'is not a valid identity');
   const nodeKey = parseFingerprint(wire.nodeKey);
   if (nodeKey === undefined && wire.nodeKey !== '')
-    throw invalid(`bindings.${index}.node_key`, `expected ${fingerprintFormat}`);
+    throw invalidField(`bindings.${index}.node_key`, `expected ${fingerprintFormat}`);
   const { retired, announce } = wire;
   const expiresInMs = wire.expiresIn && fromDuration(wire.expiresIn);
   return {

@@ -10,7 +10,7 @@ import type {
   Hello,
 } from '../../../shared/gen/slipway/discovery/v1/call_home.js';
 import type { ReportRequest } from '../../../shared/gen/slipway/discovery/v1/registry.js';
-import { RpcError } from '../../../shared/grpc/errors.js';
+import { invalidRequest, RpcError } from '../../../shared/grpc/errors.js';
 import {
   type DuplexCall,
   type DuplexHandler,
@@ -75,19 +75,19 @@ class CallHomeCall implements DuplexHandler<CallHomeRequest> {
 
   message({ message }: CallHomeRequest): void | Promise<void> {
     if (this.#boot === undefined) {
-      if (message?.$case !== 'hello') throw invalid('the first message must be a Hello');
+      if (message?.$case !== 'hello') throw invalidRequest([], 'the first message must be a Hello');
       return this.#onHello(message.value);
     }
     switch (message?.$case) {
       case 'hello':
-        throw invalid('a stream has only one Hello');
+        throw invalidRequest([], 'a stream has only one Hello');
       case 'report':
         return this.#onReport(message.value);
       case 'heartbeat':
         return this.#stream.receiveEcho(message.value.number);
       case 'frame':
         if (message.value.data.length > maxFrameBytes)
-          throw invalid(`a frame exceeds ${maxFrameBytes} bytes`);
+          throw invalidRequest([], `a frame exceeds ${maxFrameBytes} bytes`);
         return this.#stream.receive(message.value);
       case 'goodbye':
         this.#endCause = 'CLOSED';
@@ -105,7 +105,7 @@ class CallHomeCall implements DuplexHandler<CallHomeRequest> {
   }
 
   async #onHello({ report: request, nonceSignature, keepOpen, repeated }: Hello): Promise<void> {
-    if (request === undefined) throw invalid('the Hello has no report');
+    if (request === undefined) throw invalidRequest([], 'the Hello has no report');
     const { switchboard, markAuthenticated } = this.#options;
     this.#keepOpen = keepOpen;
     const admission = await this.#submit(request, {
@@ -123,7 +123,7 @@ class CallHomeCall implements DuplexHandler<CallHomeRequest> {
   async #onReport(request: ReportRequest): Promise<void> {
     const screen = (report: Report) => {
       if (report.identity === this.#boot?.identity && isSameBoot(report, this.#boot)) return;
-      throw invalid('the report is not from the boot that started the stream');
+      throw invalidRequest([], 'the report is not from the boot that started the stream');
     };
     this.#answer(await this.#submit(request, { screen }));
   }
@@ -161,10 +161,6 @@ class CallHomeCall implements DuplexHandler<CallHomeRequest> {
     this.#call.send({ message: { $case: 'accepted', value } });
     if (!held) this.#call.end();
   }
-}
-
-function invalid(message: string): RpcError {
-  return new RpcError(status.INVALID_ARGUMENT, message, { reason: 'ARGUMENT_INVALID' });
 }
 
 function keepOpenLimit(): RpcError {

@@ -11,7 +11,7 @@ import {
   type WatchNodesRequest,
   Node as WireNode,
 } from '../../../shared/gen/slipway/discovery/v1/discovery.js';
-import { RpcError } from '../../../shared/grpc/errors.js';
+import { invalidField, RpcError } from '../../../shared/grpc/errors.js';
 import {
   countFitting,
   decodePageToken,
@@ -27,7 +27,7 @@ import type { Registry } from '../registry/registry.js';
 import type { EventLog } from '../watch/event-log.js';
 import { matches, type NodeFilter } from '../watch/filter.js';
 import { OvertakenError, type SnapshotSource, watch } from '../watch/watch.js';
-import { filterArgument, invalid, positionArgument } from './arguments.js';
+import { filterArgument, positionArgument } from './arguments.js';
 import { encodeEvent, encodeSynced, wireNode } from './convert.js';
 import { EncodedEvents } from './encoded-events.js';
 import { pageOf } from './page.js';
@@ -131,13 +131,13 @@ function* matching(leases: Iterable<Lease>, filter: NodeFilter): Generator<Lease
 
 function sizeOf({ pageSize }: ListNodesRequest): number {
   const size = pageSizeOf(pageSize);
-  if (size === undefined) throw invalid('page_size', pageSizeProblem);
+  if (size === undefined) throw invalidField('page_size', pageSizeProblem);
   return size;
 }
 
 function afterOf({ pageToken }: ListNodesRequest): string {
   const after = decodePageToken(pageToken);
-  if (after === undefined) throw invalid('page_token', 'is not a token that ListNodes returned');
+  if (after === undefined) throw invalidField('page_token', 'is not a token that ListNodes returned');
   return after;
 }
 

@@ -6,7 +6,7 @@ import type {
   ReportRequest,
   ReportResponse,
 } from '../../../shared/gen/slipway/discovery/v1/registry.js';
-import { RpcError } from '../../../shared/grpc/errors.js';
+import { invalidRequest, RpcError } from '../../../shared/grpc/errors.js';
 import { type CallContext, unary } from '../../../shared/grpc/server/handler.js';
 import { toDuration } from '../../../shared/grpc/time.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
@@ -65,7 +65,7 @@ export async function acceptReport(
   const rateLimited = intake.checkSourceRate(peerHost);
   if (rateLimited !== undefined) throw refuse(options, peerHost, rateLimited);
   const oversized = oversizedParts(request);
-  if (oversized.length > 0) throw invalid(options, peerHost, oversized);
+  if (oversized.length > 0) throw refuseInvalid(options, peerHost, oversized);
   const authorization = metadata.get('authorization').map(String);
   const signed = trust.checkSignature({ ...request, proof: stream?.proof });
   if (signed.kind === 'REFUSED') throw refuse(options, peerHost, signed, claimedIdentity(request.report));
@@ -83,7 +83,7 @@ export async function acceptReport(
     const identity = claimant?.identity ?? claimedIdentity(request.report);
     throw refuse(options, peerHost, { ...trusted, ...retry }, identity, claimant?.nodeKey);
   }
-  if (!parsed.ok) throw invalid(options, peerHost, parsed.violations, claimedIdentity(request.report));
+  if (!parsed.ok) throw refuseInvalid(options, peerHost, parsed.violations, claimedIdentity(request.report));
   stream?.screen(parsed.report);
   const outcome = await intake.submit({ ...parsed.report, token: trusted.token }, peerHost);
   if (outcome.kind === 'REFUSED')
@@ -92,7 +92,7 @@ export async function acceptReport(
   return { report: parsed.report, reply: outcome.reply };
 }
 
-function invalid(
+function refuseInvalid(
   options: RegistryServiceOptions,
   peerIp: string,
   violations: readonly Violation[],
@@ -101,7 +101,7 @@ function invalid(
   const { field, description } = violations[0] ?? { field: 'report', description: 'is invalid' };
   const message = `${field}: ${description}`;
   options.refused('ARGUMENT_INVALID', peerIp, message, identity);
-  return new RpcError(status.INVALID_ARGUMENT, message, { reason: 'ARGUMENT_INVALID', violations });
+  return invalidRequest(violations, message);
 }
 
 function refuse(

@@ -9,7 +9,7 @@ import type {
   ReleaseStreamRequest,
   TunnelTarget,
 } from '../../../shared/gen/slipway/discovery/v1/call_home.js';
-import { RpcError } from '../../../shared/grpc/errors.js';
+import { invalidField, RpcError } from '../../../shared/grpc/errors.js';
 import {
   type DuplexCall,
   type DuplexHandler,
@@ -27,7 +27,6 @@ import {
 } from '../../../shared/tunnel/protocol.js';
 import type { Tunnel } from '../call-home/node-stream.js';
 import type { Switchboard, Target } from '../call-home/switchboard.js';
-import { invalid } from './arguments.js';
 
 /** Flow control keeps a correct node below this. */
 const maxBacklogBytes = 2 * windowBytes;
@@ -49,7 +48,7 @@ export function tunnelService(switchboard: Switchboard, log: Logger, clock: Cloc
     openTunnel: duplexStream({ log, clock }, maxBacklogBytes, (call) => relay(switchboard, call)),
     releaseStream: unary(log, ({ target, idleFor }: ReleaseStreamRequest) => {
       const idleMs = fromDuration(idleFor);
-      if (idleMs < 0) throw invalid('idle_for', 'must not be negative');
+      if (idleMs < 0) throw invalidField('idle_for', 'must not be negative');
       switchboard.release(targetArgument(target), Math.min(idleMs, maxIdleMs));
       return {};
     }),
@@ -72,7 +71,7 @@ function relay(
       } else if (message?.$case === 'frame' && message.value.data.length <= maxFrameBytes) {
         tunnel.send(message.value);
       } else {
-        throw invalid('frame', `expected a frame of at most ${maxFrameBytes} bytes`);
+        throw invalidField('frame', `expected a frame of at most ${maxFrameBytes} bytes`);
       }
     },
     ended: () => tunnel?.close(),
@@ -90,10 +89,10 @@ function open(switchboard: Switchboard, target: Target, call: DuplexCall<OpenTun
 }
 
 function targetArgument(target: TunnelTarget | undefined): Target {
-  if (target === undefined) throw invalid('target', 'is required in the first request');
+  if (target === undefined) throw invalidField('target', 'is required in the first request');
   const identity = parseIdentity(target.identity);
-  if (identity === undefined) throw invalid('target.identity', 'is not a valid identity');
+  if (identity === undefined) throw invalidField('target.identity', 'is not a valid identity');
   const bootId = parseBootId(target.bootId);
-  if (bootId === undefined && target.bootId !== '') throw invalid('target.boot_id', 'is not a UUID');
+  if (bootId === undefined && target.bootId !== '') throw invalidField('target.boot_id', 'is not a UUID');
   return { identity, bootId };
 }

@@ -1,8 +1,7 @@
 // Validates requests against a schema and reports every invalid field. Defines the arguments that RPCs share.
 
-import { status } from '@grpc/grpc-js';
 import { z } from 'zod';
-import { type FieldViolation, RpcError } from '../../../shared/grpc/errors.js';
+import { invalidRequest } from '../../../shared/grpc/errors.js';
 import { decodePageToken, pageSizeOf, pageSizeProblem } from '../../../shared/grpc/pages.js';
 import { type Identity, parseIdentity } from '../../../shared/model/identity.js';
 
@@ -18,7 +17,7 @@ export function parseRequest<T>(schema: z.ZodType<T>, request: unknown): T {
     field: path.map((part) => protoName(String(part))).join('.'),
     description: message,
   }));
-  throw invalid(violations);
+  throw invalidRequest(violations);
 }
 
 /** Maximum number of entries in a filter list. */
@@ -33,12 +32,6 @@ export function choices<T extends z.ZodType>(item: T, max = maxChoices) {
   return z
     .custom<readonly z.input<T>[]>(isShort, { error: `expected at most ${max} entries` })
     .pipe(z.array(item));
-}
-
-/** Builds the INVALID_ARGUMENT error for a list of field violations. */
-export function invalid(violations: readonly FieldViolation[]): RpcError {
-  const message = violations.map(({ field, description }) => `${field}: ${description}`).join('; ');
-  return new RpcError(status.INVALID_ARGUMENT, message, { reason: 'ARGUMENT_INVALID', violations });
 }
 
 function protoName(name: string): string {

@@ -2,13 +2,12 @@
 
 import { status } from '@grpc/grpc-js';
 import type { Caller } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { RpcError } from '../../../shared/grpc/errors.js';
+import { invalidField, RpcError } from '../../../shared/grpc/errors.js';
 import type { Authenticator } from '../../../shared/grpc/server/access.js';
 import type { CallContext } from '../../../shared/grpc/server/handler.js';
 import { roles } from '../../../shared/tls/roles.js';
 import { ControlError, type ControlErrorKind } from '../operator/control-error.js';
 import { InputError } from '../operator/dry-run/input.js';
-import { invalid } from './arguments.js';
 
 const codes: Readonly<Record<ControlErrorKind, status>> = {
   UNKNOWN_HOST: status.NOT_FOUND,
@@ -24,10 +23,10 @@ export async function withRpcErrors<T>(work: () => T | Promise<T>): Promise<T> {
   try {
     return await work();
   } catch (error) {
-    if (error instanceof InputError) throw invalid([{ field: 'input_json', description: error.message }]);
+    if (error instanceof InputError) throw invalidField('input_json', error.message);
     if (!(error instanceof ControlError)) throw error;
     const { kind, reason, message, retryAfterMs, cause } = error;
-    if (kind === 'BAD_ADDRESS') throw invalid([{ field: 'address', description: message }]);
+    if (kind === 'BAD_ADDRESS') throw invalidField('address', message);
     throw new RpcError(codes[kind], message, { reason, retryAfterMs, cause });
   }
 }

@@ -6,12 +6,12 @@ import { z } from 'zod';
 import type { Clock } from '../../../shared/async/clock.js';
 import type { TimeSlicer } from '../../../shared/async/time-slicer.js';
 import type { ListEventsRequest } from '../../../shared/gen/slipway/provisioner/v1/events.js';
-import { RpcError } from '../../../shared/grpc/errors.js';
+import { invalidField, RpcError } from '../../../shared/grpc/errors.js';
 import { type EventStore, flushBeforeRead } from '../history/events/log/event-store.js';
 import { type Cursor, firstCursor, list } from '../history/events/watch/listing.js';
 import type { EventLogReader, Order } from '../model/log-reader.js';
 import { StoreError } from '../store/log-store.js';
-import { invalid, pageSizeArgument, parseRequest } from './arguments.js';
+import { pageSizeArgument, parseRequest } from './arguments.js';
 import { encodePage } from './encode-events.js';
 import { filterSchema } from './event-arguments.js';
 
@@ -58,19 +58,16 @@ function tokenOf(logId: string, { order, at, oldest }: Cursor): string {
 
 function cursorOf(token: string, logId: string, order: Order): Cursor {
   const parts = tokenPattern.exec(Buffer.from(token, 'base64url').toString())?.groups;
-  if (parts === undefined) throw invalidToken('is not a token returned by ListEvents');
+  if (parts === undefined) throw invalidField('page_token', 'is not a token returned by ListEvents');
   if (parts.logId !== logId) {
     const message =
       'page_token: refers to an event log that has been replaced; start again from the first page';
     throw new RpcError(status.FAILED_PRECONDITION, message, { reason: 'LOG_REPLACED' });
   }
   if (parts.order !== order)
-    throw invalidToken(
+    throw invalidField(
+      'page_token',
       'belongs to a listing in the opposite order; keep newest_first the same on every page',
     );
   return { order, at: Number(parts.at), oldest: Number(parts.oldest) };
-}
-
-function invalidToken(description: string): RpcError {
-  return invalid([{ field: 'page_token', description }]);
 }

@@ -2,10 +2,11 @@
 
 import { z } from 'zod';
 import { type ListNodeRecordsRequest, NodeOrder } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
+import { invalidField } from '../../../shared/grpc/errors.js';
 import { decodePageToken, encodePageToken } from '../../../shared/grpc/pages.js';
 import { cursorOf, type RecordOrder, type SortCursor, type SortKey, sortKeys } from '../model/node-order.js';
 import type { NodeRecord } from '../model/node-record.js';
-import { identityArgument, invalid } from './arguments.js';
+import { identityArgument } from './arguments.js';
 
 const keys: Readonly<Record<number, SortKey>> = {
   [NodeOrder.UNSPECIFIED]: 'identity',
@@ -24,7 +25,7 @@ const valueSchemas = { number: z.number(), string: z.string().regex(/^[^\0]+$/) 
 /** @throws RpcError INVALID_ARGUMENT */
 export function parseOrder(request: ListNodeRecordsRequest): RecordOrder {
   const key = keys[request.order ?? NodeOrder.UNSPECIFIED];
-  if (key === undefined) throw invalid([{ field: 'order', description: 'is not a known order' }]);
+  if (key === undefined) throw invalidField('order', 'is not a known order');
   return { key, descending: request.descending ?? false };
 }
 
@@ -64,5 +65,5 @@ export function parsePageToken(token: string, order: RecordOrder): SortCursor | 
     // Reported below.
   }
   const description = 'is not a token returned by ListNodeRecords for this order';
-  throw invalid([{ field: 'page_token', description }]);
+  throw invalidField('page_token', description);
 }

@@ -5,10 +5,11 @@ import type {
   TestHelperRequest,
   TestHelperResponse,
 } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
+import { invalidField } from '../../../shared/grpc/errors.js';
 import type { CallContext } from '../../../shared/grpc/server/handler.js';
 import type { DryRunInput } from '../operator/dry-run/dry-run.js';
 import type { OperatorControl } from '../operator/operator-control.js';
-import { identityArgument, invalid, parseRequest } from './arguments.js';
+import { identityArgument, parseRequest } from './arguments.js';
 import { callerOf, withRpcErrors } from './control-status.js';
 import { toTestHelperResponse } from './convert-dry-run.js';
 
@@ -44,6 +45,6 @@ function inputOf({ input }: TestHelperRequest): DryRunInput {
     case 'inputJson':
       return { kind: 'GIVEN', json: parseRequest(inputSchema, { inputJson: input.value }).inputJson };
     case undefined:
-      throw invalid([{ field: 'input', description: 'is missing: set identity or input_json' }]);
+      throw invalidField('input', 'is missing: set identity or input_json');
   }
 }

@@ -1,7 +1,7 @@
 // Maps the agent's errors to gRPC statuses.
 
 import { status } from '@grpc/grpc-js';
-import { RpcError } from '../../grpc/errors.js';
+import { invalidRequest, RpcError } from '../../grpc/errors.js';
 import {
   AgentStoppedError,
   type Refusal,
@@ -65,10 +65,7 @@ function fromRefusal(refusal: Refusal): RpcError {
         },
       });
     case 'ARGUMENT_INVALID':
-      return new RpcError(status.INVALID_ARGUMENT, formatViolations(refusal.violations), {
-        reason,
-        violations: refusal.violations,
-      });
+      return invalidRequest(refusal.violations);
     case 'KEY_CHANGED':
       return new RpcError(status.FAILED_PRECONDITION, refusal.message, { reason });
     case 'PROVISIONING_ENABLED':
@@ -78,10 +75,4 @@ function fromRefusal(refusal: Refusal): RpcError {
         { reason },
       );
   }
-}
-
-function formatViolations(
-  violations: readonly { readonly field: string; readonly description: string }[],
-): string {
-  return violations.map(({ field, description }) => `${field}: ${description}`).join('; ');
 }

@@ -9,14 +9,13 @@ import {
   type PeerServiceServer,
   PeerServiceService,
 } from '../../../../shared/gen/slipway/provisioner/v1/cluster.js';
-import { RpcError } from '../../../../shared/grpc/errors.js';
+import { invalidField, RpcError } from '../../../../shared/grpc/errors.js';
 import { unary } from '../../../../shared/grpc/server/handler.js';
 import type { ServedService } from '../../../../shared/grpc/server/server.js';
 import { encodeDetails } from '../../../../shared/grpc/status-details.js';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
 import { printable } from '../../../../shared/telemetry/printable.js';
 import { clip } from '../../../../shared/text.js';
-import { invalid } from '../arguments.js';
 import { served } from '../rpcs.js';
 import { type Carrier, callLocally, type LocalMethod } from './local-method.js';
 import { isExecutableHere, keyOf } from './owner-call.js';
@@ -42,8 +41,7 @@ export function peerService(
   const execute = async ({ peerToken, caller, path, request: bytes }: ForwardRequest, call: Carrier) => {
     checkToken(peerToken);
     const method = methods.get(path);
-    if (method === undefined)
-      throw invalid([{ field: 'path', description: 'is not an RPC that is forwarded' }]);
+    if (method === undefined) throw invalidField('path', 'is not an RPC that is forwarded');
     const request = decode(method, bytes);
     const { route } = method;
     if (route.to === 'OWNER' && !isExecutableHere(cluster, route, keyOf(route, request))) {
@@ -75,7 +73,7 @@ function decode({ definition }: LocalMethod, bytes: Uint8Array): unknown {
   try {
     return definition.requestDeserialize(Buffer.from(bytes));
   } catch {
-    throw invalid([{ field: 'request', description: 'cannot be decoded' }]);
+    throw invalidField('request', 'cannot be decoded');
   }
 }
 
