@@ -1,4 +1,4 @@
-// Truncates untrusted text so that it can be stored or forwarded.
+// Truncates untrusted text, and formats counts and names for messages.
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
@@ -11,4 +11,24 @@ export function clip(text: string, maxBytes: number): string {
   const buffer = new Uint8Array(Math.min(maxBytes, text.length * 3));
   const { written } = encoder.encodeInto(text, buffer);
   return decoder.decode(buffer.subarray(0, written));
+}
+
+/** Quotes, escapes and truncates untrusted text for use in a message. */
+export function quote(text: string): string {
+  return JSON.stringify(text.length > 100 ? `${text.slice(0, 100)}…` : text);
+}
+
+/** Returns `1 host` or `2500 hosts`. */
+export function count(number: number | bigint, one: string, many = `${one}s`): string {
+  return Number(number) === 1 ? `1 ${one}` : `${number} ${many}`;
+}
+
+/** Like `count`, with thousands separators: `2,500 hosts`. */
+export function counted(amount: number, noun: string): string {
+  return `${amount.toLocaleString('en')} ${noun}${amount === 1 ? '' : 's'}`;
+}
+
+/** Converts a generated field name to its proto spelling: `pageSize` becomes `page_size`. */
+export function snakeCase(name: string): string {
+  return name.replaceAll(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
 }

@@ -2,6 +2,7 @@
 
 import type { Command } from 'commander';
 import type { NodeRecord } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
+import { count } from '../../shared/text.js';
 import { type CaStatement, keysOf, wouldAccept } from '../../shared/trust/ca-statement.js';
 import { CommandError, exitCodes, SilentExitError } from '../command-error.js';
 import { withFleet } from '../connection/connect.js';
@@ -10,7 +11,6 @@ import { addFilterOptions, type FilterOptions, filterOf, hasFilter } from '../fl
 import { allRecords } from '../fleet/records.js';
 import { jsonDocument } from '../json/print.js';
 import type { Terminal } from '../terminal.js';
-import { count } from '../text/count.js';
 import { table } from '../text/table.js';
 import { formatTime } from '../text/time.js';
 import { type View, viewOf } from '../text/view.js';

@@ -6,7 +6,7 @@ import {
   MemberState,
 } from '../../shared/gen/slipway/provisioner/v1/cluster.js';
 import { printable } from '../../shared/telemetry/printable.js';
-import { count } from '../text/count.js';
+import { count } from '../../shared/text.js';
 import { colourise, type StyledText } from '../text/style.js';
 import { type Column, table } from '../text/table.js';
 import { formatTime } from '../text/time.js';

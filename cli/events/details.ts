@@ -14,9 +14,9 @@ import {
 import { HostState, Outcome, Step, UpdateState } from '../../shared/gen/slipway/provisioner/v1/host.js';
 import { activationReason } from '../../shared/model/activation-failure.js';
 import { printable } from '../../shared/telemetry/printable.js';
+import { count } from '../../shared/text.js';
 import { outcomeName } from '../describe/outcomes.js';
 import { stateName } from '../describe/states.js';
-import { count } from '../text/count.js';
 import { enumName } from '../text/enum-name.js';
 import { joinLines } from '../text/multiline.js';
 import { formatClock, formatWireDuration } from '../text/time.js';

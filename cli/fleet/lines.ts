@@ -8,8 +8,8 @@ import {
 } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { UpdateState } from '../../shared/gen/slipway/provisioner/v1/host.js';
 import { printable } from '../../shared/telemetry/printable.js';
+import { count } from '../../shared/text.js';
 import { describeReason } from '../describe/reasons.js';
-import { count } from '../text/count.js';
 import { enumName } from '../text/enum-name.js';
 import { colourise, plainText, type Style, type StyledText } from '../text/style.js';
 import { type Column, table } from '../text/table.js';

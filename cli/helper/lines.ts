@@ -6,9 +6,9 @@ import type {
   TestHelperResponse,
 } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { printable } from '../../shared/telemetry/printable.js';
+import { count } from '../../shared/text.js';
 import { styledOutcome } from '../describe/outcomes.js';
 import { describeReason } from '../describe/reasons.js';
-import { count } from '../text/count.js';
 import { type Field, formatFields } from '../text/fields.js';
 import { summariseLines } from '../text/multiline.js';
 import { colourise, plainText, withText } from '../text/style.js';

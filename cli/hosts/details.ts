@@ -10,12 +10,12 @@ import {
 } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { routeOf } from '../../shared/model/route.js';
 import { printable } from '../../shared/telemetry/printable.js';
+import { count } from '../../shared/text.js';
 import { describeRunMessage, outcomeName, styledRunStatus } from '../describe/outcomes.js';
 import { styledState } from '../describe/states.js';
 import { describeWaitCause } from '../describe/wait-causes.js';
 import { shortMessage, styledNodeState } from '../fleet/lines.js';
 import { describeBinding } from '../identity/lines.js';
-import { count } from '../text/count.js';
 import { enumName } from '../text/enum-name.js';
 import { formatFields } from '../text/fields.js';
 import { joinLines } from '../text/multiline.js';

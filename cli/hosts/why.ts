@@ -9,11 +9,11 @@ import {
   type Wait,
 } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { routeOf } from '../../shared/model/route.js';
+import { count } from '../../shared/text.js';
 import { stateName } from '../describe/states.js';
 import { describeWaitCause } from '../describe/wait-causes.js';
 import { describeBinding } from '../identity/lines.js';
 import { hostRefusalLines } from '../nodes/refusal-lines.js';
-import { count } from '../text/count.js';
 import { formatFields } from '../text/fields.js';
 import { summariseLines } from '../text/multiline.js';
 import { colourise, type Style } from '../text/style.js';

@@ -7,12 +7,12 @@ import {
 import { parseIdentity } from '../../shared/model/identity.js';
 import { matchesGlob } from '../../shared/model/name-pattern.js';
 import { printable } from '../../shared/telemetry/printable.js';
+import { count } from '../../shared/text.js';
 import { fingerprintFormat, parseFingerprint } from '../../shared/trust/node-key.js';
 import { CommandError, exitCodes, UsageError } from '../command-error.js';
 import { confirm } from '../confirm.js';
 import { withIdentities } from '../connection/connect.js';
 import type { Terminal } from '../terminal.js';
-import { count } from '../text/count.js';
 import { viewOf } from '../text/view.js';
 import { changeEach } from './each.js';
 import { pendingLines } from './lines.js';

@@ -8,12 +8,12 @@ import {
   RetireIdentityResponse,
 } from '../../shared/gen/slipway/provisioner/v1/identity.js';
 import { toDuration } from '../../shared/grpc/time.js';
+import { count } from '../../shared/text.js';
 import { CommandError, exitCodes, UsageError } from '../command-error.js';
 import { confirm } from '../confirm.js';
 import { withIdentities } from '../connection/connect.js';
 import { printJson } from '../json/print.js';
 import type { Terminal } from '../terminal.js';
-import { count } from '../text/count.js';
 import { formatClock } from '../text/time.js';
 import { viewOf } from '../text/view.js';
 import { changeEach } from './each.js';

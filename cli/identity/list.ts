@@ -10,6 +10,7 @@ import {
   ListPendingMachinesResponse,
 } from '../../shared/gen/slipway/provisioner/v1/identity.js';
 import { printable } from '../../shared/telemetry/printable.js';
+import { count } from '../../shared/text.js';
 import { UsageError } from '../command-error.js';
 import { type Connection, withFleet, withIdentities } from '../connection/connect.js';
 import type { ConnectionOptions } from '../connection/options.js';
@@ -18,7 +19,6 @@ import { RecordTable } from '../fleet/lines.js';
 import { allRecords } from '../fleet/records.js';
 import { printJson } from '../json/print.js';
 import type { Terminal } from '../terminal.js';
-import { count } from '../text/count.js';
 import { viewOf } from '../text/view.js';
 import { readTokenFingerprint } from '../token/revoke.js';
 import { bindingLines, pendingLines } from './lines.js';

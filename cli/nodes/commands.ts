@@ -3,13 +3,13 @@
 import { type Command, Option } from 'commander';
 import { pageSize, pagesOf } from '../../client/pages.js';
 import { DiscoverResponse, ListNodesResponse } from '../../shared/gen/slipway/discovery/v1/discovery.js';
+import { count } from '../../shared/text.js';
 import { UsageError } from '../command-error.js';
 import { withDiscovery } from '../connection/connect.js';
 import { addConnectionOptions, type ConnectionOptions } from '../connection/options.js';
 import { openList, printPages } from '../json/list.js';
 import { printJson } from '../json/print.js';
 import type { Terminal } from '../terminal.js';
-import { count } from '../text/count.js';
 import { collectLabel } from '../text/option-parsers.js';
 import { viewOf } from '../text/view.js';
 import { listRefused } from './refused.js';

@@ -5,7 +5,7 @@ import type { Refusal, RefusalSummary } from '../../shared/gen/slipway/provision
 import type { GetHostResponse } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { tpmAdvice } from '../../shared/refusals/advice.js';
 import { printable } from '../../shared/telemetry/printable.js';
-import { count } from '../text/count.js';
+import { count } from '../../shared/text.js';
 import { colourise, type StyledText } from '../text/style.js';
 import { type Column, table } from '../text/table.js';
 import { formatDistance, formatTime } from '../text/time.js';

@@ -6,8 +6,8 @@ import {
   PlanResult,
 } from '../../shared/gen/slipway/provisioner/v1/plan.js';
 import { printable } from '../../shared/telemetry/printable.js';
+import { count } from '../../shared/text.js';
 import { quoteWord } from '../launch/quote.js';
-import { count } from '../text/count.js';
 import { joinLines } from '../text/multiline.js';
 import { colourise, type Style } from '../text/style.js';
 import type { View } from '../text/view.js';

@@ -10,11 +10,11 @@ import { ConfigError } from '../../shared/config-error.js';
 import { expandHome } from '../../shared/files/home.js';
 import { parseIdentity } from '../../shared/model/identity.js';
 import { printable } from '../../shared/telemetry/printable.js';
+import { count } from '../../shared/text.js';
 import { CommandError, exitCodes, SilentExitError, UsageError } from '../command-error.js';
 import { readText } from '../files/read.js';
 import { jsonDocument } from '../json/print.js';
 import type { Terminal } from '../terminal.js';
-import { count } from '../text/count.js';
 import { collectLabel } from '../text/option-parsers.js';
 import { renderedDocument, renderedLines } from './lines.js';
 

@@ -4,7 +4,7 @@ import { isUtf8 } from 'node:buffer';
 import type { Evaluation } from '../../services/provisioner/configuration/profiles/profile-set.js';
 import { isMap } from '../../shared/config/freeze.js';
 import { printable } from '../../shared/telemetry/printable.js';
-import { count } from '../text/count.js';
+import { count } from '../../shared/text.js';
 
 interface RenderedFile {
   readonly path: string;

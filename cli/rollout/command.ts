@@ -13,6 +13,7 @@ import { Rollout, RolloutServiceService } from '../../shared/gen/slipway/provisi
 import { toDuration } from '../../shared/grpc/time.js';
 import { parseIdentity } from '../../shared/model/identity.js';
 import { printable } from '../../shared/telemetry/printable.js';
+import { count } from '../../shared/text.js';
 import { CommandError, exitCodes, UsageError } from '../command-error.js';
 import { confirm } from '../confirm.js';
 import type { Connection } from '../connection/connect.js';
@@ -23,7 +24,6 @@ import { allRecords } from '../fleet/records.js';
 import { jsonDocument } from '../json/print.js';
 import { warnAboutObstacle } from '../status/obstacle.js';
 import type { Terminal } from '../terminal.js';
-import { count } from '../text/count.js';
 import { parseTimeout, wholeNumberParser } from '../text/option-parsers.js';
 import type { View } from '../text/view.js';
 import { checkEnd, follow, interruptOf, printDetached, textOutput, withRollouts } from './follow.js';

@@ -8,8 +8,8 @@ import {
   RolloutResult,
 } from '../../shared/gen/slipway/provisioner/v1/rollouts.js';
 import { printable } from '../../shared/telemetry/printable.js';
+import { count } from '../../shared/text.js';
 import { quoteWord } from '../launch/quote.js';
-import { count } from '../text/count.js';
 import { enumName } from '../text/enum-name.js';
 import { colourise } from '../text/style.js';
 import type { View } from '../text/view.js';

@@ -7,12 +7,12 @@ import {
 } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { PlanResult } from '../../shared/gen/slipway/provisioner/v1/plan.js';
 import { printable } from '../../shared/telemetry/printable.js';
+import { count } from '../../shared/text.js';
 import { CommandError } from '../command-error.js';
 import type { Connection } from '../connection/connect.js';
 import { filterOf } from '../fleet/filter.js';
 import { fetchPlan } from '../plan/fetch.js';
 import type { Terminal } from '../terminal.js';
-import { count } from '../text/count.js';
 
 export interface UpdateSelection {
   readonly selected: readonly NodeRecord[];

@@ -8,7 +8,7 @@ import type {
   ProfilesStatus,
 } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { printable } from '../../shared/telemetry/printable.js';
-import { count } from '../text/count.js';
+import { count } from '../../shared/text.js';
 import { summariseLines } from '../text/multiline.js';
 import type { StyledText } from '../text/style.js';
 import { formatSince, formatTime, formatWireDuration } from '../text/time.js';

@@ -5,9 +5,9 @@ import type { GetFleetTotalsResponse } from '../../shared/gen/slipway/provisione
 import { type ListWebhooksResponse, WebhookState } from '../../shared/gen/slipway/provisioner/v1/webhooks.js';
 import { RpcError } from '../../shared/grpc/errors.js';
 import { printable } from '../../shared/telemetry/printable.js';
+import { count } from '../../shared/text.js';
 import { CommandError } from '../command-error.js';
 import { totalsLine } from '../fleet/lines.js';
-import { count } from '../text/count.js';
 import { enumName } from '../text/enum-name.js';
 import { summariseLines } from '../text/multiline.js';
 import type { StyledText } from '../text/style.js';

@@ -12,10 +12,10 @@ import {
 } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import type { ListWebhooksResponse } from '../../shared/gen/slipway/provisioner/v1/webhooks.js';
 import { printable } from '../../shared/telemetry/printable.js';
+import { count } from '../../shared/text.js';
 import { clusterLines } from '../cluster/lines.js';
 import { outcomeName } from '../describe/outcomes.js';
 import { refusalSummaryLines } from '../nodes/refusal-lines.js';
-import { count } from '../text/count.js';
 import { type Field, formatFields } from '../text/fields.js';
 import { colourise, type StyledText } from '../text/style.js';
 import { formatDistance, formatSince, formatWireDuration } from '../text/time.js';

@@ -5,6 +5,7 @@ import { type Command, InvalidArgumentError } from 'commander';
 import { DurationError, durationMs } from '../../shared/config/durations.js';
 import { messageOf } from '../../shared/errors.js';
 import { namePatternProblem } from '../../shared/model/name-pattern.js';
+import { count } from '../../shared/text.js';
 import { formatUnixTime } from '../../shared/trust/claims.js';
 import { mintProvisioningToken } from '../../shared/trust/mint-provisioning-token.js';
 import { maxTokenUses, readProvisioningToken } from '../../shared/trust/provisioning-token.js';
@@ -16,7 +17,6 @@ import { UsageError } from '../command-error.js';
 import { readText } from '../files/read.js';
 import { assertDistinctPaths, assertNoneExist, writeAtomically } from '../files/write.js';
 import type { Terminal } from '../terminal.js';
-import { count } from '../text/count.js';
 import { wholeNumberParser } from '../text/option-parsers.js';
 import { readAuthorityPin } from './authority-hash.js';
 

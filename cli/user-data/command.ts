@@ -4,13 +4,13 @@ import { join } from 'node:path';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { expandHome } from '../../shared/files/home.js';
 import { printable } from '../../shared/telemetry/printable.js';
+import { count } from '../../shared/text.js';
 import { formatUnixTime } from '../../shared/trust/claims.js';
 import { mintProvisioningToken } from '../../shared/trust/mint-provisioning-token.js';
 import { maxTokenUses, readProvisioningToken } from '../../shared/trust/provisioning-token.js';
 import { UsageError } from '../command-error.js';
 import { sitePaths, systemDirectory } from '../init/layout.js';
 import type { Terminal } from '../terminal.js';
-import { count } from '../text/count.js';
 import { wholeNumberParser } from '../text/option-parsers.js';
 import { readAuthorityPin } from '../token/authority-hash.js';
 import {

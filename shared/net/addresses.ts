@@ -2,6 +2,7 @@
 
 import { isIP } from 'node:net';
 import ipaddr from 'ipaddr.js';
+import { quote } from '../text.js';
 
 /** An invalid address. The message can be shown to users. */
 export class AddressError extends Error {
@@ -105,8 +106,4 @@ export function parseIp(text: string): ipaddr.IPv4 | ipaddr.IPv6 | undefined {
 /** Converts an IPv4-mapped IPv6 address to IPv4 and normalises other IPv6 addresses. Other text is unchanged. */
 export function unmapIp(text: string): string {
   return text.includes(':') ? (parseIp(text)?.toString() ?? text) : text;
-}
-
-function quote(text: string): string {
-  return JSON.stringify(text.length > 100 ? `${text.slice(0, 100)}…` : text);
 }

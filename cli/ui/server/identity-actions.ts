@@ -1,10 +1,11 @@
 // Approves machines and retires names.
 
+import { counted } from '../../../shared/text.js';
 import { fingerprintFormat, parseFingerprint } from '../../../shared/trust/node-key.js';
 import { CommandError, exitCodes } from '../../command-error.js';
 import { type ActionRequest, type Machine, maxNamedNodes, type Notice } from '../protocol.js';
 import type { ProvisionerApi } from '../provisioner-api.js';
-import { capitalise, counted } from '../views/tones.js';
+import { capitalise } from '../views/tones.js';
 import { HttpError } from './http.js';
 
 /** The requests carry the keys that were shown, so that a machine that appears meanwhile is not approved. */

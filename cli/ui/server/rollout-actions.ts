@@ -2,6 +2,7 @@
 
 import { type NodeRecord, NodeState } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { StartRolloutRequest } from '../../../shared/gen/slipway/provisioner/v1/rollouts.js';
+import { counted } from '../../../shared/text.js';
 import { joinPlan } from '../../plan/fetch.js';
 import { warnIfUnanswered } from '../../rollout/command.js';
 import { type OperationName, operations } from '../../rollout/names.js';
@@ -10,7 +11,6 @@ import type { ActionRequest, Notice, Pace } from '../protocol.js';
 import type { ProvisionerApi } from '../provisioner-api.js';
 import { retired } from '../views/nodes.js';
 import { nodesToApply, planObstacle } from '../views/plan.js';
-import { counted } from '../views/tones.js';
 import { HttpError } from './http.js';
 import type { Plans } from './plans.js';
 import type { Selections } from './selection.js';

@@ -6,6 +6,7 @@ import { z } from 'zod';
 import { pageSize, pagesOf } from '../../../client/pages.js';
 import { NodeFilter, type NodeRecord } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { printable } from '../../../shared/telemetry/printable.js';
+import { counted } from '../../../shared/text.js';
 import { sentence } from '../../hosts/why.js';
 import {
   type ExportRequest,
@@ -15,7 +16,6 @@ import {
   type Selection,
 } from '../protocol.js';
 import type { ProvisionerApi } from '../provisioner-api.js';
-import { counted } from '../views/tones.js';
 import { HttpError } from './http.js';
 import { nodeFilter } from './query-parameters.js';
 

@@ -11,6 +11,7 @@ import {
 } from '../../../shared/gen/slipway/provisioner/v1/rollouts.js';
 import type { ListWebhooksResponse } from '../../../shared/gen/slipway/provisioner/v1/webhooks.js';
 import { printable } from '../../../shared/telemetry/printable.js';
+import { counted } from '../../../shared/text.js';
 import { CommandError } from '../../command-error.js';
 import { describeReason } from '../../describe/reasons.js';
 import { sentence } from '../../hosts/why.js';
@@ -20,7 +21,7 @@ import type { View } from '../../text/view.js';
 import { anyFailure, type Banner, type problemLabels, type Tone } from '../protocol.js';
 import { isFailure } from './nodes.js';
 import { rolloutTitle, stopCause, stopTone } from './rollouts.js';
-import { ago, capitalise, counted } from './tones.js';
+import { ago, capitalise } from './tones.js';
 
 export interface Lists {
   readonly problems?: Extra<ListNodeProblemsResponse>;

@@ -7,13 +7,13 @@ import type { GetDeliveryResponse } from '../../../shared/gen/slipway/provisione
 import { type GetHostResponse, Host } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { routeOf } from '../../../shared/model/route.js';
 import { printable } from '../../../shared/telemetry/printable.js';
+import { count } from '../../../shared/text.js';
 import { describeActivationFailure } from '../../hosts/activation-failure.js';
 import { headline, headlineRunOf } from '../../hosts/headline.js';
 import { describeProblems, upkeepFields } from '../../hosts/upkeep.js';
 import { describeState, describeWaits, sentence } from '../../hosts/why.js';
 import { describeHostRefusals } from '../../nodes/refusal-lines.js';
 import type { Extra } from '../../status/extras.js';
-import { count } from '../../text/count.js';
 import type { Field } from '../../text/fields.js';
 import type { StyledText } from '../../text/style.js';
 import { formatTime } from '../../text/time.js';

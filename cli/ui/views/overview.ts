@@ -6,12 +6,12 @@ import { type GetFleetTotalsResponse, NodeState } from '../../../shared/gen/slip
 import type { GetStatusResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import type { ListWebhooksResponse } from '../../../shared/gen/slipway/provisioner/v1/webhooks.js';
 import { printable } from '../../../shared/telemetry/printable.js';
+import { count } from '../../../shared/text.js';
 import { problemOf } from '../../cluster/lines.js';
 import { describeReason } from '../../describe/reasons.js';
 import { retryNote } from '../../fleet/lines.js';
 import { sentence } from '../../hosts/why.js';
 import type { Extra } from '../../status/extras.js';
-import { count } from '../../text/count.js';
 import { enumName } from '../../text/enum-name.js';
 import { formatClock, formatSpan } from '../../text/time.js';
 import type { View } from '../../text/view.js';

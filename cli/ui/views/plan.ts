@@ -2,6 +2,7 @@
 
 import { type NodePlan, PlanResult } from '../../../shared/gen/slipway/provisioner/v1/plan.js';
 import { printable } from '../../../shared/telemetry/printable.js';
+import { counted } from '../../../shared/text.js';
 import { sentence } from '../../hosts/why.js';
 import type { Plan } from '../../plan/fetch.js';
 import { advice, grouped, sections } from '../../plan/groups.js';
@@ -9,7 +10,7 @@ import { joinLines } from '../../text/multiline.js';
 import { formatClock } from '../../text/time.js';
 import type { View } from '../../text/view.js';
 import type { PlanGroup, PlanView, TonedText } from '../protocol.js';
-import { capitalise, counted, toned } from './tones.js';
+import { capitalise, toned } from './tones.js';
 
 const limits = { groups: 50, nodes: 30, paths: 100 };
 

@@ -7,6 +7,7 @@ import {
   RolloutState,
 } from '../../../shared/gen/slipway/provisioner/v1/rollouts.js';
 import { printable } from '../../../shared/telemetry/printable.js';
+import { counted } from '../../../shared/text.js';
 import { sentence } from '../../hosts/why.js';
 import { operationOf, stateOf, totalsOf } from '../../rollout/names.js';
 import { enumName } from '../../text/enum-name.js';
@@ -14,7 +15,7 @@ import { joinLines } from '../../text/multiline.js';
 import { formatTime } from '../../text/time.js';
 import type { View } from '../../text/view.js';
 import type { RolloutDetails, RolloutResultRow, RolloutRow, Tone } from '../protocol.js';
-import { ago, capitalise, counted, factsOf, labelOf } from './tones.js';
+import { ago, capitalise, factsOf, labelOf } from './tones.js';
 
 /** The results of a rollout that its page shows. */
 export interface ShownResults {

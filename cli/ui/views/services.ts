@@ -11,6 +11,7 @@ import {
   WebhookState,
 } from '../../../shared/gen/slipway/provisioner/v1/webhooks.js';
 import { printable } from '../../../shared/telemetry/printable.js';
+import { counted } from '../../../shared/text.js';
 import { credentialLine } from '../../status/dependencies.js';
 import { enumName } from '../../text/enum-name.js';
 import type { Field } from '../../text/fields.js';
@@ -19,7 +20,7 @@ import type { StyledText } from '../../text/style.js';
 import { formatClock, formatDistance, formatWireDuration } from '../../text/time.js';
 import type { View } from '../../text/view.js';
 import type { Fact, ServiceRow, Services } from '../protocol.js';
-import { ago, capitalise, counted, factsOf, labelOf, toned } from './tones.js';
+import { ago, capitalise, factsOf, labelOf, toned } from './tones.js';
 
 export function statusSummary(
   status: GetStatusResponse,

@@ -47,8 +47,3 @@ export function ago(date: Date | undefined, view: View): string {
   const ms = view.now - date.getTime();
   return ms < 5000 ? 'just now' : `${formatRoughSpan(ms)} ago`;
 }
-
-/** Returns `1 node` or `2,500 nodes`. */
-export function counted(amount: number, noun: string): string {
-  return `${amount.toLocaleString('en')} ${noun}${amount === 1 ? '' : 's'}`;
-}

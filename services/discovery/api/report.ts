@@ -10,6 +10,7 @@ import {
 import { maxActivationMessageBytes } from '../../../shared/model/activation-failure.js';
 import { type Identity, parseBootId, parseIdentity, parseRunId } from '../../../shared/model/identity.js';
 import { callHomePort, type Route } from '../../../shared/model/route.js';
+import { snakeCase } from '../../../shared/text.js';
 import { keyFingerprint, verifyNodeKey } from '../../../shared/trust/node-key.js';
 import { TrustError } from '../../../shared/trust/trust-error.js';
 import type { Report, ReportType } from '../model/announcement.js';
@@ -207,8 +208,4 @@ function violationOf(issue: z.core.$ZodIssue): Violation {
     field: [snakeCase(field), ...inner.map(field === 'labels' ? sanitiseKey : snakeCase)].join('.'),
     description: issue.message,
   };
-}
-
-function snakeCase(name: string): string {
-  return name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
 }

@@ -5,6 +5,7 @@ import { status } from '@grpc/grpc-js';
 import { durationMs, formatDuration } from '../../../shared/config/durations.js';
 import { suggestion } from '../../../shared/config/nearest.js';
 import { messageOf } from '../../../shared/errors.js';
+import { quote } from '../../../shared/text.js';
 import { type Effect, effectKinds, type Fault, onlyFor, rpcWords } from './fault.js';
 
 /** An item is not a valid fault. The message quotes it, describes the expected form and may suggest a fix. */
@@ -160,8 +161,4 @@ const articleOf = { RPC: 'an', kind: 'a', code: 'a' } as const;
 /** Formats without an exponent, which {@link parseLimits} would reject. */
 function decimal(probability: number): string {
   return probability.toFixed(9).replace(/\.?0+$/, '');
-}
-
-function quote(text: string): string {
-  return JSON.stringify(text.length > 100 ? `${text.slice(0, 100)}…` : text);
 }

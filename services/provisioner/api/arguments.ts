@@ -4,6 +4,7 @@ import { z } from 'zod';
 import { invalidRequest } from '../../../shared/grpc/errors.js';
 import { decodePageToken, pageSizeOf, pageSizeProblem } from '../../../shared/grpc/pages.js';
 import { type Identity, parseIdentity } from '../../../shared/model/identity.js';
+import { snakeCase } from '../../../shared/text.js';
 
 /**
  * Validates and parses a request.
@@ -14,7 +15,7 @@ export function parseRequest<T>(schema: z.ZodType<T>, request: unknown): T {
   const parsed = schema.safeParse(request);
   if (parsed.success) return parsed.data;
   const violations = parsed.error.issues.map(({ path, message }) => ({
-    field: path.map((part) => protoName(String(part))).join('.'),
+    field: path.map((part) => snakeCase(String(part))).join('.'),
     description: message,
   }));
   throw invalidRequest(violations);
@@ -32,10 +33,6 @@ export function choices<T extends z.ZodType>(item: T, max = maxChoices) {
   return z
     .custom<readonly z.input<T>[]>(isShort, { error: `expected at most ${max} entries` })
     .pipe(z.array(item));
-}
-
-function protoName(name: string): string {
-  return name.replaceAll(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
 }
 
 const maxIdentityLength = 253;

@@ -45,8 +45,3 @@ export class CsrError extends Error {
     return this.fault === 'DENIED' ? 'CSR_DENIED' : 'CSR_INVALID';
   }
 }
-
-/** Quotes, escapes and truncates text from a request for use in a message. */
-export function quoted(text: string): string {
-  return JSON.stringify(text.length > 100 ? `${text.slice(0, 100)}…` : text);
-}

@@ -1,7 +1,8 @@
 // Validates a node's certificate signing request (CSR) before it is passed to the helper.
 
 import { matchesNamePattern, namePatternProblem } from '../../../../shared/model/name-pattern.js';
-import { CsrError, quoted } from './csr-error.js';
+import { quote } from '../../../../shared/text.js';
+import { CsrError } from './csr-error.js';
 import type { DenyList } from './deny-list.js';
 import { checkExtensions } from './extensions.js';
 import { readKey } from './key.js';
@@ -66,7 +67,7 @@ function checkAllowed(name: string, identity: string, patterns: readonly string[
   if (matches(identity) || patterns.some(matches)) return;
   throw new CsrError(
     'DENIED',
-    `the name ${quoted(name)} is denied: it is not the node's identity and matches nothing in cert_allowed_names`,
+    `the name ${quote(name)} is denied: it is not the node's identity and matches nothing in cert_allowed_names`,
   );
 }
 
@@ -76,6 +77,6 @@ function checkDenied(name: string, denyList: DenyList): void {
   if (pattern === undefined) return;
   throw new CsrError(
     'DENIED',
-    `the name ${quoted(name)} is denied: it matches ${quoted(pattern)} of the deny list`,
+    `the name ${quote(name)} is denied: it matches ${quote(pattern)} of the deny list`,
   );
 }

@@ -1,12 +1,13 @@
 // Validates the extensions in a certificate request and extracts its DNS names.
 
+import { quote } from '../../../../shared/text.js';
 import {
   BasicConstraintsExtension,
   ExtendedKeyUsageExtension,
   KeyUsageFlags,
   KeyUsagesExtension,
 } from '../../../../shared/trust/x509.js';
-import { CsrError, quoted } from './csr-error.js';
+import { CsrError } from './csr-error.js';
 import { type DerNode, expectNode, oidOf, readDer, tags } from './der.js';
 import { isHostName } from './host-name.js';
 import { asMalformed, type RequestAttribute } from './structure.js';
@@ -131,7 +132,7 @@ function readNames({ type, value }: RequestedExtension): string[] {
 }
 
 function checkHostName(name: string): string {
-  if (!isHostName(name)) throw new CsrError('NAME', `the DNS name ${quoted(name)} is not a valid host name`);
+  if (!isHostName(name)) throw new CsrError('NAME', `the DNS name ${quote(name)} is not a valid host name`);
   return name;
 }
 

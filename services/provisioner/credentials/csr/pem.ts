@@ -1,6 +1,7 @@
 // Decodes the PEM block of a certificate request.
 
-import { CsrError, quoted } from './csr-error.js';
+import { quote } from '../../../../shared/text.js';
+import { CsrError } from './csr-error.js';
 
 /** Older OpenSSL versions, Java's keytool and Windows' certreq write the second label. */
 const labels = ['CERTIFICATE REQUEST', 'NEW CERTIFICATE REQUEST'];
@@ -21,7 +22,7 @@ export function pemContent(text: string): Buffer {
   if (begin === null || label === undefined)
     throw new CsrError('PEM', 'the BEGIN line of the PEM block is malformed');
   if (!labels.includes(label)) {
-    throw new CsrError('PEM', `expected a PEM block labelled CERTIFICATE REQUEST, got ${quoted(label)}`);
+    throw new CsrError('PEM', `expected a PEM block labelled CERTIFICATE REQUEST, got ${quote(label)}`);
   }
   const start = begin.index + begin[0].length;
   const end = text.indexOf(`-----END ${label}-----`, start);

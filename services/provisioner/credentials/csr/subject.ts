@@ -1,6 +1,7 @@
 // Validates the common name in a certificate request's subject.
 
-import { CsrError, quoted } from './csr-error.js';
+import { quote } from '../../../../shared/text.js';
+import { CsrError } from './csr-error.js';
 import { type DerNode, expectNode, oidOf, tags } from './der.js';
 import { asMalformed } from './structure.js';
 
@@ -26,7 +27,7 @@ export function checkCommonName(subject: DerNode, identity: string): void {
   if (name !== identity) {
     throw new CsrError(
       'COMMON_NAME',
-      `the common name is ${quoted(name)}; expected the node's identity ${quoted(identity)}`,
+      `the common name is ${quote(name)}; expected the node's identity ${quote(identity)}`,
     );
   }
 }

@@ -1,5 +1,6 @@
 // Condenses any number of events into the text of one chat message.
 
+import { counted } from '../../../../shared/text.js';
 import type { CloudEvent } from './cloud-events.js';
 import { literal } from './slack-literal.js';
 import { topicOf } from './slack-topics.js';
@@ -85,8 +86,4 @@ function partsOf({ heading, count, names, message }: Group): readonly [string, s
     names.size === 0 ? '' : `: ${shown.join(', ')}${others}`,
     message && `. ${count > 1 ? 'Latest message' : 'Message'}: ${literal(message, 200)}`,
   ];
-}
-
-function counted(count: number, noun: string): string {
-  return `${count.toLocaleString('en-US')} ${noun}${count === 1 ? '' : 's'}`;
 }

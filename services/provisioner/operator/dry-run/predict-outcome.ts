@@ -2,6 +2,7 @@
 // checks. It assumes that the node responds.
 
 import { formatDuration } from '../../../../shared/config/durations.js';
+import { count } from '../../../../shared/text.js';
 import type { ServerTokenClaims } from '../../../../shared/trust/server-token.js';
 import type { HelperReply } from '../../model/helper.js';
 import type { FailureReason, OutcomeKind, RefusalReason, UpgradeFailureReason } from '../../model/outcome.js';
@@ -75,10 +76,8 @@ export function predictOutcome(
 function configured({ configuration, files, msg, issueCertificate }: HelperReply): string {
   const { tls, ssh } = issueCertificate ?? {};
   const parts = [
-    ...(configuration.size === 0
-      ? []
-      : [configuration.size === 1 ? '1 setting' : `${configuration.size} settings`]),
-    ...(files.length === 0 ? [] : [files.length === 1 ? '1 file' : `${files.length} files`]),
+    ...(configuration.size === 0 ? [] : [count(configuration.size, 'setting')]),
+    ...(files.length === 0 ? [] : [count(files.length, 'file')]),
     ...(tls ? [`a TLS certificate for ${tls.names?.join(', ') ?? 'its identity'} in ${tls.directory}`] : []),
     ...(ssh ? [`an SSH host certificate in ${ssh.directory}`] : []),
   ];

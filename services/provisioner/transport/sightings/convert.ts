@@ -15,7 +15,7 @@ import type { CheckIn } from '../../../../shared/model/check-in.js';
 import { parseBootId, parseIdentity, parseRunId } from '../../../../shared/model/identity.js';
 import { callHomePort } from '../../../../shared/model/route.js';
 import { parseHostPort, parseIp } from '../../../../shared/net/addresses.js';
-import { clip } from '../../../../shared/text.js';
+import { clip, quote } from '../../../../shared/text.js';
 import { parseFingerprint } from '../../../../shared/trust/node-key.js';
 import type { NodeEvent, SightedNode, Sighting } from '../../model/node-event.js';
 
@@ -122,8 +122,4 @@ function isIpAndPort(address: string, callsHome: boolean): boolean {
 
 function hex(bytes: Uint8Array): string {
   return Buffer.from(bytes).toString('hex');
-}
-
-function quote(text: string): string {
-  return JSON.stringify(text.length > 100 ? `${text.slice(0, 100)}…` : text);
 }

@@ -1,15 +1,8 @@
 // Waits that apply in several host states: a pause, an open circuit breaker, missing sightings and a pending
 // confirmation.
 
-import {
-  adviceFor,
-  colon,
-  count,
-  formatAdvice,
-  formatSpan,
-  formatTimestamp,
-  joinSentences,
-} from './format.js';
+import { count } from '../../../../../shared/text.js';
+import { adviceFor, colon, formatAdvice, formatSpan, formatTimestamp, joinSentences } from './format.js';
 import type { HostFacts, Wait, WaitContext } from './wait.js';
 
 /** Empty unless the provisioner is paused. */

@@ -37,8 +37,3 @@ export function adviceFor(reason = ''): string | undefined {
 export function colon(text = ''): string {
   return text === '' ? '' : `: ${text}`;
 }
-
-/** `1 run`, `2 runs`. */
-export function count(number: number, one: string, many: string): string {
-  return number === 1 ? `1 ${one}` : `${number} ${many}`;
-}

@@ -1,5 +1,6 @@
 // Computes the waits of a host that is held, backing off or released.
 
+import { count } from '../../../../../shared/text.js';
 import { staleAfterIntervals } from '../../../fleet/staleness.js';
 import { backoffLeftMs } from '../../../model/node-past.js';
 import type { RecordedRun } from '../../../model/node-record.js';
@@ -12,7 +13,7 @@ import {
   sightingWait,
   staleWait,
 } from './blockers.js';
-import { count, formatAdvice, formatSpan, joinSentences } from './format.js';
+import { formatAdvice, formatSpan, joinSentences } from './format.js';
 import { deferredByHelper, describeLastRun } from './last-run.js';
 import type { HostFacts, Wait, WaitContext } from './wait.js';
 
