@@ -1,9 +1,9 @@
 // Event log positions, and a store that keeps one in a file.
 
-import { open, rename } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { expandHome } from '../shared/files/home.js';
 import { readTextFileAsync } from '../shared/files/text-file.js';
+import { writeAtomically } from '../shared/files/write-atomically.js';
 import { SettingsError } from './settings-error.js';
 
 /** A cursor that points just after one event. */
@@ -46,14 +46,7 @@ export function positionFile(path: string): PositionStore {
     },
     async save({ logId, sequence }) {
       try {
-        const handle = await open(`${file}.new`, 'w');
-        try {
-          await handle.writeFile(`${JSON.stringify({ log_id: logId, sequence })}\n`);
-          await handle.datasync();
-        } finally {
-          await handle.close();
-        }
-        await rename(`${file}.new`, file);
+        await writeAtomically(file, `${JSON.stringify({ log_id: logId, sequence })}\n`);
       } catch (error) {
         throw failure('write', error);
       }

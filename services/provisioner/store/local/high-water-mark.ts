@@ -1,10 +1,11 @@
 // Records the event log's last sequence number outside the log's folder, to detect a restored backup. A restored log
 // would otherwise reuse sequence numbers that subscribers have already seen.
 
-import { readFile, rename, writeFile } from 'node:fs/promises';
+import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { z } from 'zod';
 import type { Clock, Timer } from '../../../../shared/async/clock.js';
+import { writeAtomically } from '../../../../shared/files/write-atomically.js';
 import type { EventLogReader } from '../../model/log-reader.js';
 
 /** A lower bound on how far a log has been written. */
@@ -60,11 +61,8 @@ export class HighWaterMarkWriter {
     this.#writing = this.#writing.then(() => this.#write()).catch(() => {});
   }
 
-  /** Replaces the file atomically, so that a crash leaves either the old mark or the new one. */
   async #write(): Promise<void> {
-    const staged = `${this.#path}.new`;
     const { logId, last } = this.#log;
-    await writeFile(staged, `${JSON.stringify({ log_id: logId, last })}\n`, { flush: true });
-    await rename(staged, this.#path);
+    await writeAtomically(this.#path, `${JSON.stringify({ log_id: logId, last })}\n`);
   }
 }

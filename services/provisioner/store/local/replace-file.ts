@@ -1,15 +1,14 @@
 // Replaces a file atomically and durably, so that a crash leaves either the old content or the new one.
 
-import { mkdir, open, rename, writeFile } from 'node:fs/promises';
+import { mkdir, open } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { errorCode } from '../../../../shared/errors.js';
+import { writeAtomically } from '../../../../shared/files/write-atomically.js';
 
 /** Calls for the same path must not overlap. */
 export async function replaceFile(path: string, content: string): Promise<void> {
-  const staged = `${path}.new`;
   await mkdir(dirname(path), { recursive: true });
-  await writeFile(staged, content, { mode: 0o644, flush: true });
-  await rename(staged, path);
+  await writeAtomically(path, content, 0o644);
   await syncFolder(dirname(path));
 }
 
