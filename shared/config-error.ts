@@ -35,3 +35,14 @@ export class ConfigError extends Error {
     this.source = source;
   }
 }
+
+/** Awaits `opening`. On a ConfigError, appends its problems to `problems` and returns undefined. */
+export async function collectProblems<T>(problems: Problem[], opening: Promise<T>): Promise<T | undefined> {
+  try {
+    return await opening;
+  } catch (error) {
+    if (!(error instanceof ConfigError)) throw error;
+    problems.push(...error.problems);
+    return undefined;
+  }
+}

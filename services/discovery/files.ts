@@ -1,7 +1,7 @@
 // Opens the TLS files, token verification key, revocation list and target lists at startup, and reports all problems together.
 
 import type { Clock } from '../../shared/async/clock.js';
-import { ConfigError, type Problem } from '../../shared/config-error.js';
+import { ConfigError, collectProblems, type Problem } from '../../shared/config-error.js';
 import { messageOf } from '../../shared/errors.js';
 import { loadTls, type Tls } from '../../shared/grpc/server/load-tls.js';
 import { tryNormaliseAddress } from '../../shared/net/typed-address.js';
@@ -46,17 +46,6 @@ export async function openFiles(config: DiscoveryConfig, options: FilesOptions):
   if (problems.length === 0) return { tls, tokens, close };
   close();
   throw new ConfigError('the configuration of discovery', problems);
-}
-
-/** Appends the problems of a ConfigError to `problems` and returns undefined instead of throwing. */
-async function collectProblems<T>(problems: Problem[], opening: Promise<T>): Promise<T | undefined> {
-  try {
-    return await opening;
-  } catch (error) {
-    if (!(error instanceof ConfigError)) throw error;
-    problems.push(...error.problems);
-    return undefined;
-  }
 }
 
 /**

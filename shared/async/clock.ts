@@ -1,4 +1,4 @@
-// An injectable clock, so that tests can simulate hours in milliseconds.
+// An injectable clock, so that tests can simulate hours in milliseconds, and bounded waits.
 
 export interface Timer {
   cancel(): void;
@@ -64,5 +64,15 @@ export function waitAtMost(clock: Clock, ms: number, work: Promise<unknown>): Pr
       resolve();
     };
     work.then(finish, finish);
+  });
+}
+
+/** Settles like `work`, or rejects when the signal is aborted. Aborting does not cancel the work. */
+export function raceAbort<T>(work: Promise<T>, signal: AbortSignal): Promise<T> {
+  return new Promise((resolve, reject) => {
+    const onAbort = () => reject(signal.reason);
+    if (signal.aborted) onAbort();
+    signal.addEventListener('abort', onAbort, { once: true });
+    work.then(resolve, reject).finally(() => signal.removeEventListener('abort', onAbort));
   });
 }

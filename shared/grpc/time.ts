@@ -27,3 +27,8 @@ export function fromDuration(duration: Duration | undefined): number {
 export function toTimestamp(ms: number): Date {
   return new Date(Number.isNaN(ms) ? 0 : Math.min(Math.max(ms, -maxDateMs), maxDateMs));
 }
+
+/** Like `toTimestamp`, for a field that may be unset. */
+export function optionalTimestamp(ms: number | undefined): Date | undefined {
+  return ms === undefined ? undefined : toTimestamp(ms);
+}

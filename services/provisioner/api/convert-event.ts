@@ -11,7 +11,7 @@ import {
   ReleaseCause,
 } from '../../../shared/gen/slipway/provisioner/v1/events.js';
 import { HostState, Outcome, Step, UpdateState } from '../../../shared/gen/slipway/provisioner/v1/host.js';
-import { toDuration, toTimestamp } from '../../../shared/grpc/time.js';
+import { optionalTimestamp, toDuration, toTimestamp } from '../../../shared/grpc/time.js';
 import { activationReason } from '../../../shared/model/activation-failure.js';
 import type { EncodeEvent } from '../history/events/log/event-log.js';
 import type { ProvisioningEvent } from '../model/event.js';
@@ -142,7 +142,7 @@ function detailsOf(event: ProvisioningEvent, at: number): Details {
     }
     case 'UPDATE_CONFIRMED': {
       const { credentialExpiresAt: expiresAt } = event;
-      const credentialExpiresAt = expiresAt === undefined ? undefined : toTimestamp(expiresAt);
+      const credentialExpiresAt = optionalTimestamp(expiresAt);
       return { $case: 'updateConfirmed', value: { ...event, credentialExpiresAt } };
     }
     case 'UPDATE_FAILED':
@@ -187,8 +187,7 @@ function runFinished(event: Extract<ProvisioningEvent, { type: 'RUN_FINISHED' }>
     nextStateUntil: nextStateMs === undefined ? undefined : toTimestamp(at + nextStateMs),
     unsettled,
     failuresInARow: failuresInRow,
-    credentialExpiresAt:
-      event.credentialExpiresAt === undefined ? undefined : toTimestamp(event.credentialExpiresAt),
+    credentialExpiresAt: optionalTimestamp(event.credentialExpiresAt),
     lastStep: event.lastStep && Step[event.lastStep],
     bootId: event.bootId,
     upgradedFrom: event.upgradedFrom && truncate(event.upgradedFrom),

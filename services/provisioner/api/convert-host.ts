@@ -8,7 +8,7 @@ import {
   type Wait,
   WaitCause,
 } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { toDuration, toTimestamp } from '../../../shared/grpc/time.js';
+import { optionalTimestamp, toDuration, toTimestamp } from '../../../shared/grpc/time.js';
 import { isCallHome } from '../../../shared/model/route.js';
 import type { StepName } from '../model/event.js';
 import type { OutcomeKind } from '../model/outcome.js';
@@ -76,8 +76,4 @@ function toStep(step: StepName | undefined): Step {
 
 function toOutcome(outcome: OutcomeKind | undefined): Outcome {
   return Outcome[outcome ?? 'UNSPECIFIED'];
-}
-
-function optionalTimestamp(ms: number | undefined): Date | undefined {
-  return ms === undefined ? undefined : toTimestamp(ms);
 }

@@ -9,7 +9,7 @@ import type {
   LogStatus,
   QueueStatus,
 } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { toDuration, toTimestamp } from '../../../shared/grpc/time.js';
+import { optionalTimestamp, toDuration, toTimestamp } from '../../../shared/grpc/time.js';
 import type { CredentialState } from '../monitoring/status/credentials.js';
 import type { EventLogStatus, ProvisionerStatus } from '../monitoring/status/status.js';
 import type { WatchStatus } from '../transport/sightings/watch.js';
@@ -107,7 +107,7 @@ function toLogStatus(log: EventLogStatus): LogStatus {
 function toCredentialStatus({ name, expiresAt, whyNot, problem }: CredentialState): CredentialStatus {
   return {
     name,
-    expiresAt: expiresAt === undefined ? undefined : toTimestamp(expiresAt),
+    expiresAt: optionalTimestamp(expiresAt),
     usable: whyNot === undefined,
     message: whyNot ?? problem ?? '',
   };

@@ -16,7 +16,7 @@ import { RpcError } from '../../../shared/grpc/errors.js';
 import { encodePageToken } from '../../../shared/grpc/pages.js';
 import { unary } from '../../../shared/grpc/server/handler.js';
 import type { ServedService } from '../../../shared/grpc/server/server.js';
-import { fromDuration, toTimestamp } from '../../../shared/grpc/time.js';
+import { fromDuration, optionalTimestamp, toTimestamp } from '../../../shared/grpc/time.js';
 import { matchesGlob } from '../../../shared/model/name-pattern.js';
 import { toWireRefusal } from '../../../shared/refusals/refusal-service.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
@@ -158,7 +158,7 @@ export function toWireBinding(identity: string, binding: Binding, now: number): 
   return {
     ...{ identity, nodeKey, token, approvedBy },
     state: BindingState[state],
-    boundAt: boundAt === undefined ? undefined : toTimestamp(boundAt),
+    boundAt: optionalTimestamp(boundAt),
     rebindableUntil: rebindUntil > now ? toTimestamp(rebindUntil) : undefined,
     retiredAt: retired && toTimestamp(retired.at),
     retiredBy: retired?.by ?? '',

@@ -1,7 +1,7 @@
 // Handlers for the operator's commands for one node: provision, reprovision, restart, shutdown and release.
 
 import { z } from 'zod';
-import type { Clock } from '../../../shared/async/clock.js';
+import { type Clock, raceAbort } from '../../../shared/async/clock.js';
 import type {
   CancelUpdateRequest,
   CancelUpdateResponse,
@@ -116,20 +116,10 @@ export async function releaseHost(
   const { previous, run } = await withRpcErrors(() => control.release(identity, by));
   const fields = { identity, state: previous, by, ...(run && { run_id: run.runId }) };
   context.log.info({ event: 'release_requested', ...fields }, 'host released by an operator');
-  const outcome = run && (await abortable(run.outcome, context.signal));
+  const outcome = run && (await raceAbort(run.outcome, context.signal));
   return {
     previousState: HostState[previous],
     runId: run?.runId ?? '',
     outcome: Outcome[outcome ?? 'UNSPECIFIED'],
   };
-}
-
-/** Waits for `work`, or rejects with the signal's reason if the signal is aborted first. */
-function abortable<T>(work: Promise<T>, signal: AbortSignal): Promise<T> {
-  return new Promise((resolve, reject) => {
-    const onAbort = () => reject(signal.reason);
-    if (signal.aborted) onAbort();
-    signal.addEventListener('abort', onAbort, { once: true });
-    work.then(resolve, reject).finally(() => signal.removeEventListener('abort', onAbort));
-  });
 }

@@ -15,7 +15,7 @@ import {
 import { Outcome, UpdateState } from '../../../shared/gen/slipway/provisioner/v1/host.js';
 import { RpcError } from '../../../shared/grpc/errors.js';
 import { countFitting } from '../../../shared/grpc/pages.js';
-import { toTimestamp } from '../../../shared/grpc/time.js';
+import { optionalTimestamp, toTimestamp } from '../../../shared/grpc/time.js';
 import {
   lastFinishedRun,
   type NodeRecord,
@@ -122,27 +122,27 @@ export function toWireRecord(record: NodeRecord): WireRecord {
   return {
     identity,
     state: NodeState[state],
-    stateSince: timeOf(record.stateSince),
+    stateSince: optionalTimestamp(record.stateSince),
     lastOutcome: Outcome[lastRun?.outcome ?? 'UNSPECIFIED'],
     reason,
     message: wasInterrupted ? 'the provisioner stopped during the last run' : record.message,
     runId: run?.runId ?? '',
-    firstSeenAt: timeOf(record.firstSeenAt),
-    updatedAt: timeOf(record.updatedAt),
-    lastRunAt: timeOf(lastRun?.endedAt),
-    confirmedAt: timeOf(record.confirmed?.at),
+    firstSeenAt: optionalTimestamp(record.firstSeenAt),
+    updatedAt: optionalTimestamp(record.updatedAt),
+    lastRunAt: optionalTimestamp(lastRun?.endedAt),
+    confirmedAt: optionalTimestamp(record.confirmed?.at),
     confirmedRunId: record.confirmed?.runId ?? '',
     consecutiveFailures: record.failures,
-    nextRetryAt: timeOf(record.nextRetryAt),
+    nextRetryAt: optionalTimestamp(record.nextRetryAt),
     address,
     bootId,
     version,
     labels,
-    credentialExpiresAt: timeOf(record.credentialExpiresAt),
-    unexpectedReturnAt: timeOf(record.unexpectedReturnAt),
+    credentialExpiresAt: optionalTimestamp(record.credentialExpiresAt),
+    unexpectedReturnAt: optionalTimestamp(record.unexpectedReturnAt),
     profile: record.profile,
     revision: record.revision,
-    lastSeenAt: timeOf(record.checkIn?.at),
+    lastSeenAt: optionalTimestamp(record.checkIn?.at),
     trustedCas: [...(record.checkIn?.trustedCas ?? [])],
     caStatement: record.checkIn?.caStatement,
     update: record.update && toWireUpdate(record.update),
@@ -152,8 +152,4 @@ export function toWireRecord(record: NodeRecord): WireRecord {
 
 function toWireUpdate({ runId, state, since, reason, message, by }: RecordedUpdate): UpdateStatus {
   return { runId, state: UpdateState[state], since: toTimestamp(since), reason, message, by };
-}
-
-function timeOf(ms: number | undefined): Date | undefined {
-  return ms === undefined ? undefined : toTimestamp(ms);
 }

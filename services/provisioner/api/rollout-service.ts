@@ -16,7 +16,7 @@ import { RpcError } from '../../../shared/grpc/errors.js';
 import { maxPageSize } from '../../../shared/grpc/pages.js';
 import { unary } from '../../../shared/grpc/server/handler.js';
 import type { ServedService } from '../../../shared/grpc/server/server.js';
-import { fromDuration, toDuration, toTimestamp } from '../../../shared/grpc/time.js';
+import { fromDuration, optionalTimestamp, toDuration, toTimestamp } from '../../../shared/grpc/time.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
 import type { KeyedStore } from '../store/keyed-store.js';
 import type { DriverContext } from '../updates/rollouts/driver.js';
@@ -131,7 +131,7 @@ function toWire(rollout: Rollout): WireRollout {
     operation: RolloutOperation[rollout.operation],
     state: RolloutState[state === 'HIDDEN' ? 'UNSPECIFIED' : state],
     startedAt: toTimestamp(rollout.startedAt),
-    endedAt: endedAt === undefined ? undefined : toTimestamp(endedAt),
+    endedAt: optionalTimestamp(endedAt),
     stopReason: stop?.reason ?? '',
     stopMessage: stop?.message ?? '',
     wait: toDuration(rollout.waitMs),

@@ -1,7 +1,7 @@
 // Loads the provisioner's certificates, keys, tokens and secrets at startup, and reports all problems together.
 
 import type { Clock } from '../../../shared/async/clock.js';
-import { ConfigError, type Problem } from '../../../shared/config-error.js';
+import { ConfigError, collectProblems, type Problem } from '../../../shared/config-error.js';
 import { warnIfWorldReadable } from '../../../shared/files/world-readable.js';
 import { loadTls, type Tls } from '../../../shared/grpc/server/load-tls.js';
 import { memoizeLast } from '../../../shared/memoize-last.js';
@@ -138,17 +138,6 @@ export async function openTrust(config: ProvisionerConfig, options: TrustOptions
       tpms?.close();
     },
   };
-}
-
-/** Awaits `opening`. On a ConfigError, appends its problems to `problems` and returns undefined. */
-async function collectProblems<T>(problems: Problem[], opening: Promise<T>): Promise<T | undefined> {
-  try {
-    return await opening;
-  } catch (error) {
-    if (!(error instanceof ConfigError)) throw error;
-    problems.push(...error.problems);
-    return undefined;
-  }
 }
 
 /** A fleet has few distinct tokens, so verification results are cached until the key changes. */

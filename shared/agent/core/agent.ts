@@ -2,6 +2,7 @@
 // store.
 
 import { join } from 'node:path';
+import { raceAbort } from '../../async/clock.js';
 import type { RunId } from '../../model/identity.js';
 import { signChallenge } from '../../trust/challenge.js';
 import { newX25519Pair, type X25519Pair } from '../../trust/key-transfer.js';
@@ -280,14 +281,4 @@ export class Agent {
     return (state) =>
       this.#admission.siteLock.applyTo(withStage(state, runId, 'KEYED', this.#options.clock.now()));
   }
-}
-
-/** Settles like `work`, or rejects when the signal is aborted. Aborting does not cancel the work. */
-function raceAbort<T>(work: Promise<T>, signal: AbortSignal): Promise<T> {
-  return new Promise((resolve, reject) => {
-    const onAbort = () => reject(signal.reason);
-    if (signal.aborted) onAbort();
-    signal.addEventListener('abort', onAbort, { once: true });
-    work.then(resolve, reject).finally(() => signal.removeEventListener('abort', onAbort));
-  });
 }

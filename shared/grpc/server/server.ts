@@ -9,7 +9,7 @@ import {
   type ServiceDefinition,
   type UntypedServiceImplementation,
 } from '@grpc/grpc-js';
-import { type Clock, systemClock } from '../../async/clock.js';
+import { type Clock, systemClock, waitAtMost } from '../../async/clock.js';
 import { formatHostPort, parseHostPort } from '../../net/addresses.js';
 import {
   ConnectionLimiter,
@@ -283,14 +283,3 @@ const streamGraceMs = 1000;
 /** Bounds on the time that connections get to flush their last responses and close. */
 const maxCloseMs = 1000;
 const minCloseMs = 100;
-
-/** Resolves when the work completes or after `ms`, whichever comes first. */
-function waitAtMost(clock: Clock, ms: number, work: Promise<void>): Promise<void> {
-  return new Promise((resolve) => {
-    const timer = clock.setTimer(ms, resolve);
-    void work.then(() => {
-      timer.cancel();
-      resolve();
-    });
-  });
-}

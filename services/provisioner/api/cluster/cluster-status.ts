@@ -6,7 +6,7 @@ import type {
   OutcomeCount,
 } from '../../../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { RpcError } from '../../../../shared/grpc/errors.js';
-import { fromDuration, toTimestamp } from '../../../../shared/grpc/time.js';
+import { fromDuration, optionalTimestamp, toTimestamp } from '../../../../shared/grpc/time.js';
 import type { Member } from '../../model/member.js';
 import { partitionCount } from '../../model/partition.js';
 import { PeerError } from './peers.js';
@@ -48,7 +48,7 @@ export async function getClusterStatus(call: RoutedCall<GetStatusResponse>): Pro
       members,
       partitions: partitionCount,
       unownedPartitions: partitionCount - owners.length,
-      asOf: viewAt === undefined ? undefined : toTimestamp(viewAt),
+      asOf: optionalTimestamp(viewAt),
     },
   };
 }
