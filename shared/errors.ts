@@ -1,4 +1,4 @@
-// Reads the message and the system error code of a caught value.
+// Reads the message and the system error code of a caught value, or ignores the error.
 
 export function messageOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
@@ -7,4 +7,13 @@ export function messageOf(error: unknown): string {
 /** Returns the code of a system error, such as `ENOENT`, or undefined for any other value. */
 export function errorCode(error: unknown): string | undefined {
   return error instanceof Error && 'code' in error && typeof error.code === 'string' ? error.code : undefined;
+}
+
+/** Returns the result of a synchronous function, or undefined if it throws. */
+export function ignoreErrors<T>(read: () => T): T | undefined {
+  try {
+    return read();
+  } catch {
+    return undefined;
+  }
 }

@@ -1,9 +1,10 @@
 // Reads and validates the existing certificates and keys in a folder.
 
-import { createPrivateKey, X509Certificate } from 'node:crypto';
+import { createPrivateKey, type X509Certificate } from 'node:crypto';
 import { join } from 'node:path';
+import { errorCode } from '../../shared/errors.js';
 import { maxFileBytes, readTextFileAsync } from '../../shared/files/text-file.js';
-import { pemCertificates } from '../../shared/tls/certificate-chain.js';
+import { pemCertificates, tryParseCertificate } from '../../shared/tls/certificate-chain.js';
 import type { IssuedCertificate } from '../../shared/trust/issue-certificate.js';
 import { parseHost } from './hosts.js';
 
@@ -35,7 +36,7 @@ export async function inspectAuthority(directory: string, now: Date): Promise<Ex
   // While the CA is being replaced, the file has two certificates, and the key selects the one that issues.
   const certificatePem =
     pemCertificates(bundle ?? '')
-      .find((pem) => matchesKey(parseCertificate(pem), keyPem ?? ''))
+      .find((pem) => matchesKey(tryParseCertificate(pem), keyPem ?? ''))
       ?.concat('\n') ?? bundle;
   if (certificatePem === undefined && keyPem === undefined) {
     return { certificatePem, issuer: undefined, problem: undefined };
@@ -52,7 +53,7 @@ export async function inspectAuthority(directory: string, now: Date): Promise<Ex
       `${paths.key} exists without ${paths.certificate}: restore the certificate, or remove the key`,
     );
   }
-  const certificate = parseCertificate(certificatePem);
+  const certificate = tryParseCertificate(certificatePem);
   if (certificate === undefined || !matchesKey(certificate, keyPem)) {
     return unusable(`${paths.certificate} and ${paths.key} are not a matching CA certificate and key`);
   }
@@ -81,7 +82,7 @@ export async function inspectCertificate(
       keyPem === undefined ? [paths.certificate, paths.key] : [paths.key, paths.certificate];
     return unusable(`${present} exists without ${missing}`);
   }
-  const certificate = parseCertificate(certificatePem);
+  const certificate = tryParseCertificate(certificatePem);
   if (certificate === undefined || !matchesKey(certificate, keyPem)) {
     return unusable(`${paths.certificate} and ${paths.key} are not a matching certificate and key`);
   }
@@ -98,7 +99,7 @@ export async function inspectCertificate(
 
 /** Returns the host names and IP addresses in an existing certificate, even an expired one. */
 export async function namesOf(directory: string, name: string): Promise<string[]> {
-  const certificate = parseCertificate((await readIfExists(pathsOf(directory, name).certificate)) ?? '');
+  const certificate = tryParseCertificate((await readIfExists(pathsOf(directory, name).certificate)) ?? '');
   const entries = certificate?.subjectAltName?.split(', ') ?? [];
   return entries.flatMap((entry) => /^(?:DNS|IP Address):(.+)$/.exec(entry)?.[1] ?? []);
 }
@@ -117,16 +118,8 @@ async function readIfExists(path: string): Promise<string | undefined> {
   try {
     return await readTextFileAsync(path, maxFileBytes.tls);
   } catch (error) {
-    if (error instanceof Error && 'code' in error && error.code === 'ENOENT') return undefined;
+    if (errorCode(error) === 'ENOENT') return undefined;
     throw error;
-  }
-}
-
-function parseCertificate(pem: string): X509Certificate | undefined {
-  try {
-    return new X509Certificate(pem);
-  } catch {
-    return undefined;
   }
 }
 
@@ -139,7 +132,7 @@ function matchesKey(certificate: X509Certificate | undefined, keyPem: string): b
 }
 
 function isIssuedBy(certificate: X509Certificate, authorityPem: string | undefined): boolean {
-  const authority = authorityPem === undefined ? undefined : parseCertificate(authorityPem);
+  const authority = authorityPem === undefined ? undefined : tryParseCertificate(authorityPem);
   return (
     authority !== undefined && certificate.checkIssued(authority) && certificate.verify(authority.publicKey)
   );

@@ -1,7 +1,11 @@
 // Reads the hashes of the CA certificate that a provisioning token pins.
 
-import { X509Certificate } from 'node:crypto';
-import { buildCertificatePath, pemCertificates } from '../../shared/tls/certificate-chain.js';
+import type { X509Certificate } from 'node:crypto';
+import {
+  buildCertificatePath,
+  pemCertificates,
+  tryParseCertificate,
+} from '../../shared/tls/certificate-chain.js';
 import { pinOf } from '../../shared/trust/ca-pin.js';
 import { UsageError } from '../command-error.js';
 import { readText } from '../files/read.js';
@@ -26,21 +30,15 @@ export async function readAuthorityPin(
       `${path} contains ${count} certificates: pass a file with only the root CA of discovery's certificate`,
     );
   }
-  const certificate = parse(pem);
+  const certificate = tryParseCertificate(pem);
   if (certificate === undefined) throw new UsageError(`${path} is not a PEM certificate`);
   if (!certificate.ca) throw new UsageError(`${path} is not a CA certificate`);
   return pinOf(certificate);
 }
 
 function rootOf(chainPem: string, bundlePem: string): X509Certificate | undefined {
-  const [leaf, ...issuers] = pemCertificates(chainPem + bundlePem).flatMap((pem) => parse(pem) ?? []);
+  const [leaf, ...issuers] = pemCertificates(chainPem + bundlePem).flatMap(
+    (pem) => tryParseCertificate(pem) ?? [],
+  );
   return leaf && buildCertificatePath(leaf, issuers).slice(1).at(-1);
-}
-
-function parse(pem: string): X509Certificate | undefined {
-  try {
-    return new X509Certificate(pem);
-  } catch {
-    return undefined;
-  }
 }

@@ -1,6 +1,7 @@
 // Formats a token's claims for display. The token is untrusted, so all its text is escaped.
 
 import { formatDuration } from '../../shared/config/durations.js';
+import { ignoreErrors } from '../../shared/errors.js';
 import { printable } from '../../shared/telemetry/printable.js';
 import { formatUnixTime, timeClaim } from '../../shared/trust/claims.js';
 import type { DecodedToken } from '../../shared/trust/compact-token.js';
@@ -58,11 +59,7 @@ function describeValue(name: string, value: unknown, now: Date): string {
 }
 
 function secondsOf(name: string, value: unknown): number | undefined {
-  try {
-    return timeClaim(new Map([[name, value]]), name);
-  } catch {
-    return undefined;
-  }
+  return ignoreErrors(() => timeClaim(new Map([[name, value]]), name));
 }
 
 /** Rounds down to days beyond two days, to hours beyond two hours, and otherwise to seconds. */

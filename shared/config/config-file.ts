@@ -15,7 +15,7 @@ import {
   YAMLParseError,
 } from 'yaml';
 import { ConfigError, type Problem } from '../config-error.js';
-import { messageOf } from '../errors.js';
+import { errorCode, messageOf } from '../errors.js';
 import { maxFileBytes, readTextFile, TextFileError } from '../files/text-file.js';
 import { describeKind } from './describe.js';
 import { isMap } from './freeze.js';
@@ -50,7 +50,7 @@ export function readConfigFile({ path, namedBy }: FileChoice): ConfigFile {
   try {
     text = readTextFile(absolute, maxFileBytes.configuration);
   } catch (error) {
-    if (namedBy === undefined && hasCode(error, 'ENOENT')) return missingFile(absolute);
+    if (namedBy === undefined && errorCode(error) === 'ENOENT') return missingFile(absolute);
     const named = namedBy === undefined ? '' : ` (named by ${namedBy})`;
     throw new ConfigError(`${absolute}${named}`, [{ path: '', message: describeReadError(error) }], {
       cause: error,
@@ -209,12 +209,8 @@ function aliasProblems(document: Document, positionOf: (offset: number) => strin
 
 function describeReadError(error: unknown): string {
   if (error instanceof TextFileError) return `the configuration file ${error.message}`;
-  if (hasCode(error, 'ENOENT')) return 'the configuration file does not exist';
-  if (hasCode(error, 'EACCES')) return 'the configuration file is not readable by this user';
-  if (hasCode(error, 'EISDIR')) return 'this is a directory, not a configuration file';
+  if (errorCode(error) === 'ENOENT') return 'the configuration file does not exist';
+  if (errorCode(error) === 'EACCES') return 'the configuration file is not readable by this user';
+  if (errorCode(error) === 'EISDIR') return 'this is a directory, not a configuration file';
   return `the configuration file cannot be read: ${messageOf(error)}`;
-}
-
-function hasCode(error: unknown, code: string): boolean {
-  return error instanceof Error && 'code' in error && error.code === code;
 }

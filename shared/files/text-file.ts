@@ -1,7 +1,8 @@
 // Reads text files as editors and shells save them, up to a size limit.
 
-import { closeSync, constants, fstatSync, openSync, readSync, type Stats } from 'node:fs';
+import { closeSync, constants, fstatSync, openSync, readFileSync, readSync, type Stats } from 'node:fs';
 import { open } from 'node:fs/promises';
+import { ignoreErrors } from '../errors.js';
 
 /** The size limit for each kind of file, in bytes. */
 export const maxFileBytes = {
@@ -76,6 +77,11 @@ export async function readTextStream(
   const content = new BoundedContent(maxBytes);
   for await (const chunk of stream) content.append(chunk);
   return decodeText(content.bytes, options);
+}
+
+/** Reads a small system file, such as one in /proc, as plain UTF-8. Returns an empty string on any error. */
+export function readOrEmpty(path: string): string {
+  return ignoreErrors(() => readFileSync(path, 'utf8')) ?? '';
 }
 
 function openFlags({ regularOnly }: TextOptions): number {

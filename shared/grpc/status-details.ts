@@ -1,6 +1,7 @@
 // Encodes and decodes grpc-status-details-bin (ErrorInfo, RetryInfo and BadRequest), with size limits in both
 // directions.
 
+import { ignoreErrors } from '../errors.js';
 import type { Any } from '../gen/google/protobuf/any.js';
 import { BadRequest, ErrorInfo, RetryInfo } from '../gen/google/rpc/error_details.js';
 import { Status } from '../gen/google/rpc/status.js';
@@ -77,6 +78,7 @@ function pack(type: string, bytes: Uint8Array): Any {
 /** Decodes the known detail types. Skips malformed details and ErrorInfo from other domains. */
 export function decodeDetails(bytes: Buffer): Details {
   const details: Details = {};
+  // Malformed details must not hide the call's status.
   for (const any of ignoreErrors(() => Status.decode(bytes).details) ?? []) {
     ignoreErrors(() => readDetail(any, details));
   }
@@ -108,14 +110,5 @@ function readDetail(any: Any, details: Details): void {
         }));
       return;
     default:
-  }
-}
-
-/** Returns undefined if decoding fails, so that malformed details do not hide the call's status. */
-function ignoreErrors<T>(read: () => T): T | undefined {
-  try {
-    return read();
-  } catch {
-    return undefined;
   }
 }

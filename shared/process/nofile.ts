@@ -1,6 +1,6 @@
 // Checks the open file limit. Node.js has no API for it, so it is read from /proc on Linux.
 
-import { readFileSync } from 'node:fs';
+import { readOrEmpty } from '../files/text-file.js';
 import type { Logger } from '../telemetry/logger.js';
 
 /**
@@ -31,9 +31,5 @@ export function warnIfFileLimitLow(
 
 /** Returns an empty string on systems other than Linux, which skips the check. */
 function systemLimits(): string {
-  try {
-    return readFileSync('/proc/self/limits', 'utf8');
-  } catch {
-    return '';
-  }
+  return readOrEmpty('/proc/self/limits');
 }

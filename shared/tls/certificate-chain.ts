@@ -1,6 +1,7 @@
 // Builds issuer chains, for diagnostics and for revoking access. Only OpenSSL's verification grants access.
 
 import { X509Certificate } from 'node:crypto';
+import { ignoreErrors } from '../errors.js';
 
 /**
  * Builds a chain by matching names, key identifiers and signatures.
@@ -50,4 +51,9 @@ export function pemCertificates(text: string): string[] {
 /** Returns every certificate in a PEM text. @throws Error if one is malformed */
 export function parseCertificates(text: string): X509Certificate[] {
   return pemCertificates(text).map((pem) => new X509Certificate(pem));
+}
+
+/** Returns the first certificate in PEM or DER, or undefined if it cannot be parsed. */
+export function tryParseCertificate(encoded: string | Buffer): X509Certificate | undefined {
+  return ignoreErrors(() => new X509Certificate(encoded));
 }

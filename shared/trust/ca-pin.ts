@@ -1,6 +1,7 @@
 // The hashes with which a provisioning token pins the site's CA.
 
 import { createHash, type X509Certificate } from 'node:crypto';
+import { ignoreErrors } from '../errors.js';
 import { certificateSha256 } from './report-envelope.js';
 
 /** Both hashes are in lower-case hex. */
@@ -34,11 +35,7 @@ export function pinnedAuthorities(candidates: readonly X509Certificate[], pin: C
 
 /** Returns undefined for a key type that OpenSSL cannot read, which an unverified peer may send. */
 function readKey(certificate: X509Certificate): Buffer | undefined {
-  try {
-    return certificate.publicKey.export({ type: 'spki', format: 'der' });
-  } catch {
-    return undefined;
-  }
+  return ignoreErrors(() => certificate.publicKey.export({ type: 'spki', format: 'der' }));
 }
 
 /** Returns the hex SHA-256 of the public key (SPKI, DER). */

@@ -1,7 +1,7 @@
 // Provides the configured token verification key, and reloads it when its file changes.
 
 import type { Clock } from '../async/clock.js';
-import { messageOf } from '../errors.js';
+import { errorCode, messageOf } from '../errors.js';
 import { FilePoller } from '../files/file-poller.js';
 import { fileVersion } from '../files/file-version.js';
 import { maxFileBytes, readTextFileAsync } from '../files/text-file.js';
@@ -112,7 +112,7 @@ async function loadKey(file: string, version: string): Promise<LoadedKey> {
 }
 
 function isMissing(error: unknown): boolean {
-  const code = error instanceof Error && 'code' in error ? error.code : undefined;
+  const code = errorCode(error);
   return (
     code === 'ENOENT' || code === 'ENOTDIR' || code === 'ENAMETOOLONG' || code === 'ERR_INVALID_ARG_VALUE'
   );

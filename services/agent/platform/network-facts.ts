@@ -1,9 +1,10 @@
 // Lists the machine's network interfaces, including those that are down.
 
 import { execFileSync } from 'node:child_process';
-import { readdirSync, readFileSync } from 'node:fs';
+import { readdirSync } from 'node:fs';
 import { isIPv4, isIPv6 } from 'node:net';
 import { networkInterfaces } from 'node:os';
+import { readOrEmpty } from '../../../shared/files/text-file.js';
 
 /** An interface, in the format of `ip -json address`. */
 interface Link {
@@ -64,9 +65,5 @@ function defaultInterface(): string | undefined {
 }
 
 function read(path: string): string {
-  try {
-    return readFileSync(path, 'utf8').trim();
-  } catch {
-    return '';
-  }
+  return readOrEmpty(path).trim();
 }

@@ -4,8 +4,9 @@
 // and its exit code. Deleting the file marks the activation as failed, which needs no free space.
 // Each service has a file of its own for its activate hook.
 
-import { existsSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { readOrEmpty } from '../../../shared/files/text-file.js';
 import { replaceFile, syncDirectory } from './safe-fs.js';
 
 /** The state of hooks.activate, as read by an agent process that did not start the hook. */
@@ -59,12 +60,4 @@ export class ProgressFile {
 
 function kernelBootId(): string {
   return readOrEmpty('/proc/sys/kernel/random/boot_id').trim() || 'unknown';
-}
-
-function readOrEmpty(path: string): string {
-  try {
-    return readFileSync(path, 'utf8');
-  } catch {
-    return '';
-  }
 }

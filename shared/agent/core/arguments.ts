@@ -1,9 +1,11 @@
 // Validates RPC arguments. Returns all violations at once, each with the name of its request field.
 // Descriptions may contain setting keys and file names, but never values.
 
+import { tryParseJson } from '../../json.js';
 import { checkNodeFiles } from '../../model/node-files.js';
+import { tryParseCertificate } from '../../tls/certificate-chain.js';
 import { isLowOrder } from '../../trust/low-order.js';
-import { publicKeyOfToken, readCertificate } from '../state/keys.js';
+import { publicKeyOfToken } from '../state/keys.js';
 import type { Settings } from '../state/settings.js';
 import type { Configuration } from './configuration.js';
 import type { CsrSubject } from './own-keys.js';
@@ -102,7 +104,7 @@ export function readSettings(
   const violations: Violation[] = [];
   const refuse = (description: string) => violations.push({ field: 'configuration_json', description });
   const settings = new Map<string, string>();
-  const parsed = parseJson(json);
+  const parsed = tryParseJson(json);
   if (typeof parsed !== 'object' || parsed === null || Array.isArray(parsed)) {
     refuse('must be a JSON object of strings');
   } else {
@@ -113,14 +115,6 @@ export function readSettings(
     }
   }
   return violations.length === 0 ? { ok: true, settings } : { ok: false, violations };
-}
-
-function parseJson(json: string): unknown {
-  try {
-    return JSON.parse(json);
-  } catch {
-    return undefined;
-  }
 }
 
 export function findSettingProblem(key: string, value: unknown): string | undefined {
@@ -154,7 +148,7 @@ function checkKey({ keyPem, nodeEcdhPublic, provisionerEcdhPublic }: Configurati
 /** Checks only that the certificate and the token can be parsed. */
 function checkCredentials({ certificatePem, serverJwt }: Configuration): Violation[] {
   const violations: Violation[] = [];
-  if (certificatePem !== '' && readCertificate(certificatePem) === undefined) {
+  if (certificatePem !== '' && tryParseCertificate(certificatePem) === undefined) {
     violations.push({ field: 'certificate_pem', description: 'is not a PEM certificate' });
   }
   if (serverJwt !== '' && publicKeyOfToken(serverJwt) === undefined) {

@@ -1,9 +1,10 @@
 // Verifies that a configuration was created for the node's current keys, and decrypts its private key.
 
+import { tryParseCertificate } from '../../tls/certificate-chain.js';
 import { decryptKey, sharedSecret, type X25519Pair } from '../../trust/key-transfer.js';
 import { TrustError } from '../../trust/trust-error.js';
 import type { OwnKeys } from '../state/key-files.js';
-import { matchesPrivateKey, publicKeyOfSeed, publicKeyOfToken, readCertificate } from '../state/keys.js';
+import { matchesPrivateKey, publicKeyOfSeed, publicKeyOfToken } from '../state/keys.js';
 import { sslFolder } from '../state/layout.js';
 import type { Configuration } from './configuration.js';
 import type { Refusal } from './refusal.js';
@@ -59,7 +60,7 @@ function checkCertificate(certificatePem: string, privateKeyPem: string | undefi
   if (privateKeyPem === undefined) {
     return { reason: 'KEY_CHANGED', message: 'certificate_pem: there is no private key for it in ssl_dir' };
   }
-  const certificate = readCertificate(certificatePem);
+  const certificate = tryParseCertificate(certificatePem);
   if (certificate !== undefined && matchesPrivateKey(certificate, privateKeyPem)) return undefined;
   return { reason: 'KEY_CHANGED', message: 'certificate_pem: does not match the private key' };
 }

@@ -2,7 +2,7 @@
 
 import { decodeJwt } from 'jose';
 import type { Random } from '../../async/random.js';
-import { readCertificate } from './keys.js';
+import { tryParseCertificate } from '../../tls/certificate-chain.js';
 import { type CredentialTimes, findRun, type NodeState } from './node-state.js';
 
 export type Validity = Omit<CredentialTimes, 'renewAt'>;
@@ -21,7 +21,7 @@ export function planRenewal(all: readonly Validity[], random: Random): Credentia
 
 /** Reads a certificate in PEM or a server token. Returns an empty list for other text, or if it never expires. */
 export function validityOf(text: string, now: number): Validity[] {
-  const certificate = text.includes('-----BEGIN') ? readCertificate(text) : undefined;
+  const certificate = text.includes('-----BEGIN') ? tryParseCertificate(text) : undefined;
   try {
     const { iat = now / 1000, exp = Number.NaN } = certificate ? {} : decodeJwt(text.trim());
     const issuedAt = certificate ? Date.parse(certificate.validFrom) : iat * 1000;

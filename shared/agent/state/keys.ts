@@ -1,7 +1,7 @@
 // Parses a node's keys, server token and certificate, so that they can be matched with each other. Does not
 // verify signatures.
 
-import { createPrivateKey, X509Certificate } from 'node:crypto';
+import { createPrivateKey, type X509Certificate } from 'node:crypto';
 import { decodeJwt } from 'jose';
 import { ed25519KeyFromSeed, rawPublicKey } from '../../trust/raw-keys.js';
 
@@ -31,15 +31,6 @@ export function publicKeyOfToken(token: string): string | undefined {
 export function grantsOfToken(token: string): unknown[] {
   const { ou, collectives, pub_subjects: subjects, permissions = {} } = decodeJwt(token);
   return [ou, collectives, subjects, permissions];
-}
-
-/** Returns the first certificate in a PEM text, or undefined if it cannot be parsed. */
-export function readCertificate(pem: string): X509Certificate | undefined {
-  try {
-    return new X509Certificate(pem);
-  } catch {
-    return undefined;
-  }
 }
 
 /** Returns true if the certificate belongs to the private key. Returns false if the key cannot be parsed. */

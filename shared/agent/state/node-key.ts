@@ -3,6 +3,7 @@
 import { generateKeyPairSync, type KeyObject } from 'node:crypto';
 import { join } from 'node:path';
 import { z } from 'zod';
+import { tryParseJson } from '../../json.js';
 import { StartError } from '../../process/start-error.js';
 import {
   type KeyFingerprint,
@@ -65,7 +66,7 @@ export class NodeKey {
     const path = join(directory, nodeKeyFile);
     const content = await files.read(path);
     if (content === undefined) return undefined;
-    const stored = fileSchema.safeParse(parseJson(content.toString().trim())).data;
+    const stored = fileSchema.safeParse(tryParseJson(content.toString().trim())).data;
     // A new key would lock the node out, so the operator must decide. The parser's message could quote the seed.
     if (stored === undefined) {
       throw new StartError(
@@ -133,13 +134,5 @@ export class NodeKey {
     await this.#files.rename(`${path}.new`, path);
     await this.#files.sync(this.#directory);
     this.#enrolment = enrolment;
-  }
-}
-
-function parseJson(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
   }
 }

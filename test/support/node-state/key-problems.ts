@@ -2,12 +2,7 @@
 
 import { dirname, join } from 'node:path';
 import type { Files } from '../../../shared/agent/state/files.js';
-import {
-  matchesPrivateKey,
-  publicKeyOfSeed,
-  publicKeyOfToken,
-  readCertificate,
-} from '../../../shared/agent/state/keys.js';
+import { matchesPrivateKey, publicKeyOfSeed, publicKeyOfToken } from '../../../shared/agent/state/keys.js';
 import {
   certificateName,
   csrFile,
@@ -17,6 +12,7 @@ import {
   serverTokenFile,
   sslFolder,
 } from '../../../shared/agent/state/layout.js';
+import { tryParseCertificate } from '../../../shared/tls/certificate-chain.js';
 
 /** Reads a file relative to the node's directory. Returns undefined if it does not exist. */
 export type ReadFile = (path: string) => Promise<string | undefined>;
@@ -43,7 +39,7 @@ export async function findKeyMismatches(read: ReadFile, certificates: readonly s
     const keyPath = join(dirname(path), privateKeyName);
     const [certificate, key] = [await read(path), await read(keyPath)];
     if (certificate === undefined || key === undefined) continue;
-    const parsed = readCertificate(certificate);
+    const parsed = tryParseCertificate(certificate);
     if (parsed === undefined) problems.push(`${path} is not a valid certificate`);
     else if (!matchesPrivateKey(parsed, key)) problems.push(`${path} does not match ${keyPath}`);
   }

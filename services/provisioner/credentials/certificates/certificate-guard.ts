@@ -3,6 +3,7 @@
 
 import { X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
+import { ignoreErrors } from '../../../../shared/errors.js';
 import { memoizeLast } from '../../../../shared/memoize-last.js';
 import { parseIp } from '../../../../shared/net/addresses.js';
 import {
@@ -10,6 +11,7 @@ import {
   containsAuthority,
   isSelfSigned,
   pemCertificates,
+  tryParseCertificate,
 } from '../../../../shared/tls/certificate-chain.js';
 import { type CertificateFacts, readAccessFacts } from '../../../../shared/tls/certificate-facts.js';
 import { compileRoles, type RolePatterns, type RolesOf } from '../../../../shared/tls/roles.js';
@@ -65,14 +67,14 @@ function findViolation(delivered: readonly Delivered[], site: Site): string | un
   for (const [index, { field, der }] of delivered.entries()) {
     // The first certificate of that field is the one for the node's own key.
     const isOwn = index === 0 && field === 'certificate';
-    const certificate = isOwn || der.includes(alternativeNameId) ? parse(der) : undefined;
+    const certificate = isOwn || der.includes(alternativeNameId) ? tryParseCertificate(der) : undefined;
     if (certificate === undefined) continue;
     const power = isOwn && certificate.ca ? 'can sign other certificates' : powerOf(certificate, site);
     if (power === undefined) continue;
     issuers ??= [
       ...site.authorities,
       ...site.intermediates,
-      ...delivered.flatMap((each) => parse(each.der) ?? []),
+      ...delivered.flatMap((each) => tryParseCertificate(each.der) ?? []),
     ];
     const path = buildCertificatePath(certificate, issuers);
     const subject = `the helper's reply (field ${field}) contains a certificate that ${power}`;
@@ -145,18 +147,6 @@ export function isRemoteHost(host: string): boolean {
   return host !== 'localhost' && parseIp(host)?.range() !== 'loopback';
 }
 
-function parse(der: Buffer): X509Certificate | undefined {
-  try {
-    return new X509Certificate(der);
-  } catch {
-    return undefined;
-  }
-}
-
 function factsOf(certificate: X509Certificate): Pick<CertificateFacts, 'names' | 'usages'> | undefined {
-  try {
-    return readAccessFacts(certificate);
-  } catch {
-    return undefined;
-  }
+  return ignoreErrors(() => readAccessFacts(certificate));
 }

@@ -1,5 +1,6 @@
 // Validates the common name in a certificate request's subject.
 
+import { ignoreErrors } from '../../../../shared/errors.js';
 import { quote } from '../../../../shared/text.js';
 import { CsrError } from './csr-error.js';
 import { type DerNode, expectNode, oidOf, tags } from './der.js';
@@ -64,11 +65,7 @@ function decode({ tag, content }: DerNode): string | undefined {
 }
 
 function decodeAs(encoding: string, content: Buffer): string | undefined {
-  try {
-    return new TextDecoder(encoding, { fatal: true, ignoreBOM: true }).decode(content);
-  } catch {
-    return undefined;
-  }
+  return ignoreErrors(() => new TextDecoder(encoding, { fatal: true, ignoreBOM: true }).decode(content));
 }
 
 function decodeUtf32(content: Buffer): string | undefined {

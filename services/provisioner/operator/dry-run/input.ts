@@ -2,6 +2,7 @@
 // instead of failing the dry run.
 
 import { z } from 'zod';
+import { tryParseJson } from '../../../../shared/json.js';
 import { parseJson } from '../../configuration/helper/json.js';
 
 /** A node as described by the helper's input. */
@@ -34,7 +35,7 @@ const shape = z.object({
   ed25519_pubkey: z.object({ public_key: text }).catch({ public_key: '' }),
   csr: z.object({ public_key: text }).catch({ public_key: '' }),
   // A string that contains JSON, as Choria Provisioner helpers expect.
-  inventory: z.string().transform(parsed).pipe(release).catch({ version: '', upgradable: false }),
+  inventory: z.string().transform(tryParseJson).pipe(release).catch({ version: '', upgradable: false }),
   jwt: z.object({ chpd: flag }).catch({ chpd: false }),
 });
 
@@ -51,7 +52,7 @@ export function readInput(input: string): DescribedNode {
 }
 
 function objectOf(input: string): object {
-  const value = parsed(input);
+  const value = tryParseJson(input);
   if (value === undefined) throw new InputError(problemOf(input));
   if (value === null || typeof value !== 'object' || Array.isArray(value)) {
     throw new InputError(`expected an object, got ${nameOf(value)}`);
@@ -73,13 +74,4 @@ function nameOf(value: unknown): string {
   if (value === null) return 'null';
   if (Array.isArray(value)) return 'an array';
   return typeof value === 'boolean' ? 'true or false' : `a ${typeof value}`;
-}
-
-/** Returns undefined if the text is not valid JSON. */
-function parsed(json: string): unknown {
-  try {
-    return JSON.parse(json);
-  } catch {
-    return undefined;
-  }
 }

@@ -3,9 +3,10 @@
 
 import { createPublicKey } from 'node:crypto';
 import { checkConfiguration } from '../../../../shared/agent/core/arguments.js';
-import { matchesPrivateKey, readCertificate } from '../../../../shared/agent/state/keys.js';
+import { matchesPrivateKey } from '../../../../shared/agent/state/keys.js';
 import { enablesProvisioning, provisionKey } from '../../../../shared/agent/state/settings.js';
 import { clip } from '../../../../shared/text.js';
+import { tryParseCertificate } from '../../../../shared/tls/certificate-chain.js';
 import { plannedFiles } from '../../model/certificate-files.js';
 import type { HelperReply } from '../../model/helper.js';
 import { configurationFrom, type EncryptedKey } from '../../run/configuration.js';
@@ -75,7 +76,7 @@ export function refusedByAgents(
 }
 
 function certificateProblems({ certificate: pem, key }: HelperReply, node: AgentContext): string[] {
-  const certificate = pem === '' ? undefined : readCertificate(pem);
+  const certificate = pem === '' ? undefined : tryParseCertificate(pem);
   if (certificate === undefined) return [];
   if (key !== undefined)
     return matchesPrivateKey(certificate, key.reveal())

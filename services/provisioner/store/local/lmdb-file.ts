@@ -1,6 +1,7 @@
 // Opens the event log's LMDB environment, detects other processes that use it, and stores the log's origin.
 
 import { type Database, open, type RootDatabase } from 'lmdb';
+import { tryParseJson } from '../../../../shared/json.js';
 import type { LogOrigin } from './origin.js';
 import type { Extent } from './preallocator.js';
 
@@ -64,11 +65,7 @@ export class LmdbFile {
   readOrigin(): LogOrigin | undefined {
     const value = this.root.get('origin');
     if (value === undefined) return undefined;
-    try {
-      return JSON.parse(value.toString()) as LogOrigin;
-    } catch {
-      return undefined;
-    }
+    return tryParseJson(value.toString()) as LogOrigin | undefined;
   }
 
   async writeOrigin(origin: LogOrigin): Promise<void> {

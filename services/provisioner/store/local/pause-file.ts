@@ -3,7 +3,7 @@
 
 import { readFile, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { messageOf } from '../../../../shared/errors.js';
+import { errorCode, messageOf } from '../../../../shared/errors.js';
 import { StartError } from '../../../../shared/process/start-error.js';
 import type { PauseRecord, PauseStore } from '../pause-store.js';
 import { replaceFile, syncFolder } from './replace-file.js';
@@ -27,7 +27,7 @@ export class PauseFile implements PauseStore {
     try {
       text = await readFile(this.#path, 'utf8');
     } catch (error) {
-      if (isMissing(error)) return undefined;
+      if (errorCode(error) === 'ENOENT') return undefined;
       const why = messageOf(error);
       throw new StartError(`cannot read the pause file ${this.#path}: ${why}; fix or remove it`, {
         cause: error,
@@ -59,8 +59,4 @@ function parseRecord(text: string): PauseRecord {
     by: typeof by === 'string' ? by : '',
     message: typeof message === 'string' ? message : '',
   };
-}
-
-function isMissing(error: unknown): boolean {
-  return error instanceof Error && 'code' in error && error.code === 'ENOENT';
 }

@@ -1,6 +1,7 @@
 // Messages between the service and the spawner. Both run the same build, so messages are neither versioned nor
 // validated.
 
+import { tryParseJson } from '../../../../../shared/json.js';
 import { encodeFrame, type Frame } from './frames.js';
 
 /** `exec` starts a process for each input. `persistent` reuses processes that read and answer one line at a time. */
@@ -150,11 +151,7 @@ export function decodeFromSpawner({ kind, id, payload }: Frame): FromSpawner | u
 }
 
 function parseObject<T>(payload: Buffer): T | undefined {
-  try {
-    return JSON.parse(payload.toString()) ?? undefined;
-  } catch {
-    return undefined;
-  }
+  return (tryParseJson(payload.toString()) as T | null) ?? undefined;
 }
 
 function json(value: unknown): Buffer {

@@ -1,0 +1,8 @@
+// Parses JSON for callers that do not report the syntax error.
+
+import { ignoreErrors } from './errors.js';
+
+/** Returns undefined if the text is not valid JSON. */
+export function tryParseJson(text: string): unknown {
+  return ignoreErrors(() => JSON.parse(text));
+}
