@@ -8,8 +8,8 @@ import {
   WatchEventsResponse,
   type Gap as WireGap,
 } from '../../../shared/gen/slipway/provisioner/v1/events.js';
-import type { Gap } from '../history/events/watch/log-slice.js';
 import type { LogReplaced, Position } from '../history/events/watch/start.js';
+import type { LogGap } from '../model/log-reader.js';
 
 const lengthDelimited = 2;
 const tags = {
@@ -33,7 +33,7 @@ export function encodeBookmark({ logId, sequence }: Position): Buffer {
 }
 
 /** @returns a serialised WatchEventsResponse */
-export function encodeGap(logId: string, gap: Gap | LogReplaced): Buffer {
+export function encodeGap(logId: string, gap: LogGap | LogReplaced): Buffer {
   return encodeResponse({ message: { $case: 'gap', value: toGap(logId, gap) } });
 }
 
@@ -41,7 +41,7 @@ export function encodeGap(logId: string, gap: Gap | LogReplaced): Buffer {
 export function encodePage(page: {
   readonly logId: string;
   readonly events: readonly Buffer[];
-  readonly gaps: readonly Gap[];
+  readonly gaps: readonly LogGap[];
   readonly nextPageToken: string;
 }): Buffer {
   const { logId, events, gaps, nextPageToken } = page;
@@ -57,7 +57,7 @@ function encodeResponse(response: WatchEventsResponse): Buffer {
 }
 
 /** @param logId ID of the current log; a LOG_REPLACED gap carries the old log's ID instead */
-function toGap(logId: string, gap: Gap | LogReplaced): WireGap {
+function toGap(logId: string, gap: LogGap | LogReplaced): WireGap {
   return {
     logId: gap.reason === 'LOG_REPLACED' ? gap.logId : logId,
     first: BigInt(gap.first),

@@ -3,6 +3,7 @@
 import type { Identity } from '../../../shared/model/identity.js';
 import type { NodeDirectory, NodeFile } from '../../../shared/model/node-files.js';
 import type { Secret } from '../../../shared/trust/secret.js';
+import type { ServerPermissions } from '../../../shared/trust/server-token.js';
 import type { CertificateRequest } from './certificate-request.js';
 import type { Inventory } from './inventory.js';
 import type { NodeCsr, NodeKey } from './node-agent.js';
@@ -78,13 +79,6 @@ export interface ServerClaims {
   readonly collectives?: readonly string[];
   readonly pubSubjects?: readonly string[];
   readonly permissions?: ServerPermissions;
-}
-
-export interface ServerPermissions {
-  readonly submission?: boolean;
-  readonly streams?: boolean;
-  readonly governor?: boolean;
-  readonly serviceHost?: boolean;
 }
 
 /** The helper did not return a usable reply. */

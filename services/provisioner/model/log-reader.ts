@@ -21,6 +21,7 @@ export interface LogEvent {
   readonly header: EventHeader;
 }
 
+/** An inclusive range of missing events. */
 export interface LogGap {
   readonly kind: 'GAP';
   readonly first: number;

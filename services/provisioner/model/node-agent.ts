@@ -1,5 +1,6 @@
 // Defines the interface for calling a node's agent, with its results and failures.
 
+import type { StatusName } from '../../../shared/grpc/errors.js';
 import type { NodeMetadata } from '../../../shared/grpc/node-metadata.js';
 import type { BootId, Identity, RunId } from '../../../shared/model/identity.js';
 import type { KeyFingerprint } from '../../../shared/trust/node-key.js';
@@ -215,23 +216,7 @@ export interface Contact {
 export type FirstContact = (address: string) => Contact;
 
 /** Names of gRPC's status codes. */
-export type CallCode =
-  | 'CANCELLED'
-  | 'UNKNOWN'
-  | 'INVALID_ARGUMENT'
-  | 'DEADLINE_EXCEEDED'
-  | 'NOT_FOUND'
-  | 'ALREADY_EXISTS'
-  | 'PERMISSION_DENIED'
-  | 'RESOURCE_EXHAUSTED'
-  | 'FAILED_PRECONDITION'
-  | 'ABORTED'
-  | 'OUT_OF_RANGE'
-  | 'UNIMPLEMENTED'
-  | 'INTERNAL'
-  | 'UNAVAILABLE'
-  | 'DATA_LOSS'
-  | 'UNAUTHENTICATED';
+export type CallCode = Exclude<StatusName, 'OK'>;
 
 /** How a call failed. */
 export type CallFailure =

@@ -3,12 +3,8 @@
 import { DurationError, durationMs } from '../../../../shared/config/durations.js';
 import { type Identity, parseIdentity } from '../../../../shared/model/identity.js';
 import { Secret } from '../../../../shared/trust/secret.js';
-import {
-  HelperError,
-  type HelperReply,
-  type ServerClaims,
-  type ServerPermissions,
-} from '../../model/helper.js';
+import type { ServerPermissions } from '../../../../shared/trust/server-token.js';
+import { HelperError, type HelperReply, type ServerClaims } from '../../model/helper.js';
 import { maxDeferralMs } from '../../model/outcome.js';
 import {
   booleanField,

@@ -4,24 +4,14 @@ import type { Readiness } from '../../../../shared/telemetry/monitor.js';
 import type { ProfilesStatus } from '../../configuration/profiles/profile-source.js';
 import type { BreakerStatus } from '../../fleet/breaker.js';
 import type { FleetStatus } from '../../fleet/fleet.js';
+import type { EventLogStatus as LogStatus } from '../../history/events/log/status.js';
 import type { PauseRecord } from '../../store/pause-store.js';
 import type { WatchStatus } from '../../transport/sightings/watch.js';
 import type { CredentialState } from './credentials.js';
 import type { RateName } from './rates.js';
 import type { OutcomeCount } from './run-counters.js';
 
-export interface EventLogStatus {
-  readonly logId: string;
-  /** The oldest sequence number, or 0 if the log is empty. */
-  readonly first: number;
-  /** The newest sequence number, or 0 if there is none. */
-  readonly last: number;
-  readonly uncommittedBytes: number;
-  readonly failing: boolean;
-  /** The write error. Empty unless `failing` is true. */
-  readonly error: string;
-  /** Events that could not be written. */
-  readonly lost: number;
+export interface EventLogStatus extends LogStatus {
   /** The number of open watches. */
   readonly subscribers: number;
 }

@@ -2,9 +2,8 @@
 
 import { createHash, randomUUID } from 'node:crypto';
 import { decodeToJson } from '../../../../shared/grpc/json.js';
-import type { Gap } from '../../history/events/watch/log-slice.js';
 import type { LogReplaced } from '../../history/events/watch/start.js';
-import type { LogEvent } from '../../model/log-reader.js';
+import type { LogEvent, LogGap } from '../../model/log-reader.js';
 
 export interface CloudEvent {
   readonly specversion: '1.0';
@@ -35,7 +34,11 @@ export function fromLogEvent(site: string, logId: string, { bytes, header }: Log
 }
 
 /** @param logId the log that the gap's sequence numbers refer to */
-export function fromGap(site: string, logId: string, { first, last, reason }: Gap | LogReplaced): CloudEvent {
+export function fromGap(
+  site: string,
+  logId: string,
+  { first, last, reason }: LogGap | LogReplaced,
+): CloudEvent {
   const gap = { logId, first: String(first), last: String(last), reason: `GAP_REASON_${reason}` };
   return envelope(site, `gap_${logId}_${first}_${last}_${reason.toLowerCase()}`, 'gap', { data: { gap } });
 }

@@ -4,6 +4,7 @@ export interface EventLogStatus {
   readonly logId: string;
   /** The oldest retained sequence number; 0 if the log is empty. */
   readonly first: number;
+  /** The newest sequence number, or 0 if there is none. */
   readonly last: number;
   readonly uncommittedBytes: number;
   readonly failing: boolean;

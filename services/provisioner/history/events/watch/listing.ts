@@ -2,9 +2,9 @@
 // filter a page can be short or empty without being the last.
 
 import type { TimeSlicer } from '../../../../../shared/async/time-slicer.js';
-import type { EventLogReader, LogItem, Order } from '../../../model/log-reader.js';
+import type { EventLogReader, LogGap, LogItem, Order } from '../../../model/log-reader.js';
 import { type EventFilter, matches } from './filter.js';
-import { type Gap, lastOf, maxBatchBytes, maxBatchEvents, readItems } from './log-slice.js';
+import { lastOf, maxBatchBytes, maxBatchEvents, readItems } from './log-slice.js';
 
 /** The start of a page. */
 export interface Cursor {
@@ -18,7 +18,7 @@ export interface Cursor {
 export interface Page {
   /** Serialised events, in the requested order. */
   readonly events: readonly Buffer[];
-  readonly gaps: readonly Gap[];
+  readonly gaps: readonly LogGap[];
   /** The cursor of the next page; undefined on the last page. */
   readonly next: Cursor | undefined;
 }
@@ -120,7 +120,7 @@ class PageBuilder {
   readonly #filter: EventFilter;
   readonly #size: number;
   readonly #events: Buffer[] = [];
-  readonly #gaps: Gap[] = [];
+  readonly #gaps: LogGap[] = [];
   #bytes = 0;
   #scanned = 0;
 
@@ -154,7 +154,7 @@ class PageBuilder {
   }
 
   /** Merges adjacent gaps, because one gap can span several reads. */
-  #addGap(gap: Gap): void {
+  #addGap(gap: LogGap): void {
     const before = this.#gaps.at(-1);
     const joins = before?.reason === gap.reason && touches(before, gap);
     if (!joins) {
@@ -167,6 +167,6 @@ class PageBuilder {
   }
 }
 
-function touches(one: Gap, other: Gap): boolean {
+function touches(one: LogGap, other: LogGap): boolean {
   return one.last + 1 === other.first || other.last + 1 === one.first;
 }

@@ -1,6 +1,6 @@
 // Reads a contiguous slice of the event log and splits it into the batches and gaps that subscribers receive.
 
-import type { EventLogReader, GapCause, LogItem } from '../../../model/log-reader.js';
+import type { EventLogReader, LogGap, LogItem } from '../../../model/log-reader.js';
 import { type EventFilter, matches, matchesAll } from './filter.js';
 
 /** The events of one message, in sequence order. */
@@ -12,15 +12,7 @@ export interface Batch {
   readonly events: readonly Buffer[];
 }
 
-/** An inclusive range of missing events. */
-export interface Gap {
-  readonly kind: 'GAP';
-  readonly first: number;
-  readonly last: number;
-  readonly reason: GapCause;
-}
-
-export type Part = Batch | Gap;
+export type Part = Batch | LogGap;
 
 /** A contiguous range of the log. */
 export interface LogSlice {

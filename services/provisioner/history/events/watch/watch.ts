@@ -3,16 +3,16 @@
 
 import type { Clock, Timer } from '../../../../../shared/async/clock.js';
 import type { TimeSlicer } from '../../../../../shared/async/time-slicer.js';
-import type { EventLogReader } from '../../../model/log-reader.js';
+import type { EventLogReader, LogGap } from '../../../model/log-reader.js';
 import type { CommitNotifier } from './commit-notifier.js';
 import type { EventFilter } from './filter.js';
-import { type Batch, filterSlice, type Gap } from './log-slice.js';
+import { type Batch, filterSlice } from './log-slice.js';
 import type { SliceCache } from './slice-cache.js';
 import { type LogReplaced, logReplaced, type Position, type ResolvedStart } from './start.js';
 
 export type WatchItem =
   | Batch
-  | Gap
+  | LogGap
   | LogReplaced
   /** A position to resume from. Everything before it has been sent. */
   | { readonly kind: 'BOOKMARK'; readonly position: Position };
