@@ -34,3 +34,9 @@ test('accepts the address of a call-home node, which reaches whichever boot hold
   await site.line(({ event }) => event === 'run_finished');
   expect(await run('reprovision', String(identity), '--address', '127.0.0.1:0')).toMatchObject({ code: 0 });
 });
+
+test('does not record a node as shut down if it crashed before it handled the call', async () => {
+  const flags = ['--call-home-keep-open', '--fault=shutdown:crash-before:x1', '--down-time=3s'];
+  const { site } = await start(flags, '{"shutdown": true}');
+  expect(await site.line(({ event }) => event === 'run_finished')).toMatchObject({ outcome: 'SUPERSEDED' });
+});

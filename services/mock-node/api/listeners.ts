@@ -62,7 +62,7 @@ export interface Listeners {
   portOf(index: number): number;
   /** Serves a node's tunnel. */
   accept(index: number, socket: Socket): void;
-  /** Closes a node's currently open connections. */
+  /** Cuts a node's open connections and its call-home stream. */
   disconnect(index: number): void;
   /** Closes the connections that use these credentials, after a grace period for running calls. */
   release(credentials: ServerCredentials): void;
@@ -93,6 +93,7 @@ export async function startListeners(options: ListenersOptions): Promise<Listene
     // The server selects the node by this address, as it does for a dialled connection.
     accept: (index, socket) => first.accept(Object.assign(socket, { localAddress: loopbackHost(index) })),
     disconnect: (index) => {
+      options.callHome?.cut(index);
       const isOpenTo = (socket: Socket) => nodeAt === undefined || nodeAt(localHostOf(socket)) === index;
       (servers[index] ?? first).disconnect(isOpenTo);
     },
