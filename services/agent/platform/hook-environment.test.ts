@@ -20,3 +20,9 @@ test("passes on the user's own SLIPWAY_ variables and those of the CLI", () => {
   const env = { SLIPWAY_RACK: 'a1', SLIPWAY_TOKEN_URL: 'u', SLIPWAY_HOOKS_DIR: '/h', SLIPWAY_CONTEXT: 'lab' };
   expect(hookEnvironment(env)).toMatchObject(env);
 });
+
+test('drops the variables of the hook that started the agent', () => {
+  const names = ['RUN_ID', 'RUN_KIND', 'PROGRESS_FILE', 'UPGRADE_REPOSITORY', 'UPGRADE_VERSION'];
+  const env = hookEnvironment(Object.fromEntries(names.map((name) => [`SLIPWAY_${name}`, 'stale'])));
+  expect(Object.values(env)).not.toContain('stale');
+});

@@ -9,9 +9,14 @@ import { userInfo } from 'node:os';
 const secretSettings =
   /^SLIPWAY_(?:PROXY|HOOKS_(?:ACTIVATE|CHECK|ROLLBACK|DEACTIVATE|UPGRADE)|SERVICES|TOKEN|CLUSTER_URL|WEBHOOKS|HELPER|UPGRADES_REPOSITORY)$/;
 
+/** The agent sets these for some hooks. It has stale values itself if a hook started it. */
+const hookVariables = /^SLIPWAY_(?:RUN_(?:ID|KIND)|PROGRESS_FILE|UPGRADE_(?:REPOSITORY|VERSION))$/;
+
 /** Adds the variables that systemd omits for a system service, and removes Slipway's secrets. */
 export function hookEnvironment(env: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
-  const inherited = Object.entries(env).filter(([name]) => !secretSettings.test(name));
+  const inherited = Object.entries(env).filter(
+    ([name]) => !secretSettings.test(name) && !hookVariables.test(name),
+  );
   const login = loginVariables();
   return { ...login, ...Object.fromEntries(inherited), HOME: env.HOME || login.HOME };
 }
