@@ -3,7 +3,7 @@
 import { resolve } from 'node:path';
 import { expandHome } from '../shared/files/home.js';
 import { readTextFileAsync } from '../shared/files/text-file.js';
-import { writeAtomically } from '../shared/files/write-atomically.js';
+import { writeAndRename } from '../shared/files/write-and-rename.js';
 import { SettingsError } from './settings-error.js';
 
 /** A cursor that points just after one event. */
@@ -46,7 +46,7 @@ export function positionFile(path: string): PositionStore {
     },
     async save({ logId, sequence }) {
       try {
-        await writeAtomically(file, `${JSON.stringify({ log_id: logId, sequence })}\n`);
+        await writeAndRename(file, `${JSON.stringify({ log_id: logId, sequence })}\n`);
       } catch (error) {
         throw failure('write', error);
       }

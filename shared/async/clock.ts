@@ -1,4 +1,4 @@
-// An injectable clock, so that tests can simulate hours in milliseconds, and bounded waits.
+// Provides bounded waits, and an injectable clock with which tests simulate hours in milliseconds.
 
 export interface Timer {
   cancel(): void;

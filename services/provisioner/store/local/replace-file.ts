@@ -3,12 +3,12 @@
 import { mkdir, open } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { errorCode } from '../../../../shared/errors.js';
-import { writeAtomically } from '../../../../shared/files/write-atomically.js';
+import { writeAndRename } from '../../../../shared/files/write-and-rename.js';
 
 /** Calls for the same path must not overlap. */
 export async function replaceFile(path: string, content: string): Promise<void> {
   await mkdir(dirname(path), { recursive: true });
-  await writeAtomically(path, content, 0o644);
+  await writeAndRename(path, content, 0o644);
   await syncFolder(dirname(path));
 }
 

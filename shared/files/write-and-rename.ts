@@ -3,7 +3,7 @@
 import { rename, writeFile } from 'node:fs/promises';
 
 /** Writes and syncs `PATH.new`, then renames it. Does not sync the folder. Calls for one path must not overlap. */
-export async function writeAtomically(path: string, content: string, mode = 0o666): Promise<void> {
+export async function writeAndRename(path: string, content: string, mode = 0o666): Promise<void> {
   const staged = `${path}.new`;
   await writeFile(staged, content, { mode, flush: true });
   await rename(staged, path);
