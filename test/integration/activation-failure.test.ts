@@ -1,6 +1,7 @@
 // Reports activation failures to a real provisioner with a real event log, across restarts.
 
 import { expect, it } from 'vitest';
+import { systemClock } from '../../shared/async/clock.js';
 import { NodeEventType } from '../../shared/gen/slipway/discovery/v1/discovery.js';
 import { eventMessage, synced, wireNode } from '../support/fakes/fake-discovery.js';
 import { slipway } from '../support/fakes/fake-terminal.js';
@@ -110,7 +111,8 @@ it('learns of a failure from the snapshot after a restart, and does not emit it 
   await second.stop();
 
   site.lines.length = 0;
-  const third = await site.start([discovery.address]);
+  const afterBackoff = { ...systemClock, now: () => Date.now() + 300_000 };
+  const third = await site.start([discovery.address], {}, afterBackoff);
   await logged('run_finished');
   expect(await metric(third, 'activation_failures_total')).toBe(0);
   expect(await contractClient(third)('GetHost', { identity: node.identity })).toMatchObject({

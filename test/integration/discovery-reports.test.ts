@@ -132,16 +132,26 @@ describe('a second boot with the same identity', () => {
     await watch.until((summaries) => summaries.includes('SIGHTED a.example 127.0.0.2:7431'));
   });
 
-  it('takes the lease after the probe times out, without waiting for the probe to get a reply', async () => {
-    const app = await startDiscovery({ probe_timeout: '2s' });
+  it('takes the lease after the probe times out', async () => {
+    const app = await startDiscovery({ probe_timeout: '100ms' });
     const client = registryClient(app);
     const watch = new Watch(discoveryClient(app));
-    const hole = await startBlackHole();
-    await new Reporter(client, 'a.example', hole).report('STARTUP');
-    const started = performance.now();
+    await new Reporter(client, 'a.example', await startBlackHole()).report('STARTUP');
     await new Reporter(client, 'a.example', 7431).report('STARTUP');
-    expect(performance.now() - started).toBeLessThan(2000);
     await watch.until((summaries) => summaries.includes('STARTUP a.example 127.0.0.1:7431'));
+  });
+
+  it('gets its answer while the probe is still waiting', async () => {
+    const app = await startDiscovery({ probe_timeout: '1m' });
+    const client = registryClient(app);
+    let isProbed = false;
+    const hole = await startBlackHole(() => (isProbed = true));
+    await new Reporter(client, 'a.example', hole).report('STARTUP');
+    await new Reporter(client, 'a.example', 7431).report('STARTUP');
+    await expect.poll(() => isProbed).toBe(true);
+    const watch = new Watch(discoveryClient(app));
+    await watch.until((summaries) => summaries.includes('SYNCED'));
+    expect(watch.summaries).toEqual([`SIGHTED a.example 127.0.0.1:${hole}`, 'SYNCED']);
   });
 
   it('takes the lease without a conflict if it responds at the same address', async () => {

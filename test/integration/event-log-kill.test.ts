@@ -13,7 +13,7 @@ import { systemClock } from '../../shared/async/clock.js';
 import { Event } from '../../shared/gen/slipway/provisioner/v1/events.js';
 import { silentLogger } from '../../shared/telemetry/logger.js';
 
-const kills = 20;
+const kills = Math.ceil(20 / Number(process.env.KILL_STRIDE ?? 1));
 const writer = fileURLToPath(new URL('./event-log-writer.ts', import.meta.url));
 const follow = pathToFileURL(join(import.meta.dirname, '../../cli/launch/follow-launcher.ts')).href;
 

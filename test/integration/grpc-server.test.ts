@@ -23,10 +23,11 @@ import {
   NodeAgentServiceClient,
 } from '../../shared/gen/slipway/node/v1/node.js';
 import { callUnary } from '../../shared/grpc/client/call.js';
+import { serviceChannelOptions } from '../../shared/grpc/client/channel.js';
 import { fromServiceError, type RpcError } from '../../shared/grpc/errors.js';
 import { routeLibraryLog } from '../../shared/grpc/library-log.js';
 import { type CallContext, serverStream, unary } from '../../shared/grpc/server/handler.js';
-import { startServer } from '../../shared/grpc/server/server.js';
+import { defaultServerOptions, startServer } from '../../shared/grpc/server/server.js';
 import { AddressError, formatHostPort } from '../../shared/net/addresses.js';
 import { ListenError } from '../../shared/net/listen-error.js';
 import { systemLookup } from '../../shared/net/lookup.js';
@@ -207,6 +208,13 @@ test('stop() does not wait out the grace period for a stalled reader', async () 
   );
   // The grace period is longer than the test timeout.
   await server.stop(3_600_000);
+});
+
+test('by default, keepalive detects a dead server within 15 s, and a dead client within 30 s', () => {
+  const detectionMs = [serviceChannelOptions, defaultServerOptions].map(
+    (options) => Number(options['grpc.keepalive_time_ms']) + Number(options['grpc.keepalive_timeout_ms']),
+  );
+  expect(detectionMs).toEqual([15_000, 30_000]);
 });
 
 test('keepalive detects a dead reader and aborts its handler', async () => {

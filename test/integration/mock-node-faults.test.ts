@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { Metadata, status } from '@grpc/grpc-js';
 import { describe, expect, test, vi } from 'vitest';
 import { parseFaults } from '../../services/mock-node/faults/parse.js';
+import { nodeDownError } from '../../shared/agent/api/refusals.js';
 import { type NodeOnDisk, readNodeState } from '../support/node-state/read-node-state.js';
 import {
   configureRequest,
@@ -116,10 +117,10 @@ describe.each(['insecure', 'required'])('with --tls-mode %s', (mode) => {
     const hanging = [node.call('GetJwt', {}, metadata), node.call('GenerateEd25519Key', {}, metadata)];
     const ended = Promise.allSettled(hanging);
     await node.identify();
-    const began = performance.now();
     await app.stop();
-    expect(performance.now() - began).toBeLessThan(5_000);
-    expect(await ended).toMatchObject([{ status: 'rejected' }, { status: 'rejected' }]);
+    // The node itself ends the calls. Otherwise the server would abort them, after its grace period.
+    const reason = { code: status.UNAVAILABLE, details: nodeDownError().message };
+    expect(await ended).toMatchObject([{ reason }, { reason }]);
   });
 
   test('hang-after: the call is executed but not answered', async () => {

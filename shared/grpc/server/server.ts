@@ -108,7 +108,7 @@ export interface RunningServer {
   stop(graceMs: number): Promise<void>;
 }
 
-const defaultServerOptions: Readonly<ServerOptions> = Object.freeze({
+export const defaultServerOptions: Readonly<ServerOptions> = Object.freeze({
   'grpc.keepalive_time_ms': 20_000,
   'grpc.keepalive_timeout_ms': 10_000,
   // Each stream costs about 10 kB, and unauthenticated peers can open health streams.
