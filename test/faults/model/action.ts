@@ -67,6 +67,8 @@ export interface SiteParameters {
   /** The number of consecutive helper failures that opens the breaker. */
   readonly helperBreaker: number;
   readonly features: RunFeatures;
+  /** Turns on node keys and certificates, as in a new site, if the features include `jwt`. */
+  readonly enrols: boolean;
 }
 
 const noFeatures = { jwt: false, ed25519: false, pki: false, upgrades: false };
@@ -84,6 +86,7 @@ export const siteParameters: fc.Arbitrary<SiteParameters> = fc.record({
     // Rare, because generating each key takes about 100 ms.
     { weight: 1, arbitrary: fc.constant({ ...noFeatures, pki: true }) },
   ),
+  enrols: fc.constantFrom(true, true, true, false),
 });
 
 const node = fc.nat({ max: 5 });
@@ -94,6 +97,7 @@ const faultPoints: readonly FaultPoint[] = [
   'GenerateEd25519Key',
   'GetInventory',
   'GenerateCsr',
+  'PrepareCertificates',
   'UpdateRelease',
   'Shutdown',
   'GetRunStatus',

@@ -32,6 +32,7 @@ export class ModelRunner {
   readonly checker: ModelChecker;
   readonly #scenarios: HelperScenarios;
   readonly #names: number;
+  readonly #enrols: boolean;
   #plans: Plan[] = [];
   #second: SimulatedProvisioner | undefined;
 
@@ -39,6 +40,7 @@ export class ModelRunner {
     this.simulation = simulation;
     this.#scenarios = scenarios;
     this.#names = parameters.names;
+    this.#enrols = parameters.enrols;
     this.checker = new ModelChecker(simulation, parameters);
     simulation.faults.choose = ({ identity, point, nth }) => [
       ...(point === 'Helper' ? scenarios.faultsOf(identity) : []),
@@ -50,8 +52,10 @@ export class ModelRunner {
 
   static async open(parameters: SiteParameters, storage?: SimulatedStorage): Promise<ModelRunner> {
     const scenarios = new HelperScenarios();
+    const enrols = parameters.enrols && parameters.features.jwt;
     const simulation = await Simulation.open({
       features: parameters.features,
+      nodeKeys: enrols,
       settings: {
         interval: times.intervalMs,
         backoff_max: times.backoffMaxMs,
@@ -64,8 +68,11 @@ export class ModelRunner {
       decide: scenarios.decide,
       storage,
     });
-    scenarios.defaultReply = simulation.site.defaultReply;
-    return new ModelRunner(simulation, scenarios, parameters);
+    scenarios.defaultReply = async (input) => ({
+      ...(await simulation.site.defaultReply(input)),
+      ...(enrols && { issue_certificate: { tls: { directory: 'tls' } } }),
+    });
+    return new ModelRunner(simulation, scenarios, { ...parameters, enrols });
   }
 
   /** Executes the action, processes its immediate effects and checks the invariants. */
@@ -184,13 +191,16 @@ export class ModelRunner {
   }
 
   #add(number: number): void {
-    const machine = this.simulation.addNode(this.#name(number));
+    // Machines are replaced without an operator who could approve their keys.
+    const token = this.#enrols ? this.simulation.site.rebindableToken : undefined;
+    const machine = this.simulation.addNode(this.#name(number), token);
     this.checker.follow(machine);
     machine.start();
   }
 
   #startSecond(): void {
-    this.#second ??= this.simulation.addProvisioner();
+    // Independent provisioners cannot share a discovery service if they use node keys.
+    if (!this.#enrols) this.#second ??= this.simulation.addProvisioner();
   }
 
   #faultOf(fault: PlannedFault, identity: string): Fault {

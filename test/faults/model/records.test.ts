@@ -83,11 +83,11 @@ async function checkViews(
   );
 }
 
-/** Omits what only sightings provide, and the times, which a takeover also changes. */
+/** Omits what only sightings and check-ins provide, and the times, which a takeover also changes. */
 function loggedFields(record: NodeRecord, now: number) {
   const { address, bootId, configuredBoot, certificateSha256, source, discovery, version, labels, ...rest } =
     takenOver(record, now);
-  const { firstSeenAt, updatedAt, stateSince, admittedAt, lastSightedAt, ...logged } = rest;
+  const { firstSeenAt, updatedAt, stateSince, admittedAt, lastSightedAt, checkIn, ...logged } = rest;
   return logged;
 }
 

@@ -7,6 +7,7 @@ import { MemoryKeyedStore } from '../../../services/provisioner/store/local/memo
 import type { PauseStore } from '../../../services/provisioner/store/pause-store.js';
 import { parseIdentity } from '../../../shared/model/identity.js';
 import { loggerTo } from '../../../shared/telemetry/logger.js';
+import type { Secret } from '../../../shared/trust/secret.js';
 import { FakeClock, settle } from '../../support/fakes/fake-clock.js';
 import { SimulatedDiscovery } from './discovery.js';
 import { EventHistory } from './event-history.js';
@@ -120,7 +121,10 @@ export class Simulation {
   }
 
   /** Adds a machine without starting it. */
-  addNode(name: string): SimulatedNode {
+  addNode(
+    name: string,
+    token: Secret = this.#options.nodeKeys ? this.#site.oneUseToken : this.#site.token,
+  ): SimulatedNode {
     const identity = parseIdentity(name);
     if (identity === undefined) throw new Error(`${name} is not a valid identity`);
     const number = this.nodes.length + 1;
@@ -130,7 +134,7 @@ export class Simulation {
       ip: `10.0.${number >> 8}.${number & 255}`,
       clock: this.clock,
       random: noJitter,
-      token: this.#options.nodeKeys ? this.#site.oneUseToken : this.#site.token,
+      token,
       hasNodeKey: this.#options.nodeKeys === true,
       hasTls: this.#options.tls ?? true,
       secret: this.#site.secret,

@@ -25,13 +25,15 @@ export class Site {
   readonly token: Secret;
   /** Takes its place in a site with node keys. */
   readonly oneUseToken: Secret;
+  /** Lets a new machine take over a bound name. */
+  readonly rebindableToken: Secret;
   readonly issuer: ServerTokenIssuer;
   readonly #authority: TestCertificate;
   readonly #notAfter: Date;
 
   private constructor(
     keys: SiteKeys,
-    [token, oneUseToken]: readonly [string, string],
+    [token, oneUseToken, rebindableToken]: readonly [string, string, string],
     authority: TestCertificate,
     now: number,
   ) {
@@ -39,6 +41,7 @@ export class Site {
     this.secret = new Secret('s3cret');
     this.token = new Secret(token);
     this.oneUseToken = new Secret(oneUseToken);
+    this.rebindableToken = new Secret(rebindableToken);
     this.issuer = createServerTokenIssuer(keys.seed, undefined, now);
     this.#authority = authority;
     this.#notAfter = new Date((now + 30 * 86_400) * 1000);
@@ -47,7 +50,11 @@ export class Site {
   /** @param now Unix seconds */
   static async open(now: number): Promise<Site> {
     const keys = new SiteKeys();
-    const tokens = await Promise.all([keys.token(now), keys.token(now, { maxUses: 1 })]);
+    const tokens = await Promise.all([
+      keys.token(now),
+      keys.token(now, { maxUses: 1 }),
+      keys.token(now, { isRebindable: true, identities: ['*.example.net'] }),
+    ]);
     return new Site(keys, tokens, await makeAuthority(), now);
   }
 
