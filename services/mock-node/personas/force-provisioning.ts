@@ -7,22 +7,22 @@ import { settingsFile } from '../../../shared/agent/state/layout.js';
 const key = 'plugin.choria.server.provision';
 
 /**
- * Enables provisioning in a JSON object of settings. Returns invalid or empty settings unchanged, so that the
- * agent still validates them.
+ * Enables provisioning in a JSON object of settings. Returns invalid settings unchanged, and empty ones if there are no
+ * files either, so that the agent still refuses them.
  */
-export function enableProvisioning(configurationJson: string): string {
+export function enableProvisioning(configurationJson: string, hasFiles = false): string {
   try {
     const settings: unknown = JSON.parse(configurationJson);
     if (typeof settings !== 'object' || settings === null || Array.isArray(settings))
       return configurationJson;
-    if (Object.keys(settings).length === 0) return configurationJson;
+    if (Object.keys(settings).length === 0 && !hasFiles) return configurationJson;
     return JSON.stringify({ ...settings, [key]: 'true' });
   } catch {
     return configurationJson;
   }
 }
 
-/** Returns a file system on which server.conf always reads back with provisioning enabled. */
+/** Returns a file system on which server.conf always reads back with provisioning enabled, even if it is missing. */
 export function withProvisioningForced(files: Files): Files {
   return {
     list: (path) => files.list(path),
@@ -34,9 +34,9 @@ export function withProvisioningForced(files: Files): Files {
     sync: (directory) => files.sync(directory),
     read: async (path) => {
       const content = await files.read(path);
-      if (content === undefined || basename(path) !== settingsFile) return content;
+      if (basename(path) !== settingsFile) return content;
       // The last value of a key wins.
-      return Buffer.from(`${content.toString()}\n${key} = true\n`);
+      return Buffer.from(`${content ?? ''}\n${key} = true\n`);
     },
   };
 }

@@ -150,6 +150,24 @@ describe('a looping node', () => {
     expect((await harness.onDisk()).settings.get('plugin.choria.server.provision')).toBe('false');
   });
 
+  test('does both if it receives only files, as from a profile', async () => {
+    const files = [{ path: 'motd', content: Buffer.from('hello'), mode: undefined, owner: '', group: '' }];
+    const onlyFiles = (number: number) => ({ ...configuration(number), configurationJson: '{}', files });
+    const [refusing, run] = [agentWith('looping', 0), harness.newRun()];
+    await refusing.configure(harness.callOf(run), onlyFiles(1));
+    await expect(refusing.restart(harness.callOf(run), 0)).rejects.toMatchObject({
+      refusal: { reason: 'PROVISIONING_ENABLED' },
+    });
+
+    await plainAgent.configure(harness.callOf(run), onlyFiles(2));
+    await plainAgent.restart(harness.callOf(run), 0);
+    await plainAgent.stop();
+    const { identity, directory } = harness;
+    const forced = withProvisioningForced(harness.files);
+    const store = new MockNodeStore({ identity, directory, files: forced, disk: new Semaphore(1) });
+    expect(await store.start(false, 0)).toMatchObject({ provisioning: true });
+  });
+
   test.each(['', '[]', '{}', 'null', '"a"'])('leaves %j for the agent to refuse', (text) => {
     expect(enableProvisioning(text)).toBe(text);
   });

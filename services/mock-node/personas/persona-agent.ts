@@ -15,7 +15,7 @@ export function withPersona(agent: ServedAgent, persona: Persona): ServedAgent {
   if (provisioningMode === 'REFUSES') {
     served = withAlteredConfiguration(served, (configuration) => ({
       ...configuration,
-      configurationJson: enableProvisioning(configuration.configurationJson),
+      configurationJson: enableProvisioning(configuration.configurationJson, configuration.files.length > 0),
     }));
   }
   if (misbehaviour?.commitsWrongDigest) {
