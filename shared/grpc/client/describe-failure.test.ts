@@ -10,7 +10,7 @@ test.each([
   [
     'suggests comparing tls.mode after a plaintext connection to a TLS port',
     'No connection established. Last error: Failed to connect (2026-01-01T00:00:00.000Z). Resolution note: ',
-    'the other side hung up before it said anything; does it speak TLS? Compare tls.mode on both sides',
+    'the other side hung up before it said anything; if this repeats, compare tls.mode on both sides',
   ],
   [
     'suggests checking the port for an unknown method',

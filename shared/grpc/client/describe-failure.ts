@@ -3,9 +3,9 @@
 /** Extracts the cause from a failed call's message, and adds a hint if the cause is obscure. */
 export function describeCallFailure(message: string): string {
   const cause = /Last error: (?:Error: )?(.+?)\. Resolution note:/s.exec(message)?.[1] ?? message;
-  // grpc-js reports no more than this when a plaintext connection closes before the HTTP/2 handshake.
+  // grpc-js reports no more than this when a plaintext connection or a tunnel closes before the HTTP/2 handshake.
   if (/^Failed to connect \(/.test(cause)) {
-    return 'the other side hung up before it said anything; does it speak TLS? Compare tls.mode on both sides';
+    return 'the other side hung up before it said anything; if this repeats, compare tls.mode on both sides';
   }
   if (cause.startsWith('The server does not implement the method ')) {
     return `${cause}: the address belongs to a different service or listener; check the port`;
