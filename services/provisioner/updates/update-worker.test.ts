@@ -7,12 +7,15 @@ import { FakeRuns } from '../../../test/support/fakes/fake-runs.js';
 import { UpdateWorker } from './update-worker.js';
 
 test.each([
-  ['ARGUMENT_INVALID', 'FAILED', 1],
-  ['STORAGE_FAILED', 'FAILED', 1],
-  ['', 'PENDING', 2],
+  ['', 'ARGUMENT_INVALID', 'FAILED', 1],
+  ['', 'STORAGE_FAILED', 'FAILED', 1],
+  ['INVALID_ARGUMENT', '', 'FAILED', 1],
+  ['OUT_OF_RANGE', '', 'FAILED', 1],
+  ['UNIMPLEMENTED', '', 'FAILED', 1],
+  ['UNAVAILABLE', '', 'PENDING', 2],
 ])(
-  'a call that fails with the reason "%s" leaves the update %s, with %i attempts',
-  async (reason, state, attempts) => {
+  'a call that fails with the code "%s" and the reason "%s" leaves the update %s, with %i attempts',
+  async (code, reason, state, attempts) => {
     const [clock, runs, identity] = [new FakeClock(), new FakeRuns(), 'n1' as Identity];
     const records = new FakeRecords(clock);
     records.upsert(identity, () => ({
@@ -28,7 +31,7 @@ test.each([
     });
     void worker.work(false);
     await clock.advance(0);
-    runs.last.progress = { step: 'CONFIGURE', wait: undefined, lastError: { code: '', reason, message: '' } };
+    runs.last.progress = { step: 'CONFIGURE', wait: undefined, lastError: { code, reason, message: '' } };
     runs.last.end({ kind: 'FAILED', reason: 'RPC_FAILED', message: '' });
     await clock.advance(30_000);
     expect([records.get(identity)?.update?.state, runs.all.length]).toEqual([state, attempts]);

@@ -44,6 +44,7 @@ const maxDialledAttempts = 6;
 
 /** The node would give the same answer again, and each attempt calls the helper and the signer. */
 const finalRefusals = ['ARGUMENT_INVALID', 'STORAGE_FAILED'];
+const finalCodes = ['INVALID_ARGUMENT', 'OUT_OF_RANGE', 'UNIMPLEMENTED'];
 
 export class UpdateWorker {
   readonly #options: UpdateWorkerOptions;
@@ -168,7 +169,8 @@ export class UpdateWorker {
       update: { runId, kind, force, revision },
     });
     const { outcome, verdict, profile, lastStep } = await this.#run.finished;
-    const isFinal = finalRefusals.includes(this.#run.progress.lastError?.reason ?? '');
+    const { reason = '', code = '' } = this.#run.progress.lastError ?? {};
+    const isFinal = finalRefusals.includes(reason) || finalCodes.includes(code);
     this.#run = undefined;
     switch (verdict?.state) {
       case 'INSTALLED':
