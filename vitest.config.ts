@@ -19,9 +19,6 @@ const slowUnitTests = [
 /** Runs `npm run demo`, which rebuilds dist/, so no other test may run at the same time. */
 const smokeTest = 'test/e2e/smoke.test.ts';
 
-/** End-to-end tests that depend on real deadlines, and so must not share the CPU with another file. */
-const serialE2eTests = ['test/e2e/{bad-readers,dead-nodes,demo,helper-faults,shutdown}.test.ts'];
-
 const serial = { fileParallelism: false };
 
 /** Skips the process per file, which takes longer than the tests. Only for tests that leave no global state. */
@@ -39,6 +36,7 @@ function project(
       include,
       exclude: ['**/node_modules/**', '**/dist/**', ...exclude],
       setupFiles: ['test/support/isolate-contexts.ts'],
+      tags: [{ name: 'extended', description: 'Left out of .ci/run, unless it has --all.' }],
       testTimeout: 180_000,
       hookTimeout: 180_000,
       expect: { poll: { timeout: 60_000 } },
@@ -66,9 +64,8 @@ export default defineConfig({
       project('contract', contractTests),
       project('smoke', [smokeTest], { ...serial, testTimeout: 300_000 }),
       project('integration', ['test/integration/**/*.test.ts', ...slowUnitTests], { exclude: contractTests }),
-      project('e2e', ['test/e2e/**/*.test.ts'], { exclude: [smokeTest, ...serialE2eTests] }),
-      project('e2e-serial', serialE2eTests, serial),
-      project('faults', ['test/faults/{processes,sites}/**/*.test.ts'], serial),
+      project('e2e', ['test/e2e/**/*.test.ts'], { exclude: [smokeTest] }),
+      project('faults', ['test/faults/{processes,sites}/**/*.test.ts'], { testTimeout: 300_000 }),
       project('fleets', ['test/fleets/**/*.test.ts'], { ...serial, testTimeout: 600_000 }),
       project('cluster', ['test/cluster/**/*.test.ts'], { ...serial, testTimeout: 600_000 }),
       project('browser', ['test/browser/**/*.test.ts'], serial),

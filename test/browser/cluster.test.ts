@@ -1,9 +1,9 @@
 // Tests the dashboard against a cluster whose nodes call home.
+// @module-tag extended
 
 import { expect, onTestFinished, test } from 'vitest';
 import { ClusterSite } from '../cluster/support/site.js';
 import { untilBalanced } from '../support/e2e/cluster.js';
-import { exampleHelper } from '../support/e2e/workspace.js';
 import { sharedPostgres } from '../support/postgres/fixture.js';
 import { launchChromium } from './chromium.js';
 import { expectText, openPage, region, startUi } from './support.js';
@@ -11,11 +11,11 @@ import { expectText, openPage, region, startUi } from './support.js';
 const postgres = sharedPostgres();
 
 test("shows the members and their shares, a member's failure, and a node's route", async () => {
-  const site = await ClusterSite.start(postgres(), exampleHelper('minimal.sh'));
+  const site = await ClusterSite.start(postgres());
   const [{ member: a }, { member: b }] = await Promise.all([site.addMember('a'), site.addMember('b')]);
   await Promise.all([a.start(), b.start()]);
   await untilBalanced([a, b]);
-  await site.addSwarm('branch', 8, ['--call-home']);
+  await site.addSwarm('branch', 8);
   const { url } = await startUi(site.stack, 'operator', ['--provisioner', a.address]);
   const browser = await launchChromium();
   onTestFinished(() => browser.close());

@@ -7,6 +7,7 @@ import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { announce } from '../support/e2e/announce.js';
 import { startAnotherSwarm } from '../support/e2e/another-swarm.js';
+import { prepareKeylessStack } from '../support/e2e/workspace.js';
 import { slipway } from '../support/fakes/fake-terminal.js';
 import { launchChromium } from './chromium.js';
 import {
@@ -32,7 +33,9 @@ beforeAll(async () => {
 });
 afterAll(() => browser.close());
 
-test('follows a fleet from empty to 100%, and pages and searches its nodes through the URL', async () => {
+test('follows a fleet from empty to 100%, and pages and searches its nodes through the URL', {
+  tags: 'extended',
+}, async () => {
   const { stack, repairHelper } = await startSite({ nodes: 60 });
   repairHelper();
   const page = await openPage(browser, (await startUi(stack)).url);
@@ -90,7 +93,9 @@ test('finds a failed node and its reason, retries it, and reprovisions it', asyn
   await expect.poll(() => page.locator('summary', { hasText: 'PROVISIONED' }).count()).toBe(2);
 });
 
-test("pauses and resumes with the keyboard, and shows the provisioner's refusal of a retry", async () => {
+test("pauses and resumes with the keyboard, and shows the provisioner's refusal of a retry", {
+  tags: 'extended',
+}, async () => {
   const { stack } = await startSite();
   await stack.start('mock-node');
   const page = await openPage(browser, `${(await startUi(stack)).url}#/node?id=${third}`);
@@ -121,7 +126,9 @@ test("pauses and resumes with the keyboard, and shows the provisioner's refusal 
   expect(await pause()).toMatchObject({ paused: false });
 });
 
-test('reconnects after the provisioner restarts without repeating events, and reports its own server stopping', async () => {
+test('reconnects after the provisioner restarts without repeating events, and reports its own server stopping', {
+  tags: 'extended',
+}, async () => {
   const { stack, repairHelper } = await startSite();
   repairHelper();
   const ui = await startUi(stack);
@@ -157,7 +164,9 @@ test('reconnects after the provisioner restarts without repeating events, and re
   await expectText(page.getByRole('alert')).toBe('This URL has expired.');
 });
 
-test('offers a viewer no actions, and fits every page on a narrow screen in the dark theme', async () => {
+test('offers a viewer no actions, and fits every page on a narrow screen in the dark theme', {
+  tags: 'extended',
+}, async () => {
   const { stack } = await startSite();
   await stack.start('mock-node');
   const { url } = await startUi(stack, 'viewer');
@@ -184,7 +193,7 @@ test('offers a viewer no actions, and fits every page on a narrow screen in the 
 });
 
 test("shows markup in a node's labels and in errors as text", async () => {
-  const { stack } = await startSite({ tls: 'insecure' });
+  const { stack } = await startSite({}, prepareKeylessStack);
   await stack.start('mock-node');
   const deadAgent = createServer((socket) => socket.resetAndDestroy()).listen(0, '127.0.0.1');
   onTestFinished(() => void deadAgent.close());
@@ -213,7 +222,7 @@ test("shows markup in a node's labels and in errors as text", async () => {
   }
 });
 
-test('lists a refused node with the cause, and explains it on its page', async () => {
+test('lists a refused node with the cause, and explains it on its page', { tags: 'extended' }, async () => {
   const { stack } = await startSite();
   await startAnotherSwarm(stack, {
     name: 'tokenless',
@@ -231,7 +240,9 @@ test('lists a refused node with the cause, and explains it on its page', async (
   await expectText(page.getByRole('main')).toMatch(/Node not found .*refused it .*TOKEN_INVALID/);
 });
 
-test('slipway demo --ui shows healthy and failing nodes, approvals and a rollout, and exits with 0 when interrupted', async () => {
+test('slipway demo --ui shows healthy and failing nodes, approvals and a rollout, and exits with 0 when interrupted', {
+  tags: 'extended',
+}, async () => {
   const demo = await startUiProcess(['demo', '--ui', '--no-open', '--nodes', '30']);
   onTestFinished(async () => void (await demo.stop()));
   const page = await openPage(browser, demo.url);

@@ -8,6 +8,7 @@ import { expect, onTestFinished } from 'vitest';
 import type { StackOptions } from '../../cli/launch/configuration.js';
 import { quoteWord } from '../../cli/launch/quote.js';
 import type { Stack } from '../../cli/launch/stack.js';
+import type { InitStackOptions } from '../support/e2e/init-stack.js';
 import { prepareStack } from '../support/e2e/workspace.js';
 import { testFolder } from '../support/fakes/fake-terminal.js';
 import { connectionFlags, startUiProcess, type UiProcess } from './ui-process.js';
@@ -24,7 +25,10 @@ export interface Site {
  * Starts discovery and the provisioner, but no nodes. The helper fails for the third node, with {@link markup} in its
  * error. Sightings are so rare that only an operator retries a node.
  */
-export async function startSite(options: Partial<StackOptions> = {}): Promise<Site> {
+export async function startSite(
+  options: Partial<InitStackOptions> = {},
+  prepare: (options: Omit<StackOptions, 'directory'>) => Promise<Stack> = prepareStack,
+): Promise<Site> {
   const folder = testFolder();
   const [script, error] = [join(folder, 'helper.sh'), join(folder, 'error.txt')];
   writeFileSync(error, `no rack for ${markup}\n`);
@@ -33,12 +37,11 @@ export async function startSite(options: Partial<StackOptions> = {}): Promise<Si
     `if grep -q '"identity":"node-00003' && cat ${quoteWord(error)} >&2; then exit 1; fi
      echo '{"configuration": {"plugin.choria.server.provision": "false"}}'`,
   );
-  const stack = await prepareStack({
+  const stack = await prepare({
     nodes: 4,
-    tls: 'required',
     helper: `sh ${quoteWord(script)}`,
     discovery: { interval: '10m' },
-    provisioner: { interval: '10m', identify_timeout: '30s' },
+    provisioner: { interval: '10m' },
     ...options,
   });
   await stack.start('discovery');

@@ -41,9 +41,8 @@ async function startTeamSite(settings: Record<string, unknown> = {}) {
   const faults = join(folder, 'faults.txt');
   writeFileSync(faults, '');
   const { stack } = await startSite({
-    nodeKeys: true,
     discovery: { interval: '5s' },
-    provisioner: { interval: '5s', identify_timeout: '30s', ...(await writeProfiles(folder)), ...settings },
+    provisioner: { interval: '5s', ...(await writeProfiles(folder)), ...settings },
     swarm: ['--fault-file', faults],
   });
   await stack.start('mock-node');
@@ -124,7 +123,9 @@ test('approves a machine, shows its key and configuration, and sorts, exports an
   await expectText(page.locator('td.type')).toContain('Step completed');
 });
 
-test('rolls out a plan, and leads from the overview to a stopped rollout, its node and a failing webhook', async () => {
+test('rolls out a plan, and leads from the overview to a stopped rollout, its node and a failing webhook', {
+  tags: 'extended',
+}, async () => {
   const receiver = await Receiver.start();
   receiver.answer = () => 500;
   const { folder, page, setFaults } = await startTeamSite({

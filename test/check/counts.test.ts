@@ -34,6 +34,12 @@ test('counts the tests in the report', () => {
   expect(countSuite(report(7, 2, 1), false)).toEqual({ passed: 7, failed: 2, skipped: 1 });
 });
 
+test('does not count the tests with an excluded tag as skipped', () => {
+  const assertionResults = [[], ['extended']].map((tags) => ({ fullName: 'a', failureMessages: [], tags }));
+  const path = report(0, 0, 2, [{ name: 'file', message: '', assertionResults }]);
+  expect([countSuite(path, true).skipped, countSuite(path, true, 'extended').skipped]).toEqual([2, 1]);
+});
+
 test('a suite that exited with an error but without a failed test counts as one failure', () => {
   expect(countSuite(report(7, 0, 0), false)).toEqual({ passed: 7, failed: 1, skipped: 0 });
 });

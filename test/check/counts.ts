@@ -26,7 +26,11 @@ const reportSchema = z.object({
       /** The error of a file that failed outside its tests. */
       message: z.string(),
       assertionResults: z.array(
-        z.object({ fullName: z.string(), failureMessages: z.array(z.string()).nullable() }),
+        z.object({
+          fullName: z.string(),
+          failureMessages: z.array(z.string()).nullable(),
+          tags: z.array(z.string()).default([]),
+        }),
       ),
     }),
   ),
@@ -47,13 +51,17 @@ export function formatCounts(counts: Counts): string {
 /**
  * Counts a suite from its JSON report at `path`. A suite that exited with an error counts at least one
  * failure, even if no test failed (an import error, an unhandled rejection) or no report was written.
+ *
+ * @param excludedTag tests with this tag were left out on purpose, and do not count as skipped
  */
-export function countSuite(path: string, succeeded: boolean): Counts {
+export function countSuite(path: string, succeeded: boolean, excludedTag = ''): Counts {
   const report = readReport(path);
+  const tests = report?.testResults.flatMap(({ assertionResults }) => assertionResults) ?? [];
+  const excluded = tests.filter(({ tags }) => tags.includes(excludedTag)).length;
   const counts = {
     passed: report?.numPassedTests ?? 0,
     failed: report?.numFailedTests ?? 0,
-    skipped: (report?.numPendingTests ?? 0) + (report?.numTodoTests ?? 0),
+    skipped: (report?.numPendingTests ?? 0) + (report?.numTodoTests ?? 0) - excluded,
   };
   return succeeded || counts.failed > 0 ? counts : { ...counts, failed: 1 };
 }

@@ -2,7 +2,6 @@ import { expect, onTestFinished, test } from 'vitest';
 import { ProvisionerServiceClient } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { callUnary } from '../../shared/grpc/client/call.js';
 import { clientAs, untilBalanced } from '../support/e2e/cluster.js';
-import { testHelper } from '../support/e2e/workspace.js';
 import { sharedPostgres } from '../support/postgres/fixture.js';
 import { ClusterSite } from './support/site.js';
 
@@ -13,11 +12,11 @@ const identities = prefixes.flatMap((prefix) =>
 );
 
 test('any member reaches call-home nodes at either discovery instance, also after a takeover', async () => {
-  const site = await ClusterSite.start(postgres(), testHelper('stamped.sh'));
+  const site = await ClusterSite.start(postgres());
   const [{ member: a }, { member: b }] = await Promise.all([site.addMember('a'), site.addMember('b')]);
   await Promise.all([a.start(), b.start()]);
   await untilBalanced([a, b]);
-  for (const prefix of prefixes) await site.addSwarm(prefix, 6, ['--call-home-keep-open']);
+  for (const prefix of prefixes) await site.addSwarm(prefix, 6);
   const client = clientAs('operator', ProvisionerServiceClient, site.stack, a);
   onTestFinished(() => client.close());
   const untilConfirmed = (times: number) =>

@@ -7,8 +7,8 @@ import { Event, EventType } from '../../shared/gen/slipway/provisioner/v1/events
 import { size } from '../fleets/sizes.js';
 import { type ClusterMember, untilBalanced } from '../support/e2e/cluster.js';
 import { credentialProblems } from '../support/e2e/credentials-on-disk.js';
-import { mixedStamps, nodesOnDisk, stateProblems } from '../support/e2e/nodes-on-disk.js';
-import { testHelper } from '../support/e2e/workspace.js';
+import { nodesOnDisk, stateProblems } from '../support/e2e/nodes-on-disk.js';
+import { profileProblems } from '../support/e2e/profile-on-disk.js';
 import { sharedPostgres } from '../support/postgres/fixture.js';
 import { RoamingSubscriber } from './support/roaming-subscriber.js';
 import { ClusterSite, type Swarm } from './support/site.js';
@@ -30,7 +30,7 @@ interface Step {
 
 test('confirms every node once, and a roaming subscriber receives exactly the stored events', async () => {
   const nodes = size('CLUSTER_NODES', 2_000);
-  const site = await ClusterSite.start(postgres(), testHelper('stamped.sh'), {
+  const site = await ClusterSite.start(postgres(), {
     workers: Math.max(2, Math.round(nodes / 200)),
   });
   const [{ member: a }, { member: b }, { member: c, link }] = await Promise.all([
@@ -86,7 +86,7 @@ test('confirms every node once, and a roaming subscriber receives exactly the st
   const states = await nodesOnDisk(site.stack);
   expect(states.size).toBe(perStep * steps.length);
   expect(stateProblems(states)).toEqual([]);
-  expect(await mixedStamps(site.stack, states)).toEqual([]);
+  expect(profileProblems(site.stack)).toEqual([]);
   expect(credentialProblems(site.stack)).toEqual([]);
   const repeated = [...states.values()].filter(({ configurations }) => configurations > 1);
   const unexplained = repeated.filter(({ identity, configurations, runs }) => {

@@ -19,7 +19,7 @@ test('three members enrol five of 100 machines with a five-use token although on
   const database = await postgres().createDatabase();
   const site = await KeySite.prepare({ node_keys: 'required', interval: '3s' });
   onTestFinished(({ task }) => site.close(task.result?.state === 'fail'));
-  site.configure('discovery', { interval: '3s', report_interval: '3s', trust_advertised_host: true });
+  site.configure('discovery', { interval: '3s', report_interval: '3s' });
   const startMember = async (name: string) => {
     const { api, monitor } = await freePorts(['api', 'monitor']);
     const cluster = { name, url: database.url, lease: '5s' };
@@ -34,10 +34,9 @@ test('three members enrol five of 100 machines with a five-use token although on
     return { api, program };
   };
   const startSwarm = async (prefix: string, nodes: number, flags: readonly string[]) => {
-    const { port } = await freePorts(['port']);
     site.spawn(prefix, [
       ...['mock-node', '--node-key', '--nodes', String(nodes), '--identity', `${prefix}.test`],
-      ...['--listen', `0.0.0.0:${port}`, '--share-certificate', '--start-within', '0s'],
+      ...['--call-home-keep-open', '--share-certificate', '--start-within', '0s'],
       ...['--discovery', `127.0.0.1:${site.ports.nodes}`, '--jwt-file', await site.token(prefix, flags)],
     ]);
   };

@@ -1,8 +1,10 @@
 // Evaluates the queries of the Grafana dashboard in a real Prometheus that scrapes a running cluster.
+// @module-tag extended
 
 import { expect, test } from 'vitest';
 import { untilBalanced } from '../support/e2e/cluster.js';
 import { operatorEnvironment } from '../support/e2e/fleet-command.js';
+import { webProfile } from '../support/e2e/init-stack.js';
 import { testHelper } from '../support/e2e/workspace.js';
 import { slipway } from '../support/fakes/fake-terminal.js';
 import { sharedPostgres } from '../support/postgres/fixture.js';
@@ -23,11 +25,14 @@ const positive = between(0, Number.MAX_VALUE);
 test.skipIf(!isInstalled)('every query returns data, and the panels show the state of the site', async () => {
   const [working, failing] = [await Receiver.start(), await Receiver.start()];
   failing.answer = () => 503;
-  const site = await ClusterSite.start(postgres(), `${testHelper('nothing-for.sh')} 4`, {
-    node_keys: 'required',
+  const settings = {
     server_jwt_validity: '1h',
+    helper: `${testHelper('nothing-for.sh')} 4`,
     webhooks: [working.settings('cmdb', { batch: 100 }), failing.settings('pager')],
-  });
+  };
+  const site = await ClusterSite.start(postgres(), settings, [
+    { ...webProfile, match: { identity: 'node-0000[12].test' } },
+  ]);
   const [{ member: a }, { member: b }] = [await site.addMember('a'), await site.addMember('b')];
   const query = await startPrometheus({
     'slipway-discovery': [site.stack.ports.discoveryMonitor],
@@ -37,7 +42,7 @@ test.skipIf(!isInstalled)('every query returns data, and the panels show the sta
   await untilBalanced([a, b]);
   // A rate needs a sample from before the increase.
   await expect.poll(() => query('up == 1')).toHaveLength(3);
-  const swarm = await site.addSwarm('node', 4, ['--call-home-keep-open', '--node-key']);
+  const swarm = await site.addSwarm('node', 4);
   const [atA, atB] = [`127.0.0.1:${a.monitorPort}`, `127.0.0.1:${b.monitorPort}`];
 
   /** Waits until each panel has these values, by legend. */

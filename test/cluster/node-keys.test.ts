@@ -24,5 +24,5 @@ describe.each(routes)('with %s nodes', (route) => {
       },
       lose: async () => void (await postgres().sql(name, 'drop schema slipway_default cascade')),
     };
-  });
+  }, ['extended']);
 });

@@ -19,8 +19,8 @@ import {
 } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { callUnary, type UnaryMethod } from '../../shared/grpc/client/call.js';
 import { type ClusterMember, clientAs, untilBalanced } from '../support/e2e/cluster.js';
+import { webProfile } from '../support/e2e/init-stack.js';
 import { linesOf, untilLine } from '../support/e2e/json-log.js';
-import { testHelper } from '../support/e2e/workspace.js';
 import { sharedPostgres } from '../support/postgres/fixture.js';
 import { ClusterSite } from './support/site.js';
 
@@ -33,9 +33,12 @@ const namesOf = (prefix: string) =>
 const ownerOf = (identity: string) => (shareOf('a', ['a', 'b']).has(partitionOf(identity)) ? 'a' : 'b');
 const ofB = (prefix: string) => namesOf(prefix).filter((identity) => ownerOf(identity) === 'b');
 
-/** Starts members `a` and `b`, and nodes that the helper defers. `call` goes to `a`. */
+/** Starts members `a` and `b`, and nodes that a profile defers. `call` goes to `a`. */
 async function startPair(settings: Readonly<Record<string, unknown>> = {}) {
-  const site = await ClusterSite.start(postgres(), testHelper('by-name.sh'), settings);
+  const site = await ClusterSite.start(postgres(), settings, [
+    { name: 'deferred', match: { identity: 'deferred-*' }, defer: 'not yet', retry_after: '1h' },
+    webProfile,
+  ]);
   const [{ member: a, link }, { member: b }] = await Promise.all([site.addMember('a'), site.addMember('b')]);
   await Promise.all([a.start(), b.start()]);
   await untilBalanced([a, b]);
@@ -129,6 +132,7 @@ test('one member answers for both, and forwards calls with the name of their cal
 
 test.each(['SIGKILL', 'SIGTERM'] as const)(
   'after %s, the new owner keeps deferrals and waits for pending confirmations',
+  { tags: 'extended' },
   async (signal) => {
     const { site, a, b, client, call, count } = await startPair({ confirm_timeout: '8s' });
     await site.addSwarm('slow', nodes, ['--down-time', '10h']);

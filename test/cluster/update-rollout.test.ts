@@ -34,6 +34,7 @@ const profiles = `
 profiles:
   - name: web
     match: { identity: [${first}, "*[258].test"] }
+    certificate: { directory: tls }
     files: [{ path: web.conf, template: web.conf }, { path: motd, template: motd }]
   - name: others
     match: { identity: "*" }

@@ -2,7 +2,6 @@ import { expect, test } from 'vitest';
 import { newCursor } from '../../services/provisioner/model/webhook.js';
 import { type ClusterMember, untilBalanced } from '../support/e2e/cluster.js';
 import { operatorEnvironment } from '../support/e2e/fleet-command.js';
-import { exampleHelper } from '../support/e2e/workspace.js';
 import { slipway } from '../support/fakes/fake-terminal.js';
 import { memberAt, sharedPostgres } from '../support/postgres/fixture.js';
 import { startMember } from '../support/postgres/members.js';
@@ -16,10 +15,12 @@ import { ClusterSite } from './support/site.js';
 const postgres = sharedPostgres();
 const nodes = 60;
 
-test('an unreliable receiver gets exactly the log while the delivering member is killed three times', async () => {
+test('an unreliable receiver gets exactly the log while the delivering member is killed three times', {
+  tags: 'extended',
+}, async () => {
   const receiver = await Receiver.start();
   const sawEveryFault = makeUnreliable(receiver, 0.2, 2);
-  const site = await ClusterSite.start(postgres(), exampleHelper('minimal.sh'), {
+  const site = await ClusterSite.start(postgres(), {
     webhooks: [receiver.settings('cmdb', { timeout: '2s', batch: 10 })],
   });
   const [a, b] = [(await site.addMember('a')).member, (await site.addMember('b')).member];

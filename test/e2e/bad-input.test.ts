@@ -8,7 +8,7 @@ import { entryPoint, type ServiceName } from '../../cli/launch/project.js';
 import { until } from '../../cli/launch/until.js';
 import { untilConfirmed } from '../support/e2e/confirmed.js';
 import { listenAnywhere } from '../support/e2e/listen.js';
-import { prepareStack, testHelper } from '../support/e2e/workspace.js';
+import { prepareStack } from '../support/e2e/workspace.js';
 
 test('lists every configuration error, suggests the nearest key and exits with 2', () => {
   const { status, stderr } = runWith('provisioner', {
@@ -71,7 +71,7 @@ describe('names a port that is in use and exits with 1', () => {
 });
 
 test('is not ready while discovery is unreachable, names its address and recovers', async () => {
-  const stack = await prepareStack({ nodes: 3, helper: testHelper('stamped.sh') });
+  const stack = await prepareStack({ nodes: 3 });
   await stack.start('provisioner', { untilReady: false });
   const why = await until(
     async () => {

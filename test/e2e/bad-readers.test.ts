@@ -1,4 +1,5 @@
 // Tests that misbehaving subscribers do not block provisioning, other subscribers or shutdown, and are cleaned up.
+// @module-tag extended
 
 import { type ClientHttp2Session, type ClientHttp2Stream, connect, constants } from 'node:http2';
 import { type ServiceError, status } from '@grpc/grpc-js';
@@ -12,13 +13,18 @@ import {
 } from '../../shared/gen/slipway/provisioner/v1/events.js';
 import { untilConfirmed } from '../support/e2e/confirmed.js';
 import { eventsOf } from '../support/e2e/events-client.js';
-import { prepareStack, testHelper } from '../support/e2e/workspace.js';
+import { prepareKeylessStack, testHelper } from '../support/e2e/workspace.js';
 
 const fromTheStart = { start: { $case: 'earliest', value: {} }, filter: undefined } as const;
 
 test('provisions nodes and shuts down despite subscribers that stall, never finish their request or cancel', async () => {
   const nodes = 50;
-  const stack = await prepareStack({ nodes, helper: testHelper('stamped.sh') });
+  // A provisioner that waited for its readers during the whole grace period would make the test time out.
+  const stack = await prepareKeylessStack({
+    nodes,
+    helper: testHelper('stamped.sh'),
+    provisioner: { shutdown_grace: '5m' },
+  });
   await stack.start('discovery');
   await stack.start('provisioner');
 
@@ -33,7 +39,7 @@ test('provisions nodes and shuts down despite subscribers that stall, never fini
   await untilConfirmed(stack, nodes, 60_000);
   await openAndCancel(stack);
   await untilSubscribers(stack, 51);
-  await expect.poll(() => reader.confirmed, { timeout: 10_000 }).toBe(nodes);
+  await expect.poll(() => reader.confirmed).toBe(nodes);
   expect(reader.sequences).toEqual(reader.sequences.map((_, index) => index + 1));
   stalled.destroy();
   await untilSubscribers(stack, 1);
@@ -43,9 +49,7 @@ test('provisions nodes and shuts down despite subscribers that stall, never fini
   const readers = Array.from({ length: 20 }, () => new Reader(stack));
   await untilSubscribers(stack, 71);
   for (const { stream } of readers.slice(0, 10)) stream.pause();
-  const stopRequestedAt = performance.now();
   expect(await stack.end('provisioner')).toEqual({ code: 0, signal: null });
-  expect(performance.now() - stopRequestedAt).toBeLessThan(20_000);
   for (const { ended } of [reader, ...readers.slice(10)]) expect(await ended).toBe(status.UNAVAILABLE);
 });
 

@@ -1,12 +1,13 @@
 // Runs the exported client against a real site with TLS.
+// @module-tag extended
 
 import { expect, onTestFinished, test } from 'vitest';
 import { connect, type SlipwayEvent } from '../../client/index.js';
 import { operatorEnvironment, untilConfirmed } from '../support/e2e/fleet-command.js';
-import { exampleHelper, prepareStack } from '../support/e2e/workspace.js';
+import { prepareStack } from '../support/e2e/workspace.js';
 
 test('the client controls a fleet, and its subscription outlasts a frozen provisioner', async () => {
-  const stack = await prepareStack({ nodes: 3, helper: exampleHelper('minimal.sh'), tls: 'required' });
+  const stack = await prepareStack({ nodes: 3 });
   const { provisioner } = await stack.startAll();
   await untilConfirmed(stack, 3);
   const client = connect({ env: operatorEnvironment(stack) });

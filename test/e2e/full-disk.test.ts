@@ -1,5 +1,6 @@
 // Tests the provisioner with a full data_dir, using a small tmpfs: provisioning continues, lost events are counted and
 // reported, and logging resumes when space is freed.
+// @module-tag extended
 
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';
@@ -20,7 +21,7 @@ import { startAnotherSwarm } from '../support/e2e/another-swarm.js';
 import { untilConfirmed } from '../support/e2e/confirmed.js';
 import { type Subscription, subscribe } from '../support/e2e/event-subscription.js';
 import { linesOf } from '../support/e2e/json-log.js';
-import { prepareStack, testHelper } from '../support/e2e/workspace.js';
+import { prepareKeylessStack, testHelper } from '../support/e2e/workspace.js';
 import { mayMount, SmallDisk } from '../support/small-disk.js';
 
 const waitMs = 60_000;
@@ -105,7 +106,7 @@ describe.skipIf(!mayMount)('a full disk', () => {
 
 /** Prepares a plaintext stack whose provisioner has its data_dir on a small disk. */
 async function prepareSite() {
-  const stack = await prepareStack({
+  const stack = await prepareKeylessStack({
     nodes: wave,
     helper: testHelper('stamped.sh'),
     discovery: { interval: '2s' },

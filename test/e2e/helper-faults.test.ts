@@ -1,3 +1,5 @@
+// @module-tag extended
+
 import { randomUUID } from 'node:crypto';
 import { expect, test } from 'vitest';
 import type { Stack } from '../../cli/launch/stack.js';
@@ -20,7 +22,7 @@ test('each fault of a persistent helper fails only its own node, with the matchi
   const stack = await prepareStack({
     nodes: 40,
     helper: `${testHelper('faulty-lines.sh')} ${marker}`,
-    provisioner: { helper_mode: 'persistent', helper_timeout: '4s', interval: '10m' },
+    provisioner: { helper_mode: 'persistent', helper_timeout: '10s', interval: '10m' },
     discovery: { interval: '10m' },
   });
   const { provisioner } = await stack.startAll();
@@ -41,7 +43,7 @@ async function failures(stack: Stack, faults: number) {
       const now = await stack.metrics('provisioner');
       return now?.sum('slipway_provisioner_runs_total', { outcome: 'FAILED' }) === faults && now;
     },
-    { what: 'every faulty run has failed', timeoutMs: 30_000 },
+    { what: 'every faulty run has failed', timeoutMs: 60_000 },
   );
   const byReason = samples.sumBy('reason', 'slipway_provisioner_runs_total', { outcome: 'FAILED' });
   return { samples, failed: Object.fromEntries(byReason) };

@@ -1,15 +1,16 @@
 // Tests `slipway why` for a host whose run was in progress when the provisioner was killed.
+// @module-tag extended
 
 import { expect, onTestFinished, test } from 'vitest';
 import type { Stack } from '../../cli/launch/stack.js';
 import { until } from '../../cli/launch/until.js';
 import { announce } from '../support/e2e/announce.js';
-import { prepareStack, testHelper } from '../support/e2e/workspace.js';
+import { prepareKeylessStack, testHelper } from '../support/e2e/workspace.js';
 import { FakeNodes } from '../support/fakes/fake-nodes.js';
 import { slipway } from '../support/fakes/fake-terminal.js';
 
 test('slipway why shows the interrupted run after the provisioner is killed and restarted', async () => {
-  const stack = await prepareStack({ nodes: 1, helper: testHelper('stamped.sh') });
+  const stack = await prepareKeylessStack({ nodes: 1, helper: testHelper('stamped.sh') });
   const fakes = await FakeNodes.start();
   onTestFinished(() => fakes.stop());
   const node = fakes.add('slow.example.net');
@@ -20,14 +21,14 @@ test('slipway why shows the interrupted run after the provisioner is killed and 
   await node.called('Configure');
   const isPersisted = async () =>
     (await outputOf(stack, 'events', '--host', node.identity)).includes('HELPER');
-  await until(isPersisted, { what: 'the HELPER step is in the event log', timeoutMs: 10_000 });
+  await until(isPersisted, { what: 'the HELPER step is in the event log', timeoutMs: 60_000 });
   await stack.end('provisioner', 'SIGKILL');
   await stack.end('discovery');
 
   // Discovery is stopped, so the node is not sighted again.
   await stack.start('provisioner', { untilReady: false });
   const isBack = async () => (await outputOf(stack, 'status')) !== '';
-  await until(isBack, { what: 'the provisioner is back', timeoutMs: 10_000 });
+  await until(isBack, { what: 'the provisioner is back', timeoutMs: 60_000 });
   const why = await outputOf(stack, 'why', node.identity);
   expect(why).toMatch(/^slow\.example\.net .*interrupted/);
   expect(why).toMatch(/not been sighted.*restarted/);

@@ -1,3 +1,5 @@
+// @module-tag extended
+
 import { randomBytes } from 'node:crypto';
 import { connect, createServer } from 'node:net';
 import { status } from '@grpc/grpc-js';
@@ -9,11 +11,11 @@ import { announce, connectRegistry, sendReport } from '../support/e2e/announce.j
 import { untilConfirmed } from '../support/e2e/confirmed.js';
 import { listenAnywhere } from '../support/e2e/listen.js';
 import { nodesOnDisk, stateProblems } from '../support/e2e/nodes-on-disk.js';
-import { prepareStack, testHelper } from '../support/e2e/workspace.js';
+import { prepareKeylessStack, testHelper } from '../support/e2e/workspace.js';
 import { FakeNodes } from '../support/fakes/fake-nodes.js';
 
 test('discovery rejects malformed reports and other nodes are still provisioned', async () => {
-  const stack = await prepareStack({ nodes: 3, helper: testHelper('stamped.sh') });
+  const stack = await prepareKeylessStack({ nodes: 3, helper: testHelper('stamped.sh') });
   await stack.start('discovery');
   await stack.start('provisioner');
   await sendGarbage(stack.ports.nodes);
@@ -41,7 +43,7 @@ test('discovery rejects malformed reports and other nodes are still provisioned'
 
 test('each invalid node reply fails with its own reason and other nodes are still provisioned', async () => {
   const nodes = 5;
-  const stack = await prepareStack({
+  const stack = await prepareKeylessStack({
     nodes,
     helper: testHelper('stamped.sh'),
     // A long interval, so that each node is run only once.

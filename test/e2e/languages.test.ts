@@ -1,8 +1,10 @@
+// @module-tag extended
+
 import { spawnSync } from 'node:child_process';
 import { expect, test } from 'vitest';
 import { untilConfirmed } from '../support/e2e/confirmed.js';
 import { nodesOnDisk, stateProblems } from '../support/e2e/nodes-on-disk.js';
-import { prepareStack, testHelper } from '../support/e2e/workspace.js';
+import { prepareKeylessStack, testHelper } from '../support/e2e/workspace.js';
 
 /** Helpers written for Choria Provisioner, and the program that each requires. */
 const siteHelpers = [
@@ -16,7 +18,7 @@ for (const { language, file, needs } of siteHelpers) {
   const missing = spawnSync(needs, ['--version']).status !== 0;
   test.skipIf(missing)(`an unmodified Choria helper in ${language} configures nodes`, async () => {
     const nodes = 5;
-    const stack = await prepareStack({ nodes, helper: testHelper(file) });
+    const stack = await prepareKeylessStack({ nodes, helper: testHelper(file) });
     await stack.startAll();
     await untilConfirmed(stack, nodes, 60_000);
     const states = await nodesOnDisk(stack);

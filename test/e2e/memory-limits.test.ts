@@ -1,5 +1,6 @@
 // Floods each listener without a certificate while the programs run under a heap cap, and checks that they stay
 // small and keep working.
+// @module-tag extended
 
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
@@ -10,7 +11,7 @@ import { expect, test } from 'vitest';
 import { freePorts } from '../../cli/launch/ports.js';
 import { ProvisionHostRequest } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { startPeer } from '../integration/peers.js';
-import { prepareStack, testHelper } from '../support/e2e/workspace.js';
+import { prepareKeylessStack, testHelper } from '../support/e2e/workspace.js';
 import {
   framed,
   healthCheck,
@@ -94,7 +95,7 @@ test('floods of large, unfinished and compressed requests stay within a memory c
 });
 
 test('one client gets only its share of WatchNodes and ProvisionHost calls', async () => {
-  const stack = await prepareStack({
+  const stack = await prepareKeylessStack({
     nodes: 1,
     helper: testHelper('stamped.sh'),
     provisioner: { identify_timeout: '5m' },

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import type { Stack } from '../../cli/launch/stack.js';
 import { until } from '../../cli/launch/until.js';
 import { untilConfirmed } from '../support/e2e/confirmed.js';
-import { exampleHelper, prepareStack, testHelper } from '../support/e2e/workspace.js';
+import { exampleHelper, prepareKeylessStack, prepareStack, testHelper } from '../support/e2e/workspace.js';
 import {
   type Exposition,
   metricOf,
@@ -133,7 +133,7 @@ const mayBeZero = [
 ];
 
 test('exposes exactly the public metrics and labels at startup, initialised to zero', async () => {
-  const stack = await prepareStack({ nodes: 0, helper: exampleHelper('minimal.sh') });
+  const stack = await prepareKeylessStack({ nodes: 0, helper: exampleHelper('minimal.sh') });
   await stack.start('discovery');
   await stack.start('provisioner');
   for (const service of ['discovery', 'provisioner'] as const) {
@@ -154,7 +154,6 @@ test('the alerts and the dashboard use only series and labels that exist', async
   const unreachable = { ...receiver.settings('down'), url: 'http://127.0.0.1:1/' };
   const stack = await prepareStack({
     nodes: 10,
-    tls: 'required',
     helper: `${testHelper('nothing-for.sh')} 7`,
     discovery: { interval: '2s', targets: ['127.0.0.1:1'] },
     provisioner: { interval: '2s', webhooks: [receiver.settings('cmdb'), unreachable] },

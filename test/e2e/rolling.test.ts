@@ -18,7 +18,6 @@ test('reprovisions, restarts and shuts down nodes from their records after a res
   const helper = `${testHelper('breakable.sh')} ${quoteWord(folder)}`;
   const stack = await prepareStack({
     nodes: 5,
-    tls: 'required',
     helper,
     provisioner: { restart_splay: '0s' },
   });
@@ -80,13 +79,10 @@ test('reprovisions, restarts and shuts down nodes from their records after a res
   expect((await operate(stack, ['fleet', '--limit', '0'])).out).toBe('5 nodes: 5 shut down\n');
 });
 
-test('reaches a static target and a node that calls home', { timeout: 300_000 }, async () => {
+test('reaches a keyless static target and a node that calls home', { timeout: 300_000 }, async () => {
   const { port } = await freePorts(['port']);
   const stack = await prepareStack({
     nodes: 2,
-    tls: 'required',
-    helper: testHelper('stamped.sh'),
-    swarm: ['--call-home-keep-open'],
     discovery: { interval: '2s', targets: [`127.0.0.1:${port}`] },
     provisioner: { restart_splay: '0s' },
   });

@@ -1,4 +1,5 @@
 // Tests that reload signals rotate the log and reload credentials, and neither end a process nor open its debugger.
+// @module-tag extended
 
 import { execFile } from 'node:child_process';
 import { copyFileSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
@@ -18,7 +19,7 @@ const signals = ['SIGHUP', 'SIGUSR1', 'SIGUSR2'] as const;
 test('services and the spawner survive reload signals, and the log file is reopened', async () => {
   const logfile = join(temporaryDirectory(), 'provisioner.log');
   const helper = testHelper('stamped.sh');
-  const stack = await prepareStack({ nodes: 1, tls: 'required', helper, provisioner: { logfile } });
+  const stack = await prepareStack({ nodes: 1, helper, provisioner: { logfile } });
   const running = await stack.startAll();
   await untilConfirmed(stack, 1, 60_000);
   const [spawner = Number.NaN] = descendantsOf(running.provisioner.pid);

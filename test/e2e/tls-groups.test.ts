@@ -1,14 +1,14 @@
+// @module-tag extended
+
 import { once } from 'node:events';
 import { connect } from 'node:tls';
 import { expect, test } from 'vitest';
 import { untilCommitted } from '../support/e2e/confirmed.js';
-import { prepareStack, testHelper } from '../support/e2e/workspace.js';
+import { prepareStack } from '../support/e2e/workspace.js';
 
 test('services negotiate only the groups in tls.groups, even if the peer prefers another', async () => {
   const stack = await prepareStack({
     nodes: 3,
-    helper: testHelper('stamped.sh'),
-    tls: 'required',
     groups: ['P-256'],
   });
   await stack.startAll();

@@ -1,15 +1,13 @@
 import { expect, test } from 'vitest';
 import { untilConfirmed } from '../support/e2e/confirmed.js';
 import { credentialProblems } from '../support/e2e/credentials-on-disk.js';
-import { mixedStamps, nodesOnDisk, stateProblems } from '../support/e2e/nodes-on-disk.js';
-import { prepareStack, testHelper } from '../support/e2e/workspace.js';
+import { nodesOnDisk, stateProblems } from '../support/e2e/nodes-on-disk.js';
+import { profileProblems } from '../support/e2e/profile-on-disk.js';
+import { prepareStack } from '../support/e2e/workspace.js';
 import { size } from './sizes.js';
 
 /** About ten times the duration on two idle cores. */
 const timeoutMs = 360_000;
-
-/** One process simulates 2,000 nodes on shared cores, so replies can be slow. */
-const longTimeouts = { identify_timeout: '10s' };
 
 test('nodes that start within a second are all confirmed, each configured exactly once', {
   timeout: timeoutMs + 60_000,
@@ -17,9 +15,6 @@ test('nodes that start within a second are all confirmed, each configured exactl
   const nodes = size('FLEET_NODES', 2_000);
   const stack = await prepareStack({
     nodes,
-    helper: testHelper('stamped.sh'),
-    tls: 'required',
-    provisioner: longTimeouts,
   });
   await stack.startAll();
   const started = performance.now();
@@ -31,7 +26,7 @@ test('nodes that start within a second are all confirmed, each configured exactl
   expect(states.size).toBe(nodes);
   expect(stateProblems(states)).toEqual([]);
   expect([...states].filter(([, { configurations }]) => configurations !== 1)).toEqual([]);
-  expect(await mixedStamps(stack, states)).toEqual([]);
+  expect(profileProblems(stack)).toEqual([]);
   expect(credentialProblems(stack)).toEqual([]);
   const samples = await stack.metrics('provisioner');
   expect(samples?.sum('slipway_provisioner_confirmed_total')).toBe(nodes);
@@ -39,20 +34,17 @@ test('nodes that start within a second are all confirmed, each configured exactl
 });
 
 test('provisions all nodes with a queue limit of a tenth of them, and counts the drops', {
+  tags: 'extended',
   timeout: timeoutMs + 60_000,
 }, async () => {
   const nodes = size('FLEET_NODES', 1_000);
   const stack = await prepareStack({
     nodes,
-    helper: testHelper('stamped.sh'),
-    tls: 'required',
     discovery: { interval: '2s' },
     provisioner: {
-      ...longTimeouts,
       queue_limit: Math.ceil(nodes / 10),
       interval: '2s',
       workers: 8,
-      confirm_timeout: '60s',
     },
   });
   await stack.startAll();

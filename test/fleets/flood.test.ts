@@ -1,4 +1,5 @@
 // Floods discovery with reports that lack a valid token. All must be rejected without affecting real nodes.
+// @module-tag extended
 
 import { randomBytes, randomUUID } from 'node:crypto';
 import { setInterval as every } from 'node:timers/promises';
@@ -17,7 +18,7 @@ import {
   reportBytes,
   signEnvelope,
 } from '../support/e2e/raw-reports.js';
-import { prepareStack, testHelper } from '../support/e2e/workspace.js';
+import { prepareStack } from '../support/e2e/workspace.js';
 import { SiteKeys } from '../support/site-keys.js';
 
 const nodes = 100;
@@ -29,10 +30,8 @@ const everyMs = 20;
 test('provisions 100 nodes while rejecting 500 reports per second that lack a valid token', async () => {
   const stack = await prepareStack({
     nodes,
-    tls: 'required',
-    helper: testHelper('stamped.sh'),
     discovery: { interval: '2s' },
-    provisioner: { interval: '2s', identify_timeout: '20s' },
+    provisioner: { interval: '2s' },
   });
   await stack.start('discovery');
   await stack.start('provisioner');

@@ -11,7 +11,7 @@ import type { Stack } from '../../cli/launch/stack.js';
 import { until } from '../../cli/launch/until.js';
 import { untilCommitted, untilConfigured } from '../support/e2e/confirmed.js';
 import { eventsOf } from '../support/e2e/events-client.js';
-import { prepareStack, testHelper } from '../support/e2e/workspace.js';
+import { prepareStack } from '../support/e2e/workspace.js';
 import { size } from './sizes.js';
 import { readJournal } from './subscribers/journal.js';
 import { wholeLog } from './subscribers/whole-log.js';
@@ -29,10 +29,9 @@ test('delivers every event once and in order while the subscriber and provisione
 }, async () => {
   const stack = await prepareStack({
     nodes,
-    helper: testHelper('stamped.sh'),
     discovery: { interval: '5s', report_interval: '5s', max_reports_per_second: 2_000 },
     // Few workers, so that events keep arriving until the last kill.
-    provisioner: { interval: '5s', identify_timeout: '10s', workers: 8 },
+    provisioner: { interval: '5s', workers: 8 },
   });
   const file = join(stack.directory, 'subscriber.jsonl');
   await stack.startAll();
@@ -95,7 +94,14 @@ async function killSubscribers(stack: Stack, file: string, isFinished: () => boo
 }
 
 function startSubscriber(stack: Stack, file: string) {
-  const args = ['--import', 'tsx', program, `127.0.0.1:${stack.ports.provisioner}`, file];
+  const args = [
+    '--import',
+    'tsx',
+    program,
+    `127.0.0.1:${stack.ports.provisioner}`,
+    file,
+    stack.trust?.certificates ?? '',
+  ];
   const child = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'ignore'] });
   onTestFinished(() => void child.kill('SIGKILL'));
   let hasReceived = false;

@@ -3,8 +3,9 @@ import type { Stack } from '../../cli/launch/stack.js';
 import { until } from '../../cli/launch/until.js';
 import { untilCommitted, untilConfigured } from '../support/e2e/confirmed.js';
 import { credentialProblems } from '../support/e2e/credentials-on-disk.js';
-import { mixedStamps, nodesOnDisk, stateProblems } from '../support/e2e/nodes-on-disk.js';
-import { prepareStack, testHelper } from '../support/e2e/workspace.js';
+import { nodesOnDisk, stateProblems } from '../support/e2e/nodes-on-disk.js';
+import { profileProblems } from '../support/e2e/profile-on-disk.js';
+import { prepareStack } from '../support/e2e/workspace.js';
 import { size } from './sizes.js';
 
 /** About ten times the duration on two idle cores. */
@@ -16,10 +17,8 @@ test('survives two kills of each service, reconfiguring only nodes that were bet
   const nodes = size('FLEET_NODES', 2_000);
   const stack = await prepareStack({
     nodes,
-    helper: testHelper('stamped.sh'),
-    tls: 'required',
     discovery: { interval: '5s', report_interval: '5s', max_reports_per_second: 2_000 },
-    provisioner: { interval: '5s', identify_timeout: '10s' },
+    provisioner: { interval: '5s' },
   });
   await stack.startAll();
   /** The commits allowed per node: one, plus one for each kill between its Configure and Restart. */
@@ -41,7 +40,7 @@ test('survives two kills of each service, reconfiguring only nodes that were bet
   const states = await nodesOnDisk(stack);
   expect(states.size).toBe(nodes);
   expect(stateProblems(states)).toEqual([]);
-  expect(await mixedStamps(stack, states)).toEqual([]);
+  expect(profileProblems(stack)).toEqual([]);
   expect(credentialProblems(stack)).toEqual([]);
   const tooOften = [...states].filter(([name, node]) => node.configurations > (allowed.get(name) ?? 1));
   expect(tooOften.map(([name]) => name)).toEqual([]);

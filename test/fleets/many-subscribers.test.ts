@@ -1,5 +1,6 @@
 // Checks that stalled subscribers do not block the others, and that subscribers use little memory. The lag is
 // only printed, because it is meaningful only on an idle machine.
+// @module-tag extended
 
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
@@ -9,7 +10,7 @@ import type { Stack } from '../../cli/launch/stack.js';
 import { AnonMemoryPeaks } from '../bench/process/usage.js';
 import { untilConfirmed } from '../support/e2e/confirmed.js';
 import { eventsOf } from '../support/e2e/events-client.js';
-import { prepareStack, testHelper } from '../support/e2e/workspace.js';
+import { prepareStack } from '../support/e2e/workspace.js';
 import { size } from './sizes.js';
 import type { LagReport } from './subscribers/subscriber-pool.js';
 import { wholeLog } from './subscribers/whole-log.js';
@@ -21,8 +22,8 @@ const stalled = Math.ceil(subscribers / 10);
 
 const timeoutMs = 360_000;
 
-/** The timeout allows for shared cores. The long hold prevents further events once all nodes are confirmed. */
-const settings = { identify_timeout: '10s', hold: '1h' };
+/** The long hold prevents further events once all nodes are confirmed. */
+const settings = { hold: '1h' };
 
 test('with 10 of 100 subscribers stalled, the others receive every event and memory stays bounded', {
   timeout: 2 * timeoutMs,
@@ -45,7 +46,7 @@ test('with 10 of 100 subscribers stalled, the others receive every event and mem
 
 /** Provisions a fleet. @param before runs after the provisioner starts and before the nodes do */
 async function provision(before: (stack: Stack) => Promise<void>) {
-  const stack = await prepareStack({ nodes, helper: testHelper('stamped.sh'), provisioner: settings });
+  const stack = await prepareStack({ nodes, provisioner: settings });
   await stack.start('discovery');
   const { pid } = await stack.start('provisioner');
   await before(stack);
@@ -67,7 +68,15 @@ interface SubscriberPool {
 async function startPool(stack: Stack): Promise<SubscriberPool> {
   const program = fileURLToPath(new URL('./subscribers/subscriber-pool.ts', import.meta.url));
   const address = `127.0.0.1:${stack.ports.provisioner}`;
-  const args = ['--import', 'tsx', program, address, String(subscribers - stalled), String(stalled)];
+  const args = [
+    '--import',
+    'tsx',
+    program,
+    address,
+    String(subscribers - stalled),
+    String(stalled),
+    stack.trust?.certificates ?? '',
+  ];
   const child = spawn(process.execPath, args, { stdio: ['pipe', 'pipe', 'inherit'] });
   onTestFinished(() => void child.kill('SIGKILL'));
   const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();

@@ -1,4 +1,5 @@
 // Overloads discovery with simultaneous reports, each on its own TLS connection, before and after killing it.
+// @module-tag extended
 
 import { expect, onTestFinished, test } from 'vitest';
 import { until } from '../../cli/launch/until.js';
@@ -6,7 +7,7 @@ import { ReportingFleet } from '../bench/overload/fleet.js';
 import { Observer } from '../bench/overload/observer.js';
 import type { Phase } from '../bench/overload/phase.js';
 import { probeNames } from '../bench/programs/probes.js';
-import { prepareStack, testHelper } from '../support/e2e/workspace.js';
+import { prepareStack } from '../support/e2e/workspace.js';
 import { size } from './sizes.js';
 
 const nodes = size('FLEET_NODES', 1_000);
@@ -27,8 +28,6 @@ test(`registers ${nodes} nodes that report at once, also after an outage, and ke
 }, async () => {
   const stack = await prepareStack({
     nodes,
-    tls: 'required',
-    helper: testHelper('stamped.sh'),
     // These nodes never answer calls, so the one worker blocks and the other hosts stay queued.
     provisioner: { workers: 1, identify_timeout: '1d', run_timeout: '1d' },
   });

@@ -1,10 +1,11 @@
 // Tests a stalled subscriber whose unread events are removed by retention.
+// @module-tag extended
 
 import { expect, test } from 'vitest';
 import { GapReason, type WatchEventsResponse } from '../../shared/gen/slipway/provisioner/v1/events.js';
 import { untilConfirmed } from '../support/e2e/confirmed.js';
 import { eventsOf } from '../support/e2e/events-client.js';
-import { prepareStack, testHelper } from '../support/e2e/workspace.js';
+import { prepareStack } from '../support/e2e/workspace.js';
 import { size } from './sizes.js';
 import { wholeLog } from './subscribers/whole-log.js';
 
@@ -17,8 +18,7 @@ test('a stalled subscriber receives a gap for the events that retention removed,
 }, async () => {
   const stack = await prepareStack({
     nodes,
-    helper: testHelper('stamped.sh'),
-    provisioner: { identify_timeout: '10s', events: { max_count: 2 * nodes } },
+    provisioner: { events: { max_count: 2 * nodes } },
   });
   await stack.start('discovery');
   await stack.start('provisioner');

@@ -2,6 +2,7 @@
 // node must reach its expected state and nothing may have leaked.
 //
 //   PERSONAS_NODES=300 PERSONAS_MINUTES=2 PERSONAS_SEED=7 npm run test:personas
+// @module-tag extended
 
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -11,10 +12,11 @@ import { until } from '../../cli/launch/until.js';
 import { sleep, systemClock } from '../../shared/async/clock.js';
 import { untilConfigured } from '../support/e2e/confirmed.js';
 import { credentialsOf } from '../support/e2e/credentials-on-disk.js';
-import { mixedStamps } from '../support/e2e/nodes-on-disk.js';
-import { prepareStack, testHelper } from '../support/e2e/workspace.js';
+import { webProfile } from '../support/e2e/init-stack.js';
+import { NodeFiles } from '../support/e2e/node-files.js';
+import { profileProblems } from '../support/e2e/profile-on-disk.js';
+import { prepareStack } from '../support/e2e/workspace.js';
 import { temporaryDirectory } from '../support/temporary-directory.js';
-import { pairsOf } from './personas/clones.js';
 import { DisruptionRunner } from './personas/disruption-runner.js';
 import { pendingExpectations, violationsOf } from './personas/expectations.js';
 import { FootprintMonitor, services } from './personas/footprint-monitor.js';
@@ -49,10 +51,17 @@ test(`${nodes} mixed nodes reach their expected states without leaks after ${min
   writeFileSync(faults, '');
   const stack = await prepareStack({
     nodes,
-    helper: testHelper('stamped-unread.sh'),
-    tls: 'required',
+    // The other personas go to the helper.
+    profiles: [{ ...webProfile, match: { identity: ['*-healthy.*', '*-slow.*', '*-flapping.*'] } }],
     discovery: { interval: '15s', report_interval: '20s', probe_timeout: '10s' },
-    provisioner: { interval: '15s', identify_timeout: '10s', workers: 128, backoff_max: '1m' },
+    provisioner: {
+      interval: '15s',
+      identify_timeout: '10s',
+      rpc_timeout: '10s',
+      confirm_timeout: '45s',
+      workers: 128,
+      backoff_max: '1m',
+    },
     swarm: [
       ...['--personas', weights, '--share-certificate', '--fault-file', faults],
       ...['--start-within', `${Math.round(swarmStartPart * faultPhaseMs)}ms`],
@@ -85,12 +94,11 @@ test(`${nodes} mixed nodes reach their expected states without leaks after ${min
   await footprints.end();
 
   const machines = await machinesOf(stack, nodes);
-  const history = History.read(stack);
+  const history = await History.read(stack);
   const table = tableOf(machines, history);
   const reconfigurations = machines.filter(mustBeConfirmed).map((machine) => {
     return reconfigurationsOf(machine, history.of(machine.identity), runner.disruptions);
   });
-  const pairs = pairsOf(machines, history, runner.disruptions);
   const { memory } = footprints;
   const faultSets = await changes;
   process.stdout.write(
@@ -98,7 +106,6 @@ test(`${nodes} mixed nodes reach their expected states without leaks after ${min
       table,
       history,
       reconfigurations,
-      pairs,
       disruptions: runner.disruptions,
       memory,
       faultSets,
@@ -109,7 +116,6 @@ test(`${nodes} mixed nodes reach their expected states without leaks after ${min
   expect(pendingExpectations(machines, history)).toEqual([]);
   expect(violationsOf(machines, history)).toEqual([]);
   expect(reconfigurations.flatMap(({ problems }) => problems)).toEqual([]);
-  expect(pairs.problems).toEqual([]);
   expect(history.errors).toEqual([]);
   await expectConsistent(stack, machines.filter(mustBeConfirmed));
   expect(leaks).toEqual([]);
@@ -120,7 +126,7 @@ test(`${nodes} mixed nodes reach their expected states without leaks after ${min
 /** Waits until no expectation is pending. A timeout is ignored, because later assertions report the details. */
 async function untilNothingPending(stack: Stack): Promise<void> {
   const condition = async () =>
-    pendingExpectations(await machinesOf(stack, nodes), History.read(stack)).length === 0;
+    pendingExpectations(await machinesOf(stack, nodes), await History.read(stack)).length === 0;
   await until(condition, { what: 'no expectation is pending', timeoutMs: timeoutMs, everyMs: 5_000 }).catch(
     () => {},
   );
@@ -129,8 +135,8 @@ async function untilNothingPending(stack: Stack): Promise<void> {
 /** Waits for the services to release their resources, and returns any leaks. The provisioner must be paused. */
 async function untilNoLeaks(runner: DisruptionRunner): Promise<readonly string[]> {
   let leaks: readonly string[] = [];
-  const condition = () => {
-    leaks = leakedResources(runner);
+  const condition = async () => {
+    leaks = await leakedResources(runner, nodes);
     return leaks.length === 0;
   };
   await until(condition, {
@@ -144,7 +150,12 @@ async function untilNoLeaks(runner: DisruptionRunner): Promise<readonly string[]
 /** Expects each machine to have one consistent configuration, and a matching key and token that are unique. */
 async function expectConsistent(stack: Stack, machines: readonly Machine[]): Promise<void> {
   const disks = new Map(machines.map(({ name, disk }) => [name, disk]));
-  expect(await mixedStamps(stack, disks)).toEqual([]);
+  expect(
+    profileProblems(
+      stack,
+      machines.map(({ name }) => new NodeFiles(stack, name)),
+    ),
+  ).toEqual([]);
   const credentials = credentialsOf(stack).filter(({ identity }) => disks.has(identity));
   expect(credentials.filter(({ problem }) => problem !== '')).toEqual([]);
   expect(new Set(credentials.map(({ seed: key }) => key)).size).toBe(machines.length);

@@ -1,4 +1,5 @@
 // Checks node records and a rolling operation against what the nodes of a large fleet hold on disk.
+// @module-tag extended
 
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -17,12 +18,11 @@ const nodes = size('RECORDS_NODES', 1_000);
 test(`the totals of ${nodes} mixed nodes match their disks, after kills and after retention`, async () => {
   const stack = await prepareStack({
     nodes,
-    helper: testHelper('stamped.sh'),
     swarm: ['--personas', 'healthy=72,slow=6,dead=6,flapping=5,looping=4,lying=5,ageing=2'],
-    discovery: { interval: '10s' },
     // The log keeps the events of about a hundred runs.
     provisioner: {
-      interval: '10s',
+      // Each silent node occupies a worker for this long.
+      identify_timeout: '10s',
       confirm_timeout: '20s',
       restart_splay: '0s',
       // A flapping node can fail any number of runs in a row, and its backoff must not outlast the test.
@@ -75,10 +75,8 @@ test(`reprovisioning ${rolled} nodes with a broken helper stops after the first 
   const helper = `${testHelper('breakable.sh')} ${quoteWord(folder)}`;
   const stack = await prepareStack({
     nodes: rolled,
-    tls: 'required',
     helper,
-    discovery: { interval: '10s' },
-    provisioner: { interval: '10s', restart_splay: '0s' },
+    provisioner: { restart_splay: '0s' },
   });
   await stack.startAll();
   await untilConfirmed(stack, rolled);

@@ -1,5 +1,6 @@
 // Rotates a site's keys, secrets, certificates and CA while nodes are being provisioned, following
 // docs/guides/rotate-credentials.md.
+// @module-tag extended
 
 import { randomBytes } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
@@ -9,17 +10,21 @@ import type { Stack } from '../../cli/launch/stack.js';
 import { startAnotherSwarm } from '../support/e2e/another-swarm.js';
 import { isSignedBy, issuerInChain, openCompactToken, publicKeyOf } from '../support/e2e/compact-tokens.js';
 import { untilConfirmed } from '../support/e2e/confirmed.js';
+import { agentFlags } from '../support/e2e/init-stack.js';
+import { type LogLine, linesOf } from '../support/e2e/json-log.js';
 import { LogLines } from '../support/e2e/log-lines.js';
 import { filesOfNodes } from '../support/e2e/node-files.js';
 import { connectDiscovery, listNodes, NodeWatch } from '../support/e2e/node-watch.js';
-import { mixedStamps, nodesOnDisk, stateProblems } from '../support/e2e/nodes-on-disk.js';
+import { nodesOnDisk, stateProblems } from '../support/e2e/nodes-on-disk.js';
+import { profileProblems } from '../support/e2e/profile-on-disk.js';
 import { RotatingIssuer } from '../support/e2e/rotating-issuer.js';
 import { makeCertificates, RotatingTrust, replaceFile, tlsPathsIn } from '../support/e2e/rotating-trust.js';
-import { prepareStack, testHelper } from '../support/e2e/workspace.js';
+import { prepareStack } from '../support/e2e/workspace.js';
 import { temporaryDirectory } from '../support/temporary-directory.js';
 
 /** `node` has only the old credentials, `middle` trusts both CAs, and `late` has only the new credentials. */
 const swarms = { node: 200, middle: 180, late: 120 };
+const workers = 8;
 const all = swarms.node + swarms.middle + swarms.late;
 
 /** About ten times the duration on two idle cores. */
@@ -125,16 +130,11 @@ class Rotations {
   }
 }
 
-/** Returns the log lines of failed runs, except TLS handshake timeouts, which a busy machine causes. */
-function failedRuns(stack: Stack): string[] {
-  return readFileSync(stack.logFile('provisioner'), 'utf8')
-    .split('\n')
-    .filter(
-      (line) =>
-        line.includes(logEvent('run_finished')) &&
-        line.includes('"outcome":"FAILED"') &&
-        !line.includes('no TLS handshake within'),
-    );
+/** Returns the log lines of failed runs. */
+function failedRuns(stack: Stack): LogLine[] {
+  return linesOf(stack.logFile('provisioner')).filter(
+    ({ event, outcome }) => event === 'run_finished' && outcome === 'FAILED',
+  );
 }
 
 test('provisions all of 500 nodes while the signing key, secret, TLS certificates and CA are rotated', {
@@ -144,11 +144,8 @@ test('provisions all of 500 nodes while the signing key, secret, TLS certificate
   const issuer = new RotatingIssuer(folder);
   const stack = await prepareStack({
     nodes: swarms.node,
-    tls: 'required',
-    features: { ed25519: true },
-    helper: testHelper('stamped.sh'),
-    // Long timeouts, so that a failure on a busy machine still points to a rotation.
-    provisioner: { ...issuer.paths, workers: 8, identify_timeout: '30s', rpc_timeout: '30s' },
+    discovery: { interval: '1m' },
+    provisioner: { ...issuer.paths, backoff_max: '5s', workers },
     swarm: [...sharing, '--start-within', '8s'],
   });
   const trust = new RotatingTrust(stack);
@@ -181,7 +178,16 @@ test('provisions all of 500 nodes while the signing key, secret, TLS certificate
   const middle = await startAnotherSwarm(stack, {
     name: 'middle',
     nodes: swarms.middle,
-    flags: [...sharing, '--jwt-file', files.middle, '--ca', files.bundle, '--start-within', '8s'],
+    flags: [
+      ...agentFlags(),
+      ...sharing,
+      '--jwt-file',
+      files.middle,
+      '--ca',
+      files.bundle,
+      '--start-within',
+      '8s',
+    ],
   });
   await rotations.changeIssuerInPlace();
   await rotations.setAuthorities(oldCa + newCa);
@@ -194,10 +200,11 @@ test('provisions all of 500 nodes while the signing key, secret, TLS certificate
   const late = await startAnotherSwarm(stack, {
     name: 'late',
     nodes: swarms.late,
-    flags: [...sharing, '--jwt-file', files.late, '--start-within', '4s'],
+    flags: [...agentFlags(), ...sharing, '--jwt-file', files.late, '--start-within', '4s'],
   });
   await rotations.changeIssuer();
   expect([watch.fault, rotations.openedWatches(), rotations.lostWatches()]).toEqual(['', 1, 0]);
+  expect(failedRuns(stack)).toEqual([]);
   await rotations.setAuthorities(newCa);
   await untilConfirmed(stack, all, timeoutMs);
 
@@ -211,14 +218,16 @@ test('provisions all of 500 nodes while the signing key, secret, TLS certificate
     samples?.sumBy('outcome', 'slipway_provisioner_runs_total') ?? [],
   );
   expect(others).toEqual({ PROVISIONED: all });
-  expect(failedRuns(stack)).toEqual([]);
+  // Dropping the old CA closes the open tunnels. A run retries its call, unless that call was Identify.
+  expect(failedRuns(stack).filter(({ reason }) => reason !== 'UNREACHABLE')).toEqual([]);
+  expect(failedRuns(stack).length).toBeLessThanOrEqual(workers);
 
   const signers = new Set<string>();
   for (const swarm of [stack, middle, late]) {
     const states = await nodesOnDisk(swarm);
     expect(stateProblems(states)).toEqual([]);
     expect([...states].filter(([, { configurations }]) => configurations !== 1)).toEqual([]);
-    expect(await mixedStamps(swarm, states)).toEqual([]);
+    expect(profileProblems(stack, filesOfNodes(swarm))).toEqual([]);
     for (const node of filesOfNodes(swarm)) {
       const token = openCompactToken(node.read('server.jwt'));
       const signer = issuerInChain(token, issuer.organisation.publicKey);

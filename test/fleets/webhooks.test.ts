@@ -1,7 +1,9 @@
+// @module-tag extended
+
 import { expect, test } from 'vitest';
 import { untilConfigured } from '../support/e2e/confirmed.js';
 import { operate, operatorEnvironment } from '../support/e2e/fleet-command.js';
-import { exampleHelper, prepareStack } from '../support/e2e/workspace.js';
+import { prepareStack } from '../support/e2e/workspace.js';
 import { Receiver } from '../support/webhooks/receiver.js';
 import { expectWholeLog, makeUnreliable, untilUnanswered } from '../support/webhooks/unreliable.js';
 
@@ -13,12 +15,10 @@ test('unreliable receivers get exactly the log, in order, while the provisioner 
   dead.answer = () => undefined;
   const stack = await prepareStack({
     nodes,
-    helper: exampleHelper('minimal.sh'),
     discovery: { interval: '2s', report_interval: '2s' },
     provisioner: {
       interval: '2s',
       workers: 4,
-      identify_timeout: '30s',
       webhooks: [
         dead.settings('dead', { timeout: '1m' }),
         single.settings('single', { timeout: '2s' }),

@@ -136,6 +136,7 @@ setInterval(() => {
 }, 100)`;
 
 test('nginx serves through three renewals, and an edit arrives only with an update', {
+  tags: 'extended',
   timeout: 600_000,
 }, async () => {
   await editProfiles('s|directory: /etc/nginx/tls|&, lifetime: 2m|');

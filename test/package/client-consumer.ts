@@ -9,7 +9,7 @@ import { expect, onTestFinished } from 'vitest';
 import { projectRoot } from '../../cli/launch/project.js';
 import { connect } from '../../client/index.js';
 import { operatorEnvironment, untilConfirmed } from '../support/e2e/fleet-command.js';
-import { exampleHelper, prepareStack } from '../support/e2e/workspace.js';
+import { prepareStack } from '../support/e2e/workspace.js';
 
 export type Run = (cwd: string, program: string, ...args: string[]) => Promise<string>;
 
@@ -49,7 +49,7 @@ export async function expectEveryEvent(project: string, run: Run): Promise<void>
     expect.fail(error.stdout),
   );
 
-  const stack = await prepareStack({ nodes, helper: exampleHelper('minimal.sh'), tls: 'required' });
+  const stack = await prepareStack({ nodes });
   const env = operatorEnvironment(stack);
   await run(
     project,

@@ -50,54 +50,57 @@ test('the tarball contains no tests, untracked files or native code', () => {
   expect(packedFiles.filter((path) => untrackedFiles.includes(path))).toEqual([]);
 });
 
-test('npm pack gives the same files when the dependencies are already installed', async () => {
+test('npm pack gives the same files when the dependencies are already installed', {
+  tags: 'extended',
+}, async () => {
   const [packed] = JSON.parse(await run(clone, 'npm', 'pack', '--json', '--dry-run'));
   expect(packed.files.map(({ path }: { path: string }) => path)).toEqual(packedFiles);
 });
 
-test('npm ci --omit=dev succeeds in a checkout and keeps the build', async () => {
+test('npm ci --omit=dev succeeds in a checkout and keeps the build', { tags: 'extended' }, async () => {
   await run(clone, 'npm', 'ci', '--omit=dev');
   expect(existsSync(join(clone, 'node_modules/typescript'))).toBe(false);
   expect(await run(clone, process.execPath, 'dist/cli/main.js', '--version')).toMatch(/^\d+\.\d+\.\d+/);
 });
 
-describe.each([
-  { source: 'the tarball', spec: () => tarball },
-  { source: 'a git URL', spec: () => `git+${pathToFileURL(clone)}` },
-])('installing from $source', ({ source, spec }) => {
-  let project: string;
+for (const { source, spec, tags } of [
+  { source: 'the tarball', spec: () => tarball, tags: [] },
+  { source: 'a git URL', spec: () => `git+${pathToFileURL(clone)}`, tags: ['extended'] },
+])
+  describe(`installing from ${source}`, { tags }, () => {
+    let project: string;
 
-  beforeAll(async () => {
-    project = mkdtempSync(join(workspace, 'project-'));
-    writeFileSync(join(project, 'package.json'), '{}');
-    await run(project, 'npm', 'install', spec());
-  });
+    beforeAll(async () => {
+      project = mkdtempSync(join(workspace, 'project-'));
+      writeFileSync(join(project, 'package.json'), '{}');
+      await run(project, 'npm', 'install', spec());
+    });
 
-  test('gives a project the command, the contracts and the generated code', async () => {
-    const demo = await run(project, join(project, 'node_modules/.bin/slipway'), 'demo');
-    expect(demo).toContain('25 of 25 nodes confirmed');
-    const imports = `
+    test('gives a project the command, the contracts and the generated code', async () => {
+      const demo = await run(project, join(project, 'node_modules/.bin/slipway'), 'demo');
+      expect(demo).toContain('25 of 25 nodes confirmed');
+      const imports = `
       require.resolve('slipway/proto/slipway/node/v1/node.proto');
       require.resolve('slipway/package.json');
       require.resolve('slipway/dist/cli/ui/assets/index.html');
       require.resolve('slipway/dist/services/provisioner/main');
       require.resolve('slipway/dist/shared/gen/slipway/provisioner/v1/events.d.ts');
       import('slipway/dist/shared/gen/slipway/provisioner/v1/events.js').then((events) => console.log(Object.keys(events)));`;
-    expect(await run(project, process.execPath, '--eval', imports)).toContain(
-      'ProvisioningEventServiceClient',
-    );
+      expect(await run(project, process.execPath, '--eval', imports)).toContain(
+        'ProvisioningEventServiceClient',
+      );
+    });
+
+    test('exports a client that loads no native module and no service code', () =>
+      expectLightImport(project, run));
+
+    if (source === 'the tarball')
+      test('lets a strict TypeScript program receive every event across kills', () =>
+        expectEveryEvent(project, run));
+
+    test('gives a global command with --global', { tags: 'extended' }, async () => {
+      const prefix = mkdtempSync(join(workspace, 'prefix-'));
+      await run(workspace, 'npm', 'install', '--global', '--prefix', prefix, spec());
+      expect(await run(workspace, join(prefix, 'bin/slipway'), 'demo')).toContain('25 of 25 nodes confirmed');
+    });
   });
-
-  test('exports a client that loads no native module and no service code', () =>
-    expectLightImport(project, run));
-
-  if (source === 'a git URL')
-    test('lets a strict TypeScript program receive every event across kills', () =>
-      expectEveryEvent(project, run));
-
-  test('gives a global command with --global', async () => {
-    const prefix = mkdtempSync(join(workspace, 'prefix-'));
-    await run(workspace, 'npm', 'install', '--global', '--prefix', prefix, spec());
-    expect(await run(workspace, join(prefix, 'bin/slipway'), 'demo')).toContain('25 of 25 nodes confirmed');
-  });
-});

@@ -1,4 +1,5 @@
-// A site with TLS for cluster tests: PostgreSQL, two discovery instances, provisioners and swarms of mock nodes.
+// A site for cluster tests: PostgreSQL, two discovery instances, provisioners and swarms of mock nodes. The services and
+// the nodes have the settings of `slipway init`.
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -10,6 +11,7 @@ import { launch, type ServiceProcess } from '../../../cli/launch/service-process
 import type { Stack } from '../../../cli/launch/stack.js';
 import { schemaOf } from '../../../services/provisioner/store/postgres/database.js';
 import { ClusterMember } from '../../support/e2e/cluster.js';
+import { agentFlags, webProfile } from '../../support/e2e/init-stack.js';
 import { prepareStack } from '../../support/e2e/workspace.js';
 import { FaultProxy } from '../../support/fault-proxy.js';
 import type { PostgresServer } from '../../support/postgres/server.js';
@@ -41,17 +43,16 @@ export class ClusterSite {
   /** Starts discovery. Every process is killed after the test. */
   static async start(
     postgres: PostgresServer,
-    helper: string,
     settings: Readonly<Record<string, unknown>> = {},
+    profiles: readonly object[] = [webProfile],
   ): Promise<ClusterSite> {
     const second = await freePorts(['consumers', 'nodes']);
     const stack = await prepareStack({
       nodes: 0,
-      helper,
-      tls: 'required',
+      profiles,
       // No discovery cycle runs during a test, so a takeover cannot rely on one.
       discovery: { interval: '1h', report_interval: '1m', max_reports_per_second: 2_000 },
-      provisioner: { identify_timeout: '30s', ...settings },
+      provisioner: settings,
     });
     const listen = `127.0.0.1:${second.consumers}`;
     const edit = (from: string, to: string, changes: object) =>
@@ -86,11 +87,12 @@ export class ClusterSite {
   /** Starts nodes named `PREFIX-00001.test` and so on. Swarms report to the two discovery instances in turn. */
   async addSwarm(prefix: string, nodes: number, flags: readonly string[] = []): Promise<Swarm> {
     const { directory, nodesDirectory, trust } = this.stack;
-    const ports = await freePorts(['listen', 'monitor']);
+    const ports = await freePorts(['monitor']);
     const registry = this.#registries[this.#swarms++ % this.#registries.length];
     const args = [
       ...['--nodes', String(nodes), '--identity', `${prefix}.test`, '--dir', nodesDirectory],
-      ...['--listen', `0.0.0.0:${ports.listen}`, '--addresses', 'loopback', '--share-certificate'],
+      ...agentFlags(),
+      '--share-certificate',
       ...['--discovery', `127.0.0.1:${registry}`, '--jwt-file', trust?.provisioningToken ?? ''],
       ...['--monitor-host', '127.0.0.1', '--monitor-port', String(ports.monitor), ...flags],
     ];

@@ -7,7 +7,7 @@ import { NodeStream } from '../../../services/discovery/call-home/node-stream.js
 import { startDiscovery } from '../../integration/discovery-support.js';
 import { snapshot } from '../../support/directory-snapshot.js';
 import { untilConfirmed } from '../../support/e2e/confirmed.js';
-import { prepareStack } from '../../support/e2e/workspace.js';
+import { prepareKeylessStack, prepareStack } from '../../support/e2e/workspace.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 
 const marker = 'marker-5f0c1d7e-of-the-configuration';
@@ -17,11 +17,9 @@ async function relayedBytes(tls: 'required' | 'insecure'): Promise<Buffer> {
   const helper = join(temporaryDirectory(), 'helper.sh');
   const reply = { configuration: { 'plugin.choria.server.provision': 'false', password: marker } };
   writeFileSync(helper, `#!/bin/sh\ncat >/dev/null\necho '${JSON.stringify(reply)}'\n`, { mode: 0o755 });
-  const stack = await prepareStack({
+  const stack = await (tls === 'required' ? prepareStack : prepareKeylessStack)({
     nodes: 1,
     helper: quoteWord(helper),
-    tls,
-    provisioner: { identify_timeout: '30s' },
     swarm: ['--call-home'],
   });
   const toNode: Buffer[] = [];
@@ -41,7 +39,9 @@ async function relayedBytes(tls: 'required' | 'insecure'): Promise<Buffer> {
     opened.mockRestore();
     received.mockRestore();
   });
-  await startDiscovery(parse(readFileSync(stack.configFile('discovery'), 'utf8')));
+  const settings = parse(readFileSync(stack.configFile('discovery'), 'utf8'));
+  // This path is relative to the file.
+  await startDiscovery({ ...settings, revoked_tokens: undefined });
   await stack.start('provisioner');
   await stack.start('mock-node');
   await untilConfirmed(stack, 1, 90_000);

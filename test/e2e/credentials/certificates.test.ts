@@ -12,7 +12,7 @@ import { needsOpenssl, openssl } from '../../support/e2e/credentials/openssl.js'
 import { loggedOf, secretsOf } from '../../support/e2e/logged.js';
 import { filesOfNodes, type NodeFiles } from '../../support/e2e/node-files.js';
 import { nodesOnDisk, stateProblems } from '../../support/e2e/nodes-on-disk.js';
-import { exampleHelper, prepareStack, testHelper } from '../../support/e2e/workspace.js';
+import { exampleHelper, prepareKeylessStack, testHelper } from '../../support/e2e/workspace.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 
 /** Few nodes, because RSA key generation is slow. */
@@ -26,7 +26,7 @@ const request = 'ssl/csr.pem';
 
 /** Starts a TLS fleet with the pki feature and waits until all nodes are confirmed. */
 async function provision(features: { jwt?: boolean }, helper: string): Promise<Stack> {
-  const stack = await prepareStack({
+  const stack = await prepareKeylessStack({
     nodes,
     tls: 'required',
     features: { ...features, pki: true },
@@ -99,7 +99,9 @@ test('the x509 example gives each node a certificate for the key that the node g
   expect(loggedOf(stack, [...linesOf(keys), ...secretsOf(stack)])).toEqual([]);
 });
 
-test('each node receives the key from the helper, and no part of the key is logged', async (context) => {
+test('each node receives the key from the helper, and no part of the key is logged', {
+  tags: 'extended',
+}, async (context) => {
   needsOpenssl(context);
   const folder = temporaryDirectory();
   const given = join(folder, 'given');

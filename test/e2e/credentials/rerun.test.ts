@@ -1,4 +1,5 @@
 // Tests that a node's token always matches its key, even while the node is being provisioned again.
+// @module-tag extended
 
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -15,14 +16,14 @@ import {
 } from '../../support/e2e/credentials-on-disk.js';
 import { filesOfNodes, type NodeFiles } from '../../support/e2e/node-files.js';
 import { nodesOnDisk, stateProblems } from '../../support/e2e/nodes-on-disk.js';
-import { prepareStack, testHelper } from '../../support/e2e/workspace.js';
+import { prepareKeylessStack, testHelper } from '../../support/e2e/workspace.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { reprovision } from './reprovision.js';
 
 const nodes = 24;
 
 function prepare(helper: string, interval: string): Promise<Stack> {
-  return prepareStack({
+  return prepareKeylessStack({
     nodes,
     tls: 'required',
     helper,

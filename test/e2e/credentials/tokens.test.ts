@@ -21,7 +21,7 @@ import { needsOpenssl, needsProgram, openssl } from '../../support/e2e/credentia
 import { loggedOf, secretsOf } from '../../support/e2e/logged.js';
 import { filesOfNodes, type NodeFiles } from '../../support/e2e/node-files.js';
 import { nodesOnDisk, stateProblems } from '../../support/e2e/nodes-on-disk.js';
-import { exampleHelper, prepareStack } from '../../support/e2e/workspace.js';
+import { exampleHelper, prepareKeylessStack } from '../../support/e2e/workspace.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 
 const nodes = 40;
@@ -69,7 +69,7 @@ function chainedSite(folder: string): Site {
 async function provision(site: Site, folder: string, helper: string): Promise<Stack> {
   const issuerFile = join(folder, 'issuer.public');
   writeFileSync(issuerFile, site.organisation);
-  const stack = await prepareStack({
+  const stack = await prepareKeylessStack({
     nodes,
     tls: 'required',
     features: { ed25519: true },

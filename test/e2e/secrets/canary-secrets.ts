@@ -3,6 +3,8 @@
 import { createPrivateKey, generateKeyPairSync, type KeyObject } from 'node:crypto';
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { authorityFiles } from '../../../cli/init/authorities.js';
+import { sitePaths } from '../../../cli/init/layout.js';
 import type { Trust } from '../../../cli/launch/trust.js';
 import {
   mintProvisioningToken,
@@ -12,6 +14,8 @@ import { Secret } from '../../../shared/trust/secret.js';
 import { parseSigningKey, signToken } from '../../../shared/trust/signing-key.js';
 import { makeCertificate } from '../../support/certificates.js';
 import { newEd25519Pair } from '../../support/e2e/compact-tokens.js';
+import { webProfile } from '../../support/e2e/init-stack.js';
+import type { NodeFiles } from '../../support/e2e/node-files.js';
 import type { RotatingIssuer } from '../../support/e2e/rotating-issuer.js';
 import { Canary } from './leak-detection.js';
 
@@ -23,6 +27,7 @@ export const texts = {
   password: Canary.text('the password in provisioning tokens'),
   setting: Canary.text('a value of a configuration'),
   policy: Canary.text('a policy'),
+  template: Canary.text("the content of a profile's file"),
   webhookKey: Canary.text('a webhook secret'),
   webhookPassword: Canary.text("the password in a webhook's URL"),
   webhookToken: Canary.text("the token in a webhook's URL"),
@@ -30,6 +35,18 @@ export const texts = {
   webhookHeaderFile: Canary.text("the content of a webhook's header file"),
   broken: Canary.text('the content of an invalid file or value'),
 };
+
+const secretFile = { path: '/etc/app.conf', content: `password = ${texts.template.text}\n`, mode: '0600' };
+
+/** Two nodes get a secret and certificates. The profile of a third fails, and the other nodes go to the helper. */
+export const canaryProfiles = [
+  { ...webProfile, match: { identity: ['node-00019.*', 'node-00020.*'] }, files: [secretFile] },
+  {
+    name: 'failing',
+    match: { identity: 'node-00021.*' },
+    files: [{ ...secretFile, content: `${secretFile.content}{{ facts.absent }}` }],
+  },
+];
 
 export class CanarySecrets {
   readonly texts = texts;
@@ -155,10 +172,22 @@ export class CanarySecrets {
     return reasons;
   }
 
-  /** Adds a node's key and server token as canaries. */
-  addNode(identity: string, seed: string, serverToken: string): void {
-    this.#add(`the key of ${identity}`, Buffer.from(seed.trim(), 'hex'));
-    this.#addToken(`the server token of ${identity}`, serverToken);
+  /** Adds the keys of the site's CAs and its digest key as canaries. */
+  addSite(directory: string): void {
+    for (const name of [authorityFiles.ca_key, authorityFiles.ssh_ca_key])
+      this.#addKey(`the key in ${name}`, createPrivateKey(readFileSync(join(directory, name))));
+    this.#add('the digest key', this.#read(join(directory, sitePaths.digestKey)));
+  }
+
+  /** Adds the keys and the server token that a node has now as canaries. */
+  addNode(node: NodeFiles): void {
+    const { identity } = node;
+    const tlsKey = 'helper-files/etc/nginx/tls/key.pem';
+    this.#add(`the node key of ${identity}`, Buffer.from(JSON.parse(node.read('node-key.json')).seed, 'hex'));
+    if (node.has(tlsKey)) this.#addKey(`the TLS key of ${identity}`, createPrivateKey(node.read(tlsKey)));
+    if (!node.has('server.jwt')) return;
+    this.#add(`the key of ${identity}`, this.#read(node.path('server.seed')));
+    this.#addToken(`the server token of ${identity}`, node.read('server.jwt'));
   }
 
   get #signingKey() {

@@ -6,9 +6,10 @@
 // service, and helper replies. A helper's standard error is logged verbatim, so the test helper writes no secret to it.
 
 import { X509Certificate } from 'node:crypto';
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
+import { authorityFiles } from '../../../cli/init/authorities.js';
 import { freePorts } from '../../../cli/launch/ports.js';
 import { quoteWord } from '../../../cli/launch/quote.js';
 import type { Stack } from '../../../cli/launch/stack.js';
@@ -17,8 +18,9 @@ import { callUnary } from '../../../shared/grpc/client/call.js';
 import { certificateSha256 } from '../../../shared/trust/report-envelope.js';
 import { makeCertificate } from '../../support/certificates.js';
 import { startAnotherSwarm } from '../../support/e2e/another-swarm.js';
+import { operate } from '../../support/e2e/fleet-command.js';
 import { LogLines } from '../../support/e2e/log-lines.js';
-import { filesOfNodes } from '../../support/e2e/node-files.js';
+import { filesOfNodes, NodeFiles } from '../../support/e2e/node-files.js';
 import { connectDiscovery, listNodes, NodeWatch } from '../../support/e2e/node-watch.js';
 import { processesWith } from '../../support/e2e/processes.js';
 import { RotatingIssuer } from '../../support/e2e/rotating-issuer.js';
@@ -28,20 +30,14 @@ import { FakeNodes } from '../../support/fakes/fake-nodes.js';
 import { startCollector } from '../../support/otlp/collector.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { rejectedConfigure, rejectedReport } from './canary-callers.js';
-import { CanarySecrets, pemAround } from './canary-secrets.js';
+import { CanarySecrets, canaryProfiles, pemAround } from './canary-secrets.js';
 import { CanaryWebhooks } from './canary-webhooks.js';
 import { findLeaks, type Source } from './leak-detection.js';
+import { operatorViews, readAll } from './sources.js';
 
 const waitMs = 180_000;
 const debug = { loglevel: 'debug' };
 const services = ['discovery', 'provisioner', 'mock-node'] as const;
-
-/** Reads all files in a folder, recursively. */
-function readAll(folder: string): Source[] {
-  return readdirSync(folder, { recursive: true, withFileTypes: true })
-    .filter((entry) => entry.isFile())
-    .map(({ name, parentPath }) => ({ name, content: readFileSync(join(parentPath, name)) }));
-}
 
 /** Sets environment variables for processes started during the rest of the test. */
 function setEnvironment(variables: Readonly<Record<string, string>>): void {
@@ -51,7 +47,7 @@ function setEnvironment(variables: Readonly<Record<string, string>>): void {
   });
 }
 
-/** Temporarily replaces the TLS, signing and verification files with invalid ones that contain secrets. */
+/** Temporarily replaces the TLS, CA, signing and verification files with invalid ones that contain secrets. */
 async function breakFiles(
   stack: Stack,
   issuer: RotatingIssuer,
@@ -65,8 +61,12 @@ async function breakFiles(
   ];
   const { jwt_signing_key: key, jwt_signing_token: token } = issuer.paths;
   const tls = trust.tlsPaths('provisioner');
+  const caKey = join(stack.directory, authorityFiles.ca_key);
   const good = new Map(
-    [key, token, trust.verificationKey, tls.cert, tls.key].map((path) => [path, readFileSync(path, 'utf8')]),
+    [key, token, trust.verificationKey, tls.cert, tls.key, caKey].map((path) => [
+      path,
+      readFileSync(path, 'utf8'),
+    ]),
   );
   const restore = (path: string) => writeFileSync(path, good.get(path) ?? '');
   const { broken } = secrets.texts;
@@ -77,6 +77,8 @@ async function breakFiles(
   });
   restore(tls.cert);
   restore(tls.key);
+  await provisioner.untilLoggedBy('"ca_reload_failed"', () => writeFileSync(caKey, pemAround(broken.text)));
+  restore(caKey);
   writeFileSync(trust.verificationKey, secrets.signingKeyPem);
   writeFileSync(key, broken.text);
   await discovery.untilLoggedBy('"verification_key_invalid"', () =>
@@ -101,9 +103,8 @@ test('no secret is leaked during successful or failed provisioning', {
   const ports = await freePorts(['expired', 'foreign']);
   const webhooks = await CanaryWebhooks.start();
   const stack = await prepareStack({
-    nodes: 18,
-    tls: 'required',
-    features: { ed25519: true },
+    nodes: 21,
+    profiles: canaryProfiles,
     helper: `${testHelper('recording.sh')} ${quoteWord(folder)}`,
     discovery: {
       ...debug,
@@ -118,9 +119,7 @@ test('no secret is leaked during successful or failed provisioning', {
       ...issuer.paths,
       token_file: undefined,
       interval: '10m',
-      identify_timeout: '30s',
-      rpc_timeout: '30s',
-      helper_timeout: '5s',
+      helper_timeout: '10s',
       webhooks: webhooks.settings,
     },
     swarm: ['--loglevel', 'debug'],
@@ -132,6 +131,7 @@ test('no secret is leaked during successful or failed provisioning', {
   const collector = await startCollector();
   setEnvironment({ OTEL_EXPORTER_OTLP_ENDPOINT: collector.endpoint });
   setEnvironment({ SLIPWAY_TOKEN: tokens, GRPC_TRACE: 'all', GRPC_VERBOSITY: 'DEBUG' });
+  secrets.addSite(stack.directory);
   const reasons = await secrets.writeAnswers(folder);
   const caPem = new RotatingTrust(stack).authorities;
   const caSha256 = certificateSha256(new X509Certificate(caPem).raw);
@@ -166,14 +166,14 @@ test('no secret is leaked during successful or failed provisioning', {
   await callUnary(discovery.discover.bind(discovery), {}, { timeoutMs: 10_000 });
 
   // The stranger fails the proof. The expired, foreign and garbled tokens are invalid. The liar has another secret.
-  const expected = { ...reasons, PROOF_INVALID: 1, TOKEN_INVALID: 3, SECRET_MISMATCH: 1 };
+  const expected = { ...reasons, PROFILE_FAILED: 1, PROOF_INVALID: 1, TOKEN_INVALID: 3, SECRET_MISMATCH: 1 };
   await until(
     async () => {
       const samples = await stack.metrics('provisioner');
       const failed = samples?.sumBy('reason', 'slipway_provisioner_runs_total', { outcome: 'FAILED' });
       const confirmed = samples?.sum('slipway_provisioner_confirmed_total') ?? 0;
       return (
-        confirmed >= 4 &&
+        confirmed >= 7 &&
         Object.entries(expected).every(([reason, runs]) => (failed?.get(reason) ?? 0) >= runs)
       );
     },
@@ -181,7 +181,8 @@ test('no secret is leaked during successful or failed provisioning', {
   );
 
   const { nodes } = await listNodes(discovery);
-  const [waiting] = nodes.filter(({ identity }) => identity.startsWith('node-'));
+  // This node is dialled and has no node key, so anyone can call it.
+  const waiting = nodes.find(({ identity }) => identity.startsWith('stranger'));
   if (waiting === undefined) throw new Error('no node is in provisioning mode');
   const refusals = [
     await rejectedReport(stack, caPem, readFileSync(tokenFiles.expired, 'utf8')),
@@ -190,10 +191,11 @@ test('no secret is leaked during successful or failed provisioning', {
     await rejectedReport(stack, caPem, broken.text),
     await rejectedConfigure(waiting, broken.text, setting.text),
   ];
-  for (const node of filesOfNodes(stack)) {
-    if (node.has('server.jwt'))
-      secrets.addNode(node.identity, node.read('server.seed'), node.read('server.jwt'));
-  }
+  for (const node of filesOfNodes(stack)) secrets.addNode(node);
+  const updated = new NodeFiles(stack, 'node-00019.swarm.local');
+  expect(await operate(stack, ['update', updated.identity, '--force'])).toMatchObject({ code: 0 });
+  secrets.addNode(updated);
+  const views = await operatorViews(stack, [updated.identity, 'node-00021.swarm.local']);
   const webhookOutput = await webhooks.collect(stack);
   const metrics = await Promise.all(
     [stack.ports.discoveryMonitor, stack.ports.provisionerMonitor, stack.ports.swarmMonitor].map(
@@ -217,6 +219,7 @@ test('no secret is leaked during successful or failed provisioning', {
     ...logs.map((file) => ({ name: file, content: readFileSync(file) })),
     ...metrics,
     ...webhookOutput,
+    ...views,
     { name: 'node events', content: toJson(watch.events) },
     { name: 'nodes', content: toJson(nodes) },
     ...refusals.map((content, index) => ({ name: `refusal ${index}`, content })),
@@ -236,6 +239,7 @@ test('no secret is leaked during successful or failed provisioning', {
   expect(readFileSync(stack.logFile('provisioner'), 'utf8')).toContain('helper stderr marker');
   expect(readFileSync(stack.logFile('discovery'), 'utf8')).toContain('received headers');
   expect(processes.length).toBeGreaterThanOrEqual(services.length);
+  expect(findLeaks(Object.values(secrets.texts), readAll(updated.path('helper-files')))).toHaveLength(1);
   const kept: Source = { name: 'the token', content: readFileSync(tokenFile) };
   expect(findLeaks([newest, password], [kept])).toHaveLength(2);
 });

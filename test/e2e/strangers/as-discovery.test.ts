@@ -7,7 +7,7 @@ import type { Stack } from '../../../cli/launch/stack.js';
 import { type LogLine, untilLine } from '../../support/e2e/json-log.js';
 import { launchNode, logOfNode } from '../../support/e2e/lone-node.js';
 import { fleetToken } from '../../support/e2e/raw-reports.js';
-import { prepareStack, testHelper } from '../../support/e2e/workspace.js';
+import { prepareKeylessStack, testHelper } from '../../support/e2e/workspace.js';
 import { expired, FalseDiscovery, ofAnotherCa, ofFalseCa, ofSite } from './discoveries.js';
 
 interface Stranger {
@@ -57,7 +57,7 @@ const names = Object.keys(strangers);
 test('nodes and the provisioner send nothing to a false discovery and log the TLS error', async () => {
   const ports = await freePorts([...names, ...names.map((name) => `node at ${name}`)]);
   const addressOf = (name: string) => `127.0.0.1:${ports[name]}`;
-  const stack = await prepareStack({
+  const stack = await prepareKeylessStack({
     nodes: 1,
     tls: 'required',
     helper: testHelper('stamped.sh'),
@@ -96,7 +96,7 @@ test('nodes and the provisioner send nothing to a false discovery and log the TL
 
 test('a node with the CA certificate sends data only to the real discovery', async () => {
   const ports = await freePorts(['false', 'true', 'atFalse', 'atTrue']);
-  const stack = await prepareStack({ nodes: 1, tls: 'required', helper: testHelper('stamped.sh') });
+  const stack = await prepareKeylessStack({ nodes: 1, tls: 'required', helper: testHelper('stamped.sh') });
   const stranger = await FalseDiscovery.withTls(ports.false, await ofFalseCa(stack));
   // A control: with the real certificate, the server does receive data.
   const discovery = await FalseDiscovery.withTls(ports.true, ofSite(stack, 'discovery'));

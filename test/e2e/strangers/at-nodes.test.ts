@@ -1,4 +1,5 @@
 // Tests fake agents at a node's address: at a static target, in place of a registered node, and as a man in the middle.
+// @module-tag extended
 
 import { randomUUID } from 'node:crypto';
 import { readFileSync } from 'node:fs';
@@ -10,7 +11,7 @@ import { linesOf, untilRunEnded } from '../../support/e2e/json-log.js';
 import { launchNode } from '../../support/e2e/lone-node.js';
 import { NodeFiles } from '../../support/e2e/node-files.js';
 import { DiscoveryObserver, fleetToken, newSigner } from '../../support/e2e/raw-reports.js';
-import { prepareStack, testHelper } from '../../support/e2e/workspace.js';
+import { prepareKeylessStack, testHelper } from '../../support/e2e/workspace.js';
 import { SiteKeys } from '../../support/site-keys.js';
 import { AgentClient, type Answer, identifyResponse, normalHandlers, startAgent } from './agents.js';
 import { agentPaths, methodOf, type RecordedCall, RecordingServer } from './servers.js';
@@ -24,7 +25,7 @@ const strangers = ['middle', 'stray', 'forger', 'borrower', 'holder'] as const;
 
 test('fake agents at static targets receive no secret or token and cannot reuse the calls that they receive', async () => {
   const ports = await freePorts(strangers);
-  const stack = await prepareStack({
+  const stack = await prepareKeylessStack({
     nodes: 2,
     tls: 'required',
     helper,
@@ -105,7 +106,7 @@ test('fake agents at static targets receive no secret or token and cannot reuse 
 test('a server that replaces or intercepts a registered node receives no calls', async () => {
   const [replaced, between] = ['replaced.example.net', 'between.example.net'] as const;
   const ports = await freePorts([replaced, between]);
-  const stack = await prepareStack({
+  const stack = await prepareKeylessStack({
     nodes: 1,
     tls: 'required',
     helper,

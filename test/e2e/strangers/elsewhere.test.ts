@@ -1,5 +1,6 @@
 // Tests an impostor that holds a valid provisioning token and reports existing identities to a discovery service that
 // has no leases for them, because it is a second instance or has restarted.
+// @module-tag extended
 
 import { randomUUID } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
@@ -24,7 +25,7 @@ import {
   type SeenNode,
   submitReport,
 } from '../../support/e2e/raw-reports.js';
-import { prepareStack, testHelper } from '../../support/e2e/workspace.js';
+import { prepareKeylessStack, testHelper } from '../../support/e2e/workspace.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { identifyResponse, normalHandlers, startAgent } from './agents.js';
 import type { RecordingServer } from './servers.js';
@@ -69,7 +70,7 @@ test('an impostor cannot take over nodes by reporting first after discovery rest
 /** Prepares a stack whose helper blocks until `go` is called. */
 async function prepare(discovery: Readonly<Record<string, unknown>> = {}) {
   const file = join(temporaryDirectory(), 'go');
-  const stack = await prepareStack({
+  const stack = await prepareKeylessStack({
     nodes: names.length,
     tls: 'required',
     helper: `${testHelper('waiting.sh')} ${quoteWord(file)}`,

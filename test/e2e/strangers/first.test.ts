@@ -1,5 +1,6 @@
 // Tests an impostor that holds a valid provisioning token and claims an identity before the real node boots. The token
 // allows it to be provisioned, but the conflict is logged, and it loses the identity once its agent stops responding.
+// @module-tag extended
 
 import { randomUUID } from 'node:crypto';
 import { expect, test } from 'vitest';
@@ -17,14 +18,14 @@ import {
   registryAt,
   submitReport,
 } from '../../support/e2e/raw-reports.js';
-import { prepareStack, testHelper } from '../../support/e2e/workspace.js';
+import { prepareKeylessStack, testHelper } from '../../support/e2e/workspace.js';
 import { identifyResponse, normalHandlers, startAgent } from './agents.js';
 
 const identity = 'late.example.net';
 
 test('logs a conflict if an impostor claims an identity first, and provisions the real node once the impostor stops', async () => {
   const { node: port } = await freePorts(['node']);
-  const stack = await prepareStack({
+  const stack = await prepareKeylessStack({
     nodes: 1,
     tls: 'required',
     helper: testHelper('stamped.sh'),

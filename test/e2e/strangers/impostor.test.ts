@@ -26,7 +26,7 @@ import {
   signEnvelope,
   submitReport,
 } from '../../support/e2e/raw-reports.js';
-import { prepareStack, testHelper } from '../../support/e2e/workspace.js';
+import { prepareKeylessStack, testHelper } from '../../support/e2e/workspace.js';
 import { agentPaths, forward, RecordingServer } from './servers.js';
 import { ReportTap } from './tap.js';
 
@@ -41,7 +41,7 @@ const names = [byAnotherBoot, byItsBootId, byItsReports];
 
 test('an impostor with a valid token cannot move, supersede or remove a node, and its address is logged', async () => {
   const { tap: port } = await freePorts(['tap']);
-  const stack = await prepareStack({
+  const stack = await prepareKeylessStack({
     nodes: names.length,
     tls: 'required',
     helper: testHelper('stamped.sh'),

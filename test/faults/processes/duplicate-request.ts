@@ -5,12 +5,16 @@ import { readFileSync } from 'node:fs';
 import { z } from 'zod';
 import { loopbackHost } from '../../../services/mock-node/swarm/names.js';
 import { manifestPath } from '../../../shared/agent/state/layout.js';
+import { systemClock } from '../../../shared/async/clock.js';
 import { NodeAgentServiceClient } from '../../../shared/gen/slipway/node/v1/node.js';
 import { callUnary } from '../../../shared/grpc/client/call.js';
 import { nodeChannelOptions } from '../../../shared/grpc/client/channel.js';
 import { learningNodeCredentials } from '../../../shared/grpc/client/node-credentials.js';
 import { writeNodeMetadata } from '../../../shared/grpc/node-metadata.js';
+import { silentLogger } from '../../../shared/telemetry/logger.js';
+import { TlsFiles } from '../../../shared/tls/tls-files.js';
 import { proof } from '../../../shared/trust/proof.js';
+import { RotatingTrust } from '../../support/e2e/rotating-trust.js';
 import type { FaultStep } from '../table.js';
 import type { Scenario } from './scenario.js';
 
@@ -23,9 +27,14 @@ const schema = z.object({ hold: z.object({ site: z.string(), run_id: z.string(),
 export async function repeatKeyRequest(scenario: Scenario, step: FaultStep): Promise<void> {
   const { hold } = schema.parse(JSON.parse(readFileSync(manifestPath(scenario.directory(step)), 'utf8')));
   let certificateSha256 = '';
-  const credentials = learningNodeCredentials((hash) => {
-    certificateSha256 = hash;
-  });
+  const paths = new RotatingTrust(scenario.stack).tlsPaths('provisioner');
+  const clientCertificate = await TlsFiles.open(paths, { clock: systemClock, log: silentLogger() });
+  const credentials = learningNodeCredentials(
+    (hash) => {
+      certificateSha256 = hash;
+    },
+    { clientCertificate },
+  );
   const target = `ipv4:${loopbackHost(scenario.steps.indexOf(step))}:${scenario.stack.ports.swarm}`;
   const client = new NodeAgentServiceClient(target, credentials, nodeChannelOptions);
   try {
@@ -45,5 +54,6 @@ export async function repeatKeyRequest(scenario: Scenario, step: FaultStep): Pro
     await callUnary(client.generateEd25519Key.bind(client), { nonce }, { ...limits, metadata });
   } finally {
     client.close();
+    clientCertificate.close();
   }
 }

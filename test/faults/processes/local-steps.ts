@@ -70,13 +70,11 @@ export async function runLocalSteps(variant: Variant, local: LocalFault): Promis
   const scenario = await Scenario.open({
     steps,
     call: undefined,
+    // The test repeats the key request itself, so it needs the node's port.
+    route: fault === 'duplicate' ? 'dialled' : undefined,
     interval: intervalFor(variant),
-    provisioner: {
-      identify_timeout: '5s',
-      rpc_timeout: '2s',
-      helper_timeout: fault === 'hang' ? '4s' : '60s',
-    },
-    swarm: variant.swarm ?? [],
+    provisioner: fault === 'hang' ? { rpc_timeout: '6s', helper_timeout: '8s' } : { helper_timeout: '60s' },
+    swarm: [],
   });
   const signing = new SigningFile(scenario);
   if (local === 'FAULT') await runFault(fault, scenario, signing);

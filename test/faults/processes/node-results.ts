@@ -2,12 +2,14 @@
 
 import { until } from '../../../cli/launch/until.js';
 import { credentialsOf } from '../../support/e2e/credentials-on-disk.js';
+import { NodeFiles } from '../../support/e2e/node-files.js';
 import { mixedStamps } from '../../support/e2e/nodes-on-disk.js';
 import { processesWith } from '../../support/e2e/processes.js';
+import { profileProblems } from '../../support/e2e/profile-on-disk.js';
 import type { NodeOnDisk } from '../../support/node-state/read-node-state.js';
 import type { Cell, FaultStep } from '../table.js';
 import type { NodeHistory } from './node-history.js';
-import { newRelease, type Scenario, timeoutMs } from './scenario.js';
+import { helperSteps, newRelease, type Scenario, timeoutMs } from './scenario.js';
 
 export interface NodeResult {
   readonly step: FaultStep;
@@ -80,10 +82,14 @@ function diskProblems(step: FaultStep, disk: NodeOnDisk, { confirmed }: NodeHist
 async function mismatchedParts({ stack }: Scenario, step: FaultStep, disk: NodeOnDisk): Promise<string[]> {
   if (step === 'SHUTDOWN' || step === 'GENERATE_CSR') return [];
   const { identity } = disk;
-  const mixed = await mixedStamps(stack, new Map([[identity, disk]]));
+  const problems = helperSteps.includes(step)
+    ? (await mixedStamps(stack, new Map([[identity, disk]]))).map(
+        () => 'the configuration mixes several helper replies',
+      )
+    : profileProblems(stack, [new NodeFiles(stack, identity)]);
   const credentials = credentialsOf(stack).find((each) => each.identity === identity);
   return [
-    ...mixed.map(() => 'the configuration mixes several helper replies'),
+    ...problems,
     ...(credentials?.problem === '' ? [] : [credentials?.problem ?? 'the node has no folder']),
   ];
 }

@@ -13,10 +13,19 @@ interface Column {
   readonly leftovers: readonly string[];
 }
 
+/** The gate crashes each of the three programs, and loses a reply on each route. The simulation covers every fault. */
+const gateTitles = [
+  'provisioner crash',
+  'node crash, before it handles the call',
+  'lost reply',
+  'lost reply, from a dialled node',
+  'lost reply, discovery is killed',
+];
+
 for (const variant of variants) {
   const { fault, name } = variant;
   const title = name === '' ? fault : `${fault}, ${name}`;
-  describe(title, () => {
+  describe(title, { tags: gateTitles.includes(title) ? [] : ['extended'] }, () => {
     const column = once(() => run(variant));
 
     for (const step of stepsOf(variant)) {
@@ -37,11 +46,11 @@ for (const variant of variants) {
   });
 }
 
-test('the variants cover every cell of the matrix, except the simulated certificate steps', () => {
+test('the variants cover every cell of the matrix, except ISSUE_CERTIFICATES', () => {
   const covered = new Set(
     variants.flatMap((variant) => stepsOf(variant).map((step) => cellName(step, variant.fault))),
   );
-  expect(covered.size).toBe(steps.filter((step) => !step.endsWith('_CERTIFICATES')).length * faults.length);
+  expect(covered.size).toBe((steps.length - 1) * faults.length);
 });
 
 /** Runs a whole column of the matrix. The column's tests share the result. */
@@ -50,6 +59,12 @@ async function run(variant: Variant): Promise<Column> {
   if (variant.local !== undefined)
     runs.push(runLocalSteps(variant, variant.local).then((scenario) => [scenario]));
   const scenarios = (await Promise.all(runs)).flat();
+  if (variant.call.startsWith('drop-') && variant.route === undefined) {
+    // These faults cut the whole stream of a node that calls home, and must affect no other stream.
+    const [scenario] = scenarios;
+    const samples = await scenario?.stack.metrics('discovery');
+    expect(samples?.sum('slipway_discovery_streams_lost_total')).toBe(scenario?.steps.length ?? 0);
+  }
   return {
     results: (await Promise.all(scenarios.map(resultsOf))).flat(),
     leftovers: (await Promise.all(scenarios.map(leftoversOf))).flat(),

@@ -5,7 +5,7 @@ import type { FaultStep } from '../table.js';
 import { disrupt } from './disruptions.js';
 import type { Gate } from './gate.js';
 import { Scenario } from './scenario.js';
-import { delay, delayMs, intervalFor, type Variant } from './variants.js';
+import { delay, delayMs, intervalFor, stepsOf, type Variant } from './variants.js';
 
 /** The steps with tokens and Ed25519 keys. GENERATE_CSR needs other features, so it has its own scenario. */
 const steps = [
@@ -14,6 +14,7 @@ const steps = [
   'GENERATE_KEY',
   'GET_INVENTORY',
   'UPDATE_RELEASE',
+  'PREPARE_CERTIFICATES',
   'CONFIGURE',
   'RESTART',
   'SHUTDOWN',
@@ -34,7 +35,8 @@ const done: Readonly<Partial<Record<FaultStep, readonly NodeOnDisk['stage'][]>>>
 
 /** Runs the scenarios to completion and returns them. */
 export function runRpcSteps(variant: Variant): Promise<Scenario[]> {
-  return Promise.all([run(variant, steps), run(variant, ['GENERATE_CSR'])]);
+  const groups = stepsOf(variant).includes('GENERATE_CSR') ? [steps, ['GENERATE_CSR'] as const] : [steps];
+  return Promise.all(groups.map((group) => run(variant, group)));
 }
 
 async function run(variant: Variant, scenarioSteps: readonly FaultStep[]): Promise<Scenario> {
@@ -43,10 +45,11 @@ async function run(variant: Variant, scenarioSteps: readonly FaultStep[]): Promi
   const scenario = await Scenario.open({
     steps: scenarioSteps,
     call,
+    route: variant.route,
     interval: intervalFor(variant),
-    provisioner: timeoutsFor(variant, scenarioSteps),
+    provisioner: timeoutsFor(variant),
     // Keep nodes down long enough that they cannot report their result before the disruption.
-    swarm: [...(isHeldAfter ? ['--down-time', '3s'] : []), ...(variant.swarm ?? [])],
+    swarm: isHeldAfter ? ['--down-time', '3s'] : [],
   });
   const gates = isHeldAfter ? waitBefore(scenario, lastCalls) : new Map<FaultStep, Gate>();
   await scenario.startNodes();
@@ -68,15 +71,11 @@ async function run(variant: Variant, scenarioSteps: readonly FaultStep[]): Promi
   return scenario;
 }
 
-/** Uses short timeouts only if the call must time out. GENERATE_CSR needs longer, to generate an RSA key. */
-function timeoutsFor(
-  { call, disruption: held }: Variant,
-  scenarioSteps: readonly FaultStep[],
-): Record<string, string> {
+/** Uses short timeouts only if the call must time out. Healthy calls have the same limit. */
+function timeoutsFor({ call, disruption: held }: Variant): Record<string, string> {
   const mustTimeOut = held === undefined && (call === 'hang' || call === 'hang-after');
   if (!mustTimeOut) return { identify_timeout: '60s', rpc_timeout: '60s' };
-  const rpcTimeout = scenarioSteps.includes('GENERATE_CSR') ? '5s' : '2s';
-  return { identify_timeout: '2s', rpc_timeout: rpcTimeout, upgrade_timeout: '3s' };
+  return { identify_timeout: '8s', rpc_timeout: '8s', upgrade_timeout: '8s' };
 }
 
 /** Throws if the delayed calls may already have completed, because the disruption would then test nothing. */

@@ -7,8 +7,9 @@ import { quoteWord } from '../../../cli/launch/quote.js';
 import type { Stack } from '../../../cli/launch/stack.js';
 import { until } from '../../../cli/launch/until.js';
 import { identityOf } from '../../../services/mock-node/swarm/names.js';
+import { type NodeRoute, webProfile } from '../../support/e2e/init-stack.js';
 import { linesOf } from '../../support/e2e/json-log.js';
-import { prepareStack } from '../../support/e2e/workspace.js';
+import { prepareKeylessStack, prepareStack } from '../../support/e2e/workspace.js';
 import { type NodeOnDisk, readNodeState } from '../../support/node-state/read-node-state.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import type { FaultStep } from '../table.js';
@@ -20,6 +21,8 @@ export interface ScenarioOptions {
   readonly steps: readonly FaultStep[];
   /** The `--fault` effect to inject into each node's call, if any. */
   readonly call: string | undefined;
+  /** Default: call-home. */
+  readonly route: NodeRoute | undefined;
   /** The sighting interval. */
   readonly interval: string;
   /** Overrides of the provisioner's settings. */
@@ -35,7 +38,7 @@ export const timeoutMs = 80_000;
 export const newRelease = '2.0.0';
 
 const upgrading = {
-  features: { jwt: true, ed25519: true, upgrades: true },
+  features: { ed25519: true, files: true, upgrades: true },
   upgrades_repository: 'https://releases.example.net/',
 };
 
@@ -47,10 +50,20 @@ const rpcs: Readonly<Partial<Record<FaultStep, string>>> = {
   GET_INVENTORY: 'inventory',
   GENERATE_CSR: 'csr',
   UPDATE_RELEASE: 'update',
+  PREPARE_CERTIFICATES: 'certificates',
   CONFIGURE: 'configure',
   RESTART: 'restart',
   SHUTDOWN: 'shutdown',
 };
+
+/** The nodes of these steps go to the helper, in which a test can hold their runs. The others have a profile. */
+export const helperSteps: readonly FaultStep[] = [
+  'HELPER',
+  'CREDENTIALS',
+  'UPDATE_RELEASE',
+  'RESTART',
+  'SHUTDOWN',
+];
 
 export class Scenario {
   readonly stack: Stack;
@@ -71,10 +84,8 @@ export class Scenario {
   static async open(options: ScenarioOptions): Promise<Scenario> {
     const folder = temporaryDirectory();
     const isPki = options.steps.includes('GENERATE_CSR');
-    const stack = await prepareStack({
+    const settings = {
       nodes: options.steps.length,
-      tls: 'required',
-      features: isPki ? { jwt: true, pki: true } : { jwt: true, ed25519: true },
       helper: helperCommand(folder, isPki),
       discovery: { interval: options.interval, report_interval: '1s' },
       provisioner: {
@@ -88,9 +99,20 @@ export class Scenario {
         ...['--identity', swarmName],
         ...['--start-within', '100ms'],
         ...['--fault-file', faultFile(folder)],
+        ...['--streams-per-connection', '1'],
         ...options.swarm,
       ],
-    });
+    };
+    const { steps, route = 'call-home' } = options;
+    const profiles = steps.flatMap((step, index) =>
+      helperSteps.includes(step)
+        ? []
+        : [{ ...webProfile, name: step, match: { identity: nodeName(index, steps.length) } }],
+    );
+    // The CSR step is for sites that came from Choria, so its scenario also covers keyless, dialled nodes.
+    const stack = isPki
+      ? await prepareKeylessStack({ ...settings, tls: 'required', features: { jwt: true, pki: true } })
+      : await prepareStack({ ...settings, profiles, route });
     const scenario = new Scenario(stack, folder, options);
     scenario.#setReply('UPDATE_RELEASE', `"upgrade": "${newRelease}"`);
     scenario.#setReply('SHUTDOWN', '"shutdown": true, "msg": "decommissioned"');

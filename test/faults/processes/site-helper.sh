@@ -16,6 +16,7 @@ answer() {
   read -r stamp </proc/sys/kernel/random/uuid
   [ ! -f "$folder/$node.reply" ] || more=$(cat "$folder/$node.reply"),
   echo "{${more:-}\"configuration\": {\"plugin.choria.server.provision\": \"false\", \"stamp\": \"$stamp\"},
+    \"issue_certificate\": {\"tls\": {\"directory\": \"tls\"}},
     \"action_policies\": {\"stamp.policy\": \"$stamp\"}, \"opa_policies\": {\"stamp.rego\": \"$stamp\"}}"
 }
 

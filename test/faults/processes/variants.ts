@@ -1,5 +1,6 @@
 // The variants of each fault that are tested with real processes, and the cells in which they differ from the matrix.
 
+import type { NodeRoute } from '../../support/e2e/init-stack.js';
 import {
   type Cell,
   cellText,
@@ -38,16 +39,16 @@ export interface Variant {
   readonly call: string;
   /** Applied while the calls are in progress. */
   readonly disruption?: Disruption;
-  /** The fault for HELPER and CREDENTIALS. If unset, the variant skips those steps. */
+  /** The fault for HELPER and CREDENTIALS. If unset, the variant skips those steps and GENERATE_CSR. */
   readonly local?: LocalFault;
-  /** Extra flags for the mock node. */
-  readonly swarm?: readonly string[];
+  /** The nodes' route for the steps that call them. Default: call-home. */
+  readonly route?: NodeRoute;
   /** The cells that differ from the matrix. */
   readonly overrides?: Readonly<Partial<Record<FaultStep, ProcessCell>>>;
 }
 
 /** How long a delayed call stays in progress. */
-export const delayMs = 6_000;
+export const delayMs = 10_000;
 
 export const delay = `delay:${delayMs}ms`;
 
@@ -100,12 +101,15 @@ export const variants: readonly Variant[] = [
   {
     fault: 'node crash',
     name: 'down for longer than all retries',
+    // Each attempt would wait ten seconds for a node that calls home.
+    route: 'dialled',
     call: 'hang-after',
     disruption: 'KILL_NODES_FOR_LONG',
     overrides: {
       GET_JWT: { ...confirmed, first: 'FAILED RPC_FAILED', runs: 2 },
       GENERATE_KEY: { ...confirmed, first: 'FAILED RPC_FAILED', runs: 2 },
       GET_INVENTORY: { ...confirmed, first: 'FAILED RPC_FAILED', runs: 2 },
+      PREPARE_CERTIFICATES: { ...confirmed, first: 'FAILED RPC_FAILED', runs: 2 },
       // The node boots with the committed configuration after its run has failed.
       CONFIGURE: { ...confirmed, first: 'FAILED RPC_FAILED', runs: 1 },
       // The provisioner cannot distinguish the crash from a shutdown.
@@ -115,13 +119,18 @@ export const variants: readonly Variant[] = [
   {
     fault: 'discovery crash',
     name: '',
+    // For a node that calls home, a call in progress is lost. The variants "discovery is killed" test that.
+    route: 'dialled',
     call: delay,
     disruption: 'KILL_DISCOVERY',
     local: 'KILL_DISCOVERY',
   },
   { fault: 'lost request', name: '', call: 'drop-request', local: 'FAULT' },
+  { fault: 'lost request', name: 'discovery is killed', call: 'hang', disruption: 'KILL_DISCOVERY' },
   { fault: 'lost reply', name: '', call: 'drop-reply', local: 'FAULT' },
+  { fault: 'lost reply', name: 'from a dialled node', call: 'drop-reply', route: 'dialled' },
   { fault: 'lost reply', name: 'the call times out', call: 'hang-after' },
+  { fault: 'lost reply', name: 'discovery is killed', call: 'hang-after', disruption: 'KILL_DISCOVERY' },
   { fault: 'duplicate', name: '', call: 'duplicate', local: 'FAULT' },
   { fault: 'hang', name: '', call: 'hang', local: 'FAULT' },
   { fault: 'pause', name: '', call: delay, disruption: 'PAUSE', local: 'PAUSE' },
@@ -141,10 +150,12 @@ export function intervalFor({ fault }: Variant): string {
 
 /** Returns the steps that the variant applies to. */
 export function stepsOf({ local }: Variant): readonly FaultStep[] {
-  // The certificate steps run only in the simulation.
-  return steps
-    .filter((step) => !step.endsWith('_CERTIFICATES'))
-    .filter((step) => local !== undefined || (step !== 'HELPER' && step !== 'CREDENTIALS'));
+  // The built-in signer cannot be held or made to fail, so its step runs only in the simulation.
+  const skipped = [
+    'ISSUE_CERTIFICATES',
+    ...(local === undefined ? ['GENERATE_CSR', 'HELPER', 'CREDENTIALS'] : []),
+  ];
+  return steps.filter((step) => !skipped.includes(step));
 }
 
 /** Returns the expected result of the variant at the step. */

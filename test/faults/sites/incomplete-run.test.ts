@@ -4,10 +4,11 @@ import { expect, test } from 'vitest';
 import { freePorts } from '../../../cli/launch/ports.js';
 import type { Stack } from '../../../cli/launch/stack.js';
 import { until } from '../../../cli/launch/until.js';
+import { agentFlags } from '../../support/e2e/init-stack.js';
 import { type LogLine, linesOf, untilLine } from '../../support/e2e/json-log.js';
 import { launchNode } from '../../support/e2e/lone-node.js';
 import { NodeFiles } from '../../support/e2e/node-files.js';
-import { prepareStack, testHelper } from '../../support/e2e/workspace.js';
+import { prepareStack } from '../../support/e2e/workspace.js';
 import type { FaultProxy } from '../../support/fault-proxy.js';
 import { type NodeOnDisk, readNodeState } from '../../support/node-state/read-node-state.js';
 import { startProxy } from './proxy.js';
@@ -32,8 +33,6 @@ async function startProxiedNode(ms: {
   const { port } = await freePorts(['port']);
   const stack = await prepareStack({
     nodes: 1,
-    tls: 'required',
-    helper: testHelper('stamped.sh'),
     discovery: { interval: '2s', report_interval: '1s' },
     provisioner: {
       interval: '2s',
@@ -55,7 +54,7 @@ async function startProxiedNode(ms: {
     host: nodeHost,
     port,
     discovery: `127.0.0.1:${stack.ports.nodes}`,
-    flags: ['--advertise-host', proxyHost],
+    flags: [...agentFlags('dialled'), '--advertise-host', proxyHost],
   });
   return { stack, proxy, state: () => readNodeState(new NodeFiles(stack, identity).directory) };
 }
@@ -109,7 +108,9 @@ test('a connection reset before the Configure reply fails the run, and a later r
   await expectRecovery(node, incomplete, 'perhaps configured');
 });
 
-test('a connection lost after the Configure reply leaves Restart unsettled, and a later run restarts the node', async () => {
+test('a connection lost after the Configure reply leaves Restart unsettled, and a later run restarts the node', {
+  tags: 'extended',
+}, async () => {
   const node = await startProxiedNode({ toNode: 300, fromNode: 0 });
   await untilStage(node, 'CONFIGURED');
   node.proxy.set({ kind: 'BLACK_HOLE' });

@@ -1,5 +1,6 @@
 // Runs two provisioners with different helpers against the same nodes. This setup is unsupported, but a node
 // must still never get its key from one and its token from the other.
+// @module-tag extended
 
 import { X509Certificate } from 'node:crypto';
 import { mkdirSync, readFileSync } from 'node:fs';
@@ -15,7 +16,7 @@ import { needsOpenssl } from '../../support/e2e/credentials/openssl.js';
 import { credentialProblems } from '../../support/e2e/credentials-on-disk.js';
 import { filesOfNodes, type NodeFiles } from '../../support/e2e/node-files.js';
 import { mixedStamps, nodesOnDisk, stateProblems } from '../../support/e2e/nodes-on-disk.js';
-import { prepareStack, testHelper } from '../../support/e2e/workspace.js';
+import { prepareKeylessStack, testHelper } from '../../support/e2e/workspace.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { DiskMonitor } from './disk-monitor.js';
 import { countRuns } from './run-counts.js';
@@ -102,7 +103,7 @@ for (const { what, second, killed } of [
 ]) {
   test(`two provisioners ${what}: no node gets its key from one and its token from the other`, async () => {
     const nodes = Math.ceil(size('FLEET_NODES', 2_000) / 10);
-    const stack = await prepareStack({
+    const stack = await prepareKeylessStack({
       nodes,
       tls: 'required',
       helper: stampedBy('first'),
@@ -130,7 +131,7 @@ test('two provisioners with a CA each: no node gets its key from one and its cer
   const caOf = (helper: Helper) => join(folder, helper);
   const signedBy = (helper: Helper) =>
     `env ${quoteWord(`X509_CA_DIR=${caOf(helper)}`)} ${testHelper('stamped-x509.sh')} ${helper}`;
-  const stack = await prepareStack({
+  const stack = await prepareKeylessStack({
     nodes,
     tls: 'required',
     features: { pki: true },

@@ -16,8 +16,9 @@ import { callUnary } from '../../../shared/grpc/client/call.js';
 import { withClient } from '../../bench/sides/provision/connections.js';
 import { startAnotherSwarm } from '../../support/e2e/another-swarm.js';
 import { untilConfirmed } from '../../support/e2e/confirmed.js';
+import { agentFlags } from '../../support/e2e/init-stack.js';
 import { nodesOnDisk, stateProblems } from '../../support/e2e/nodes-on-disk.js';
-import { prepareStack, testHelper } from '../../support/e2e/workspace.js';
+import { prepareStack } from '../../support/e2e/workspace.js';
 
 const nodes = 40;
 const timeoutMs = 200_000;
@@ -46,11 +47,9 @@ test('direct and call-home nodes are provisioned and operated through HAProxy wi
   const viaBalancer = ['--discovery', `127.0.0.1:${ports.balancer}`];
   const stack = await prepareStack({
     nodes,
-    helper: testHelper('stamped.sh'),
-    tls: 'required',
     discovery: { interval: '5s', report_interval: '2s' },
-    provisioner: { identify_timeout: '10s', interval: '5s' },
-    swarm: [...viaBalancer, '--call-home-keep-open', '--streams-per-connection', '1'],
+    provisioner: { interval: '5s' },
+    swarm: [...viaBalancer, '--streams-per-connection', '1'],
   });
   const settingsOf = (service: 'discovery' | 'provisioner') =>
     parse(readFileSync(stack.configFile(service), 'utf8'));
@@ -72,7 +71,11 @@ test('direct and call-home nodes are provisioned and operated through HAProxy wi
   await stack.start('provisioner');
   await stack.start('mock-node');
   const token = ['--jwt-file', stack.trust?.provisioningToken ?? ''];
-  await startAnotherSwarm(stack, { name: 'direct', nodes, flags: [...viaBalancer, ...token] });
+  await startAnotherSwarm(stack, {
+    name: 'direct',
+    nodes,
+    flags: [...agentFlags('dialled'), ...viaBalancer, ...token],
+  });
 
   await untilConfirmed(stack, 2 * nodes, timeoutMs);
   const states = await nodesOnDisk(stack);

@@ -1,20 +1,28 @@
+// @module-tag extended
+
 import { expect, test } from 'vitest';
 import { until } from '../../../cli/launch/until.js';
+import { identityOf } from '../../../services/mock-node/swarm/names.js';
+import { webProfile } from '../../support/e2e/init-stack.js';
 import { nodesOnDisk } from '../../support/e2e/nodes-on-disk.js';
-import { prepareStack, testHelper } from '../../support/e2e/workspace.js';
+import { prepareStack } from '../../support/e2e/workspace.js';
 import { size } from '../sizes.js';
 
 test('confirms every node behind one address although deferred nodes outnumber the places in the pool', async () => {
   const nodes = size('FLEET_NODES', 2_000);
   const [pool, deferred] = [Math.ceil(nodes * 0.1), Math.ceil(nodes * 0.15)];
+  const firstNames = Array.from({ length: deferred }, (_, index) => identityOf('node.swarm.local', index));
+  const everyOther = firstNames.filter((_, index) => index % 2 === 0);
   const stack = await prepareStack({
     nodes,
     // The deferred nodes start first, so they fill the pool.
-    helper: `${testHelper('deferring.sh')} ${deferred}`,
-    tls: 'required',
-    discovery: { max_streams: pool, interval: '10s' },
-    provisioner: { identify_timeout: '10s', interval: '10s', confirm_timeout: '5m' },
-    swarm: ['--call-home'],
+    profiles: [
+      { name: 'later', match: { identity: everyOther }, defer: 'not yet', retry_after: '1h' },
+      { name: 'soon', match: { identity: firstNames }, defer: 'not yet' },
+      webProfile,
+    ],
+    route: 'check-in',
+    discovery: { max_streams: pool },
   });
   await stack.start('discovery');
   await stack.start('provisioner');

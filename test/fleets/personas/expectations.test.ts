@@ -2,7 +2,6 @@ import { expect, test } from 'vitest';
 import { type PersonaName, personaOf } from '../../../services/mock-node/personas/persona.js';
 import { newRunId, type RunId } from '../../../shared/model/identity.js';
 import type { NodeOnDisk } from '../../support/node-state/read-node-state.js';
-import { pairsOf } from './clones.js';
 import { pendingExpectations, violationsOf } from './expectations.js';
 import { type FinishedRun, History, startOf } from './history.js';
 import type { Machine } from './machine.js';
@@ -45,12 +44,11 @@ const up: Partial<NodeOnDisk> = {
   runs: [committing(runId)],
 };
 
-function machine(name: PersonaName, disk: Partial<NodeOnDisk> = {}, address = '127.1.0.1:7430'): Machine {
+function machine(name: PersonaName, disk: Partial<NodeOnDisk> = {}, folder = 'node-1'): Machine {
   return {
-    name: address,
+    name: folder,
     identity: 'node-1',
     persona: personaOf(name, 0),
-    address,
     disk: { ...untouched, ...disk },
   };
 }
@@ -132,22 +130,13 @@ test('reports a reconfiguration that has no known cause', () => {
   ).toHaveLength(1);
 });
 
-test('reports a cloned pair in which both machines were configured without a known cause', () => {
-  const pair = [
-    machine('cloned', { ...up, runId: before }, '127.1.0.1:7430'),
-    machine('cloned', up, '127.1.0.2:7430'),
-  ];
-  expect(pairsOf(pair, new History(), [])).toMatchObject({
-    pairs: 1,
-    causes: [],
-    problems: [expect.anything()],
-  });
-  const at = startOf(runId) - 5_000;
-  const killed = { kind: 'KILL', service: 'discovery', from: at, to: at + 1 } as const;
-  expect(pairsOf(pair, new History(), [killed])).toEqual({ pairs: 1, causes: ['LEASE_LOST'], problems: [] });
-  const moveTo = (address: string) => historyWith((logged) => logged.moves.push({ at, address }));
-  expect(pairsOf(pair, moveTo('127.1.0.1:7430'), []).problems).toHaveLength(1);
-  expect(pairsOf(pair, moveTo('127.1.0.2:7430'), []).causes).toEqual(['UNANSWERED']);
+test('expects one machine of a cloned pair to be confirmed, and the other to be refused', () => {
+  const pair = [machine('cloned', up), machine('cloned', {}, 'clone')];
+  const history = historyWith((logged) => (logged.isKeyRefused = true));
+  expect(pendingExpectations(pair, new History())).toHaveLength(2);
+  expect([pendingExpectations(pair, history), violationsOf(pair, history)]).toEqual([[], []]);
+  const both = [machine('cloned', up), machine('cloned', { configurations: 1 }, 'clone')];
+  expect(violationsOf(both, history)).toHaveLength(2);
 });
 
 test('classifies a machine by its most frequent reason, and as UNREACHABLE only if there is no other', () => {

@@ -44,11 +44,7 @@ function pendingFor(machine: Machine, logged: NodeHistory, machines: readonly Ma
     case 'cloned': {
       const pair = machines.filter(({ identity }) => identity === machine.identity);
       if (!pair.some(({ disk: { confirmed } }) => confirmed)) return 'neither it nor its clone is confirmed';
-      const addresses = new Set(pair.map(({ address }) => address));
-      const isNamed = logged.conflicts.some(
-        ({ address, newcomerAddress }) => addresses.has(address) && addresses.has(newcomerAddress),
-      );
-      return isNamed ? '' : 'no NODE_CONFLICT names both addresses';
+      return logged.isKeyRefused ? '' : 'neither it nor its clone is listed as refused';
     }
   }
 }
@@ -59,10 +55,19 @@ export function violationsOf(machines: readonly Machine[], history: History): st
     ...machines.flatMap((machine) =>
       machineViolations(machine, history.of(machine.identity)).map((what) => `${machine.name}: ${what}`),
     ),
+    ...configuredClones(machines).map(({ name }) => `${name}: both it and its clone were configured`),
     ...[...history.identities].flatMap((identity) =>
       runViolations(history.of(identity)).map((what) => `${identity}: ${what}`),
     ),
   ];
+}
+
+/** A name is bound to one machine's key before its first configuration, so no fault may let the other one in. */
+function configuredClones(machines: readonly Machine[]): Machine[] {
+  const configured = machines.filter((machine) => isClone(machine) && machine.disk.configurations > 0);
+  return configured.filter((one) =>
+    configured.some((other) => other !== one && other.identity === one.identity),
+  );
 }
 
 function machineViolations(machine: Machine, logged: NodeHistory): string[] {

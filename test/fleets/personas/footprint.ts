@@ -1,4 +1,4 @@
-// Reads a process's memory use, open files, connections and children from /proc.
+// Reads a process's memory use, open files, sockets and children from /proc.
 
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
 
@@ -10,8 +10,6 @@ export interface Footprint {
   /** Open file descriptors of all kinds. */
   readonly files: number;
   readonly sockets: number;
-  /** Established TCP connections. */
-  readonly connections: readonly (readonly [local: string, remote: string])[];
   /** The IDs of child processes. */
   readonly children: readonly number[];
 }
@@ -28,9 +26,6 @@ export function footprintOf(pid: number): Footprint | undefined {
       fileMiB: mibOf(status, 'RssFile'),
       files: links.length,
       sockets: inodes.size,
-      connections: ['tcp', 'tcp6'].flatMap((table) =>
-        connectionsIn(readFileSync(`/proc/net/${table}`, 'utf8'), inodes),
-      ),
       children: childrenOf(pid),
     };
   } catch {
@@ -50,27 +45,6 @@ function linkOf(path: string): string {
     // The descriptor was closed after the folder was read.
     return '';
   }
-}
-
-const established = '01';
-
-/** @param table the content of /proc/net/tcp or tcp6 */
-function connectionsIn(table: string, inodes: ReadonlySet<string>): [string, string][] {
-  return table
-    .trim()
-    .split('\n')
-    .slice(1)
-    .flatMap((line) => {
-      const [, local = '', remote = '', state, , , , , , inode = ''] = line.trim().split(/\s+/);
-      return state === established && inodes.has(inode) ? [[endOf(local), endOf(remote)]] : [];
-    });
-}
-
-/** Formats a hex endpoint from /proc/net/tcp as `ip:port`. For IPv6, uses the embedded IPv4 address. */
-function endOf(hex: string): string {
-  const [address = '', port = ''] = hex.split(':');
-  const bytes = Buffer.from(address.slice(-8), 'hex').reverse();
-  return `${bytes.join('.')}:${Number.parseInt(port, 16)}`;
 }
 
 function childrenOf(pid: number): number[] {

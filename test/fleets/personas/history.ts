@@ -1,6 +1,8 @@
-// Builds each node's history from the logs of the provisioner, discovery and the swarm.
+// Builds each node's history from the logs of the provisioner, discovery and the swarm, and from the refusals.
 
 import type { Stack } from '../../../cli/launch/stack.js';
+import { connect } from '../../../client/index.js';
+import { operatorEnvironment } from '../../support/e2e/fleet-command.js';
 import { type LogLine, linesOf } from '../../support/e2e/json-log.js';
 
 /** Times are Unix milliseconds. */
@@ -24,14 +26,6 @@ export interface Conflict {
   readonly newcomerAddress: string;
 }
 
-/** A lease that moved to another machine because its holder did not answer a probe. */
-export interface Move {
-  /** Unix milliseconds. */
-  readonly at: number;
-  /** The new lease holder's address. */
-  readonly address: string;
-}
-
 /** A fault that was injected into a call to a node. */
 export interface InjectedFault {
   readonly at: number;
@@ -48,9 +42,10 @@ export class NodeHistory {
   /** Runs whose confirmation was missed. */
   readonly missed: string[] = [];
   readonly conflicts: Conflict[] = [];
-  readonly moves: Move[] = [];
   readonly injectedFaults: InjectedFault[] = [];
   loops = 0;
+  /** True if `slipway identity pending` lists a machine with another key for this name. */
+  isKeyRefused = false;
 
   /** The count of each failure reason, including CONFIRMATION_MISSED. */
   get reasons(): Map<string, number> {
@@ -73,11 +68,16 @@ export class History {
   /** The errors that the services logged, without timestamps. */
   readonly errors: string[] = [];
 
-  static read(stack: Stack): History {
+  static async read(stack: Stack): Promise<History> {
     const history = new History();
     for (const line of linesOf(stack.logFile('provisioner'))) history.#addProvisionerLine(line);
     for (const line of linesOf(stack.logFile('mock-node'))) history.#addSwarmLine(line);
-    for (const line of linesOf(stack.logFile('discovery'))) history.#addDiscoveryLine(line);
+    for (const line of linesOf(stack.logFile('discovery'))) history.#addError(line);
+    const client = connect({ env: operatorEnvironment(stack) });
+    const { machines } = await client.pending().finally(() => client.close());
+    for (const { refusal } of machines) {
+      if (refusal?.reason === 'KEY_MISMATCH') history.of(refusal.identity).isKeyRefused = true;
+    }
     return history;
   }
 
@@ -126,12 +126,6 @@ export class History {
       startedAt: startOf(runId),
       endedAt: timeOf(line),
     });
-  }
-
-  #addDiscoveryLine(line: LogLine): void {
-    this.#addError(line);
-    if (line.event !== 'node_moved') return;
-    this.of(String(line.identity)).moves.push({ at: timeOf(line), address: String(line.address) });
   }
 
   #addSwarmLine(line: LogLine): void {

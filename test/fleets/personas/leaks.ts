@@ -15,25 +15,28 @@ import type { Machine } from './machine.js';
  */
 const maxFiles = 60;
 
-/** Returns the connections, descriptors and processes that an idle site should have released. */
-export function leakedResources(runner: DisruptionRunner): string[] {
-  return services.flatMap((service) => {
+/** Returns the tunnels, descriptors and processes that an idle site should have released. */
+export async function leakedResources(runner: DisruptionRunner, nodes: number): Promise<string[]> {
+  const tunnels = (await runner.stack.metrics('discovery'))?.sum('slipway_discovery_tunnels');
+  const leaks = services.flatMap((service) => {
     const found = footprintOf(runner.pidOf(service) ?? 0);
     if (found === undefined) return [`${service} is not running`];
-    return leaksOf(service, found, runner.stack).map((what) => `${service}: ${what}`);
+    return leaksOf(service, found, nodes).map((what) => `${service}: ${what}`);
   });
+  return tunnels === 0 ? leaks : [...leaks, `${tunnels} open tunnels`];
 }
 
-function leaksOf(service: ServiceName, found: Footprint, { ports }: Stack): string[] {
-  const { files, connections, children } = found;
-  const toNodes = connections.filter((ends) => ends.some((end) => end.endsWith(`:${ports.swarm}`)));
-  const wanted = service === 'provisioner' ? 1 : 0;
-  const grandchildren = children.flatMap((pid) => footprintOf(pid)?.children ?? []);
+function leaksOf(service: ServiceName, found: Footprint, nodes: number): string[] {
+  const { files, children } = found;
+  // The nodes' streams stay open, and up to 50 share a connection.
+  const streamConnections = service === 'provisioner' ? 0 : Math.ceil(nodes / 50);
+  // The provisioner's only child is the spawner of its helpers.
+  const maxChildren = service === 'provisioner' ? 1 : 0;
+  const helpers = children.flatMap((pid) => footprintOf(pid)?.children ?? []);
   return [
-    ...(toNodes.length > 0 ? [`${toNodes.length} connections to nodes, such as ${toNodes[0]}`] : []),
-    ...(files > maxFiles ? [`${files} open files`] : []),
-    ...(children.length !== wanted ? [`${children.length} child processes`] : []),
-    ...(grandchildren.length > 0 ? [`${grandchildren.length} helpers`] : []),
+    ...(files > maxFiles + streamConnections ? [`${files} open files`] : []),
+    ...(children.length > maxChildren ? [`${children.length} child processes`] : []),
+    ...(helpers.length > 0 ? [`${helpers.length} helpers`] : []),
   ];
 }
 

@@ -5,7 +5,6 @@ import type { Stack } from '../../../cli/launch/stack.js';
 import { personasOf } from '../../../services/mock-node/personas/assignment.js';
 import type { Persona } from '../../../services/mock-node/personas/persona.js';
 import { parseWeights } from '../../../services/mock-node/personas/weights.js';
-import { loopbackHost } from '../../../services/mock-node/swarm/names.js';
 import { type NodeOnDisk, readNodeState } from '../../support/node-state/read-node-state.js';
 
 export const weights = 'healthy=70,slow=10,dead=8,flapping=5,looping=3,cloned=2,lying=2';
@@ -16,7 +15,6 @@ export interface Machine {
   /** Both machines of a cloned pair have the same identity. */
   readonly identity: string;
   readonly persona: Persona;
-  readonly address: string;
   readonly disk: NodeOnDisk;
 }
 
@@ -34,15 +32,11 @@ export function minConfigured(nodes: number): number {
 /** Returns all machines of the swarm with their current disk state. */
 export async function machinesOf(stack: Stack, nodes: number): Promise<Machine[]> {
   const machines: Machine[] = [];
-  for (const [index, { machine: name, identity, persona }] of personasOf(
-    nodes,
-    parseWeights(weights),
-  ).entries()) {
+  for (const { machine: name, identity, persona } of personasOf(nodes, parseWeights(weights))) {
     machines.push({
       name,
       identity,
       persona,
-      address: `${loopbackHost(index)}:${stack.ports.swarm}`,
       disk: await readNodeState(join(stack.nodesDirectory, name)),
     });
   }

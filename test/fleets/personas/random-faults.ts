@@ -5,7 +5,17 @@ import { type Clock, sleep } from '../../../shared/async/clock.js';
 import type { Random } from '../../../shared/async/random.js';
 import { between, oneOf } from './seeded-random.js';
 
-const rpcs = ['identify', 'jwt', 'key', 'inventory', 'configure', 'restart', 'status', '*'] as const;
+const rpcs = [
+  'identify',
+  'jwt',
+  'key',
+  'inventory',
+  'certificates',
+  'configure',
+  'restart',
+  'status',
+  '*',
+] as const;
 
 /** Lost or late calls, node crashes and wrong replies. */
 const kinds = [

@@ -1,7 +1,7 @@
 // Tabulates the machines by persona and result. Each machine is in the first column that applies:
 //
 //   CONFIRMED          Its disk and the provisioner's log both show a confirmed run.
-//   NODE_CONFLICT      A conflict named its address.
+//   KEY_MISMATCH       Its name is bound to its clone's key.
 //   PROVISION_LOOP     The provisioner reported a provisioning loop.
 //   a failure reason   Its most frequent reason, including CONFIRMATION_MISSED; the last one wins a tie.
 //                      UNREACHABLE counts only if there is no other, because a swarm kill causes it for all.
@@ -15,8 +15,7 @@ export function columnOf(machine: Machine, history: History): string {
   const logged = history.of(machine.identity);
   const { confirmed, runId } = machine.disk;
   if (confirmed && logged.confirmations.has(runId)) return 'CONFIRMED';
-  const named = logged.conflicts.flatMap(({ address, newcomerAddress }) => [address, newcomerAddress]);
-  if (named.includes(machine.address)) return 'NODE_CONFLICT';
+  if (logged.isKeyRefused) return 'KEY_MISMATCH';
   if (logged.loops > 0) return 'PROVISION_LOOP';
   const { UNREACHABLE: unreachable, ...others } = Object.fromEntries(logged.reasons);
   const [mostFrequent] = Object.entries(others).reduce<readonly [string, number]>(

@@ -1,6 +1,5 @@
 // Formats the summary that the personas test prints.
 
-import { type Pairs, pairCauses } from './clones.js';
 import type { AppliedDisruption } from './disruption-runner.js';
 import type { Memory } from './footprint-monitor.js';
 import type { History } from './history.js';
@@ -12,7 +11,6 @@ export interface Findings {
   readonly history: History;
   /** One entry for each machine that must be confirmed. */
   readonly reconfigurations: readonly Reconfigurations[];
-  readonly pairs: Pairs;
   readonly disruptions: readonly AppliedDisruption[];
   readonly memory: readonly Memory[];
   /** The number of random fault sets that were used. */
@@ -23,7 +21,6 @@ export function summaryOf({
   table,
   history,
   reconfigurations,
-  pairs,
   disruptions,
   memory,
   faultSets,
@@ -39,7 +36,6 @@ export function summaryOf({
     `faults: ${injectedFaults.length} injected from ${faultSets} fault sets: ${listOf(injectedFaults.map(({ fault }) => fault))}`,
     `runs: ${listOf(runs.map(({ outcome, reason }) => `${outcome} ${reason}`.trim()))}`,
     `reconfigured: ${all.length} times (${countsOf(reconfigurationCauses, all)})`,
-    `clones: ${pairs.pairs} pairs, ${pairs.causes.length} with both machines configured (${countsOf(pairCauses, pairs.causes)})`,
     ...memory.map(
       ({ service, pid, first, peak, last, minHeap }) =>
         `memory of ${service} ${pid}: ${mib(first)} first, ${mib(peak)} peak, ${mib(last)} last` +

@@ -1,8 +1,9 @@
 // A subscriber process that resumes from its journal and reconnects after errors.
 //
-//   recording-subscriber.ts HOST:PORT FILE
+//   recording-subscriber.ts HOST:PORT FILE CERTIFICATES
 
-import { appendFileSync } from 'node:fs';
+import { appendFileSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { credentials, type ServiceError } from '@grpc/grpc-js';
 import {
   ProvisioningEventServiceClient,
@@ -11,14 +12,15 @@ import {
 import { serviceChannelOptions } from '../../../shared/grpc/client/channel.js';
 import { dropPartialLine, type Line, positionOf, readJournal } from './journal.js';
 
-const [address = '', file = ''] = process.argv.slice(2);
+const [address = '', file = '', certificates = ''] = process.argv.slice(2);
 
 dropPartialLine(file);
 let position = positionOf(readJournal(file));
+const read = (name: string) => readFileSync(join(certificates, `${name}.pem`));
 const client = new ProvisioningEventServiceClient(
   address,
-  credentials.createInsecure(),
-  serviceChannelOptions,
+  credentials.createSsl(read('ca'), read('viewer-key'), read('viewer')),
+  { ...serviceChannelOptions, 'grpc.ssl_target_name_override': 'localhost' },
 );
 watch();
 

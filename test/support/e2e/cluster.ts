@@ -98,14 +98,15 @@ export async function untilBalanced(members: readonly ClusterMember[], everyMs =
   });
 }
 
-/** Creates a client with one of the certificates of a stack that uses TLS. The caller closes it. */
+/** Creates a client with one of the certificates of a stack, or without TLS if it has none. The caller closes it. */
 export function clientAs<T extends Client>(
   role: 'viewer' | 'operator' | 'provisioner',
   Class: new (address: string, credentials: ChannelCredentials, options: object) => T,
   { trust }: Stack,
   { address }: Pick<ClusterMember, 'address'>,
 ): T {
-  const read = (file: string) => readFileSync(join(trust?.certificates ?? '', `${file}.pem`));
+  if (trust === undefined) return new Class(address, credentials.createInsecure(), serviceChannelOptions);
+  const read = (file: string) => readFileSync(join(trust.certificates, `${file}.pem`));
   const tls = credentials.createSsl(read('ca'), read(`${role}-key`), read(role));
   return new Class(address, tls, { ...serviceChannelOptions, 'grpc.ssl_target_name_override': 'localhost' });
 }

@@ -20,7 +20,7 @@ export interface Subscription {
   readonly fault: string;
 }
 
-/** Subscribes to a plaintext stack until the test or the stream ends. The result is updated in place. */
+/** Subscribes to a stack until the test or the stream ends. The result is updated in place. */
 export function subscribe(stack: Stack): Subscription {
   const gaps: ReceivedGap[] = [];
   const subscription = { last: 0, gaps, fault: '' };

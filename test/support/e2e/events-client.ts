@@ -1,19 +1,14 @@
 // Connects to a stack's event service.
 
-import { credentials } from '@grpc/grpc-js';
 import { onTestFinished } from 'vitest';
 import type { Stack } from '../../../cli/launch/stack.js';
 import { ProvisioningEventServiceClient } from '../../../shared/gen/slipway/provisioner/v1/events.js';
-import { serviceChannelOptions } from '../../../shared/grpc/client/channel.js';
+import { clientAs } from './cluster.js';
 
-/** Returns a plaintext client that is closed after the test. */
+/** Returns a viewer's client that is closed after the test. */
 export function eventsOf(stack: Stack): ProvisioningEventServiceClient {
   const address = `127.0.0.1:${stack.ports.provisioner}`;
-  const client = new ProvisioningEventServiceClient(
-    address,
-    credentials.createInsecure(),
-    serviceChannelOptions,
-  );
+  const client = clientAs('viewer', ProvisioningEventServiceClient, stack, { address });
   onTestFinished(() => client.close());
   return client;
 }

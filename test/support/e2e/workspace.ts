@@ -8,6 +8,7 @@ import type { StackOptions } from '../../../cli/launch/configuration.js';
 import { projectRoot } from '../../../cli/launch/project.js';
 import { quoteWord } from '../../../cli/launch/quote.js';
 import { Stack } from '../../../cli/launch/stack.js';
+import { generousTimeouts, type InitStackOptions, prepareInitStack } from './init-stack.js';
 
 /** @returns the command line of a helper in test/e2e/helpers */
 export function testHelper(name: string): string {
@@ -24,10 +25,21 @@ export function exampleHelper(name: string, env: Readonly<Record<string, string>
   return ['env', ...settings, quoteWord(join(projectRoot(), 'examples/helpers', name))].join(' ');
 }
 
-/** Prepares a stack whose processes are stopped after the test. If the test fails, its logs and state are kept. */
-export async function prepareStack(options: Omit<StackOptions, 'directory'>): Promise<Stack> {
+/** Prepares a stack with the settings of `slipway init`. */
+export function prepareStack(options: Omit<InitStackOptions, 'directory'>): Promise<Stack> {
+  return forThisTest((directory) => prepareInitStack({ directory, ...options }));
+}
+
+/** Prepares a stack with the services' own defaults: dialled nodes without node keys, and a helper. TLS is optional. */
+export function prepareKeylessStack(options: Omit<StackOptions, 'directory'>): Promise<Stack> {
+  const provisioner = { ...generousTimeouts, ...options.provisioner };
+  return forThisTest((directory) => Stack.prepare({ directory, ...options, provisioner }));
+}
+
+/** Stops the stack's processes after the test. If the test fails, its logs and state are kept. */
+async function forThisTest(prepare: (directory: string) => Promise<Stack>): Promise<Stack> {
   const directory = mkdtempSync(join(tmpdir(), 'slipway-e2e-'));
-  const stack = await Stack.prepare({ directory, ...options });
+  const stack = await prepare(directory);
   onTestFinished(async ({ task }) => {
     await stack.endAll();
     if (task.result?.state === 'fail')

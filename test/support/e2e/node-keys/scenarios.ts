@@ -10,7 +10,12 @@ import type { Scene, Store } from './scene.js';
 import { KeySite } from './site.js';
 import { migrationScenarios, outageScenarios } from './site-scenarios.js';
 
-export function describeNodeKeys(route: Route, openStore: () => Promise<Store>): void {
+/** @param nameTags tags for the scenarios of single names, which depend little on the store */
+export function describeNodeKeys(
+  route: Route,
+  openStore: () => Promise<Store>,
+  nameTags: string[] = [],
+): void {
   let site: KeySite;
   let store: Store;
   const prepare: Scene['prepare'] = (identity, settings = {}) =>
@@ -51,6 +56,6 @@ export function describeNodeKeys(route: Route, openStore: () => Promise<Store>):
   afterAll(({}, suite) => site?.close(suite.tasks.some(({ result }) => result?.state === 'fail')));
 
   describe('a site that turns node keys on', () => migrationScenarios(scene));
-  describe('a name', { concurrent: true }, () => nameScenarios(scene));
+  describe('a name', { concurrent: true, tags: nameTags }, () => nameScenarios(scene));
   describe('a site with node keys', () => outageScenarios(scene));
 }
