@@ -64,10 +64,7 @@ export async function makeTrust(folder: string, maxUses?: number): Promise<Trust
 }
 
 /** Returns a new provisioning token for the stack. */
-export async function mintToken(
-  trust: Trust,
-  limits: Pick<NewProvisioningToken, 'maxUses' | 'requiresApproval'>,
-): Promise<string> {
+export async function mintToken(trust: Trust, limits: Omit<NewProvisioningToken, 'secret'>): Promise<string> {
   const nowSeconds = Math.floor(Date.now() / 1000);
   return await mintProvisioningToken(
     {

@@ -1,11 +1,14 @@
 // Runs the soak test: both services, event subscribers, node churn and periodic sampling.
 
+import { ok as assert } from 'node:assert';
 import { setMaxListeners } from 'node:events';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { ServiceEndedError } from '../../../cli/launch/service-process.js';
-import { Stack } from '../../../cli/launch/stack.js';
+import type { Stack } from '../../../cli/launch/stack.js';
+import { mintToken } from '../../../cli/launch/trust.js';
 import { systemClock } from '../../../shared/async/clock.js';
-import { helperSettings } from '../fleet/helper.js';
+import { prepareInitStack, webProfile } from '../../support/e2e/init-stack.js';
 import { arrivals } from './fleet/arrivals.js';
 import { Rack } from './fleet/rack.js';
 import { Subscribers } from './fleet/subscribers.js';
@@ -35,13 +38,14 @@ export async function soak(
   onSample: (sample: Sample) => void,
   signal: AbortSignal,
 ): Promise<void> {
-  const stack = await Stack.prepare({
+  const stack = await prepareInitStack({
     directory,
     nodes: plan.nodesPerRack,
-    ...helperSettings('exec-sh'),
-    tls: 'required',
+    // One node in five goes to the helper.
+    profiles: [{ ...webProfile, match: { identity: 'rack-*-????[0-7]-*.soak.local' } }],
     ...settingsOf(plan),
   });
+  await allowRebinding(stack);
   const { pid: discovery } = await stack.start('discovery', { signal });
   const { pid: provisioner } = await stack.start('provisioner', { signal });
   const subscribers = await Subscribers.start(stack);
@@ -78,6 +82,15 @@ export async function soak(
   }
 }
 
+/** A node that loses its disk also loses its node key, and would otherwise wait for an operator's approval. */
+async function allowRebinding({ trust }: Stack): Promise<void> {
+  assert(trust);
+  await writeFile(
+    trust.provisioningToken,
+    await mintToken(trust, { isRebindable: true, identities: ['*.soak.local'] }),
+  );
+}
+
 function settingsOf(plan: Plan) {
   const ms = (value: number) => `${value}ms`;
   // Hours of per-node log lines would fill the disk.
@@ -85,16 +98,17 @@ function settingsOf(plan: Plan) {
   return {
     discovery: {
       ...both,
+      check_in_interval: ms(plan.intervalMs),
       event_ring: plan.eventRing,
       provisioned_retention: ms(plan.provisionedRetentionMs),
     },
     provisioner: {
       ...both,
-      ...helperSettings('exec-sh'),
       hold: ms(plan.holdMs),
       backoff_max: ms(plan.backoffMaxMs),
       // One process simulates many nodes on a shared core, so Identify can be slow.
       identify_timeout: '10s',
+      confirm_timeout: ms(plan.provisionedRetentionMs),
       events: { max_count: plan.maxEvents },
     },
   };

@@ -4,9 +4,11 @@ import { mkdirSync } from 'node:fs';
 import { readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { nodesDirectory, swarmFlags } from '../../../../cli/launch/configuration.js';
-import { freePorts } from '../../../../cli/launch/ports.js';
 import { launch, ServiceEndedError, type ServiceProcess } from '../../../../cli/launch/service-process.js';
 import type { Stack } from '../../../../cli/launch/stack.js';
+import { connect } from '../../../../client/index.js';
+import { operatorEnvironment } from '../../../support/e2e/fleet-command.js';
+import { agentFlags } from '../../../support/e2e/init-stack.js';
 import { oneInWiped } from '../plan.js';
 import type { NodeGroup } from './arrivals.js';
 
@@ -27,8 +29,6 @@ export class Rack implements NodeGroup {
   readonly #options: RackOptions;
   /** SIGKILL simulates a power loss. With SIGTERM, the nodes report their shutdown. */
   readonly #stopSignal: NodeJS.Signals;
-  readonly #left = new AbortController();
-  #port = 0;
   #process: ServiceProcess | undefined;
 
   constructor(options: RackOptions) {
@@ -38,7 +38,6 @@ export class Rack implements NodeGroup {
 
   async arrive(): Promise<void> {
     mkdirSync(this.#options.directory, { recursive: true });
-    this.#port = (await freePorts(['rack'], { signal: this.#left.signal })).rack;
     await this.#start();
   }
 
@@ -51,8 +50,8 @@ export class Rack implements NodeGroup {
   async leave(): Promise<void> {
     try {
       await this.#end();
+      await this.#forgetNames();
     } finally {
-      this.#left.abort();
       await rm(this.#options.directory, { recursive: true, force: true, maxRetries: 10 });
     }
   }
@@ -60,11 +59,12 @@ export class Rack implements NodeGroup {
   async #start(): Promise<void> {
     const { stack, number, nodes, spanMs, directory } = this.#options;
     const swarm = [
+      ...agentFlags(),
       ...['--identity', `rack-${number}.soak.local`, '--personas', personas],
       ...['--start-within', `${spanMs}ms`, '--share-certificate', '--loglevel', 'error'],
     ];
     // Racks are not scraped, so disable the monitoring port.
-    const ports = { ...stack.ports, swarm: this.#port, swarmMonitor: 0 };
+    const ports = { ...stack.ports, swarmMonitor: 0 };
     const options = { directory, nodes, helper: '', tls: 'required', swarm } as const;
     const args = swarmFlags({ options, ports, trust: stack.trust });
     const logFile = join(directory, 'mock-node.log');
@@ -77,6 +77,18 @@ export class Rack implements NodeGroup {
     this.#process = undefined;
     if (running?.exit !== undefined) throw new ServiceEndedError(running);
     await running?.end(this.#stopSignal);
+  }
+
+  /** Bindings are never pruned, so a site with this much churn must forget the machines that are gone. */
+  async #forgetNames(): Promise<void> {
+    const { stack, number } = this.#options;
+    const client = connect({ env: operatorEnvironment(stack) });
+    try {
+      for await (const { identity } of client.nodes({ match: `rack-${number}-*` }))
+        await client.forget(identity);
+    } finally {
+      client.close();
+    }
   }
 
   async #wipeSome(): Promise<void> {

@@ -12,7 +12,7 @@ const tenth = 0.1;
 /** Returns the rules for a test with the given duration and rate of new nodes per second. */
 export function rulesOf(plan: { readonly durationMs: number; readonly rate: number }): Rule[] {
   const historyMiB = historyGrowthMiB(plan);
-  // A run takes a few seconds and holds one socket to its node.
+  // A run takes a few seconds and holds a tunnel and a few timers.
   const inFlight = 10 + 2 * plan.rate;
   return [
     ...processRules('discovery', 0, inFlight),
