@@ -47,4 +47,6 @@ test.each([
   writeFileSync(path, '1');
   await file.refresh();
   expect(file.problem).toBeUndefined();
+  await file.refresh();
+  expect(log.info.mock.calls).toEqual([[{ event: 'limit_reloaded' }, expect.any(String)]]);
 });

@@ -46,6 +46,8 @@ export class WatchedFiles<T> extends FilePoller {
         this.current = await parse(texts);
         this.#texts = texts;
         log.info({ event: logAs.reloaded }, `${setting} has changed and was read again`);
+      } else if (this.problem !== undefined) {
+        log.info({ event: logAs.reloaded }, `${setting} is valid again`);
       }
       this.setProblem(undefined);
     } catch (error) {
