@@ -38,13 +38,21 @@ test('provisions 100 nodes while rejecting 500 reports per second that lack a va
   const flooded = flood(stack);
   await stack.start('mock-node');
   await untilConfirmed(stack, nodes, 90_000);
-  expect(await flooded).toEqual(new Map([['TOKEN_INVALID', total]]));
+  // Two reports in five use a real node's name. Once it is bound, they are refused before their token is checked.
+  const {
+    TOKEN_INVALID: invalid = 0,
+    KEY_MISMATCH: mismatched = 0,
+    ...others
+  } = Object.fromEntries(await flooded);
+  expect([invalid + mismatched, others]).toEqual([total, {}]);
+  expect(mismatched).toBeLessThanOrEqual((total * 2) / 5);
 
   const states = await nodesOnDisk(stack);
   expect(stateProblems(states)).toEqual([]);
   expect([...states.values()].filter(({ configurations }) => configurations !== 1)).toEqual([]);
   const samples = await stack.metrics('discovery');
-  expect(samples?.sum('slipway_discovery_reports_refused_total', { reason: 'TOKEN_INVALID' })).toBe(total);
+  const refused = (reason: string) => samples?.sum('slipway_discovery_reports_refused_total', { reason });
+  expect([refused('TOKEN_INVALID'), refused('KEY_MISMATCH')]).toEqual([invalid, mismatched]);
   const observer = new DiscoveryObserver(stack);
   expect([...(await observer.nodes()).keys()].filter((name) => name.startsWith('stranger'))).toEqual([]);
   // The rejections are summarised instead of being logged 5,000 times.
