@@ -119,7 +119,7 @@ describe.each(['insecure', 'required'])('with --tls-mode %s', (mode) => {
     await node.identify();
     await app.stop();
     // The node itself ends the calls. Otherwise the server would abort them, after its grace period.
-    const reason = { code: status.UNAVAILABLE, details: nodeDownError().message };
+    const reason = { code: status.UNAVAILABLE, message: nodeDownError().message };
     expect(await ended).toMatchObject([{ reason }, { reason }]);
   });
 
