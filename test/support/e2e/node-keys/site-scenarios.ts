@@ -207,7 +207,8 @@ export function outageScenarios(scene: Scene): void {
     await site.provisioner.end('SIGTERM');
     await store.lose(site);
     await site.startProvisioner();
-    const taker = await boot('db', { jwt_file: site.path('once.jwt') });
+    // An earlier scenario in this group has bound the name and spent the token.
+    const taker = await boot('crash', { jwt_file: site.path('crash.jwt') });
     await eventually(
       'the alert',
       async () =>
@@ -215,11 +216,11 @@ export function outageScenarios(scene: Scene): void {
     );
     await site.refused('kept', 'KEY_UNKNOWN', node.key);
     // Discovery's copy protects the names until it expires or discovery restarts.
-    await site.refused('db', 'KEY_MISMATCH', taker.key);
+    await site.refused('crash', 'KEY_MISMATCH', taker.key);
     await site.discovery.end();
     await site.startDiscovery();
-    await site.confirmed('db');
-    expect(await site.binding('db')).toMatchObject({ nodeKey: taker.key });
+    await site.confirmed('crash');
+    expect(await site.binding('crash')).toMatchObject({ nodeKey: taker.key });
 
     await site.run('identity', 'approve', 'kept', node.key);
     await eventually('a record', async () => (await site.record('kept'))?.state === 'CONFIRMED');
