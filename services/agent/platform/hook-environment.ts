@@ -9,7 +9,7 @@ import { userInfo } from 'node:os';
 const secretSettings =
   /^SLIPWAY_(?:PROXY|HOOKS_(?:ACTIVATE|CHECK|ROLLBACK|DEACTIVATE|UPGRADE)|SERVICES|TOKEN|CLUSTER_URL|WEBHOOKS|HELPER|UPGRADES_REPOSITORY)$/;
 
-/** The agent sets these for some hooks. It has stale values itself if a hook started it. */
+/** The agent sets these for some hooks. If a hook restarted the agent, the inherited values are stale. */
 const hookVariables = /^SLIPWAY_(?:RUN_(?:ID|KIND)|PROGRESS_FILE|UPGRADE_(?:REPOSITORY|VERSION))$/;
 
 /** Adds the variables that systemd omits for a system service, and removes Slipway's secrets. */

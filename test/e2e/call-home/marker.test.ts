@@ -40,7 +40,7 @@ async function relayedBytes(tls: 'required' | 'insecure'): Promise<Buffer> {
     received.mockRestore();
   });
   const settings = parse(readFileSync(stack.configFile('discovery'), 'utf8'));
-  // This path is relative to the file.
+  // revoked_tokens is a relative path, which cannot be resolved without the configuration file.
   await startDiscovery({ ...settings, revoked_tokens: undefined });
   await stack.start('provisioner');
   await stack.start('mock-node');

@@ -71,7 +71,7 @@ async function run(variant: Variant, scenarioSteps: readonly FaultStep[]): Promi
   return scenario;
 }
 
-/** Uses short timeouts only if the call must time out. Healthy calls have the same limit. */
+/** Uses short timeouts only if the call must time out. They must still allow a healthy call on a busy machine. */
 function timeoutsFor({ call, disruption: held }: Variant): Record<string, string> {
   const mustTimeOut = held === undefined && (call === 'hang' || call === 'hang-after');
   if (!mustTimeOut) return { identify_timeout: '60s', rpc_timeout: '60s' };
