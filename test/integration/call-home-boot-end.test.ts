@@ -1,0 +1,89 @@
+// Tests how the agent's call-home client leaves discovery if the boot ends while a stream is opening.
+
+import { credentials, status } from '@grpc/grpc-js';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { CallHomeClient } from '../../shared/agent/call-home/call-home-client.js';
+import { CallHomeRegistry } from '../../shared/agent/call-home/call-home-registry.js';
+import { newBootId, parseIdentity } from '../../shared/model/identity.js';
+import { FakeClock } from '../support/fakes/fake-clock.js';
+import { freePort, startDiscovery } from './discovery-support.js';
+
+/** Reports STARTUP and ends the boot at the given point. The node's clock stands still, so no timeout ends a wait. */
+async function endBoot(point: 'BEFORE_HELLO' | 'AFTER_HELLO') {
+  const { addresses } = await startDiscovery({ monitor_port: await freePort() });
+  const clock = new FakeClock();
+  const client = new CallHomeClient({
+    address: addresses.nodes,
+    credentials: credentials.createInsecure(),
+    streamsPerConnection: 1,
+    lingerMs: 0,
+    clock,
+    onFailure: () => {},
+  });
+  onTestFinished(() => client.close());
+  const node = new CallHomeRegistry({
+    clients: [client],
+    keepOpen: false,
+    certificate: undefined,
+    token: undefined,
+    onTunnel: () => {},
+    clock,
+    random: () => 0.5,
+  });
+
+  const endings: status[] = [];
+  const open = client.open.bind(client);
+  const reached = new Promise<void>((resolve) => {
+    vi.spyOn(client, 'open').mockImplementation((metadata, options, signal) => {
+      if (point === 'BEFORE_HELLO') setImmediate(resolve);
+      const observed: typeof options = {
+        ...options,
+        hello: (nonce) => {
+          resolve();
+          return options.hello(nonce);
+        },
+        onEnd: (error) => {
+          endings.push(error?.code ?? status.OK);
+          options.onEnd(error);
+        },
+      };
+      return open(metadata, observed, signal);
+    });
+  });
+  const reported = Promise.allSettled([
+    node.report(
+      {
+        eventId: crypto.randomUUID(),
+        type: 'STARTUP',
+        identity: parseIdentity('web-1') ?? expect.unreachable(),
+        bootId: newBootId(),
+        version: '1.0',
+        time: Date.now(),
+        sequence: 1,
+        host: '',
+        port: 0,
+      },
+      new AbortController().signal,
+    ),
+  ]);
+  await reached;
+  await node.close(1000);
+  const endingsAtClose = [...endings];
+  const [report] = await reported;
+  const metrics = await (await fetch(`http://${addresses.monitor}/metrics`)).text();
+  return { endingsAtClose, report, metrics };
+}
+
+test('a boot that ends after its Hello says Goodbye, so that discovery frees its place and counts no loss', async () => {
+  const { endingsAtClose, report, metrics } = await endBoot('AFTER_HELLO');
+  expect(endingsAtClose).toEqual([status.OK]);
+  expect(report.status).toBe('fulfilled');
+  expect(metrics).toMatch(/^slipway_discovery_streams_lost_total(\{.*\})? 0$/m);
+  expect(metrics).toMatch(/^slipway_discovery_streams\{.*pool="PROVISIONING".*\} 0$/m);
+});
+
+test('a boot that ends before its Hello cancels the stream without waiting for discovery', async () => {
+  const { endingsAtClose, report } = await endBoot('BEFORE_HELLO');
+  expect(endingsAtClose).toEqual([status.CANCELLED]);
+  expect(report.status).toBe('rejected');
+});
