@@ -1,5 +1,8 @@
 // Injects faults into the steps that call the node. A disruption is applied while those calls are blocked.
 
+import { existsSync, readFileSync } from 'node:fs';
+import { manifestPath } from '../../../shared/agent/state/layout.js';
+import { decodeManifest } from '../../../shared/agent/state/manifest.js';
 import type { NodeOnDisk } from '../../support/node-state/read-node-state.js';
 import type { FaultStep } from '../table.js';
 import { disrupt } from './disruptions.js';
@@ -58,11 +61,9 @@ async function run(variant: Variant, scenarioSteps: readonly FaultStep[]): Promi
     return scenario;
   }
   await scenario.untilFaultInjected(scenarioSteps.filter((step) => !gates.has(step)));
-  for (const [step, gate] of gates) {
-    await gate.untilHeld();
-    gate.open();
-    await scenario.untilFaultInjected([step]);
-  }
+  await releaseLastCalls(scenario, gates);
+  // A stopping node closes its stream after a second, and a running provisioner would then finish the run.
+  if (variant.disruption === 'KILL_PROVISIONER') scenario.freezeProvisioner();
   if (isHeldAfter) await untilDone(scenario);
   else expectHeld(scenario, variant);
   const finish = await disrupt(scenario, variant.disruption);
@@ -93,12 +94,24 @@ function waitBefore(scenario: Scenario, held: readonly FaultStep[]): ReadonlyMap
   return new Map(scenarioSteps.map((step) => [step, scenario.helperWaits(step)]));
 }
 
-/** Resolves when every node has handled its call. */
+/** Opens the gates so that the last calls arrive close together. RESTART goes first, because it has more steps left. */
+async function releaseLastCalls(scenario: Scenario, gates: ReadonlyMap<FaultStep, Gate>): Promise<void> {
+  if (gates.size === 0) return;
+  for (const gate of gates.values()) await gate.untilHeld();
+  gates.get('RESTART')?.open();
+  await scenario.untilFaultInjected(['RESTART']);
+  for (const gate of gates.values()) gate.open();
+  await scenario.untilFaultInjected([...gates.keys()]);
+}
+
+/** Resolves when every node has handled its call. Reads only the manifests, because the disruption must follow soon. */
 async function untilDone(scenario: Scenario): Promise<void> {
-  const isDone = async (step: FaultStep) => {
+  const isDone = (step: FaultStep) => {
     const stages = done[step];
-    const last = (await scenario.state(step)).runs.at(-1)?.stage ?? 'NONE';
-    return stages === undefined || stages.includes(last);
+    if (stages === undefined) return true;
+    const path = manifestPath(scenario.directory(step));
+    const runs = existsSync(path) ? decodeManifest(readFileSync(path, 'utf8')).runs : [];
+    return stages.includes(runs.at(-1)?.stage ?? 'NONE');
   };
   for (const step of scenario.steps) await scenario.until(() => isDone(step), `${step} is done`, 5);
 }

@@ -4,6 +4,7 @@ import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { projectRoot } from '../../../cli/launch/project.js';
 import { quoteWord } from '../../../cli/launch/quote.js';
+import type { ServiceProcess } from '../../../cli/launch/service-process.js';
 import type { Stack } from '../../../cli/launch/stack.js';
 import { until } from '../../../cli/launch/until.js';
 import { identityOf } from '../../../services/mock-node/swarm/names.js';
@@ -72,6 +73,7 @@ export class Scenario {
   readonly #call: string | undefined;
   /** The number of lines in the provisioner's log before its latest start. */
   #logOffset = 0;
+  #provisioner: ServiceProcess | undefined;
 
   private constructor(stack: Stack, folder: string, { steps, call }: ScenarioOptions) {
     this.stack = stack;
@@ -131,7 +133,12 @@ export class Scenario {
   async startProvisioner(): Promise<void> {
     const log = this.stack.logFile('provisioner');
     this.#logOffset = existsSync(log) ? linesOf(log).length : 0;
-    await this.stack.start('provisioner');
+    this.#provisioner = await this.stack.start('provisioner');
+  }
+
+  /** Suspends the provisioner's process. Only SIGKILL ends it afterwards. */
+  freezeProvisioner(): void {
+    if (this.#provisioner !== undefined) process.kill(this.#provisioner.pid, 'SIGSTOP');
   }
 
   /** Counts the finished runs and confirmations that the provisioner has logged since its latest start. */
