@@ -1,11 +1,12 @@
 import { expect, test } from 'vitest';
 import type { Stack } from '../../cli/launch/stack.js';
-import { until } from '../../cli/launch/until.js';
 import { untilCommitted, untilConfigured } from '../support/e2e/confirmed.js';
 import { credentialProblems } from '../support/e2e/credentials-on-disk.js';
+import { linesOf } from '../support/e2e/json-log.js';
 import { nodesOnDisk, stateProblems } from '../support/e2e/nodes-on-disk.js';
 import { profileProblems } from '../support/e2e/profile-on-disk.js';
 import { prepareStack } from '../support/e2e/workspace.js';
+import type { NodeOnDisk } from '../support/node-state/read-node-state.js';
 import { size } from './sizes.js';
 
 /** About ten times the duration on two idle cores. */
@@ -21,8 +22,6 @@ test('survives two kills of each service, reconfiguring only nodes that were bet
     provisioner: { interval: '5s' },
   });
   await stack.startAll();
-  /** The commits allowed per node: one, plus one for each kill between its Configure and Restart. */
-  const allowed = new Map<string, number>();
   for (const half of [1, 2]) {
     await untilCommitted(stack, (nodes * (2 * half - 1)) / 5);
     await stack.end('discovery', 'SIGKILL');
@@ -30,9 +29,6 @@ test('survives two kills of each service, reconfiguring only nodes that were bet
 
     await untilCommitted(stack, (nodes * 2 * half) / 5);
     await stack.end('provisioner', 'SIGKILL');
-    for (const name of await betweenConfigureAndRestart(stack)) {
-      allowed.set(name, (allowed.get(name) ?? 1) + 1);
-    }
     await stack.start('provisioner');
   }
 
@@ -42,27 +38,18 @@ test('survives two kills of each service, reconfiguring only nodes that were bet
   expect(stateProblems(states)).toEqual([]);
   expect(profileProblems(stack)).toEqual([]);
   expect(credentialProblems(stack)).toEqual([]);
-  const tooOften = [...states].filter(([name, node]) => node.configurations > (allowed.get(name) ?? 1));
-  expect(tooOften.map(([name]) => name)).toEqual([]);
-  process.stdout.write(`${allowed.size} of ${nodes} nodes were between Configure and Restart at a kill\n`);
+  const finished = finishedRuns(stack);
+  // The disks are read at the end, because a Configure can commit long after its sender was killed.
+  const interrupted = ({ runs }: NodeOnDisk) =>
+    runs.filter(({ runId, stage }) => stage === 'CONFIGURED' && !finished.has(runId)).length;
+  expect([...states.values()].filter((node) => node.configurations > 1 + interrupted(node))).toEqual([]);
+  const affected = [...states.values()].filter((node) => interrupted(node) > 0).length;
+  process.stdout.write(`${affected} of ${nodes} nodes were between Configure and Restart at a kill\n`);
 });
 
-/**
- * Returns the nodes that committed a configuration but received no Restart before the provisioner died. A
- * call in flight may still commit, so the disks are read until two readings agree.
- */
-async function betweenConfigureAndRestart(stack: Stack): Promise<readonly string[]> {
-  let before = '';
-  return until(
-    async () => {
-      const states = await nodesOnDisk(stack);
-      const names = [...states].filter(([, { stage }]) => stage === 'CONFIGURED').map(([name]) => name);
-      const committed = [...states.values()].reduce((sum, { configurations }) => sum + configurations, 0);
-      const reading = JSON.stringify([committed, names]);
-      if (reading === before) return names;
-      before = reading;
-      return undefined;
-    },
-    { what: 'the node disks stop changing', timeoutMs: 30_000, everyMs: 300 },
-  );
+/** Returns the IDs of the runs that no kill of the provisioner interrupted. */
+function finishedRuns(stack: Stack): ReadonlySet<unknown> {
+  const lines = linesOf(stack.logFile('provisioner')).filter(({ event }) => event === 'run_finished');
+  expect(lines.map(({ outcome }) => outcome)).toContain('PROVISIONED');
+  return new Set(lines.map(({ run_id }) => run_id));
 }

@@ -109,6 +109,8 @@ test('no secret is leaked during successful or failed provisioning', {
     discovery: {
       ...debug,
       interval: '10m',
+      // Each target is probed only once.
+      probe_timeout: '30s',
       targets: [
         ...[liar, garbled].map((node) => fakes.addressOf(node)),
         ...Object.values(ports).map((port) => `127.0.0.1:${port}`),
@@ -163,7 +165,7 @@ test('no secret is leaked during successful or failed provisioning', {
     ),
   );
   await Promise.all(swarms.map(({ logFile }) => new LogLines(logFile).untilLogged('"all_nodes_up"')));
-  await callUnary(discovery.discover.bind(discovery), {}, { timeoutMs: 10_000 });
+  await callUnary(discovery.discover.bind(discovery), {}, { timeoutMs: 60_000 });
 
   // The stranger fails the proof. The expired, foreign and garbled tokens are invalid. The liar has another secret.
   const expected = { ...reasons, PROFILE_FAILED: 1, PROOF_INVALID: 1, TOKEN_INVALID: 3, SECRET_MISMATCH: 1 };

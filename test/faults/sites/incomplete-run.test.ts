@@ -25,37 +25,33 @@ interface ProxiedNode {
   readonly state: () => Promise<NodeOnDisk>;
 }
 
-/** Starts a node behind a proxy that adds latency in each direction. */
-async function startProxiedNode(ms: {
-  readonly toNode: number;
-  readonly fromNode: number;
-}): Promise<ProxiedNode> {
+/** Starts a node behind a proxy, and resolves when the node has injected the fault that makes one call hang. */
+async function startProxiedNode(fault: string, timeouts: Record<string, string> = {}): Promise<ProxiedNode> {
   const { port } = await freePorts(['port']);
   const stack = await prepareStack({
     nodes: 1,
     discovery: { interval: '2s', report_interval: '1s' },
     provisioner: {
       interval: '2s',
-      identify_timeout: '5s',
-      rpc_timeout: '2s',
       hold: '3s',
       confirm_timeout: '2s',
+      ...timeouts,
     },
   });
   const proxy = await startProxy({
     listen: `${proxyHost}:${port}`,
     target: `${nodeHost}:${port}`,
-    mode: { kind: 'LATENCY', toServerMs: ms.toNode, toClientMs: ms.fromNode },
   });
   await stack.start('discovery');
   await stack.start('provisioner');
-  await launchNode(stack, {
+  const { logFile } = await launchNode(stack, {
     identity,
     host: nodeHost,
     port,
     discovery: `127.0.0.1:${stack.ports.nodes}`,
-    flags: [...agentFlags('dialled'), '--advertise-host', proxyHost],
+    flags: [...agentFlags('dialled'), '--advertise-host', proxyHost, '--fault', `${fault}:x1`],
   });
+  await untilLine(logFile, ({ event }) => event === 'fault_injected', 60_000);
   return { stack, proxy, state: () => readNodeState(new NodeFiles(stack, identity).directory) };
 }
 
@@ -97,7 +93,7 @@ async function expectRecovery(node: ProxiedNode, incomplete: LogLine, verb: stri
 }
 
 test('a connection reset before the Configure reply fails the run, and a later run restarts the node', async () => {
-  const node = await startProxiedNode({ toNode: 0, fromNode: 300 });
+  const node = await startProxiedNode('configure:hang-after');
   await untilStage(node, 'CONFIGURED');
   node.proxy.set({ kind: 'RESET' });
   const incomplete = await untilLogged(node, { event: 'run_finished', outcome: 'FAILED' });
@@ -111,8 +107,7 @@ test('a connection reset before the Configure reply fails the run, and a later r
 test('a connection lost after the Configure reply leaves Restart unsettled, and a later run restarts the node', {
   tags: 'extended',
 }, async () => {
-  const node = await startProxiedNode({ toNode: 300, fromNode: 0 });
-  await untilStage(node, 'CONFIGURED');
+  const node = await startProxiedNode('restart:hang', { identify_timeout: '5s', rpc_timeout: '2s' });
   node.proxy.set({ kind: 'BLACK_HOLE' });
   const incomplete = await untilLogged(node, { event: 'run_finished' });
   expect(incomplete).toMatchObject({
