@@ -9,7 +9,7 @@ import { FakeClock } from '../support/fakes/fake-clock.js';
 import { freePort, startDiscovery } from './discovery-support.js';
 
 /** Reports STARTUP and ends the boot at the given point. The node's clock stands still, so no timeout ends a wait. */
-async function endBoot(point: 'BEFORE_HELLO' | 'AFTER_HELLO') {
+async function endBoot(point: 'BEFORE_HELLO' | 'AFTER_HELLO', { crash = false } = {}) {
   const { addresses } = await startDiscovery({ monitor_port: await freePort() });
   const clock = new FakeClock();
   const client = new CallHomeClient({
@@ -38,9 +38,9 @@ async function endBoot(point: 'BEFORE_HELLO' | 'AFTER_HELLO') {
       if (point === 'BEFORE_HELLO') setImmediate(resolve);
       const observed: typeof options = {
         ...options,
-        hello: (nonce) => {
+        hello: (nonce, stream) => {
           resolve();
-          return options.hello(nonce);
+          return options.hello(nonce, stream);
         },
         onEnd: (error) => {
           endings.push(error?.code ?? status.OK);
@@ -62,11 +62,13 @@ async function endBoot(point: 'BEFORE_HELLO' | 'AFTER_HELLO') {
         sequence: 1,
         host: '',
         port: 0,
+        provisioned: undefined,
       },
       new AbortController().signal,
     ),
   ]);
   await reached;
+  if (crash) node.cut();
   await node.close(1000);
   const endingsAtClose = [...endings];
   const [report] = await reported;
@@ -74,7 +76,7 @@ async function endBoot(point: 'BEFORE_HELLO' | 'AFTER_HELLO') {
   return { endingsAtClose, report, metrics };
 }
 
-test('a boot that ends after its Hello says Goodbye, so that discovery frees its place and counts no loss', async () => {
+test('a boot that ends after its Hello sends Goodbye, so that discovery frees its place and counts no loss', async () => {
   const { endingsAtClose, report, metrics } = await endBoot('AFTER_HELLO');
   expect(endingsAtClose).toEqual([status.OK]);
   expect(report.status).toBe('fulfilled');
@@ -86,4 +88,9 @@ test('a boot that ends before its Hello cancels the stream without waiting for d
   const { endingsAtClose, report } = await endBoot('BEFORE_HELLO');
   expect(endingsAtClose).toEqual([status.CANCELLED]);
   expect(report.status).toBe('rejected');
+});
+
+test('a simulated crash after the Hello breaks the stream', async () => {
+  const { endingsAtClose } = await endBoot('AFTER_HELLO', { crash: true });
+  expect(endingsAtClose).toEqual([status.CANCELLED]);
 });

@@ -6,7 +6,7 @@ import { newBootId, parseIdentity } from '../../model/identity.js';
 import type { Report } from '../reports/report.js';
 import type { CallHomeClient } from './call-home-client.js';
 import { CallHomeRegistry } from './call-home-registry.js';
-import type { DiscoveryStreamOptions } from './discovery-stream.js';
+import type { DiscoveryStream, DiscoveryStreamOptions } from './discovery-stream.js';
 
 const checkIn = { updateRunId: undefined, renewalDue: false, routine: true, trustedCas: [], caStatement: 0 };
 const hourMs = 3_600_000;
@@ -17,10 +17,11 @@ function start() {
   const discovery = { isFull: true, attempts: 0, breakStream: () => {} };
   const open = async (_metadata: unknown, { hello, onEnd }: DiscoveryStreamOptions) => {
     discovery.attempts++;
-    if (discovery.isFull && hello(Buffer.of()).repeated)
+    const stream = { close: () => {} } as unknown as DiscoveryStream;
+    if (discovery.isFull && hello(Buffer.of(), stream).repeated)
       throw new RpcError(status.RESOURCE_EXHAUSTED, 'full', { retryAfterMs: 200_000 });
     discovery.breakStream = () => onEnd(new RpcError(status.UNAVAILABLE, 'broken'));
-    return { stream: { close: () => {} }, answer: { held: !discovery.isFull, nextReportMs: hourMs } };
+    return { stream, answer: { held: !discovery.isFull, nextReportMs: hourMs } };
   };
   const node = new CallHomeRegistry({
     clients: [{ address: 'discovery:7410', open } as unknown as CallHomeClient],

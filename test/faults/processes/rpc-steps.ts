@@ -63,7 +63,7 @@ async function run(variant: Variant, scenarioSteps: readonly FaultStep[]): Promi
   await scenario.untilFaultInjected(scenarioSteps.filter((step) => !gates.has(step)));
   await releaseLastCalls(scenario, gates);
   // A stopping node closes its stream after a second, and a running provisioner would then finish the run.
-  if (variant.disruption === 'KILL_PROVISIONER') scenario.freezeProvisioner();
+  if (variant.disruption === 'KILL_PROVISIONER') scenario.suspendProvisioner();
   if (isHeldAfter) await untilDone(scenario);
   else expectHeld(scenario, variant);
   const finish = await disrupt(scenario, variant.disruption);

@@ -137,7 +137,7 @@ export class Scenario {
   }
 
   /** Suspends the provisioner's process. Only SIGKILL ends it afterwards. */
-  freezeProvisioner(): void {
+  suspendProvisioner(): void {
     if (this.#provisioner !== undefined) process.kill(this.#provisioner.pid, 'SIGSTOP');
   }
 
