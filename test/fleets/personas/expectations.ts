@@ -10,7 +10,8 @@ const expectedReasons: Readonly<Record<MisbehaviourKind, string>> = {
   'short-key': 'REPLY_INVALID',
   garbage: 'REPLY_INVALID',
   'wrong-digest': 'REPLY_INVALID',
-  'wrong-identity': 'IDENTITY_MISMATCH',
+  // The node key has not signed the false name, so the reply is rejected before the names are compared.
+  'wrong-identity': 'REPLY_INVALID',
   'foreign-token': 'TOKEN_INVALID',
   'foreign-request': 'REPLY_INVALID',
   'no-restart': 'CONFIRMATION_MISSED',
