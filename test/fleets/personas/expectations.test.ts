@@ -153,7 +153,15 @@ test('classifies a machine by its most frequent reason, and as UNREACHABLE only 
 });
 
 test('applies the memory limits to the last process of each service', () => {
-  const memory = { service: 'discovery', pid: 1, first: 110, peak: 900, last: 300, minHeap: 75 } as const;
+  const memory = {
+    service: 'discovery',
+    pid: 1,
+    first: 110,
+    peak: 900,
+    last: 300,
+    young: 32,
+    minHeap: 75,
+  } as const;
   expect(memoryProblems([memory], 1_000)).toEqual([]);
   expect(memoryProblems([{ ...memory, minHeap: 90 }], 1_000)).toEqual([
     'discovery: 90 MiB of heap exceeds the limit of 80 MiB',

@@ -17,6 +17,8 @@ export interface Memory {
   readonly first: number;
   readonly peak: number;
   readonly last: number;
+  /** The size of V8's young generation at the last sample. */
+  readonly young: number;
   /** The minimum heap size since faults stopped, or undefined if there is no sample. */
   readonly minHeap: number | undefined;
 }
@@ -71,7 +73,8 @@ export class FootprintMonitor {
       const found = pid === undefined ? undefined : footprintOf(pid);
       if (pid === undefined || found === undefined || Number.isNaN(found.rssMiB)) continue;
       const { rssMiB, anonMiB, files, sockets, children } = found;
-      const heapMiB = await this.#heapOf(service);
+      const samples = await this.#runner.stack.metrics(service);
+      const heapMiB = mibOf(samples?.sum('nodejs_heap_size_used_bytes'));
       const time = new Date(this.#clock.now()).toISOString();
       const mib = [rssMiB, heapMiB].map((value) => (value === undefined ? '' : Math.round(value)));
       appendFileSync(
@@ -87,17 +90,16 @@ export class FootprintMonitor {
         first,
         peak: Math.max(peak, anonMiB),
         last: anonMiB,
+        young: mibOf(samples?.sum('nodejs_heap_space_size_total_bytes', { space: 'new' })) ?? 0,
         minHeap: min,
       });
     }
   }
+}
 
-  /** Returns the heap size in MiB, or undefined if the metric is unavailable. */
-  async #heapOf(service: ServiceName): Promise<number | undefined> {
-    const samples = await this.#runner.stack.metrics(service);
-    const bytes = samples?.sum('nodejs_heap_size_used_bytes');
-    return bytes === undefined || bytes === 0 ? undefined : bytes / 2 ** 20;
-  }
+/** Returns undefined if the metric is unavailable. */
+function mibOf(bytes: number | undefined): number | undefined {
+  return bytes === undefined || bytes === 0 ? undefined : bytes / 2 ** 20;
 }
 
 function lesser(one: number | undefined, other: number | undefined): number | undefined {

@@ -19,20 +19,31 @@ const heap: Limits = {
   'mock-node': { idle: 60, perNode: 0.05 },
 };
 
-/** Limits on anonymous memory. A busy heap more than doubles between collections, and the process keeps that memory. */
+/**
+ * Limits on anonymous memory. A busy heap more than doubles between collections, and the process keeps that memory.
+ * The young generation does not count: it cannot leak, and V8 shrinks it at unpredictable times.
+ */
 const anonymous: Limits = {
-  discovery: { idle: 200, perNode: 0.1 },
-  provisioner: { idle: 200, perNode: 0.1 },
-  'mock-node': { idle: 200, perNode: 0.2 },
+  discovery: { idle: 168, perNode: 0.1 },
+  provisioner: { idle: 168, perNode: 0.1 },
+  'mock-node': { idle: 168, perNode: 0.2 },
 };
 
 /** Returns a line for each exceeded limit. Only the last process of each service counts. */
 export function memoryProblems(memory: readonly Memory[], nodes: number): string[] {
   const last = new Map(memory.map((each) => [each.service, each]));
-  return [...last.values()].flatMap(({ service, last: anonMiB, minHeap = Number.POSITIVE_INFINITY }) => [
-    ...checkLimit(service, 'of heap', minHeap, heap[service], nodes),
-    ...checkLimit(service, 'of anonymous memory', anonMiB, anonymous[service], nodes),
-  ]);
+  return [...last.values()].flatMap(
+    ({ service, last: anonMiB, young, minHeap = Number.POSITIVE_INFINITY }) => [
+      ...checkLimit(service, 'of heap', minHeap, heap[service], nodes),
+      ...checkLimit(
+        service,
+        'of anonymous memory outside the young generation',
+        anonMiB - young,
+        anonymous[service],
+        nodes,
+      ),
+    ],
+  );
 }
 
 function checkLimit(

@@ -37,8 +37,8 @@ export function summaryOf({
     `runs: ${listOf(runs.map(({ outcome, reason }) => `${outcome} ${reason}`.trim()))}`,
     `reconfigured: ${all.length} times (${countsOf(reconfigurationCauses, all)})`,
     ...memory.map(
-      ({ service, pid, first, peak, last, minHeap }) =>
-        `memory of ${service} ${pid}: ${mib(first)} first, ${mib(peak)} peak, ${mib(last)} last` +
+      ({ service, pid, first, peak, last, young, minHeap }) =>
+        `memory of ${service} ${pid}: ${mib(first)} first, ${mib(peak)} peak, ${mib(last)} last (${mib(young)} young)` +
         (minHeap === undefined ? '' : `, minimum heap ${mib(minHeap)}`),
     ),
     '',
