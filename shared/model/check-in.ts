@@ -1,6 +1,7 @@
 // Defines the state that an enrolled, configured node includes in each of its reports.
 
 import type { RunId } from './identity.js';
+import type { Installation } from './installation.js';
 
 export interface CheckIn {
   /** The last update or renewal that the node has activated since it was provisioned. */
@@ -12,4 +13,9 @@ export interface CheckIn {
   readonly trustedCas: readonly string[];
   /** The number of the last CA statement that the node has accepted, or 0. */
   readonly caStatement: number;
+  /** Undefined if the agent does not describe its installation. */
+  readonly installationDigest?: string | undefined;
+  /** Omitted from routine check-ins. */
+  readonly installation?: Installation | undefined;
+  readonly factsDigest?: string | undefined;
 }

@@ -9,6 +9,7 @@ import {
   type Node as WireNode,
   type Position as WirePosition,
 } from '../../../shared/gen/slipway/discovery/v1/discovery.js';
+import { toWireCheckIn } from '../../../shared/grpc/installation.js';
 import { toDuration, toTimestamp } from '../../../shared/grpc/time.js';
 import { isCallHome } from '../../../shared/model/route.js';
 import type { Node } from '../model/node.js';
@@ -35,11 +36,7 @@ export function wireNode(node: Node): WireNode {
     activationFailure: node.activationFailure,
     nodeKey: node.nodeKey,
     enrolled: node.enrolled || undefined,
-    checkIn: checkIn && {
-      ...checkIn,
-      updateRunId: checkIn.updateRunId ?? '',
-      trustedCas: [...checkIn.trustedCas],
-    },
+    checkIn: checkIn && toWireCheckIn(checkIn),
     ...(isCallHome(node.address) && { callHome: true }),
   };
 }

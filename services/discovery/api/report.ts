@@ -7,6 +7,8 @@ import {
   type ReportRequest,
   ReportType as WireType,
 } from '../../../shared/gen/slipway/discovery/v1/registry.js';
+import type { Installation } from '../../../shared/gen/slipway/node/v1/installation.js';
+import { fromWireInstallation } from '../../../shared/grpc/installation.js';
 import { maxActivationMessageBytes } from '../../../shared/model/activation-failure.js';
 import { type Identity, parseBootId, parseIdentity, parseRunId } from '../../../shared/model/identity.js';
 import { callHomePort, type Route } from '../../../shared/model/route.js';
@@ -156,6 +158,9 @@ const checkInSchema = z.object({
     .array(z.string().regex(/^[0-9a-f]{64}$/, 'expected a SHA-256 hash in lower-case hex'))
     .max(maxTrustedCas, `expected at most ${maxTrustedCas} CAs`),
   caStatement: z.number(),
+  installationDigest: printable(64).optional(),
+  installation: z.custom<Installation>().transform(fromWireInstallation).optional(),
+  factsDigest: printable(64).optional(),
 });
 
 const reportSchema = z.object({

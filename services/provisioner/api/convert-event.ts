@@ -90,7 +90,14 @@ function detailsOf(event: ProvisioningEvent, at: number): Details {
       return { $case: 'nodeConfirmed', value: { configurationDigest, onItsOwnWord, after } };
     }
     case 'NODE_RECONFIRMED':
-      return { $case: 'nodeReconfirmed', value: { address: event.address, bootId: event.bootId } };
+      return {
+        $case: 'nodeReconfirmed',
+        value: {
+          address: event.address,
+          bootId: event.bootId,
+          configurationDigest: event.configurationDigest,
+        },
+      };
     case 'CONFIRMATION_MISSED':
       return { $case: 'confirmationMissed', value: { timeout: toDuration(event.timeoutMs) } };
     case 'ACTIVATION_FAILED': {
@@ -132,9 +139,13 @@ function detailsOf(event: ProvisioningEvent, at: number): Details {
       };
     }
     case 'UPDATE_STARTED': {
-      const { renewal, by, force, revision } = event;
+      const { renewal, by, force, revision, cause } = event;
+      const credentials = [...(event.credentials ?? [])];
       const deadline = toTimestamp(event.deadline);
-      return { $case: 'updateStarted', value: { renewal, by: truncate(by), force, revision, deadline } };
+      return {
+        $case: 'updateStarted',
+        value: { renewal, by: truncate(by), force, revision, deadline, credentials, cause },
+      };
     }
     case 'UPDATE_FINISHED': {
       const value = { ...event, state: UpdateState[event.state], message: truncate(event.message) };

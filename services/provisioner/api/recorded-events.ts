@@ -12,6 +12,7 @@ import {
 import { HostState, Outcome, Step, UpdateState } from '../../../shared/gen/slipway/provisioner/v1/host.js';
 import { fromDuration } from '../../../shared/grpc/time.js';
 import type { BootId, Identity, RunId } from '../../../shared/model/identity.js';
+import { credentialKinds } from '../../../shared/model/installation.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
 import { type EventStore, flushBeforeRead } from '../history/events/log/event-store.js';
 import { isRecorded } from '../history/records/apply-event.js';
@@ -175,13 +176,16 @@ function toDomainEvent(wire: Event, at: number, configurationDigest: string): Pr
       const change = nameOf(BindingChange, value.change);
       return change && { type: 'BINDING_CHANGED', ...host, ...value, change, enrolmentToken };
     }
-    case 'updateStarted':
+    case 'updateStarted': {
+      const credentials = credentialKinds.filter((kind) => details.value.credentials.includes(kind));
       return {
         type: 'UPDATE_STARTED',
         ...run,
         ...details.value,
         deadline: details.value.deadline?.getTime() ?? 0,
+        credentials: credentials.length > 0 ? credentials : undefined,
       };
+    }
     case 'updateFinished': {
       const state = nameOf(UpdateState, details.value.state);
       if (state === undefined || state === 'PENDING' || state === 'CONFIRMED') return undefined;

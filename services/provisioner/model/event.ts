@@ -2,6 +2,7 @@
 // become log field names, so they must not change.
 
 import type { BootId, Identity, RunId } from '../../../shared/model/identity.js';
+import type { CredentialKind } from '../../../shared/model/installation.js';
 import type { BindingChange } from './binding.js';
 import type { IncompleteState } from './incomplete-run.js';
 import type {
@@ -71,6 +72,8 @@ export interface UpdateRequest {
   readonly revision: string;
   /** Until when the provisioner waits for the node to check in, in Unix milliseconds. */
   readonly deadline: number;
+  /** For a renewal: the credentials to replace. Undefined means all. */
+  readonly credentials?: readonly CredentialKind[] | undefined;
 }
 
 interface UpdateEvent<Type> {
@@ -175,6 +178,8 @@ export type ProvisioningEvent =
       readonly runId: RunId;
       readonly address: string;
       readonly bootId: BootId;
+      /** Set if the run replaces the record's confirmed one. */
+      readonly configurationDigest?: string | undefined;
     }
   | {
       readonly type: 'CONFIRMATION_MISSED';
@@ -243,7 +248,7 @@ export type ProvisioningEvent =
       /** Empty unless an operator made the change. */
       readonly by: string;
     }
-  | (UpdateEvent<'UPDATE_STARTED'> & UpdateRequest)
+  | (UpdateEvent<'UPDATE_STARTED'> & UpdateRequest & { readonly cause?: string | undefined })
   | (UpdateEvent<'UPDATE_FINISHED'> & {
       readonly state: 'SENT' | 'UNCHANGED' | 'FAILED';
       /** Empty unless the state is FAILED. */

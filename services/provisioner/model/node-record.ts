@@ -2,6 +2,7 @@
 
 import type { CheckIn } from '../../../shared/model/check-in.js';
 import type { BootId, Identity, RunId } from '../../../shared/model/identity.js';
+import type { CredentialKind, Installation } from '../../../shared/model/installation.js';
 import type { ReleaseCause, StepName, StopAction, UpdateRequest } from './event.js';
 import type { IncompleteState } from './incomplete-run.js';
 import type { NodeSource } from './node-event.js';
@@ -55,6 +56,36 @@ export interface RecordedUpdate extends UpdateRequest {
   /** Empty unless the state is FAILED. */
   readonly reason: string;
   readonly message: string;
+}
+
+/** What a node had installed at its last check-in. */
+export interface RecordedInstallation extends Installation {
+  /** The last run that the node had activated. */
+  readonly runId: RunId;
+  /**
+   * The origin of `credentials`: the node's files, the stored delivery of the run, or neither. An estimate can list
+   * credentials that the node lacks, and gives them all the same dates or none.
+   */
+  readonly source: 'FILES' | 'DELIVERY' | 'ESTIMATE';
+  /** Identifies the check-in's content, so that a repeat costs no read. Undefined if the next one must be read. */
+  readonly reportKey?: string | undefined;
+  /** True while the provisioner has yet to fetch the node's changed facts or installation. */
+  readonly awaitsInspection?: true | undefined;
+}
+
+export const nodeConditions = ['CURRENT', 'OUTDATED', 'MODIFIED', 'UNKNOWN'] as const;
+
+/** How an installation compares with what the site would deliver. */
+export interface Assessment {
+  readonly condition: (typeof nodeConditions)[number];
+  readonly message: string;
+}
+
+/** The last failed renewal that included a credential. */
+export interface RenewalFailure extends Pick<RecordedUpdate, 'runId' | 'since' | 'reason' | 'message'> {
+  readonly kind: CredentialKind;
+  /** How often the credential has failed alone. At 0, another credential may have been the cause. */
+  readonly attempts: number;
 }
 
 export interface OperatorCall {
@@ -135,8 +166,14 @@ export interface NodeRecord {
   /** The last update that an operator requested, and the last renewal, since the node was provisioned. */
   readonly update?: RecordedUpdate | undefined;
   readonly renewal?: RecordedUpdate | undefined;
-  /** The last update or renewal that was confirmed since the node was provisioned. */
+  /** The last update or renewal that the node has activated since it was provisioned. */
   readonly updatedBy?: RunId | undefined;
+  /** The ID of the configuration that the site delivered last. Unlike the node's, it never goes back in time. */
+  readonly lastDelivered?: RunId | undefined;
+  readonly installation?: RecordedInstallation | undefined;
+  /** Ignores the credentials' faults, which change with time. Read it through `conditionOf`. */
+  readonly assessment?: Assessment | undefined;
+  readonly renewalFailures?: readonly RenewalFailure[] | undefined;
   /** When the rollback of an update or renewal failed. It outlasts later attempts, until the node activates one. */
   readonly rollbackFailedAt?: number | undefined;
   /** When the node last checked in, and which site CAs it then trusted. */
@@ -162,6 +199,11 @@ export type RecordOf = (identity: Identity) => NodeRecord | undefined;
 /** Returns the run whose configuration the node has: its last update or renewal, or the run that provisioned it. */
 export function installedRun({ updatedBy, confirmed }: NodeRecord): RunId | undefined {
   return updatedBy ?? confirmed?.runId;
+}
+
+/** Returns a run of the configuration that the site delivered last. The records of older releases only moved forwards. */
+export function lastDeliveredRun(record: NodeRecord): RunId | undefined {
+  return record.lastDelivered ?? installedRun(record);
 }
 
 /** Returns true if the update or renewal has no result yet. */

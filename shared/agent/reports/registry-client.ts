@@ -13,6 +13,7 @@ import {
 import { callUnary } from '../../grpc/client/call.js';
 import { keepaliveOptions, nodeChannelOptions } from '../../grpc/client/channel.js';
 import { RpcError } from '../../grpc/errors.js';
+import { toWireCheckIn } from '../../grpc/installation.js';
 import { fromDuration, toTimestamp } from '../../grpc/time.js';
 import { signReport } from '../../trust/report-envelope.js';
 import type { Secret } from '../../trust/secret.js';
@@ -136,11 +137,7 @@ function encode(report: Report): Buffer {
     activationFailure: report.type === 'SHUTDOWN' ? undefined : report.activationFailure,
     nodeKey: report.nodeKey,
     enrolled: report.enrolled || undefined,
-    checkIn: checkIn && {
-      ...checkIn,
-      updateRunId: checkIn.updateRunId ?? '',
-      trustedCas: [...checkIn.trustedCas],
-    },
+    checkIn: checkIn && toWireCheckIn(checkIn),
     runId: report.provisioned?.runId ?? '',
     configurationDigest: Buffer.from(report.provisioned?.configurationDigest ?? '', 'hex'),
   };

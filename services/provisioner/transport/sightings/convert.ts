@@ -6,6 +6,7 @@ import {
   NodeSource as WireSource,
 } from '../../../../shared/gen/slipway/discovery/v1/discovery.js';
 import type { CheckIn as WireCheckIn } from '../../../../shared/gen/slipway/discovery/v1/registry.js';
+import { fromWireDigest, fromWireInstallation } from '../../../../shared/grpc/installation.js';
 import {
   activationReason,
   maxActivationMessageBytes,
@@ -108,7 +109,14 @@ function toNode({ node, epoch }: WireEvent, discovery: string, discoveryAddress?
 
 function toCheckIn({ updateRunId, trustedCas, ...rest }: WireCheckIn): CheckIn {
   const isHash = (text: string) => /^[0-9a-f]{64}$/.test(text);
-  return { ...rest, updateRunId: parseRunId(updateRunId), trustedCas: trustedCas.slice(0, 8).filter(isHash) };
+  return {
+    ...rest,
+    updateRunId: parseRunId(updateRunId),
+    trustedCas: trustedCas.slice(0, 8).filter(isHash),
+    installationDigest: fromWireDigest(rest.installationDigest),
+    installation: fromWireInstallation(rest.installation),
+    factsDigest: fromWireDigest(rest.factsDigest),
+  };
 }
 
 function isIpAndPort(address: string, callsHome: boolean): boolean {

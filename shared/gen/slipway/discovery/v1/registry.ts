@@ -17,6 +17,7 @@ import {
 } from "@grpc/grpc-js";
 import { Duration } from "../../../google/protobuf/duration.js";
 import { Timestamp } from "../../../google/protobuf/timestamp.js";
+import { Installation } from "../../node/v1/installation.js";
 import { NodeKeyProof } from "../../node/v1/node.js";
 
 export const protobufPackage = "slipway.discovery.v1";
@@ -177,6 +178,16 @@ export interface CheckIn {
   trustedCas: string[];
   /** The number of the last CA statement that the node has accepted, or 0. */
   caStatement: number;
+  /** An opaque digest of the installation, at most 64 characters. Set with Features.installation. */
+  installationDigest?:
+    | string
+    | undefined;
+  /** Omitted from routine check-ins, and if it exceeds 4 KiB. A provisioner that lacks it calls GetInventory. */
+  installation?:
+    | Installation
+    | undefined;
+  /** An opaque digest of the node's facts, at most 64 characters. Not set until the agent has collected them. */
+  factsDigest?: string | undefined;
 }
 
 /** A configuration that the node could not activate, and rolled back. */
@@ -695,7 +706,16 @@ export const NodeReport_LabelsEntry: MessageFns<NodeReport_LabelsEntry> = {
 };
 
 function createBaseCheckIn(): CheckIn {
-  return { updateRunId: "", renewalDue: false, routine: false, trustedCas: [], caStatement: 0 };
+  return {
+    updateRunId: "",
+    renewalDue: false,
+    routine: false,
+    trustedCas: [],
+    caStatement: 0,
+    installationDigest: undefined,
+    installation: undefined,
+    factsDigest: undefined,
+  };
 }
 
 export const CheckIn: MessageFns<CheckIn> = {
@@ -714,6 +734,15 @@ export const CheckIn: MessageFns<CheckIn> = {
     }
     if (message.caStatement !== undefined && message.caStatement !== 0) {
       writer.uint32(40).uint32(message.caStatement);
+    }
+    if (message.installationDigest !== undefined) {
+      writer.uint32(50).string(message.installationDigest);
+    }
+    if (message.installation !== undefined) {
+      Installation.encode(message.installation, writer.uint32(58).fork()).join();
+    }
+    if (message.factsDigest !== undefined) {
+      writer.uint32(66).string(message.factsDigest);
     }
     return writer;
   },
@@ -771,6 +800,30 @@ export const CheckIn: MessageFns<CheckIn> = {
             message.caStatement = reader.uint32();
             continue;
           }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.installationDigest = reader.string();
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.installation = Installation.decode(reader, reader.uint32());
+            continue;
+          }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.factsDigest = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -793,6 +846,11 @@ export const CheckIn: MessageFns<CheckIn> = {
     message.routine = object.routine ?? false;
     message.trustedCas = object.trustedCas?.map((e) => e) || [];
     message.caStatement = object.caStatement ?? 0;
+    message.installationDigest = object.installationDigest ?? undefined;
+    message.installation = (object.installation !== undefined && object.installation !== null)
+      ? Installation.fromPartial(object.installation)
+      : undefined;
+    message.factsDigest = object.factsDigest ?? undefined;
     return message;
   },
 };

@@ -17,6 +17,7 @@ import {
 } from "@grpc/grpc-js";
 import { Duration } from "../../../google/protobuf/duration.js";
 import { Timestamp } from "../../../google/protobuf/timestamp.js";
+import { CredentialList, Installation } from "./installation.js";
 
 export const protobufPackage = "slipway.node.v1";
 
@@ -37,7 +38,7 @@ export const protobufFileName = "slipway/node/v1/node.proto";
  *   slipway-fence        the fence (fencing token): a decimal int64 that increases from run to run
  *   slipway-enrolment    sent to a node with a node key if the site uses node keys: "bound" if the name is bound
  *                        to that key and the node has been sent a configuration or was approved, else "pending"
- *   slipway-update       "update" or "renewal" if the run changes a configured node in place
+ *   slipway-update       "update" or "renewal" if the run changes a configured node in place, or "inspection"
  *   traceparent          W3C trace context; sent with every call of a run if tracing is on
  *
  * The proof's key is the secret, which is the `cht` claim of the provisioning token. Its input is these UTF-8
@@ -55,6 +56,9 @@ export const protobufFileName = "slipway/node/v1/node.proto";
  *
  * The Configure call of a renewal has only credentials, and its configuration_json is "{}". The agent replaces
  * those files and leaves all others as they are. It refuses a file that the installed configuration lacks.
+ *
+ * An agent that announces Features.installation serves GetInventory, and no other call, with "inspection". That call
+ * neither checks nor takes the lock and the fence, so that it cannot disturb a run.
  *
  * A refusal carries a google.rpc.ErrorInfo with the domain "slipway" and one of these stable reasons. The
  * agent checks them in this order:
@@ -189,7 +193,11 @@ export interface Features {
     | boolean
     | undefined;
   /** True if the agent serves calls with slipway-update, and checks in. Requires a node key. */
-  updates?: boolean | undefined;
+  updates?:
+    | boolean
+    | undefined;
+  /** True if the agent describes its installation, and implements ConfigureRequest.credentials. Requires `updates`. */
+  installation?: boolean | undefined;
 }
 
 /** The request for GetJwt. */
@@ -250,6 +258,12 @@ export interface GetInventoryResponse {
    * integers and key order.
    */
   factsJson: string;
+  /** Set by a configured agent that announces Features.installation. It reads the files again for this call. */
+  installation?:
+    | Installation
+    | undefined;
+  /** The value that CheckIn.facts_digest has for these facts. */
+  factsDigest?: string | undefined;
 }
 
 /** The subject of the certificate signing request. Empty fields are omitted from the subject. */
@@ -378,10 +392,17 @@ export interface ConfigureRequest {
     | File
     | undefined;
   /**
-   * The time until the first of the server token and the certificates expires. Not set if there is none. The node
+   * The time until the first of the node's credentials expires, including those that it keeps. Not set if there is none. The node
    * asks for a renewal at a random point between half and two thirds of this time. Sent only with Features.updates.
    */
-  credentialsValidFor?: Duration | undefined;
+  credentialsValidFor?:
+    | Duration
+    | undefined;
+  /**
+   * Identifies the credentials among the fields above. Sent only with Features.installation. If it is set, a renewal
+   * may change the token's claims, and a renewed file without an owner and a group keeps its mode, owner and group.
+   */
+  credentials?: CredentialList | undefined;
 }
 
 export interface ConfigureRequest_ActionPoliciesEntry {
@@ -776,6 +797,7 @@ function createBaseFeatures(): Features {
     directories: undefined,
     certificates: undefined,
     updates: undefined,
+    installation: undefined,
   };
 }
 
@@ -804,6 +826,9 @@ export const Features: MessageFns<Features> = {
     }
     if (message.updates !== undefined) {
       writer.uint32(64).bool(message.updates);
+    }
+    if (message.installation !== undefined) {
+      writer.uint32(72).bool(message.installation);
     }
     return writer;
   },
@@ -885,6 +910,14 @@ export const Features: MessageFns<Features> = {
             message.updates = reader.bool();
             continue;
           }
+          case 9: {
+            if (tag !== 72) {
+              break;
+            }
+
+            message.installation = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -910,6 +943,7 @@ export const Features: MessageFns<Features> = {
     message.directories = object.directories ?? undefined;
     message.certificates = object.certificates ?? undefined;
     message.updates = object.updates ?? undefined;
+    message.installation = object.installation ?? undefined;
     return message;
   },
 };
@@ -1212,6 +1246,8 @@ function createBaseGetInventoryResponse(): GetInventoryResponse {
     dataPlugins: [],
     machinesJson: "",
     factsJson: "",
+    installation: undefined,
+    factsDigest: undefined,
   };
 }
 
@@ -1243,6 +1279,12 @@ export const GetInventoryResponse: MessageFns<GetInventoryResponse> = {
     }
     if (message.factsJson !== undefined && message.factsJson !== "") {
       writer.uint32(74).string(message.factsJson);
+    }
+    if (message.installation !== undefined) {
+      Installation.encode(message.installation, writer.uint32(82).fork()).join();
+    }
+    if (message.factsDigest !== undefined) {
+      writer.uint32(90).string(message.factsDigest);
     }
     return writer;
   },
@@ -1332,6 +1374,22 @@ export const GetInventoryResponse: MessageFns<GetInventoryResponse> = {
             message.factsJson = reader.string();
             continue;
           }
+          case 10: {
+            if (tag !== 82) {
+              break;
+            }
+
+            message.installation = Installation.decode(reader, reader.uint32());
+            continue;
+          }
+          case 11: {
+            if (tag !== 90) {
+              break;
+            }
+
+            message.factsDigest = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1358,6 +1416,10 @@ export const GetInventoryResponse: MessageFns<GetInventoryResponse> = {
     message.dataPlugins = object.dataPlugins?.map((e) => e) || [];
     message.machinesJson = object.machinesJson ?? "";
     message.factsJson = object.factsJson ?? "";
+    message.installation = (object.installation !== undefined && object.installation !== null)
+      ? Installation.fromPartial(object.installation)
+      : undefined;
+    message.factsDigest = object.factsDigest ?? undefined;
     return message;
   },
 };
@@ -1828,6 +1890,7 @@ function createBaseConfigureRequest(): ConfigureRequest {
     directories: undefined,
     tlsKey: undefined,
     credentialsValidFor: undefined,
+    credentials: undefined,
   };
 }
 
@@ -1874,6 +1937,9 @@ export const ConfigureRequest: MessageFns<ConfigureRequest> = {
     }
     if (message.credentialsValidFor !== undefined) {
       Duration.encode(message.credentialsValidFor, writer.uint32(114).fork()).join();
+    }
+    if (message.credentials !== undefined) {
+      CredentialList.encode(message.credentials, writer.uint32(122).fork()).join();
     }
     return writer;
   },
@@ -2009,6 +2075,14 @@ export const ConfigureRequest: MessageFns<ConfigureRequest> = {
             message.credentialsValidFor = Duration.decode(reader, reader.uint32());
             continue;
           }
+          case 15: {
+            if (tag !== 122) {
+              break;
+            }
+
+            message.credentials = CredentialList.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2063,6 +2137,9 @@ export const ConfigureRequest: MessageFns<ConfigureRequest> = {
       : undefined;
     message.credentialsValidFor = (object.credentialsValidFor !== undefined && object.credentialsValidFor !== null)
       ? Duration.fromPartial(object.credentialsValidFor)
+      : undefined;
+    message.credentials = (object.credentials !== undefined && object.credentials !== null)
+      ? CredentialList.fromPartial(object.credentials)
       : undefined;
     return message;
   },

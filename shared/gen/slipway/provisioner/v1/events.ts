@@ -714,6 +714,11 @@ export interface NodeReconfirmed {
   address: string;
   /** The ID of the boot that reported (UUID). */
   bootId: string;
+  /**
+   * Set if an enrolled node has another run than its record, or has no record, as after a restore of its disk or of the
+   * store: the hex digest that it reports. The record then takes this run.
+   */
+  configurationDigest?: string | undefined;
 }
 
 /** A node was not confirmed within the timeout. This does not change the run's outcome. */
@@ -845,7 +850,13 @@ export interface UpdateStarted {
   /** The revision that the profiles must have. Empty if any is accepted. */
   revision: string;
   /** Until when the provisioner waits for the node to check in. */
-  deadline: Date | undefined;
+  deadline:
+    | Date
+    | undefined;
+  /** For a renewal: the kinds of credential to replace, as in DeliveredCredential. Empty means all. */
+  credentials: string[];
+  /** For a renewal: DUE, EXPIRED, MISSING, KEY_MISMATCH or NOT_YET_VALID. */
+  cause?: string | undefined;
 }
 
 /** The provisioner's part of an update or a renewal has ended. The node is untouched unless the state is SENT. */
@@ -3307,7 +3318,7 @@ export const NodeConfirmed: MessageFns<NodeConfirmed> = {
 };
 
 function createBaseNodeReconfirmed(): NodeReconfirmed {
-  return { address: "", bootId: "" };
+  return { address: "", bootId: "", configurationDigest: undefined };
 }
 
 export const NodeReconfirmed: MessageFns<NodeReconfirmed> = {
@@ -3317,6 +3328,9 @@ export const NodeReconfirmed: MessageFns<NodeReconfirmed> = {
     }
     if (message.bootId !== undefined && message.bootId !== "") {
       writer.uint32(18).string(message.bootId);
+    }
+    if (message.configurationDigest !== undefined) {
+      writer.uint32(26).string(message.configurationDigest);
     }
     return writer;
   },
@@ -3350,6 +3364,14 @@ export const NodeReconfirmed: MessageFns<NodeReconfirmed> = {
             message.bootId = reader.string();
             continue;
           }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.configurationDigest = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3369,6 +3391,7 @@ export const NodeReconfirmed: MessageFns<NodeReconfirmed> = {
     const message = createBaseNodeReconfirmed();
     message.address = object.address ?? "";
     message.bootId = object.bootId ?? "";
+    message.configurationDigest = object.configurationDigest ?? undefined;
     return message;
   },
 };
@@ -4180,7 +4203,7 @@ export const EnrolmentOpened: MessageFns<EnrolmentOpened> = {
 };
 
 function createBaseUpdateStarted(): UpdateStarted {
-  return { renewal: false, by: "", force: false, revision: "", deadline: undefined };
+  return { renewal: false, by: "", force: false, revision: "", deadline: undefined, credentials: [], cause: undefined };
 }
 
 export const UpdateStarted: MessageFns<UpdateStarted> = {
@@ -4199,6 +4222,12 @@ export const UpdateStarted: MessageFns<UpdateStarted> = {
     }
     if (message.deadline !== undefined) {
       Timestamp.encode(toTimestamp(message.deadline), writer.uint32(42).fork()).join();
+    }
+    for (const v of message.credentials ?? []) {
+      writer.uint32(50).string(v!);
+    }
+    if (message.cause !== undefined) {
+      writer.uint32(58).string(message.cause);
     }
     return writer;
   },
@@ -4256,6 +4285,22 @@ export const UpdateStarted: MessageFns<UpdateStarted> = {
             message.deadline = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
             continue;
           }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.credentials.push(reader.string());
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.cause = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -4278,6 +4323,8 @@ export const UpdateStarted: MessageFns<UpdateStarted> = {
     message.force = object.force ?? false;
     message.revision = object.revision ?? "";
     message.deadline = object.deadline ?? undefined;
+    message.credentials = object.credentials?.map((e) => e) || [];
+    message.cause = object.cause ?? undefined;
     return message;
   },
 };

@@ -17,6 +17,7 @@ import {
 } from "@grpc/grpc-js";
 import { Duration } from "../../../google/protobuf/duration.js";
 import { Timestamp } from "../../../google/protobuf/timestamp.js";
+import { CredentialKind } from "../../node/v1/installation.js";
 import { Outcome, UpdateState } from "./host.js";
 
 export const protobufPackage = "slipway.provisioner.v1";
@@ -61,6 +62,35 @@ export namespace NodeState {
   export type SHUT_DOWN = typeof NodeState.SHUT_DOWN;
   export type REFUSED = typeof NodeState.REFUSED;
   export type UNRECOGNIZED = typeof NodeState.UNRECOGNIZED;
+}
+
+/**
+ * How a node's installation compares with what the site would deliver now. If the helper configures the node, it is
+ * compared with what the site delivered last.
+ */
+export const NodeCondition = {
+  /** UNSPECIFIED - Never sent by the provisioner. */
+  UNSPECIFIED: 0,
+  /** CURRENT - An update would change nothing. */
+  CURRENT: 1,
+  /** OUTDATED - An update would change a file or replace a credential. */
+  OUTDATED: 2,
+  /** MODIFIED - The only differences are files that were edited or deleted on the node. Only a forced update restores them. */
+  MODIFIED: 3,
+  /** UNKNOWN - The installation cannot be compared, for example because the store has no record of it. */
+  UNKNOWN: 4,
+  UNRECOGNIZED: -1,
+} as const;
+
+export type NodeCondition = typeof NodeCondition[keyof typeof NodeCondition];
+
+export namespace NodeCondition {
+  export type UNSPECIFIED = typeof NodeCondition.UNSPECIFIED;
+  export type CURRENT = typeof NodeCondition.CURRENT;
+  export type OUTDATED = typeof NodeCondition.OUTDATED;
+  export type MODIFIED = typeof NodeCondition.MODIFIED;
+  export type UNKNOWN = typeof NodeCondition.UNKNOWN;
+  export type UNRECOGNIZED = typeof NodeCondition.UNRECOGNIZED;
 }
 
 /**
@@ -189,8 +219,8 @@ export interface NodeRecord {
   /** The labels that the node last reported. */
   labels: { [key: string]: string };
   /**
-   * When the first of the server token and the certificates from the last configuration expires. Not set if
-   * the node received none.
+   * When the first of the server token and the certificates on the node expires. Not set if the node has none, or
+   * if they are unknown.
    */
   credentialExpiresAt:
     | Date
@@ -225,12 +255,72 @@ export interface NodeRecord {
   /** The hex SHA-256 of the public key of each site CA that the node trusted when it last checked in. */
   trustedCas: string[];
   /** The number of the last CA statement that the node had then accepted, or 0. Not set if it never checked in. */
-  caStatement?: number | undefined;
+  caStatement?:
+    | number
+    | undefined;
+  /** What the node has installed. Set if it is confirmed and checks in. */
+  installation?:
+    | InstallationStatus
+    | undefined;
+  /** Set if a second machine has used the confirmed node's name in the last 16 minutes. */
+  clone?: RunningClone | undefined;
 }
 
 export interface NodeRecord_LabelsEntry {
   key: string;
   value: string;
+}
+
+/** A node's installation as of its last check-in. */
+export interface InstallationStatus {
+  /** The result of the comparison. */
+  condition: NodeCondition;
+  /** A human-readable reason for the condition. May be empty, and may contain control characters. */
+  message: string;
+  /** The run that provisioned the node, or its last update (UUID). Renewals do not change it. Empty if it is unknown. */
+  configurationId: string;
+  /** True if the agent read its files. Otherwise `credentials` are those that were sent, and no edit is detected. */
+  reported: boolean;
+  /** The node's credentials. Empty if they are unknown. */
+  credentials: NodeCredential[];
+  /** The first 20 delivered files that were edited or deleted on the node. */
+  modifiedPaths: string[];
+  /** The number of such files. */
+  modifiedCount: number;
+}
+
+/** One credential of a node. */
+export interface NodeCredential {
+  /** The credential's kind. */
+  kind: CredentialKind;
+  /** Its path on the node. Empty if it is unknown. */
+  path: string;
+  /** Why it is unusable, by the provisioner's clock: MISSING, KEY_MISMATCH, NOT_YET_VALID or EXPIRED. Otherwise empty. */
+  fault: string;
+  /** The start of its validity. Not set if it is unknown. */
+  notBefore:
+    | Date
+    | undefined;
+  /** The end of its validity. Not set if it is unknown. */
+  expiresAt:
+    | Date
+    | undefined;
+  /** The issuer's name or fingerprint. Empty if it is unknown. */
+  issuer: string;
+  /** If its last renewal failed: the reason, as in UpdateStatus. Otherwise empty. */
+  renewalFailure: string;
+}
+
+/** Two machines that run under one name. */
+export interface RunningClone {
+  /** When they last conflicted. */
+  seenAt:
+    | Date
+    | undefined;
+  /** The address of the machine that then held the name. */
+  address: string;
+  /** The address of the other machine. */
+  otherAddress: string;
 }
 
 /** An update or a renewal of a configured node. */
@@ -642,6 +732,8 @@ function createBaseNodeRecord(): NodeRecord {
     renewal: undefined,
     trustedCas: [],
     caStatement: undefined,
+    installation: undefined,
+    clone: undefined,
   };
 }
 
@@ -727,6 +819,12 @@ export const NodeRecord: MessageFns<NodeRecord> = {
     }
     if (message.caStatement !== undefined) {
       writer.uint32(248).uint32(message.caStatement);
+    }
+    if (message.installation !== undefined) {
+      InstallationStatus.encode(message.installation, writer.uint32(258).fork()).join();
+    }
+    if (message.clone !== undefined) {
+      RunningClone.encode(message.clone, writer.uint32(266).fork()).join();
     }
     return writer;
   },
@@ -963,6 +1061,22 @@ export const NodeRecord: MessageFns<NodeRecord> = {
             message.caStatement = reader.uint32();
             continue;
           }
+          case 32: {
+            if (tag !== 258) {
+              break;
+            }
+
+            message.installation = InstallationStatus.decode(reader, reader.uint32());
+            continue;
+          }
+          case 33: {
+            if (tag !== 266) {
+              break;
+            }
+
+            message.clone = RunningClone.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1019,6 +1133,12 @@ export const NodeRecord: MessageFns<NodeRecord> = {
       : undefined;
     message.trustedCas = object.trustedCas?.map((e) => e) || [];
     message.caStatement = object.caStatement ?? undefined;
+    message.installation = (object.installation !== undefined && object.installation !== null)
+      ? InstallationStatus.fromPartial(object.installation)
+      : undefined;
+    message.clone = (object.clone !== undefined && object.clone !== null)
+      ? RunningClone.fromPartial(object.clone)
+      : undefined;
     return message;
   },
 };
@@ -1086,6 +1206,347 @@ export const NodeRecord_LabelsEntry: MessageFns<NodeRecord_LabelsEntry> = {
     const message = createBaseNodeRecord_LabelsEntry();
     message.key = object.key ?? "";
     message.value = object.value ?? "";
+    return message;
+  },
+};
+
+function createBaseInstallationStatus(): InstallationStatus {
+  return {
+    condition: 0,
+    message: "",
+    configurationId: "",
+    reported: false,
+    credentials: [],
+    modifiedPaths: [],
+    modifiedCount: 0,
+  };
+}
+
+export const InstallationStatus: MessageFns<InstallationStatus> = {
+  encode(message: InstallationStatus, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.condition !== undefined && message.condition !== 0) {
+      writer.uint32(8).int32(message.condition);
+    }
+    if (message.message !== undefined && message.message !== "") {
+      writer.uint32(18).string(message.message);
+    }
+    if (message.configurationId !== undefined && message.configurationId !== "") {
+      writer.uint32(26).string(message.configurationId);
+    }
+    if (message.reported !== undefined && message.reported !== false) {
+      writer.uint32(32).bool(message.reported);
+    }
+    for (const v of message.credentials ?? []) {
+      NodeCredential.encode(v!, writer.uint32(42).fork()).join();
+    }
+    for (const v of message.modifiedPaths ?? []) {
+      writer.uint32(50).string(v!);
+    }
+    if (message.modifiedCount !== undefined && message.modifiedCount !== 0) {
+      writer.uint32(56).uint32(message.modifiedCount);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): InstallationStatus {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseInstallationStatus();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.condition = reader.int32() as any;
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.message = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.configurationId = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.reported = reader.bool();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.credentials.push(NodeCredential.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.modifiedPaths.push(reader.string());
+            continue;
+          }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.modifiedCount = reader.uint32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<InstallationStatus>): InstallationStatus {
+    return InstallationStatus.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<InstallationStatus>): InstallationStatus {
+    const message = createBaseInstallationStatus();
+    message.condition = object.condition ?? 0;
+    message.message = object.message ?? "";
+    message.configurationId = object.configurationId ?? "";
+    message.reported = object.reported ?? false;
+    message.credentials = object.credentials?.map((e) => NodeCredential.fromPartial(e)) || [];
+    message.modifiedPaths = object.modifiedPaths?.map((e) => e) || [];
+    message.modifiedCount = object.modifiedCount ?? 0;
+    return message;
+  },
+};
+
+function createBaseNodeCredential(): NodeCredential {
+  return { kind: 0, path: "", fault: "", notBefore: undefined, expiresAt: undefined, issuer: "", renewalFailure: "" };
+}
+
+export const NodeCredential: MessageFns<NodeCredential> = {
+  encode(message: NodeCredential, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.kind !== undefined && message.kind !== 0) {
+      writer.uint32(8).int32(message.kind);
+    }
+    if (message.path !== undefined && message.path !== "") {
+      writer.uint32(18).string(message.path);
+    }
+    if (message.fault !== undefined && message.fault !== "") {
+      writer.uint32(26).string(message.fault);
+    }
+    if (message.notBefore !== undefined) {
+      Timestamp.encode(toTimestamp(message.notBefore), writer.uint32(34).fork()).join();
+    }
+    if (message.expiresAt !== undefined) {
+      Timestamp.encode(toTimestamp(message.expiresAt), writer.uint32(42).fork()).join();
+    }
+    if (message.issuer !== undefined && message.issuer !== "") {
+      writer.uint32(50).string(message.issuer);
+    }
+    if (message.renewalFailure !== undefined && message.renewalFailure !== "") {
+      writer.uint32(58).string(message.renewalFailure);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): NodeCredential {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseNodeCredential();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.kind = reader.int32() as any;
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.path = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.fault = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.notBefore = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.expiresAt = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.issuer = reader.string();
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.renewalFailure = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<NodeCredential>): NodeCredential {
+    return NodeCredential.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<NodeCredential>): NodeCredential {
+    const message = createBaseNodeCredential();
+    message.kind = object.kind ?? 0;
+    message.path = object.path ?? "";
+    message.fault = object.fault ?? "";
+    message.notBefore = object.notBefore ?? undefined;
+    message.expiresAt = object.expiresAt ?? undefined;
+    message.issuer = object.issuer ?? "";
+    message.renewalFailure = object.renewalFailure ?? "";
+    return message;
+  },
+};
+
+function createBaseRunningClone(): RunningClone {
+  return { seenAt: undefined, address: "", otherAddress: "" };
+}
+
+export const RunningClone: MessageFns<RunningClone> = {
+  encode(message: RunningClone, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.seenAt !== undefined) {
+      Timestamp.encode(toTimestamp(message.seenAt), writer.uint32(10).fork()).join();
+    }
+    if (message.address !== undefined && message.address !== "") {
+      writer.uint32(18).string(message.address);
+    }
+    if (message.otherAddress !== undefined && message.otherAddress !== "") {
+      writer.uint32(26).string(message.otherAddress);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RunningClone {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRunningClone();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.seenAt = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.address = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.otherAddress = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<RunningClone>): RunningClone {
+    return RunningClone.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<RunningClone>): RunningClone {
+    const message = createBaseRunningClone();
+    message.seenAt = object.seenAt ?? undefined;
+    message.address = object.address ?? "";
+    message.otherAddress = object.otherAddress ?? "";
     return message;
   },
 };

@@ -15,7 +15,7 @@ import {
   type ServiceError,
   type UntypedServiceImplementation,
 } from "@grpc/grpc-js";
-import { NodeFilter } from "./fleet.js";
+import { NodeFilter, RunningClone } from "./fleet.js";
 
 export const protobufPackage = "slipway.provisioner.v1";
 
@@ -27,7 +27,7 @@ export const protobufFileName = "slipway/provisioner/v1/plan.proto";
 export const PlanResult = {
   /** UNSPECIFIED - Never sent by the provisioner. */
   UNSPECIFIED: 0,
-  /** UNCHANGED - The node already has this configuration. Credentials are not compared. */
+  /** UNCHANGED - The node already has this configuration. Its credentials are usable, and from the current CAs. */
   UNCHANGED: 1,
   /** CHANGED - At least one path would be added, changed or removed. */
   CHANGED: 2,
@@ -72,13 +72,24 @@ export interface NodePlan {
   removed: string[];
   /**
    * For FAILED: a failure reason from host.proto, or NOT_UPDATABLE. For REFUSED: NODE_REFUSED. For DEFERRED: DEFERRED.
-   * For UNKNOWN: NO_DELIVERY, INPUT_TOO_LARGE, DIGEST_KEY_CHANGED, HELPER_NOT_CALLED or PLAN_TIMEOUT.
+   * For UNKNOWN: NO_DELIVERY, INPUT_TOO_LARGE, DIGEST_KEY_CHANGED, HELPER_NOT_CALLED, INSPECTION_PENDING or PLAN_TIMEOUT.
    */
   reason: string;
   /** A human-readable message. Set together with `reason`. */
   message: string;
   /** The profile that the node matches now. Empty if it matches none, or if it was not evaluated. */
   profile: string;
+  /**
+   * The first 20 delivered files that were edited or deleted on the node. They do not affect `result`, but every update
+   * that is sent overwrites them.
+   */
+  modifiedPaths: string[];
+  /** The number of such files. Not set if there is none. */
+  modifiedCount?:
+    | number
+    | undefined;
+  /** As in NodeRecord. */
+  clone?: RunningClone | undefined;
 }
 
 /** The request for PlanNodes. */
@@ -111,7 +122,19 @@ export interface PlanNodesResponse {
 }
 
 function createBaseNodePlan(): NodePlan {
-  return { identity: "", result: 0, added: [], changed: [], removed: [], reason: "", message: "", profile: "" };
+  return {
+    identity: "",
+    result: 0,
+    added: [],
+    changed: [],
+    removed: [],
+    reason: "",
+    message: "",
+    profile: "",
+    modifiedPaths: [],
+    modifiedCount: undefined,
+    clone: undefined,
+  };
 }
 
 export const NodePlan: MessageFns<NodePlan> = {
@@ -139,6 +162,15 @@ export const NodePlan: MessageFns<NodePlan> = {
     }
     if (message.profile !== undefined && message.profile !== "") {
       writer.uint32(66).string(message.profile);
+    }
+    for (const v of message.modifiedPaths ?? []) {
+      writer.uint32(74).string(v!);
+    }
+    if (message.modifiedCount !== undefined) {
+      writer.uint32(80).uint32(message.modifiedCount);
+    }
+    if (message.clone !== undefined) {
+      RunningClone.encode(message.clone, writer.uint32(90).fork()).join();
     }
     return writer;
   },
@@ -220,6 +252,30 @@ export const NodePlan: MessageFns<NodePlan> = {
             message.profile = reader.string();
             continue;
           }
+          case 9: {
+            if (tag !== 74) {
+              break;
+            }
+
+            message.modifiedPaths.push(reader.string());
+            continue;
+          }
+          case 10: {
+            if (tag !== 80) {
+              break;
+            }
+
+            message.modifiedCount = reader.uint32();
+            continue;
+          }
+          case 11: {
+            if (tag !== 90) {
+              break;
+            }
+
+            message.clone = RunningClone.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -245,6 +301,11 @@ export const NodePlan: MessageFns<NodePlan> = {
     message.reason = object.reason ?? "";
     message.message = object.message ?? "";
     message.profile = object.profile ?? "";
+    message.modifiedPaths = object.modifiedPaths?.map((e) => e) || [];
+    message.modifiedCount = object.modifiedCount ?? undefined;
+    message.clone = (object.clone !== undefined && object.clone !== null)
+      ? RunningClone.fromPartial(object.clone)
+      : undefined;
     return message;
   },
 };

@@ -714,6 +714,11 @@ export interface NodeReconfirmed {
   address: string;
   /** The ID of the boot that reported (UUID). */
   bootId: string;
+  /**
+   * Set if an enrolled node has another run than its record, or has no record, as after a restore of its disk or of the
+   * store: the hex digest that it reports. The record then takes this run.
+   */
+  configurationDigest?: string | undefined;
 }
 
 /** A node was not confirmed within the timeout. This does not change the run's outcome. */
@@ -845,7 +850,13 @@ export interface UpdateStarted {
   /** The revision that the profiles must have. Empty if any is accepted. */
   revision: string;
   /** Until when the provisioner waits for the node to check in. */
-  deadline?: Date | undefined;
+  deadline?:
+    | Date
+    | undefined;
+  /** For a renewal: the kinds of credential to replace, as in DeliveredCredential. Empty means all. */
+  credentials: string[];
+  /** For a renewal: DUE, EXPIRED, MISSING, KEY_MISMATCH or NOT_YET_VALID. */
+  cause?: string | undefined;
 }
 
 /** The provisioner's part of an update or a renewal has ended. The node is untouched unless the state is SENT. */

@@ -3,6 +3,7 @@
 
 /* eslint-disable */
 import type { Duration } from "../../../../../grpc/duration-ms.js";
+import type { CredentialKind } from "../../node/v1/installation.js";
 import type { Outcome, UpdateState } from "./host.js";
 
 /** The API for the persistent record of each node, and for restarting and stopping nodes. */
@@ -43,6 +44,35 @@ export namespace NodeState {
   export type SHUT_DOWN = typeof NodeState.SHUT_DOWN;
   export type REFUSED = typeof NodeState.REFUSED;
   export type UNRECOGNIZED = typeof NodeState.UNRECOGNIZED;
+}
+
+/**
+ * How a node's installation compares with what the site would deliver now. If the helper configures the node, it is
+ * compared with what the site delivered last.
+ */
+export const NodeCondition = {
+  /** UNSPECIFIED - Never sent by the provisioner. */
+  UNSPECIFIED: "UNSPECIFIED",
+  /** CURRENT - An update would change nothing. */
+  CURRENT: "CURRENT",
+  /** OUTDATED - An update would change a file or replace a credential. */
+  OUTDATED: "OUTDATED",
+  /** MODIFIED - The only differences are files that were edited or deleted on the node. Only a forced update restores them. */
+  MODIFIED: "MODIFIED",
+  /** UNKNOWN - The installation cannot be compared, for example because the store has no record of it. */
+  UNKNOWN: "UNKNOWN",
+  UNRECOGNIZED: "UNRECOGNIZED",
+} as const;
+
+export type NodeCondition = typeof NodeCondition[keyof typeof NodeCondition];
+
+export namespace NodeCondition {
+  export type UNSPECIFIED = typeof NodeCondition.UNSPECIFIED;
+  export type CURRENT = typeof NodeCondition.CURRENT;
+  export type OUTDATED = typeof NodeCondition.OUTDATED;
+  export type MODIFIED = typeof NodeCondition.MODIFIED;
+  export type UNKNOWN = typeof NodeCondition.UNKNOWN;
+  export type UNRECOGNIZED = typeof NodeCondition.UNRECOGNIZED;
 }
 
 /**
@@ -171,8 +201,8 @@ export interface NodeRecord {
   /** The labels that the node last reported. */
   labels: { [key: string]: string };
   /**
-   * When the first of the server token and the certificates from the last configuration expires. Not set if
-   * the node received none.
+   * When the first of the server token and the certificates on the node expires. Not set if the node has none, or
+   * if they are unknown.
    */
   credentialExpiresAt?:
     | Date
@@ -207,12 +237,72 @@ export interface NodeRecord {
   /** The hex SHA-256 of the public key of each site CA that the node trusted when it last checked in. */
   trustedCas: string[];
   /** The number of the last CA statement that the node had then accepted, or 0. Not set if it never checked in. */
-  caStatement?: number | undefined;
+  caStatement?:
+    | number
+    | undefined;
+  /** What the node has installed. Set if it is confirmed and checks in. */
+  installation?:
+    | InstallationStatus
+    | undefined;
+  /** Set if a second machine has used the confirmed node's name in the last 16 minutes. */
+  clone?: RunningClone | undefined;
 }
 
 export interface NodeRecord_LabelsEntry {
   key: string;
   value: string;
+}
+
+/** A node's installation as of its last check-in. */
+export interface InstallationStatus {
+  /** The result of the comparison. */
+  condition: NodeCondition;
+  /** A human-readable reason for the condition. May be empty, and may contain control characters. */
+  message: string;
+  /** The run that provisioned the node, or its last update (UUID). Renewals do not change it. Empty if it is unknown. */
+  configurationId: string;
+  /** True if the agent read its files. Otherwise `credentials` are those that were sent, and no edit is detected. */
+  reported: boolean;
+  /** The node's credentials. Empty if they are unknown. */
+  credentials: NodeCredential[];
+  /** The first 20 delivered files that were edited or deleted on the node. */
+  modifiedPaths: string[];
+  /** The number of such files. */
+  modifiedCount: number;
+}
+
+/** One credential of a node. */
+export interface NodeCredential {
+  /** The credential's kind. */
+  kind: CredentialKind;
+  /** Its path on the node. Empty if it is unknown. */
+  path: string;
+  /** Why it is unusable, by the provisioner's clock: MISSING, KEY_MISMATCH, NOT_YET_VALID or EXPIRED. Otherwise empty. */
+  fault: string;
+  /** The start of its validity. Not set if it is unknown. */
+  notBefore?:
+    | Date
+    | undefined;
+  /** The end of its validity. Not set if it is unknown. */
+  expiresAt?:
+    | Date
+    | undefined;
+  /** The issuer's name or fingerprint. Empty if it is unknown. */
+  issuer: string;
+  /** If its last renewal failed: the reason, as in UpdateStatus. Otherwise empty. */
+  renewalFailure: string;
+}
+
+/** Two machines that run under one name. */
+export interface RunningClone {
+  /** When they last conflicted. */
+  seenAt?:
+    | Date
+    | undefined;
+  /** The address of the machine that then held the name. */
+  address: string;
+  /** The address of the other machine. */
+  otherAddress: string;
 }
 
 /** An update or a renewal of a configured node. */

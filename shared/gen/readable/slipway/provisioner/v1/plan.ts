@@ -2,7 +2,7 @@
 // source: slipway/provisioner/v1/plan.proto
 
 /* eslint-disable */
-import type { NodeFilter } from "./fleet.js";
+import type { NodeFilter, RunningClone } from "./fleet.js";
 
 /** The API that predicts what an update would change on each node. */
 
@@ -10,7 +10,7 @@ import type { NodeFilter } from "./fleet.js";
 export const PlanResult = {
   /** UNSPECIFIED - Never sent by the provisioner. */
   UNSPECIFIED: "UNSPECIFIED",
-  /** UNCHANGED - The node already has this configuration. Credentials are not compared. */
+  /** UNCHANGED - The node already has this configuration. Its credentials are usable, and from the current CAs. */
   UNCHANGED: "UNCHANGED",
   /** CHANGED - At least one path would be added, changed or removed. */
   CHANGED: "CHANGED",
@@ -55,13 +55,24 @@ export interface NodePlan {
   removed: string[];
   /**
    * For FAILED: a failure reason from host.proto, or NOT_UPDATABLE. For REFUSED: NODE_REFUSED. For DEFERRED: DEFERRED.
-   * For UNKNOWN: NO_DELIVERY, INPUT_TOO_LARGE, DIGEST_KEY_CHANGED, HELPER_NOT_CALLED or PLAN_TIMEOUT.
+   * For UNKNOWN: NO_DELIVERY, INPUT_TOO_LARGE, DIGEST_KEY_CHANGED, HELPER_NOT_CALLED, INSPECTION_PENDING or PLAN_TIMEOUT.
    */
   reason: string;
   /** A human-readable message. Set together with `reason`. */
   message: string;
   /** The profile that the node matches now. Empty if it matches none, or if it was not evaluated. */
   profile: string;
+  /**
+   * The first 20 delivered files that were edited or deleted on the node. They do not affect `result`, but every update
+   * that is sent overwrites them.
+   */
+  modifiedPaths: string[];
+  /** The number of such files. Not set if there is none. */
+  modifiedCount?:
+    | number
+    | undefined;
+  /** As in NodeRecord. */
+  clone?: RunningClone | undefined;
 }
 
 /** The request for PlanNodes. */

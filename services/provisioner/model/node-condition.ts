@@ -1,0 +1,72 @@
+// Derives from a node's record how its installation compares with the site's, and what is wrong with its credentials.
+
+import { type Credential, credentialNames, isBroken } from '../../../shared/model/installation.js';
+import { isWithin } from './node-past.js';
+import { type Assessment, installedRun, type NodeRecord, type RenewalFailure } from './node-record.js';
+
+export type CredentialFault = 'MISSING' | 'KEY_MISMATCH' | 'NOT_YET_VALID' | 'EXPIRED';
+
+/** Each continues a sentence that starts with the credential's name. */
+export const faultTexts: Readonly<Record<CredentialFault, string>> = {
+  MISSING: 'is missing or damaged',
+  KEY_MISMATCH: 'does not match its key',
+  NOT_YET_VALID: 'is not valid yet',
+  EXPIRED: 'has expired',
+};
+
+/** The clock of a signer or of another member may be this far ahead. */
+const maxSkewMs = 5 * 60_000;
+/** A clone causes a conflict at each check-in. This covers three at the default interval. */
+const cloneSilenceMs = 16 * 60_000;
+
+/** Returns why the credential is unusable at `now`, or undefined if it is not known to be. */
+export function faultOf(credential: Credential, now: number): CredentialFault | undefined {
+  const { state, notBefore = now, expiresAt = Number.POSITIVE_INFINITY } = credential;
+  if (isBroken(credential)) return state === 'MISSING' ? state : 'KEY_MISMATCH';
+  if (notBefore > now + maxSkewMs) return 'NOT_YET_VALID';
+  return expiresAt <= now ? 'EXPIRED' : undefined;
+}
+
+/** Returns true if the credential is unusable, is past half of its lifetime, or has unknown dates. */
+export function isRenewable(credential: Credential, now: number): boolean {
+  const { issuedAt, expiresAt } = credential;
+  if (faultOf(credential, now) !== undefined || issuedAt === undefined || expiresAt === undefined)
+    return true;
+  return now >= (issuedAt + expiresAt) / 2;
+}
+
+/** Returns the last failure to renew a credential, unless it no longer needs a renewal. */
+export function renewalFailureOf(
+  record: NodeRecord,
+  credential: Credential,
+  now: number,
+): RenewalFailure | undefined {
+  if (!isRenewable(credential, now)) return undefined;
+  return record.renewalFailures?.find(({ kind }) => kind === credential.kind);
+}
+
+/** Returns undefined unless the node is confirmed and checks in. */
+export function conditionOf(record: NodeRecord, now: number): Assessment | undefined {
+  const { state, checkIn, installation, assessment } = record;
+  if (state !== 'CONFIRMED' || checkIn === undefined) return undefined;
+  if (installation === undefined || installation.runId !== installedRun(record))
+    return { condition: 'UNKNOWN', message: "the node's next check-in will show what it has" };
+  if (assessment === undefined) return { condition: 'UNKNOWN', message: 'the node is being evaluated' };
+  if (assessment.condition === 'UNKNOWN' || assessment.condition === 'OUTDATED') return assessment;
+  for (const credential of installation.credentials) {
+    const fault = faultOf(credential, now);
+    const name =
+      installation.source === 'ESTIMATE' ? 'a credential' : `its ${credentialNames[credential.kind]}`;
+    if (fault !== undefined) return { condition: 'OUTDATED', message: `${name} ${faultTexts[fault]}` };
+  }
+  return assessment;
+}
+
+/** Returns the last conflict if a second machine is probably still running under a confirmed node's name. */
+export function runningClone(
+  { state, conflict, confirmed }: NodeRecord,
+  now: number,
+): NodeRecord['conflict'] {
+  if (state !== 'CONFIRMED' || conflict === undefined || conflict.at < (confirmed?.at ?? 0)) return undefined;
+  return isWithin(cloneSilenceMs, conflict.at, now) ? conflict : undefined;
+}

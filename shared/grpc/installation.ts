@@ -1,0 +1,123 @@
+// Converts installations and check-ins between their wire and domain types. Bad values are dropped instead of
+// rejected, because a damaged file must not keep its node from checking in.
+
+import type { CheckIn as WireCheckIn } from '../gen/slipway/discovery/v1/registry.js';
+import * as wire from '../gen/slipway/node/v1/installation.js';
+import type { CheckIn } from '../model/check-in.js';
+import { parseRunId } from '../model/identity.js';
+import {
+  type Credential,
+  type CredentialList,
+  credentialKinds,
+  credentialStates,
+  type Installation,
+  maxModifiedPaths,
+} from '../model/installation.js';
+import { clip } from '../text.js';
+import { optionalTimestamp, toTimestamp } from './time.js';
+
+const maxBytes = { path: 4_096, text: 200, digest: 64, installationInCheckIn: 4_096 };
+/** The last moment that a protobuf Timestamp can hold. */
+const maxTimestampMs = Date.UTC(9999, 11, 31, 23, 59, 59);
+
+/** Omits an installation that could make the report too large. The provisioner then fetches it. */
+export function toWireCheckIn({ updateRunId, trustedCas, ...rest }: CheckIn): WireCheckIn {
+  const details = rest.installation && toWireInstallation(rest.installation);
+  const fits = details && wire.Installation.encode(details).finish().length <= maxBytes.installationInCheckIn;
+  return {
+    ...rest,
+    updateRunId: updateRunId ?? '',
+    trustedCas: [...trustedCas],
+    installation: fits ? details : undefined,
+  };
+}
+
+export function toWireInstallation(installation: Installation): wire.Installation {
+  return {
+    ...installation,
+    credentials: installation.credentials.map(toWireCredential),
+    modifiedPaths: installation.modifiedPaths.map((path) => clean(path, maxBytes.text)),
+  };
+}
+
+function toWireCredential(credential: Credential): wire.Credential {
+  const { kind, state, path = '', issuer = '', authority = '', terms = '' } = credential;
+  return {
+    kind: wire.CredentialKind[kind],
+    state: wire.CredentialState[state],
+    path,
+    notBefore: optionalTimestamp(credential.notBefore),
+    issuedAt: optionalTimestamp(credential.issuedAt),
+    expiresAt: optionalTimestamp(credential.expiresAt),
+    issuer: clean(issuer, maxBytes.text),
+    authority,
+    terms,
+  };
+}
+
+/** Returns undefined if the message is absent or has no valid ID. The result is bounded, and has no control character. */
+export function fromWireInstallation(message: wire.Installation | undefined): Installation | undefined {
+  const configurationId = message && parseRunId(message.configurationId);
+  if (message === undefined || configurationId === undefined) return undefined;
+  const modifiedPaths = message.modifiedPaths
+    .slice(0, maxModifiedPaths)
+    .map((path) => clean(path, maxBytes.text));
+  return {
+    configurationId,
+    credentials: firstOfEachKind(message.credentials).map((each) => ({
+      kind: each.kind,
+      state: credentialStates.find((state) => wire.CredentialState[state] === each.state) ?? 'EDITED',
+      path: clean(each.path, maxBytes.path),
+      notBefore: timeOf(each.notBefore),
+      issuedAt: timeOf(each.issuedAt ?? each.notBefore),
+      expiresAt: timeOf(each.expiresAt),
+      issuer: clean(each.issuer, maxBytes.text) || undefined,
+      authority: fromWireDigest(each.authority),
+      terms: fromWireDigest(each.terms),
+    })),
+    modifiedPaths,
+    modifiedCount: Math.max(message.modifiedCount, modifiedPaths.length),
+  };
+}
+
+/** Bounds an opaque digest. Returns undefined if it is empty. */
+export function fromWireDigest(text: string | undefined): string | undefined {
+  return text ? clean(text, maxBytes.digest) : undefined;
+}
+
+export function toWireCredentialList({ sent, keptPaths, sentAt }: CredentialList): wire.CredentialList {
+  return {
+    sent: sent.map((each) => ({ ...each, kind: wire.CredentialKind[each.kind] })),
+    keptPaths: [...keptPaths],
+    sentAt: toTimestamp(sentAt),
+  };
+}
+
+/** Returns undefined if the list is absent or has no time. */
+export function fromWireCredentialList(list: wire.CredentialList | undefined): CredentialList | undefined {
+  const sentAt = timeOf(list?.sentAt);
+  if (list === undefined || sentAt === undefined) return undefined;
+  const sent = firstOfEachKind(list.sent).map((each) => ({
+    ...each,
+    terms: clean(each.terms, maxBytes.digest),
+  }));
+  return { sent, keptPaths: [...new Set(list.keptPaths)], sentAt };
+}
+
+function firstOfEachKind<T extends { readonly kind: number }>(
+  items: readonly T[],
+): (Omit<T, 'kind'> & Pick<Credential, 'kind'>)[] {
+  return credentialKinds.flatMap((kind) => {
+    const item = items.find((each) => each.kind === wire.CredentialKind[kind]);
+    return item === undefined ? [] : [{ ...item, kind }];
+  });
+}
+
+function timeOf(date: Date | undefined): number | undefined {
+  const ms = date?.getTime() ?? Number.NaN;
+  return Number.isNaN(ms) ? undefined : Math.min(Math.max(ms, 0), maxTimestampMs);
+}
+
+function clean(text: string, limit: number): string {
+  return (text.length * 3 > limit ? clip(text, limit) : text).replaceAll(/\p{Cc}/gu, '?');
+}

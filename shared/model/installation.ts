@@ -1,0 +1,62 @@
+// Defines what a configured node has on its disk. installation.proto documents the properties.
+
+import type { RunId } from './identity.js';
+
+export const credentialKinds = [
+  'SERVER_TOKEN',
+  'TLS_CERTIFICATE',
+  'SSH_HOST_CERTIFICATE',
+  'HELPER_CERTIFICATE',
+] as const;
+export type CredentialKind = (typeof credentialKinds)[number];
+
+/** The name of each kind in messages. */
+export const credentialNames: Readonly<Record<CredentialKind, string>> = {
+  SERVER_TOKEN: 'server token',
+  TLS_CERTIFICATE: 'TLS certificate',
+  SSH_HOST_CERTIFICATE: 'SSH host certificate',
+  HELPER_CERTIFICATE: 'certificate from the helper',
+};
+
+export const credentialStates = ['INTACT', 'EDITED', 'MISSING', 'KEY_MISMATCH'] as const;
+
+/** Times are Unix milliseconds. Records and deliveries keep it whole, so property names are a stored format. */
+export interface Credential {
+  readonly kind: CredentialKind;
+  readonly state: (typeof credentialStates)[number];
+  readonly path?: string | undefined;
+  readonly notBefore?: number | undefined;
+  readonly issuedAt?: number | undefined;
+  readonly expiresAt?: number | undefined;
+  readonly issuer?: string | undefined;
+  readonly authority?: string | undefined;
+  readonly terms?: string | undefined;
+}
+
+export interface Installation {
+  readonly configurationId: RunId;
+  readonly credentials: readonly Credential[];
+  /** At most {@link maxModifiedPaths}. */
+  readonly modifiedPaths: readonly string[];
+  readonly modifiedCount: number;
+}
+
+export const maxModifiedPaths = 20;
+
+export interface CredentialList {
+  readonly sent: readonly { readonly kind: CredentialKind; readonly path: string; readonly terms: string }[];
+  readonly keptPaths: readonly string[];
+  /** Unix milliseconds, by the provisioner's clock. */
+  readonly sentAt: number;
+}
+
+/** Returns true if the credential is unusable whatever the time. */
+export function isBroken({ state }: Credential): boolean {
+  return state === 'MISSING' || state === 'KEY_MISMATCH';
+}
+
+/** Returns undefined if no expiry is known. */
+export function earliestExpiry(credentials: readonly Credential[]): number | undefined {
+  const times = credentials.flatMap(({ expiresAt }) => expiresAt ?? []);
+  return times.length === 0 ? undefined : Math.min(...times);
+}
