@@ -3,10 +3,12 @@
 import { basename } from 'node:path';
 import type { CheckIn } from '../model/check-in.js';
 import { type Identity, newBootId } from '../model/identity.js';
+import { isBroken } from '../model/installation.js';
 import type { Secret } from '../trust/secret.js';
 import { Agent } from './core/agent.js';
 import type { AgentOptions } from './core/agent-options.js';
 import { BootEnrolment } from './core/enrolment.js';
+import { InstallationWatch } from './core/installation-watch.js';
 import { CredentialWatch } from './credential-watch.js';
 import type { BootCertificate } from './reports/boot-certificate.js';
 import type { Registry } from './reports/report.js';
@@ -60,6 +62,8 @@ export interface Boot {
   readonly reporter: Reporter | undefined;
   /** Undefined unless the node is configured with credentials that expire. */
   readonly credentialWatch?: CredentialWatch | undefined;
+  /** Undefined unless the node is configured and has a node key. */
+  readonly installation?: InstallationWatch | undefined;
 }
 
 /** @throws ManifestError; file system errors; errors from the platform's activation */
@@ -79,6 +83,12 @@ export async function startBoot(
     () => clock.now(),
   );
   if (!provisioning) await addCredentialTimes(store, options);
+  const { configuration, activationFailure } = store.state;
+  const reportNow = () => reporter?.reportNow();
+  const installation =
+    !provisioning && configuration && enrolment
+      ? new InstallationWatch({ configuration, platform, onChange: reportNow, clock, log })
+      : undefined;
   const agent = new Agent({
     bootId: newBootId(),
     ...options,
@@ -91,18 +101,24 @@ export async function startBoot(
     provisioning,
     provisioningByDefault,
     store,
-    onEnrolmentChanged: () => reporter?.reportNow(),
+    installation,
+    onEnrolmentChanged: () => {
+      reportNow();
+      if (isEnrolled()) void installation?.read();
+    },
   });
   const { bootId, version } = agent.identify();
-  const { configuration, activationFailure } = store.state;
   const times = provisioning ? undefined : configuration?.credentials;
   const delayMs = renewalDelayMs(store.state, clock.now());
   const credentialWatch = times
-    ? new CredentialWatch({ times, delayMs, onDue: () => reporter?.reportNow(), clock, log })
+    ? new CredentialWatch({ times, delayMs, onDue: reportNow, clock, log })
     : undefined;
   const checkIn = () => ({
     updateRunId: configuration?.updateRunId,
-    renewalDue: credentialWatch?.isDue ?? false,
+    renewalDue: Boolean(
+      credentialWatch?.isDue || installation?.current.installation?.credentials.some(isBroken),
+    ),
+    ...installation?.current,
     ...(options.caTrust?.() ?? { trustedCas: [], caStatement: 0 }),
     activationFailure: store.state.activationFailure,
   });
@@ -122,8 +138,9 @@ export async function startBoot(
       random,
       log,
     });
+  if (isEnrolled()) await installation?.read();
   log.debug({ event: 'booted', boot_id: bootId, provisioning }, 'booted');
-  return { agent, provisioning, reporter, credentialWatch };
+  return { agent, provisioning, reporter, credentialWatch, installation };
 }
 
 /** Reads the times from the installed credentials if an older version committed them. */
@@ -148,9 +165,10 @@ async function addCredentialTimes(store: NodeStore, { clock, random }: BootOptio
  * @param reportGraceMs how long a report that is in flight may take
  */
 export async function endBoot(
-  { agent, reporter, credentialWatch }: Boot,
+  { agent, reporter, credentialWatch, installation }: Boot,
   reportGraceMs: number,
 ): Promise<void> {
   credentialWatch?.stop();
+  installation?.stop();
   await Promise.all([agent.stop(), reporter?.close(reportGraceMs)]);
 }

@@ -17,8 +17,8 @@ export interface NodeMetadata {
   readonly fence: bigint;
   /** Set if the site uses the node's key. `bound` means that the node is enrolled. */
   readonly enrolment?: 'pending' | 'bound' | undefined;
-  /** Set if the run changes a configured node in place. A renewal replaces only credentials. */
-  readonly update?: 'update' | 'renewal' | undefined;
+  /** Set if the run changes a configured node in place. A renewal replaces only credentials, and an inspection nothing. */
+  readonly update?: 'update' | 'renewal' | 'inspection' | undefined;
 }
 
 /** Unvalidated metadata. A missing or malformed string is empty, and such a fence is undefined. */
@@ -61,7 +61,7 @@ export function readNodeMetadata(metadata: Metadata): ReceivedNodeMetadata {
     run: readText(metadata, 'slipway-run'),
     fence: readFence(metadata),
     enrolment: enrolment === 'pending' || enrolment === 'bound' ? enrolment : undefined,
-    update: update === 'update' || update === 'renewal' ? update : undefined,
+    update: update === 'update' || update === 'renewal' || update === 'inspection' ? update : undefined,
   };
 }
 

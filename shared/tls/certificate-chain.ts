@@ -1,6 +1,6 @@
 // Builds issuer chains, for diagnostics and for revoking access. Only OpenSSL's verification grants access.
 
-import { X509Certificate } from 'node:crypto';
+import { hash, X509Certificate } from 'node:crypto';
 import { ignoreErrors } from '../errors.js';
 
 /**
@@ -56,4 +56,9 @@ export function parseCertificates(text: string): X509Certificate[] {
 /** Returns the first certificate in PEM or DER, or undefined if it cannot be parsed. */
 export function tryParseCertificate(encoded: string | Buffer): X509Certificate | undefined {
   return ignoreErrors(() => new X509Certificate(encoded));
+}
+
+/** Identifies a list of CA certificates in PEM, as `Credential.authority` in installation.proto specifies. */
+export function authorityDigest(certificates: readonly string[]): string {
+  return hash('sha256', certificates.join('').replaceAll(/\s/g, '')).slice(0, 16);
 }

@@ -18,9 +18,10 @@ const collectTimeoutMs = 5_000;
 export async function readFactsJson(
   settings: FactsSettings,
   warn: (message: string) => void,
+  onCollectorFailed: (message: string) => void = warn,
 ): Promise<string> {
   const command = [process.execPath, ...nodeArgsFor(import.meta.url, './collect-facts')] as const;
-  const facts = await collectFacts(command, collectTimeoutMs, warn);
+  const facts = await collectFacts(command, collectTimeoutMs, onCollectorFailed);
   facts.set('labels', new Map(Object.entries(settings.labels)));
   if (settings.facts_dir !== undefined) mergeFacts(facts, readCustomFacts(settings.facts_dir, warn));
   return stringifyFacts(facts);

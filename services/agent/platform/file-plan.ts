@@ -74,10 +74,15 @@ export async function planFiles(request: FilePlanRequest, directories: Directori
       );
     }
   }
+  for (const file of request.keptFiles ?? [])
+    await attempt('credentials', () => add({ ...file, path: policy.resolve(file.path) }));
   for (const [index, file] of request.helperFiles.entries()) {
     const plan = await locate(`files[${index}]`, file);
-    if (plan !== undefined)
-      await attempt(`files[${index}].path`, () => add({ ...plan, content: file.content }));
+    if (plan === undefined) continue;
+    // A provisioner that has lost the node's delivery does not know the owner of a renewed file.
+    const old =
+      file.owner || file.group ? undefined : request.renewed?.files.find(({ path }) => path === plan.path);
+    await attempt(`files[${index}].path`, () => add({ ...(old ?? plan), content: file.content }));
   }
   if (violations.length === 0 && !request.renewed) await attempt('files', () => targets.obsoleteFiles(files));
   const conflict = findPathConflict(

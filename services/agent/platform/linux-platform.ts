@@ -2,23 +2,32 @@
 
 import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { basename, join, resolve } from 'node:path';
 import type { Facts } from '../../../shared/agent/core/inventory.js';
 import type { FilePlan, FilePlanRequest, Platform, SslFolder } from '../../../shared/agent/core/platform.js';
 import { UpgradeError } from '../../../shared/agent/core/refusal.js';
-import { csrFile, csrKeyFile, seedFile, sslFolder } from '../../../shared/agent/state/layout.js';
+import {
+  csrFile,
+  csrKeyFile,
+  seedFile,
+  settingsFile,
+  sslFolder,
+} from '../../../shared/agent/state/layout.js';
 import { initialState, withdrawConfiguration } from '../../../shared/agent/state/node-state.js';
 import type { NodeStore } from '../../../shared/agent/state/node-store.js';
+import { acceptedUpdate } from '../../../shared/agent/state/update.js';
 import type { Clock } from '../../../shared/async/clock.js';
 import type { Identity } from '../../../shared/model/identity.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
 import { productVersion } from '../../../shared/telemetry/version.js';
 import { Activation } from './activation.js';
 import { withInstalled } from './delivered-credentials.js';
-import { type FactsSettings, readFactsJson } from './facts.js';
+import type { FactsSettings } from './facts.js';
+import { FactsWatch } from './facts-watch.js';
 import { planFiles } from './file-plan.js';
 import { hookEnvironment } from './hook-environment.js';
 import { Hooks, type HooksOptions } from './hooks.js';
+import { FileHashes, readCredentialFile } from './installed-files.js';
 import { readJournal, writeJournal } from './journal.js';
 import { findReasonToReprovision, isClockSet } from './self-check.js';
 import { Service, type ServiceSettings } from './service.js';
@@ -45,13 +54,18 @@ const shutdownWaitMs = 10 * 60_000;
 const systemctlTimeoutMs = 5_000;
 
 export class LinuxPlatform implements Platform {
+  readonly scanIntervalMs = 10_000;
+  readonly readCredentialFile = readCredentialFile;
   readonly #options: LinuxPlatformOptions;
+  readonly #facts: FactsWatch;
+  readonly #hashes = new FileHashes();
   readonly #hookOptions: HooksOptions;
   readonly #hooks: Hooks;
 
   constructor(options: LinuxPlatformOptions) {
     const { config, identity, env, clock, log } = options;
     this.#options = options;
+    this.#facts = new FactsWatch(config, clock);
     this.#hookOptions = {
       commands: config.hooks,
       timeoutMs: config.hooks.timeout,
@@ -78,7 +92,7 @@ export class LinuxPlatform implements Platform {
   }
 
   async readFacts(): Promise<Facts> {
-    const { config, log } = this.#options;
+    const { log } = this.#options;
     return {
       agents: [],
       classes: [],
@@ -86,12 +100,20 @@ export class LinuxPlatform implements Platform {
       mainCollective: '',
       dataPlugins: [],
       machinesJson: '[]',
-      factsJson: await readFactsJson(config, (message) => log.warn({ event: 'facts_incomplete' }, message)),
+      factsJson: await this.#facts.read((message) => log.warn({ event: 'facts_incomplete' }, message)),
     };
   }
 
-  readSshHostKey(directory: string): Promise<string> {
-    return readSshHostKey(directory, this.#options.config);
+  factsDigest(): string | undefined {
+    return this.#facts.digest();
+  }
+
+  hashFile(path: string): Promise<string | undefined> {
+    return this.#hashes.of(path);
+  }
+
+  readSshHostKey(directory: string, name?: string): Promise<string> {
+    return readSshHostKey(directory, this.#options.config, name);
   }
 
   resolveSslDir(sslDir: string): SslFolder {
@@ -107,6 +129,7 @@ export class LinuxPlatform implements Platform {
 
   async activate(store: NodeStore, _provisioningByDefault?: boolean, isEnrolled = false): Promise<boolean> {
     const { config, signal, clock, log } = this.#options;
+    this.#hashes.clear();
     await this.#discardOtherIdentity(store);
     // If an upgrade replaced the agent itself, its own version is the one to report from now on.
     await store.save((state) =>
@@ -164,6 +187,8 @@ export class LinuxPlatform implements Platform {
     if (configuration?.status !== 'INSTALLED') return undefined;
     // An interrupted update may have left a mix of old and new files, which its activation resolves.
     if (pending !== undefined && readJournal(config.state_dir).transaction !== undefined) return undefined;
+    // The restart of an update or a renewal must not bring in a configuration that nobody requested.
+    if (acceptedUpdate(state) !== undefined) return undefined;
     const checksExpiry = !isEnrolled && pending === undefined;
     const now = checksExpiry && isClockSet(clock.now()) ? clock.now() : undefined;
     if (checksExpiry && now === undefined)
@@ -171,7 +196,9 @@ export class LinuxPlatform implements Platform {
         { event: 'clock_not_set' },
         'the clock is not set, so the expiry of credentials is not checked',
       );
-    return findReasonToReprovision(configuration.files, { identity, configDir: this.configDirectory, now });
+    // An enrolled node has its credentials renewed instead.
+    const files = configuration.files.filter(({ path }) => !isEnrolled || basename(path) === settingsFile);
+    return findReasonToReprovision(files, { identity, configDir: this.configDirectory, now });
   }
 }
 

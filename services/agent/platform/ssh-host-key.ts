@@ -14,10 +14,14 @@ const maxKeyBytes = 16 * 1024;
  *
  * @throws RefusedError if the directory is not allowed or has no valid key
  */
-export async function readSshHostKey(directory: string, directories: Directories): Promise<string> {
+export async function readSshHostKey(
+  directory: string,
+  directories: Directories,
+  only?: string,
+): Promise<string> {
   try {
     const folder = new WritePolicy(directories).resolve(resolve(directories.config_dir, directory));
-    for (const name of hostKeyNames) {
+    for (const name of only === undefined ? hostKeyNames : [only]) {
       const path = join(folder, `${name}.pub`);
       const text = await readTextFileAsync(path, maxKeyBytes, { regularOnly: true }).catch(
         (cause: unknown) => {
@@ -30,7 +34,9 @@ export async function readSshHostKey(directory: string, directories: Directories
       if (key === undefined) throw new Error(`${path} is not an SSH public key`);
       return formatSshKey(key);
     }
-    throw new Error(`${folder} has no SSH host key; create one with ssh-keygen -A`);
+    throw new Error(
+      `${folder} has no ${only === undefined ? 'SSH host key' : `${only}.pub`}; create one with ssh-keygen -A`,
+    );
   } catch (error) {
     const violations = [{ field: 'ssh_directory', description: messageOf(error) }];
     throw new RefusedError({ reason: 'ARGUMENT_INVALID', violations });

@@ -1,8 +1,9 @@
 // Implements the agent's platform for a simulated machine whose whole disk is one folder.
 
-import { createHash } from 'node:crypto';
+import { createHash, hash } from 'node:crypto';
 import { join, posix } from 'node:path';
 import type { Facts } from '../../../shared/agent/core/inventory.js';
+import { digestOfFacts } from '../../../shared/agent/core/inventory.js';
 import type { FilePlan, FilePlanRequest, Platform, SslFolder } from '../../../shared/agent/core/platform.js';
 import type { Release } from '../../../shared/agent/core/release.js';
 import type { Files } from '../../../shared/agent/state/files.js';
@@ -49,7 +50,10 @@ const credentialsOfKey: Readonly<Record<string, readonly string[]>> = {
 };
 
 export class MockPlatform implements Platform {
+  /** Each scan reads every file, and one process can have thousands of nodes. */
+  readonly scanIntervalMs = 60_000;
   readonly #options: MockPlatformOptions;
+  #sshHostKey: string | undefined;
 
   constructor(options: MockPlatformOptions) {
     this.#options = options;
@@ -72,10 +76,34 @@ export class MockPlatform implements Platform {
     return factsOf(this.#options.identity);
   }
 
+  factsDigest(): string {
+    return digestOfFacts(factsOf(this.#options.identity).factsJson);
+  }
+
+  hashFile(path: string): Promise<string | undefined> {
+    return this.#read(path, (content) => hash('sha256', content));
+  }
+
+  readCredentialFile(path: string): Promise<string | undefined> {
+    return this.#read(path, String);
+  }
+
+  #read(path: string, convert: (content: Buffer) => string): Promise<string | undefined> {
+    const { files, directory } = this.#options;
+    return files.read(join(directory, path)).then(
+      (content) => (content === undefined ? '' : convert(content)),
+      () => undefined,
+    );
+  }
+
   /** Derives the key from the identity, so that it is the same at every boot. */
   async readSshHostKey(): Promise<string> {
-    const key = ed25519KeyFromSeed(createHash('sha256').update(this.#options.identity).digest());
-    return formatSshKey({ type: 'ssh-ed25519', fields: [rawPublicKey(key)] });
+    const seed = createHash('sha256').update(this.#options.identity).digest();
+    this.#sshHostKey ??= formatSshKey({
+      type: 'ssh-ed25519',
+      fields: [rawPublicKey(ed25519KeyFromSeed(seed))],
+    });
+    return this.#sshHostKey;
   }
 
   resolveSslDir(sslDir: string): SslFolder {
@@ -83,11 +111,16 @@ export class MockPlatform implements Platform {
   }
 
   /** Ignores owners, special mode bits and the modes of directories: a mock node must not affect the machine that runs it. */
-  async planFiles({ standardFiles, helperFiles, helperDirectories }: FilePlanRequest): Promise<FilePlan> {
+  async planFiles(request: FilePlanRequest): Promise<FilePlan> {
+    const { standardFiles, keptFiles = [], helperFiles, helperDirectories, renewed } = request;
+    // A renewal can name a file by the path that the node has reported.
+    const isPlaced = (path: string) =>
+      isHelperFile({ path }) && renewed?.files.some((file) => file.path === path);
     const files = [
       ...standardFiles,
+      ...keptFiles,
       ...helperFiles.map(({ path, content, mode = defaultFileMode }) => ({
-        path: posix.join(helperFilesFolder, path),
+        path: isPlaced(path) ? path : posix.join(helperFilesFolder, path),
         content,
         mode: (mode & 0o777) | 0o400,
       })),

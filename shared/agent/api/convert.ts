@@ -8,6 +8,7 @@ import {
   type IdentifyResponse,
   RunStage,
 } from '../../gen/slipway/node/v1/node.js';
+import { fromWireCredentialList, toWireInstallation } from '../../grpc/installation.js';
 import { fromDuration, toTimestamp } from '../../grpc/time.js';
 import { configurationDigest } from '../../trust/digest.js';
 import type { Configuration } from '../core/configuration.js';
@@ -33,6 +34,7 @@ export function toConfiguration(request: ConfigureRequest): Configuration {
     directories: (request.directories?.items ?? []).map((each) => ({ ...each, mode: each.mode })),
     tlsKey: request.tlsKey && { ...request.tlsKey, mode: request.tlsKey.mode },
     credentialsValidForMs: request.credentialsValidFor && fromDuration(request.credentialsValidFor),
+    credentials: fromWireCredentialList(request.credentials),
   };
 }
 
@@ -59,6 +61,7 @@ export function fromAgentInfo(info: AgentInfo): IdentifyResponse {
       directories: true,
       certificates: true,
       updates: info.nodeKey && true,
+      installation: info.nodeKey && true,
     },
   };
 }
@@ -70,6 +73,7 @@ export function fromInventory(inventory: Inventory): GetInventoryResponse {
     classes: [...inventory.classes],
     collectives: [...inventory.collectives],
     dataPlugins: [...inventory.dataPlugins],
+    installation: inventory.installation && toWireInstallation(inventory.installation),
   };
 }
 

@@ -49,6 +49,8 @@ export class Admission {
   admit(rpc: Rpc, caller: Caller): RunId {
     if (this.closed) throw new AgentStoppedError();
     const { identity, bootId, provisioning, secret, enrolment, clock } = this.#options;
+    // An inspection only reads, and must not supersede a run or an operator's call.
+    const siteLock = caller.update === 'inspection' ? undefined : this.siteLock;
     const refusal = checkAdmission(rpc, caller, {
       identity,
       bootId,
@@ -58,15 +60,15 @@ export class Admission {
       boundSite: enrolment?.current?.isBound ? enrolment.current.site : undefined,
       acceptsProof: (candidate) => this.#acceptsProof(candidate),
       pending: this.pending,
-      lockHolder: this.siteLock.current,
-      lastHolderOfSite: this.siteLock.lastHolderOf(caller.site),
+      lockHolder: siteLock?.current,
+      lastHolderOfSite: siteLock?.lastHolderOf(caller.site),
       now: clock.monotonic(),
     });
     if (refusal !== undefined) throw new RefusedError(refusal);
     const runId = parseRunId(caller.run);
     // checkAdmission has already rejected a call that lacks either value.
     if (runId === undefined || caller.fence === undefined) throw new Error('admitted without run or fence');
-    this.siteLock.acquire({ site: caller.site, fence: caller.fence, runId });
+    siteLock?.acquire({ site: caller.site, fence: caller.fence, runId });
     return runId;
   }
 

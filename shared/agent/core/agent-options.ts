@@ -6,6 +6,7 @@ import type { Secret } from '../../trust/secret.js';
 import type { NodeStore } from '../state/node-store.js';
 import type { AdmissionOptions } from './admission.js';
 import type { PendingStop } from './call.js';
+import type { InstallationWatch } from './installation-watch.js';
 import type { NewCsr } from './own-keys.js';
 import type { Platform } from './platform.js';
 
@@ -19,6 +20,8 @@ export interface AgentOptions extends AdmissionOptions {
   readonly provisioningByDefault: boolean;
   /** Must already be open. */
   readonly store: NodeStore;
+  /** Undefined unless the node is configured and has a node key. */
+  readonly installation?: Pick<InstallationWatch, 'read'> | undefined;
   /** Rejects with the signal's reason if the signal is aborted while the request is queued. */
   readonly newCsr: NewCsr;
   readonly random: Random;

@@ -6,6 +6,7 @@ import { raceAbort } from '../../async/clock.js';
 import type { RunId } from '../../model/identity.js';
 import { signChallenge } from '../../trust/challenge.js';
 import { newX25519Pair, type X25519Pair } from '../../trust/key-transfer.js';
+import { credentialFilesOf, hostKeyNameOf } from '../state/credential-files.js';
 import { keyFilesOf } from '../state/key-files.js';
 import { certificateName, csrFile, csrKeyFile, serverTokenFile, sslFolder } from '../state/layout.js';
 import {
@@ -22,6 +23,7 @@ import { CertificateKeys, type PublicKeys, type WantedKeys } from './certificate
 import type { Configuration } from './configuration.js';
 import { ConfigurationCommitter } from './configuration-committer.js';
 import type { Inventory } from './inventory.js';
+import { digestOfFacts } from './inventory.js';
 import { type CommitGuard, MutationLock } from './mutation-lock.js';
 import { type CsrSubject, newEd25519Key } from './own-keys.js';
 import { AgentStoppedError, UnsupportedError } from './refusal.js';
@@ -161,18 +163,25 @@ export class Agent {
     return this.#mutations.run({ rpc: 'PrepareCertificates' }, call, async (runId, guard) => {
       await this.#mutations.persistLockHolder();
       guard();
-      return await this.#certificateKeys.prepare(runId, wanted, call.signal);
+      // A renewal certifies the key that sshd already uses, even if the machine has gained a better one.
+      const renewed = call.caller.update === 'renewal' ? this.#options.store.state.configuration : undefined;
+      const ssh = credentialFilesOf(renewed).find(({ kind }) => kind === 'SSH_HOST_CERTIFICATE');
+      const sshKeyName = ssh && hostKeyNameOf(ssh);
+      return await this.#certificateKeys.prepare(runId, { ...wanted, sshKeyName }, call.signal);
     });
   }
 
   /** @throws RefusedError, AgentStoppedError */
   async getInventory(call: Call): Promise<Inventory> {
     await this.#mutations.admitRead('GetInventory', call);
-    const { platform } = this.#options;
+    const { platform, enrolment, installation } = this.#options;
+    const facts = await platform.readFacts();
     return {
       version: this.#version,
       upgradable: platform.upgrade !== undefined,
-      ...(await platform.readFacts()),
+      ...facts,
+      factsDigest: enrolment && digestOfFacts(facts.factsJson),
+      installation: await installation?.read(),
     };
   }
 
@@ -212,7 +221,8 @@ export class Agent {
    * @throws RefusedError, AgentStoppedError; the signal's reason if the caller cancels before the commit
    */
   async configure(call: Call, configuration: Configuration): Promise<string> {
-    const { update } = call.caller;
+    // The admission refuses an inspection.
+    const update = call.caller.update === 'inspection' ? undefined : call.caller.update;
     await this.#mutations.run({ rpc: 'Configure', configuration, update }, call, (runId, guard) =>
       update === undefined
         ? this.#committer.commit(runId, configuration, this.#ecdhKeyPair, guard)

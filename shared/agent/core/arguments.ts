@@ -23,7 +23,8 @@ export function checkConfiguration(
 ): Violation[] {
   const settings = readSettings(configuration.configurationJson);
   const ssl = platform.resolveSslDir(configuration.sslDir);
-  const isEmpty = settings.ok && settings.settings.size === 0 && configuration.files.length === 0;
+  const hasFiles = configuration.files.length > 0 || Boolean(configuration.credentials?.keptPaths.length);
+  const isEmpty = settings.ok && settings.settings.size === 0 && !hasFiles;
   return [
     ...(settings.ok ? [] : settings.violations),
     ...(isRenewal ? checkRenewal(configuration, settings.ok ? settings.settings.size : 0) : []),

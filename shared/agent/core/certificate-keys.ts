@@ -10,6 +10,8 @@ export interface WantedKeys {
   readonly tls: boolean;
   /** The directory of the SSH host keys. Empty if none is wanted. */
   readonly sshDirectory: string;
+  /** Selects a host key instead of the preferred one. */
+  readonly sshKeyName?: string | undefined;
 }
 
 /** A key that was not wanted is empty. */
@@ -34,9 +36,13 @@ export class CertificateKeys {
    *
    * @throws RefusedError if there is no usable SSH host key
    */
-  async prepare(runId: RunId, { tls, sshDirectory }: WantedKeys, signal: AbortSignal): Promise<PublicKeys> {
+  async prepare(
+    runId: RunId,
+    { tls, sshDirectory, sshKeyName }: WantedKeys,
+    signal: AbortSignal,
+  ): Promise<PublicKeys> {
     const { identity, platform, newCsr } = this.#options;
-    const sshHostKey = sshDirectory === '' ? '' : await platform.readSshHostKey(sshDirectory);
+    const sshHostKey = sshDirectory === '' ? '' : await platform.readSshHostKey(sshDirectory, sshKeyName);
     if (tls && this.#tls?.runId !== runId)
       this.#tls = { ...(await newCsr({ ...noSubject, commonName: identity }, signal, 'ec')), runId };
     return { csrPem: (tls && this.#tls?.csrPem) || '', sshHostKey };

@@ -89,7 +89,8 @@ function checkProof(_rpc: Rpc, caller: Caller, node: AdmissionContext): Refusal 
 function checkMode(rpc: Rpc, caller: Caller, node: AdmissionContext): Refusal | undefined {
   if (caller.update !== undefined) {
     if (node.provisioning) return { reason: 'PROVISIONING' };
-    const isServed = node.boundSite === caller.site && rpc !== 'UpdateRelease';
+    const isAllowed = caller.update === 'inspection' ? rpc === 'GetInventory' : rpc !== 'UpdateRelease';
+    const isServed = node.boundSite === caller.site && isAllowed;
     return isServed ? undefined : { reason: 'NOT_PROVISIONING' };
   }
   switch (rpc) {

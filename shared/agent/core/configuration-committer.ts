@@ -4,10 +4,12 @@ import { createHash } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import type { RunId } from '../../model/identity.js';
 import type { X25519Pair } from '../../trust/key-transfer.js';
+import type { Validity } from '../state/credential-times.js';
 import { planRenewal, validityOf } from '../state/credential-times.js';
 import type { FileContent } from '../state/files.js';
 import { keyFilesOf, type OwnKeys } from '../state/key-files.js';
 import { grantsOfToken } from '../state/keys.js';
+import type { CredentialFile } from '../state/node-state.js';
 import {
   adoptConfiguration,
   type CommittedConfiguration,
@@ -27,6 +29,7 @@ import type { AgentOptions } from './agent-options.js';
 import { readSettings } from './arguments.js';
 import type { CertificateKeys } from './certificate-keys.js';
 import { type Configuration, filesOf, type ValidatedConfiguration } from './configuration.js';
+import { readKeptFiles, sentCredentials, stayingCredentials } from './configured-credentials.js';
 import { matchNodeKeys } from './key-match.js';
 import type { CommitGuard, MutationLock } from './mutation-lock.js';
 import { RefusedError } from './refusal.js';
@@ -34,7 +37,14 @@ import { RefusedError } from './refusal.js';
 export interface CommitterOptions
   extends Pick<
     AgentOptions,
-    'store' | 'clock' | 'random' | 'platform' | 'provisioning' | 'provisioningByDefault' | 'onCommitted'
+    | 'store'
+    | 'clock'
+    | 'random'
+    | 'platform'
+    | 'provisioning'
+    | 'provisioningByDefault'
+    | 'onCommitted'
+    | 'installation'
   > {
   readonly admission: Admission;
   readonly mutations: MutationLock;
@@ -89,6 +99,7 @@ export class ConfigurationCommitter {
       helperDirectories: configuration.directories,
       readOwnKeys: () => store.readOwnKeys(),
     });
+    const credentialFiles = sentCredentials(configuration, files);
     const hasHelperFiles = configuration.files.length > 0;
     const enables = enablesProvisioning(validated.settings, { provisioningByDefault, hasHelperFiles });
     const commit = (state: NodeState, staged: Staged) => {
@@ -97,6 +108,7 @@ export class ConfigurationCommitter {
         ...staged,
         ...(directories.length > 0 && { directories }),
         enablesProvisioning: enables || undefined,
+        credentialFiles,
         credentials: this.#credentialTimes(configuration),
       };
       return admission.siteLock.applyTo(commitConfiguration(state, runId, next, clock.now()));
@@ -134,7 +146,8 @@ export class ConfigurationCommitter {
       ...(isRenewal && (certificatePem === '' || keyPem !== '') && { csrKeyPem: undefined }),
     };
     const validated = this.#checkAgainstKeys(configuration, ecdhKeyPair, own);
-    const hasHelperFiles = configuration.files.length > 0;
+    const keptFiles = isRenewal ? [] : await readKeptFiles(configuration, installed, platform);
+    const hasHelperFiles = configuration.files.length + keptFiles.length > 0;
     if (!isRenewal && enablesProvisioning(validated.settings, { provisioningByDefault, hasHelperFiles }))
       throw new RefusedError({ reason: 'PROVISIONING_ENABLED' });
     const standardFiles = filesOf(configuration, validated);
@@ -145,8 +158,12 @@ export class ConfigurationCommitter {
       helperDirectories: configuration.directories,
       readOwnKeys: async () => own,
       renewed: isRenewal ? installed : undefined,
+      keptFiles,
     });
-    if (isRenewal) await this.#checkRenewal(installed, files, serverJwt.trim());
+    if (isRenewal) await this.#checkRenewal(installed, files, configuration);
+    const staying = stayingCredentials(configuration, installed, isRenewal);
+    const credentialFiles = sentCredentials(configuration, files)?.concat(staying);
+    const credentials = this.#credentialTimes(configuration, await this.#validityOf(staying, configuration));
     const replaces = pathsOf(installed);
     const keys = keyFilesOf(own, standardFiles);
     const commit = (state: NodeState, staged: Staged) => {
@@ -155,7 +172,8 @@ export class ConfigurationCommitter {
         files: staged.files.slice(0, files.length),
         keys: keys.map(({ path }) => path),
         directories: directories.length > 0 ? directories : undefined,
-        credentials: this.#credentialTimes(configuration),
+        credentials,
+        credentialFiles,
       };
       return commitUpdate(state, next, clock.now());
     };
@@ -164,15 +182,16 @@ export class ConfigurationCommitter {
   }
 
   /**
-   * The provisioner builds a renewal from the current reply if it has no record of the installed configuration.
+   * A provisioner that lists no credentials does not track which claims it delivered last, so it may not change them.
    *
-   * @throws RefusedError if the renewal adds a file or changes the server token's claims
+   * @throws RefusedError if the renewal adds a file or makes such a change
    */
   async #checkRenewal(
     installed: CommittedConfiguration,
     files: readonly FileContent[],
-    token: string,
+    { serverJwt, credentials }: Configuration,
   ): Promise<void> {
+    const token = serverJwt.trim();
     const refuse = (field: string, description: string) =>
       new RefusedError({ reason: 'ARGUMENT_INVALID', violations: [{ field, description }] });
     for (const { path, content } of files) {
@@ -182,7 +201,7 @@ export class ConfigurationCommitter {
           'files',
           `${path} is not part of the installed configuration; only an update can add it`,
         );
-      if (content !== token) continue;
+      if (content !== token || credentials !== undefined) continue;
       const oldToken = await this.#options.store.readInstalled(old);
       const isIntact = createHash('sha256').update(oldToken).digest('hex') === old.sha256;
       if (isIntact && !isDeepStrictEqual(grantsOfToken(oldToken), grantsOfToken(token)))
@@ -197,13 +216,25 @@ export class ConfigurationCommitter {
     return this.#newKeys?.runId === runId ? this.#newKeys : {};
   }
 
+  /** Returns the dates of installed credentials, converted from the provisioner's clock to the node's. */
+  async #validityOf(files: readonly CredentialFile[], { credentials }: Configuration): Promise<Validity[]> {
+    const { installation, clock } = this.#options;
+    if (files.length === 0 || credentials === undefined || installation === undefined) return [];
+    const offsetMs = clock.now() - credentials.sentAt;
+    return (await installation.read()).credentials.flatMap(({ path, issuedAt = 0, expiresAt }) =>
+      expiresAt !== undefined && files.some((file) => file.path === path)
+        ? { issuedAt: issuedAt + offsetMs, expiresAt: expiresAt + offsetMs }
+        : [],
+    );
+  }
+
   /** Prefers the provisioner's duration to the dates in the credentials, because the node's clock may be wrong. */
-  #credentialTimes(configuration: Configuration): CredentialTimes | null {
+  #credentialTimes(configuration: Configuration, staying: readonly Validity[] = []): CredentialTimes | null {
     const { clock, random } = this.#options;
     const { credentialsValidForMs: validForMs, serverJwt, certificatePem, tlsKey, files } = configuration;
     const now = clock.now();
     if (validForMs !== undefined)
-      return planRenewal([{ issuedAt: now, expiresAt: now + validForMs }], random);
+      return planRenewal([...staying, { issuedAt: now, expiresAt: now + validForMs }], random);
     const issued = tlsKey && files.find(({ path }) => path === tlsKey.path.replace(/key\.pem$/, 'cert.pem'));
     const texts = [serverJwt, certificatePem, issued?.content.toString() ?? ''].filter((text) => text !== '');
     return planRenewal(

@@ -1,5 +1,6 @@
 // The domain type of a Configure request, and its conversion to files.
 
+import type { CredentialList } from '../../model/installation.js';
 import type { NodeDirectory, NodeFile } from '../../model/node-files.js';
 import type { FileContent } from '../state/files.js';
 import { caName, certificateName, privateKeyName, serverTokenFile, settingsFile } from '../state/layout.js';
@@ -30,6 +31,8 @@ export interface Configuration {
   readonly tlsKey?: NodeFile | undefined;
   /** The time until the first credential expires. Undefined if none does, or if the provisioner is older. */
   readonly credentialsValidForMs?: number | undefined;
+  /** Undefined if the provisioner is older. */
+  readonly credentials?: CredentialList | undefined;
 }
 
 /** The values that validation derives from a configuration. */

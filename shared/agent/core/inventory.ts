@@ -1,5 +1,8 @@
 // Defines the inventory that GetInventory returns.
 
+import { hash } from 'node:crypto';
+import type { Installation } from '../../model/installation.js';
+
 /** The part of the inventory that the platform provides. */
 export interface Facts {
   readonly agents: readonly string[];
@@ -15,4 +18,13 @@ export interface Facts {
 export interface Inventory extends Facts {
   readonly version: string;
   readonly upgradable: boolean;
+  /** Set by a configured node. */
+  readonly installation?: Installation | undefined;
+  readonly factsDigest?: string | undefined;
+}
+
+/** Ignores the order of the top-level facts, which depends on how fast each was collected. */
+export function digestOfFacts(factsJson: string): string {
+  const facts = Object.entries(JSON.parse(factsJson)).sort(([a], [b]) => (a < b ? -1 : 1));
+  return hash('sha256', JSON.stringify(facts), 'base64url').slice(0, 16);
 }

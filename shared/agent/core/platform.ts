@@ -16,15 +16,32 @@ export interface Platform {
   /** Returns the facts of the machine. Omits a fact that cannot be read, and never rejects. */
   readFacts(): Promise<Facts>;
 
-  /** Returns the public SSH host key in a directory. @throws RefusedError if there is none */
-  readSshHostKey(directory: string): Promise<string>;
+  /** Returns `digestOfFacts` of recent facts, or undefined while there are none. It is called at every scan. */
+  factsDigest(): string | undefined;
+
+  /** How often an enrolled node checks its installed files. */
+  readonly scanIntervalMs: number;
+
+  /** Returns the hex SHA-256 of an installed file: empty if it is missing, and undefined if it is unreadable. */
+  hashFile(path: string): Promise<string | undefined>;
+
+  /** Returns the text of an installed file: empty if it is missing, and undefined if it is unreadable. */
+  readCredentialFile(path: string): Promise<string | undefined>;
+
+  /**
+   * Returns the public SSH host key in a directory.
+   *
+   * @param name selects a key instead of the preferred one
+   * @throws RefusedError if there is none
+   */
+  readSshHostKey(directory: string, name?: string): Promise<string>;
 
   /** Maps the ssl_dir of a Configure request to a folder. An empty ssl_dir selects the default. */
   resolveSslDir(sslDir: string): SslFolder;
 
   /**
    * Returns the files to stage for a configuration, with the paths that {@link activate} will install them
-   * at. Changes nothing on disk.
+   * at. The helper's files come last, in their order. Changes nothing on disk.
    *
    * @throws RefusedError if a file cannot be installed on this machine
    */
@@ -76,4 +93,6 @@ export interface FilePlanRequest {
   readonly readOwnKeys: () => Promise<OwnKeys>;
   /** For a renewal: the installed configuration, whose other files and directories stay as they are. */
   readonly renewed?: CommittedConfiguration | undefined;
+  /** For an update: the installed files that stay, with the paths and owners that an earlier plan gave them. */
+  readonly keptFiles?: readonly FileContent[];
 }

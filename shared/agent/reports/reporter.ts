@@ -162,11 +162,13 @@ export class Reporter {
 
   #checkInFields(): Pick<Report, 'checkIn' | 'activationFailure'> {
     const state = this.#options.checkIn?.();
-    const json = state && JSON.stringify(state);
+    // Facts can change all the time, which must not keep a node at the short interval.
+    const json = state && JSON.stringify({ ...state, installation: undefined, factsDigest: undefined });
     if (json !== this.#content.json) this.#content = { json };
     if (state === undefined) return {};
-    const { activationFailure, ...checkIn } = state;
-    return { activationFailure, checkIn: { ...checkIn, routine: this.#isRoutine() } };
+    const { activationFailure, installation, ...checkIn } = state;
+    const routine = this.#isRoutine();
+    return { activationFailure, checkIn: { ...checkIn, routine, ...(!routine && { installation }) } };
   }
 
   /** Retries until discovery accepts the report. Returns the interval that discovery requests. */

@@ -11,12 +11,15 @@ export type Validity = Omit<CredentialTimes, 'renewAt'>;
 const afterSuccessMs = 20_000;
 const afterFailure = { minMs: 5_000, maxMs: 3_600_000, shareOfLifetime: 1 / 20 };
 
-/** Picks a renewal time between half and two thirds of the lifetime of the credential that expires first. */
+/** Picks a renewal time between half and two thirds of the lifetime of the credential that is due first. */
 export function planRenewal(all: readonly Validity[], random: Random): CredentialTimes | null {
   const [first] = all.toSorted((left, right) => left.expiresAt - right.expiresAt);
   if (first === undefined) return null;
-  const lifetimeMs = Math.max(first.expiresAt - first.issuedAt, 0);
-  return { ...first, renewAt: Math.round(first.expiresAt - lifetimeMs * (1 / 2 - random() / 6)) };
+  const shareLeft = 1 / 2 - random() / 6;
+  const times = all.map(
+    ({ issuedAt, expiresAt }) => expiresAt - Math.max(expiresAt - issuedAt, 0) * shareLeft,
+  );
+  return { ...first, renewAt: Math.round(Math.min(...times)) };
 }
 
 /** Reads a certificate in PEM or a server token. Returns an empty list for other text, or if it never expires. */

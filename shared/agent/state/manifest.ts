@@ -2,6 +2,7 @@
 
 import { z } from 'zod';
 import { parseIdentity, parseRunId } from '../../model/identity.js';
+import { credentialKinds } from '../../model/installation.js';
 import type { CommittedConfiguration, NodeState, StoredLockHolder } from './node-state.js';
 
 /** The manifest is corrupt or has an unknown format. */
@@ -57,6 +58,17 @@ const configurationSchema = z.object({
   enables_provisioning: z.literal(true).optional(),
   credentials: z.object({ issued_at: z.number(), renew_at: z.number(), expires_at: z.number() }).nullish(),
   update_run_id: runId.optional(),
+  configuration_id: runId.optional(),
+  credential_files: z
+    .array(
+      z.object({
+        kind: z.enum(credentialKinds),
+        path: z.string(),
+        terms: z.string().optional(),
+        issued_at: z.number().optional(),
+      }),
+    )
+    .optional(),
 });
 
 const schema = z.object({
@@ -162,6 +174,11 @@ function encodeConfiguration(configuration: CommittedConfiguration): z.input<typ
     enables_provisioning: configuration.enablesProvisioning,
     credentials: times && { issued_at: times.issuedAt, renew_at: times.renewAt, expires_at: times.expiresAt },
     update_run_id: configuration.updateRunId,
+    configuration_id: configuration.configurationId,
+    credential_files: configuration.credentialFiles?.map(({ issuedAt, ...file }) => ({
+      ...file,
+      issued_at: issuedAt,
+    })),
   };
 }
 
@@ -178,6 +195,11 @@ function decodeConfiguration(configuration: z.output<typeof configurationSchema>
     enablesProvisioning: configuration.enables_provisioning,
     credentials: times && { issuedAt: times.issued_at, renewAt: times.renew_at, expiresAt: times.expires_at },
     updateRunId: configuration.update_run_id,
+    configurationId: configuration.configuration_id,
+    credentialFiles: configuration.credential_files?.map(({ issued_at, ...file }) => ({
+      ...file,
+      issuedAt: issued_at,
+    })),
   };
 }
 

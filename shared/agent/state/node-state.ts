@@ -2,6 +2,7 @@
 // whole, so every transition is atomic.
 
 import type { Identity, RunId } from '../../model/identity.js';
+import type { Credential } from '../../model/installation.js';
 import type { DirectoryPlan } from './files.js';
 
 /** The stage that a run has reached on the node. A run without a record is at stage NONE. */
@@ -67,6 +68,15 @@ export interface CommittedConfiguration {
   readonly credentials?: CredentialTimes | null | undefined;
   /** The last update or renewal that was activated. `runId` and `digest` stay those of the provisioning run. */
   readonly updateRunId?: RunId | undefined;
+  /** Set from the first update or renewal on. See {@link configurationIdOf}. */
+  readonly configurationId?: RunId | undefined;
+  /** Undefined if an older agent or provisioner made the configuration. */
+  readonly credentialFiles?: readonly CredentialFile[] | undefined;
+}
+
+/** A token or a certificate among a configuration's files. */
+export interface CredentialFile extends Pick<Credential, 'kind' | 'terms' | 'issuedAt'> {
+  readonly path: string;
 }
 
 /** The times of the credential that expires first, in Unix milliseconds. */
@@ -155,7 +165,7 @@ export function commitConfiguration(
   runId: RunId,
   staged: Pick<
     CommittedConfiguration,
-    'digest' | 'staging' | 'files' | 'directories' | 'enablesProvisioning' | 'credentials'
+    'digest' | 'staging' | 'files' | 'directories' | 'enablesProvisioning' | 'credentials' | 'credentialFiles'
   >,
   now: number,
 ): NodeState {
@@ -215,6 +225,11 @@ export function withLockHolder(
   formerLockHolders: readonly StoredLockHolder[],
 ): NodeState {
   return { ...state, lockHolder, formerLockHolders };
+}
+
+/** Returns the run that delivered the files. Older versions did not record whether their last run was a renewal. */
+export function configurationIdOf({ configurationId, updateRunId, runId }: CommittedConfiguration): RunId {
+  return configurationId ?? updateRunId ?? runId;
 }
 
 /** Returns the paths that a configuration may have left on disk. */

@@ -1,6 +1,13 @@
 // The state transitions of an update or a renewal: commit, then promote or drop.
 
-import { findRun, type NodeState, type PendingUpdate, withRun, withStage } from './node-state.js';
+import {
+  configurationIdOf,
+  findRun,
+  type NodeState,
+  type PendingUpdate,
+  withRun,
+  withStage,
+} from './node-state.js';
 
 /** Stores an update beside the installed configuration, in place of an earlier one. */
 export function commitUpdate(state: NodeState, pending: PendingUpdate, now: number): NodeState {
@@ -21,9 +28,16 @@ export function acceptedUpdate(state: NodeState): PendingUpdate | undefined {
 export function promoteUpdate(state: NodeState, now: number): NodeState {
   const { configuration: old, pending } = state;
   if (old === undefined || pending === undefined) return state;
-  const { runId, files, directories, credentials } = pending;
+  const { runId, files, directories, credentials, credentialFiles } = pending;
   const renewed = old.files.map((file) => files.find(({ path }) => path === file.path) ?? file);
-  const content = pending.kind === 'renewal' ? { files: renewed } : { files, directories };
+  const content =
+    pending.kind === 'renewal'
+      ? {
+          files: renewed,
+          credentialFiles: credentialFiles ?? old.credentialFiles,
+          configurationId: configurationIdOf(old),
+        }
+      : { files, directories, credentialFiles, configurationId: runId };
   return {
     ...withStage(state, runId, 'CONFIRMED', now),
     configuration: { ...old, ...content, credentials, updateRunId: runId },

@@ -1,0 +1,77 @@
+// Keeps a digest of the machine's facts current. Collecting them starts a process, so it does that rarely.
+
+import { readdir } from 'node:fs/promises';
+import { hostname, networkInterfaces } from 'node:os';
+import { join } from 'node:path';
+import { digestOfFacts } from '../../../shared/agent/core/inventory.js';
+import type { Clock } from '../../../shared/async/clock.js';
+import { TokenBucket } from '../../../shared/async/token-bucket.js';
+import { ignoreErrors } from '../../../shared/errors.js';
+import { versionOf } from '../../../shared/files/file-version.js';
+import { type FactsSettings, readFactsJson } from './facts.js';
+
+const maxAgeMs = 3_600_000;
+/** The interfaces of a container host change all the time. */
+const collections = { burst: 5, refillMs: 600_000 };
+
+export class FactsWatch {
+  readonly #settings: FactsSettings;
+  readonly #clock: Clock;
+  readonly #collect: typeof readFactsJson;
+  readonly #limit = new TokenBucket(collections.burst);
+  #last: { readonly digest: string; readonly signs: string; readonly at: number } | undefined;
+  #isChecking = false;
+
+  constructor(settings: FactsSettings, clock: Clock, collect: typeof readFactsJson = readFactsJson) {
+    this.#settings = settings;
+    this.#clock = clock;
+    this.#collect = collect;
+  }
+
+  /** Collects the facts now, and returns them as JSON. Never rejects. */
+  async read(warn: (message: string) => void): Promise<string> {
+    const signs = await this.#readSigns();
+    const json = await this.#collect(this.#settings, warn);
+    this.#remember(json, signs);
+    return json;
+  }
+
+  /** Returns the digest of the last facts, and collects them in the background if they may have changed. */
+  digest(): string | undefined {
+    if (!this.#isChecking) {
+      this.#isChecking = true;
+      void this.#check().finally(() => {
+        this.#isChecking = false;
+      });
+    }
+    return this.#last?.digest;
+  }
+
+  async #check(): Promise<void> {
+    const [signs, last, now] = [await this.#readSigns(), this.#last, this.#clock.monotonic()];
+    if (last?.signs === signs && now - last.at < maxAgeMs) return;
+    if (!this.#limit.take(collections.refillMs, now)) return;
+    let isComplete = true;
+    const json = await this.#collect(
+      this.#settings,
+      () => {},
+      () => {
+        isComplete = false;
+      },
+    );
+    // A busy machine must not look like one that has lost facts.
+    if (isComplete && this.#last === last) this.#remember(json, signs);
+  }
+
+  #remember(json: string, signs: string): void {
+    this.#last = { digest: digestOfFacts(json), signs, at: this.#clock.monotonic() };
+  }
+
+  /** Returns the state of the facts that are cheap to read and likely to change. */
+  async #readSigns(): Promise<string> {
+    const { facts_dir: directory = '' } = this.#settings;
+    const names = directory === '' ? [] : await readdir(directory).catch(() => []);
+    const versions = await Promise.all(names.map((name) => versionOf(join(directory, name))));
+    return JSON.stringify([hostname(), ignoreErrors(networkInterfaces), names, versions]);
+  }
+}

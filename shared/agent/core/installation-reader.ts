@@ -1,0 +1,86 @@
+// Describes a node's installation from the files on its disk.
+
+import { dirname } from 'node:path';
+import { type Credential, type Installation, maxModifiedPaths } from '../../model/installation.js';
+import { credentialFilesOf, hostKeyNameOf, pathsOfCredential } from '../state/credential-files.js';
+import { type CommittedConfiguration, type CredentialFile, configurationIdOf } from '../state/node-state.js';
+import { parseCredential } from '../state/parse-credential.js';
+import type { Platform } from './platform.js';
+
+type Disk = Pick<Platform, 'hashFile' | 'readCredentialFile' | 'readSshHostKey'>;
+type Hashes = ReadonlyMap<string, string | undefined>;
+
+export class InstallationReader {
+  readonly #configuration: CommittedConfiguration;
+  readonly #disk: Disk;
+  /** Each credential by its path, with the state of its files when it was parsed. */
+  readonly #cache = new Map<string, { readonly version: string; readonly credential: Credential }>();
+
+  constructor(configuration: CommittedConfiguration, disk: Disk) {
+    this.#configuration = configuration;
+    this.#disk = disk;
+  }
+
+  /** Never rejects. A file that the agent cannot read counts neither as edited nor as missing. */
+  async read(): Promise<Installation> {
+    const { files } = this.#configuration;
+    const credentialFiles = credentialFilesOf(this.#configuration);
+    const hashes = new Map<string, string | undefined>();
+    for (const path of new Set([
+      ...files.map((file) => file.path),
+      ...credentialFiles.flatMap(pathsOfCredential),
+    ]))
+      hashes.set(path, await this.#disk.hashFile(path));
+    const modified = files
+      .filter(({ path, sha256 }) => (hashes.get(path) ?? sha256) !== sha256)
+      .map(({ path }) => path);
+    const credentials: Credential[] = [];
+    for (const file of credentialFiles) credentials.push(await this.#readCredential(file, hashes, modified));
+    return {
+      configurationId: configurationIdOf(this.#configuration),
+      credentials,
+      modifiedPaths: modified.slice(0, maxModifiedPaths),
+      modifiedCount: modified.length,
+    };
+  }
+
+  async #readCredential(
+    file: CredentialFile,
+    hashes: Hashes,
+    modified: readonly string[],
+  ): Promise<Credential> {
+    const paths = pathsOfCredential(file);
+    const hostKeys =
+      file.kind === 'SSH_HOST_CERTIFICATE'
+        ? [await this.#disk.readSshHostKey(dirname(file.path), hostKeyNameOf(file)).catch(() => '')]
+        : [];
+    const version = JSON.stringify([paths.map((path) => hashes.get(path)), hostKeys]);
+    const cached = this.#cache.get(file.path);
+    if (cached?.version === version) return cached.credential;
+    const texts = await Promise.all(paths.map((path) => this.#disk.readCredentialFile(path)));
+    const isEdited = paths.some((path) => modified.includes(path));
+    const credential = describe(file, [...texts, ...hostKeys], isEdited);
+    if (!texts.includes(undefined)) this.#cache.set(file.path, { version, credential });
+    return credential;
+  }
+}
+
+/** @param texts the credential, its key and its CAs; undefined if one is unreadable */
+function describe(
+  file: CredentialFile,
+  texts: readonly (string | undefined)[],
+  isEdited: boolean,
+): Credential {
+  const { kind, path, terms, issuedAt: sentAt = Number.NaN } = file;
+  const [text, key, ca] = texts;
+  if (text === undefined) return { kind, path, terms, state: 'EDITED' };
+  const parsed = parseCredential(kind, text, key, ca);
+  if (parsed === undefined) return { kind, path, terms, state: 'MISSING' };
+  const { matchesKey, ...details } = parsed;
+  const { notBefore = 0, expiresAt = Number.POSITIVE_INFINITY } = details;
+  const issuedAt = sentAt >= notBefore && sentAt < expiresAt ? sentAt : notBefore;
+  const credential = { kind, path, terms, issuedAt, ...details };
+  if (texts.includes('')) return { ...credential, state: 'MISSING' };
+  if (key !== undefined && !matchesKey) return { ...credential, state: 'KEY_MISMATCH' };
+  return { ...credential, state: isEdited || texts.includes(undefined) ? 'EDITED' : 'INTACT' };
+}
