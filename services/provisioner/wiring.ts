@@ -22,7 +22,12 @@ import { createStatus } from './startup/wiring/monitoring.js';
 import { createBindingWork, createControl } from './startup/wiring/operator.js';
 import { createRuns } from './startup/wiring/run.js';
 import { createNetwork } from './startup/wiring/transport.js';
-import { createCaDistribution, createPlanner, createUpdater } from './startup/wiring/updates.js';
+import {
+  createCaDistribution,
+  createPlanner,
+  createTracking,
+  createUpdater,
+} from './startup/wiring/updates.js';
 import type { SiteRefusals } from './transport/sightings/site-refusals.js';
 import type { StoredDeliveries } from './updates/deliveries/deliveries.js';
 import type { Planner } from './updates/plan/planner.js';
@@ -73,7 +78,9 @@ export function createProvisioner(
   const runs = createRuns(base, network, later);
   const fleet: Fleet = createFleet(base, network, runs, later);
   const isPaused = () => pause.record !== undefined;
-  const updater = createUpdater(base, network, runs, isPaused);
+  const planner = createPlanner(base, runs);
+  const { tracker, inspector, assessor } = createTracking(base, network, runs, planner);
+  const updater = createUpdater(base, network, runs, tracker, isPaused);
   const pause: OperatorPause = createPause(base, network, fleet, updater);
   const { nodeKeys } = network;
   const { adoption, bindingCommands } = createBindingWork(base, network, runs, fleet, isPaused);
@@ -94,6 +101,7 @@ export function createProvisioner(
       bindingCommands.markRetired(record.identity);
     }
     caDistribution.sweep();
+    assessor.invalidate();
   };
   const parts = { fleet, intake, updater, pause, restore };
   const work: FleetWork | undefined = createWork(base, network, runs, parts);
@@ -107,7 +115,7 @@ export function createProvisioner(
     overview,
     control,
     deliveries: runs.deliveries,
-    planner: createPlanner(base, runs),
+    planner,
     updater,
     refusals: network.refusals,
     nodeKeys,
@@ -120,11 +128,13 @@ export function createProvisioner(
       nodeKeys.start();
       network.sightings.start();
       caDistribution.start();
+      assessor.start();
     },
     stopRuns: async (graceMs) => {
       stopping = true;
       onReadinessChange();
       intake.stop();
+      for (const each of [tracker, inspector, assessor]) each.close();
       await Promise.all([fleet.stop(graceMs), updater.stop(graceMs)]);
     },
     close: async () => {

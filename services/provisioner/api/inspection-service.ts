@@ -21,6 +21,7 @@ import { toDuration } from '../../../shared/grpc/time.js';
 import type { Identity } from '../../../shared/model/identity.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
 import type { Deliveries, Delivery } from '../model/delivery.js';
+import { matchRecord } from '../model/delivery-match.js';
 import { installedRun, type NodeRecord } from '../model/node-record.js';
 import { problemReasons } from '../monitoring/status/node-problems.js';
 import { includesServerToken, pathsOf } from '../updates/deliveries/digests.js';
@@ -31,7 +32,7 @@ import { served } from './rpcs.js';
 
 export interface InspectionServiceOptions {
   readonly records: Pick<RecordReader, 'list'> & { all(): Iterable<NodeRecord> };
-  readonly deliveries: Pick<Deliveries, 'find'>;
+  readonly deliveries: Pick<Deliveries, 'list'>;
   readonly clock: Clock;
   readonly log: Logger;
 }
@@ -85,7 +86,7 @@ async function readDelivery(
 ): Promise<WireDelivery | undefined> {
   const [record] = await records.list({ identities: [identity] }, '', 1);
   const runId = record && installedRun(record);
-  const delivery = runId && (await deliveries.find(identity, runId));
+  const delivery = runId && matchRecord(await deliveries.list(identity), record)?.installed;
   if (!record || !delivery) return undefined;
   const input = delivery.input === undefined ? undefined : unpackInput(delivery.input, record);
   return {

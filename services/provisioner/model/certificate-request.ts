@@ -1,5 +1,6 @@
 // Defines the certificates that a reply can request with `issue_certificate`.
 
+import type { Credential } from '../../../shared/model/installation.js';
 import type { NodeFile } from '../../../shared/model/node-files.js';
 
 /** A TLS certificate for a key that the node generates. */
@@ -32,6 +33,6 @@ export interface IssuedCertificates {
   readonly files: readonly NodeFile[];
   /** The place of the node's TLS key. The content is its public key. */
   readonly tlsKey: NodeFile | undefined;
-  /** When the first of the certificates expires, in Unix milliseconds. */
-  readonly expiresAt: number;
+  /** Each has its path in `files`, its expiry and its authority. */
+  readonly credentials: readonly Credential[];
 }

@@ -1,5 +1,6 @@
 // Defines the configuration that the Configure call sends to a node.
 
+import type { CredentialList } from '../../../shared/model/installation.js';
 import type { NodeDirectory, NodeFile } from '../../../shared/model/node-files.js';
 
 /** Everything that a node needs to leave provisioning mode. Absent strings are empty. */
@@ -24,4 +25,6 @@ export interface Configuration {
   readonly tlsKey?: NodeFile | undefined;
   /** The time until the first credential expires. The digest does not cover it. */
   readonly credentialsValidForMs?: number | undefined;
+  /** The digest does not cover it. */
+  readonly credentials?: CredentialList | undefined;
 }

@@ -1,14 +1,17 @@
 // Defines the stored description of a configuration that was sent. Plans, updates and renewals read it.
 
 import type { Identity, RunId } from '../../../shared/model/identity.js';
+import { type Credential, type CredentialKind, credentialKinds } from '../../../shared/model/installation.js';
 import type { CertificateRequest } from './certificate-request.js';
 import type { HelperInput, HelperReply, ServerClaims } from './helper.js';
 
 /** The keyed store keeps it whole, so property names are a stored format. It contains no file content and no secret. */
 export interface Delivery {
   readonly runId: RunId;
-  /** True if the run replaced only credentials. The other properties are then copied from the delivery before it. */
+  /** True if the run replaced only credentials. The profile, terms and digests are then those of its configuration. */
   readonly renewal?: true | undefined;
+  /** Set for a renewal. See {@link configurationIdOf}. */
+  readonly configurationId?: RunId | undefined;
   /** True if the site has since refused the node. Only a reply that accepts it again permits a renewal. */
   readonly refused?: true | undefined;
   /** Empty if the helper replied. */
@@ -17,9 +20,13 @@ export interface Delivery {
   /** When the first credential expires, in Unix milliseconds. */
   readonly credentialExpiresAt?: number | undefined;
   readonly credentials: CredentialTerms;
+  /** The node's credentials after the run, for an agent that does not report them. Older releases stored none. */
+  readonly issued?: readonly Credential[] | undefined;
   /** The helper's input, encoded. Undefined if it was too large. */
   readonly input?: string | undefined;
-  /** Identifies the key of `digests`. */
+  /** The agent's digest of the facts in `input`. */
+  readonly factsDigest?: string | undefined;
+  /** Identifies the key of `digests`. Empty for the renewal of a configuration that is not stored. */
   readonly digestKey: string;
   /** The keyed digest of each part of the configuration, by path. Credentials are left out, but their terms are not. */
   readonly digests: Readonly<Record<string, string>>;
@@ -35,20 +42,60 @@ export interface CredentialTerms {
   readonly ssldir: string;
 }
 
+/** The keys of `digests` that are not paths. They are a stored format. */
+export const partNames = {
+  TLS_CERTIFICATE: '(TLS certificate)',
+  SSH_HOST_CERTIFICATE: '(SSH host certificate)',
+  SERVER_TOKEN: '(server token claims)',
+  CA: '(CA certificate)',
+  SSL_DIRECTORY: '(SSL directory)',
+} as const;
+
+/** Returns the digest of a credential's terms, if the configuration has one. */
+export function termsOf(digests: Delivery['digests'], kind: CredentialKind): string | undefined {
+  return kind === 'HELPER_CERTIFICATE' ? undefined : digests[partNames[kind]];
+}
+
+/** Returns the kinds that the terms allow. Whether a node gets a server token depends on the site's features. */
+export function kindsOf({ issueCertificate, helperSigns }: CredentialTerms): readonly CredentialKind[] {
+  const has = {
+    SERVER_TOKEN: true,
+    TLS_CERTIFICATE: issueCertificate?.tls,
+    SSH_HOST_CERTIFICATE: issueCertificate?.ssh,
+    HELPER_CERTIFICATE: helperSigns,
+  };
+  return credentialKinds.filter((kind) => has[kind]);
+}
+
+/** Returns the run that delivered the files, which renewals do not change. */
+export function configurationIdOf({ configurationId, runId }: Delivery): RunId {
+  return configurationId ?? runId;
+}
+
+export function hasKnownFiles({ digestKey }: Pick<Delivery, 'digestKey'>): boolean {
+  return digestKey !== '';
+}
+
 /** The deliveries of the nodes that this process owns. */
 export interface Deliveries {
   /** False if the site has no use for deliveries, so that a run need not store one. */
   readonly isEnabled: boolean;
   /** Describes a reply that is neither a refusal nor a deferral. @throws if the digest key cannot be read */
   describe(runId: RunId, input: HelperInput, reply: HelperReply): Promise<Delivery>;
-  /** Returns true if a node that has `installed` would not change by receiving `next`. */
-  isSame(installed: Delivery, next: Delivery): boolean;
+  /** Returns the part of a delivery that is compared. @throws if the digest key cannot be read */
+  digest(
+    identity: Identity,
+    reply: HelperReply,
+  ): Promise<Pick<Delivery, 'credentials' | 'digestKey' | 'digests'>>;
   /**
-   * Stores a delivery durably, or replaces that of the same run. Keeps the delivery of `installed` and the two newest.
+   * Stores a delivery durably, or replaces that of the same run, and lifts a refusal. Keeps at most two others: those of
+   * the `needed` runs, and then the newest.
    *
    * @throws the store's error
    */
-  store(identity: Identity, delivery: Delivery, installed: RunId | undefined): Promise<void>;
-  /** @throws the store's error */
-  find(identity: Identity, runId: RunId): Promise<Delivery | undefined>;
+  store(identity: Identity, delivery: Delivery, needed?: readonly (RunId | undefined)[]): Promise<void>;
+  /** Changes each of a node's deliveries. Writes nothing if `change` returns them all as they are. @throws the store's error */
+  amend(identity: Identity, change: (delivery: Delivery) => Delivery): Promise<void>;
+  /** Returns a node's deliveries, oldest first. @throws the store's error */
+  list(identity: Identity): Promise<Delivery[]>;
 }

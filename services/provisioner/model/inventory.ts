@@ -1,5 +1,7 @@
 // Defines the node inventory that GetInventory returns.
 
+import type { Installation } from '../../../shared/model/installation.js';
+
 /** A cached inventory expires after this many discovery intervals. */
 export const inventoryTtlIntervals = 2;
 
@@ -15,4 +17,7 @@ export interface Inventory {
   readonly machinesJson: string;
   /** Raw JSON, passed on unchanged. */
   readonly factsJson: string;
+  /** The helper receives neither of these. */
+  readonly factsDigest?: string | undefined;
+  readonly installation?: Installation | undefined;
 }

@@ -21,6 +21,7 @@ export interface NodeFeatures {
   readonly directories?: boolean | undefined;
   readonly certificates?: boolean | undefined;
   readonly updates?: boolean | undefined;
+  readonly installation?: boolean | undefined;
 }
 
 /** The result of Identify, which requires no proof. */

@@ -53,6 +53,8 @@ export interface RecordedUpdate extends UpdateRequest {
   readonly runId: RunId;
   readonly state: UpdateState;
   readonly since: number;
+  /** For a confirmed renewal: when the first of the node's credentials will expire. */
+  readonly expiresAt?: number | undefined;
   /** Empty unless the state is FAILED. */
   readonly reason: string;
   readonly message: string;
@@ -67,6 +69,8 @@ export interface RecordedInstallation extends Installation {
    * credentials that the node lacks, and gives them all the same dates or none.
    */
   readonly source: 'FILES' | 'DELIVERY' | 'ESTIMATE';
+  /** The agent's digest of the installation. */
+  readonly digest?: string | undefined;
   /** Identifies the check-in's content, so that a repeat costs no read. Undefined if the next one must be read. */
   readonly reportKey?: string | undefined;
   /** True while the provisioner has yet to fetch the node's changed facts or installation. */
@@ -203,12 +207,18 @@ export function installedRun({ updatedBy, confirmed }: NodeRecord): RunId | unde
 
 /** Returns a run of the configuration that the site delivered last. The records of older releases only moved forwards. */
 export function lastDeliveredRun(record: NodeRecord): RunId | undefined {
-  return record.lastDelivered ?? installedRun(record);
+  // A record without a run was built from a report, which may be that of an old snapshot.
+  return record.lastDelivered ?? (record.run && installedRun(record));
 }
 
 /** Returns true if the update or renewal has no result yet. */
 export function isOpen(update: RecordedUpdate | undefined): update is RecordedUpdate {
   return update?.state === 'PENDING' || update?.state === 'SENT';
+}
+
+/** Returns true if a renewal that failed for this reason would have failed for any of the node's credentials. */
+export function concernsWholeNode(reason: string | undefined): boolean {
+  return reason === 'UNREACHABLE' || reason === 'CANCELLED' || reason === 'NODE_REFUSED';
 }
 
 /** Returns the record's last run that has an outcome. */

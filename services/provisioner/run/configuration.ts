@@ -1,6 +1,7 @@
 // Builds the Configure payload from the helper's reply. It is built once per pass, so retries send the same
 // bytes.
 
+import type { CredentialList } from '../../../shared/model/installation.js';
 import type { IssuedCertificates } from '../model/certificate-request.js';
 import type { Configuration } from '../model/configuration.js';
 import type { HelperReply } from '../model/helper.js';
@@ -36,6 +37,7 @@ export interface ConfigurationInput {
   readonly keyDirectory: string;
   /** The time until the first credential expires. */
   readonly validForMs?: number | undefined;
+  readonly credentialList?: CredentialList | undefined;
 }
 
 const nothing = Buffer.alloc(0);
@@ -57,6 +59,7 @@ export function configurationFrom(input: ConfigurationInput): Configuration {
     files: reply.files.concat(certificates?.files ?? []),
     directories: reply.directories,
     ...(certificates?.tlsKey && { tlsKey: certificates.tlsKey }),
+    ...(input.credentialList && { credentials: input.credentialList }),
     ...(input.validForMs !== undefined && { credentialsValidForMs: input.validForMs }),
   };
 }

@@ -3,6 +3,7 @@
 import type { Clock } from '../../../shared/async/clock.js';
 import type { Random } from '../../../shared/async/random.js';
 import type { Identity, RunId } from '../../../shared/model/identity.js';
+import type { Credential, CredentialKind, CredentialList } from '../../../shared/model/installation.js';
 import type { Secret } from '../../../shared/trust/secret.js';
 import type { TokenVerifier } from '../../../shared/trust/token-verifier.js';
 import type { CertificateGuard } from '../credentials/certificates/certificate-guard.js';
@@ -11,6 +12,7 @@ import type { DenyList } from '../credentials/csr/deny-list.js';
 import type { SigningSource } from '../credentials/tokens/signing.js';
 import type { IssuedCertificates } from '../model/certificate-request.js';
 import type { Deliveries, Delivery } from '../model/delivery.js';
+import type { DeliveryMatch, NodeReport } from '../model/delivery-match.js';
 import type { EventSink, FailedAttempt, StepName } from '../model/event.js';
 import type { Helper, HelperReply } from '../model/helper.js';
 import type { IncompleteState } from '../model/incomplete-run.js';
@@ -136,9 +138,15 @@ export interface RunContext extends RunDependencies {
   csr?: NodeCsr;
   /** From the helper. For a renewal, it is reduced to the credentials. */
   reply?: HelperReply;
-  /** The configuration that an updated node has now, and the one that the run sends. */
-  installed?: Delivery | undefined;
+  /** What an updated node has now, and how that relates to its stored deliveries. */
+  report?: NodeReport;
+  match?: DeliveryMatch;
+  /** The credentials that an update or a renewal replaces, and those that it leaves on the node. */
+  selection?: { readonly kinds: readonly CredentialKind[]; readonly staying: readonly Credential[] };
+  /** The configuration that an update or a renewal sends. */
   delivery?: Delivery | undefined;
+  /** Set when the delivery is stored. */
+  credentialList?: CredentialList;
   verdict?: UpdateVerdict;
   /** Issued once per pass through the steps. */
   credentials?: IssuedCredentials | undefined;
@@ -164,6 +172,11 @@ export type StepResult =
   | { readonly kind: 'ENDED'; readonly outcome: Outcome }
   /** The cached node data is invalid. `outcome` applies if the run has already started over. */
   | { readonly kind: 'START_OVER'; readonly outcome: Outcome };
+
+/** Returns undefined if the run goes on after the step. */
+export function outcomeOf(result: StepResult): Outcome | undefined {
+  return result.kind === 'SKIPPED' ? undefined : result.outcome;
+}
 
 /**
  * Returns a value that an earlier step must have set.

@@ -1,7 +1,9 @@
 // Defines the interface between the fleet, which schedules runs, and a run, which executes the steps.
 
 import type { BootId, RunId } from '../../../shared/model/identity.js';
+import type { Credential } from '../../../shared/model/installation.js';
 import type { Secret } from '../../../shared/trust/secret.js';
+import type { NodeReport } from '../model/delivery-match.js';
 import type { StepName, UpdateRequest } from '../model/event.js';
 import type { HelperInput, HelperReply } from '../model/helper.js';
 import type { IncompleteState } from '../model/incomplete-run.js';
@@ -58,10 +60,13 @@ export interface RunTask {
   readonly update?: UpdateTask;
 }
 
-export interface UpdateTask extends Pick<UpdateRequest, 'force' | 'revision'> {
+export interface UpdateTask extends Pick<UpdateRequest, 'force' | 'revision' | 'credentials'> {
   /** Every attempt of an update has the same ID. */
   readonly runId: RunId;
   readonly kind: 'update' | 'renewal';
+  /** From the node's record: a run of the configuration that was delivered last, and the credentials of its check-in. */
+  readonly lastDelivered?: RunId | undefined;
+  readonly reported?: readonly Credential[] | undefined;
 }
 
 /** Why an update or a renewal sent nothing. */
@@ -87,6 +92,8 @@ export interface RunResult {
   readonly profile?: HelperReply['profile'] | undefined;
   /** If set, it takes the place of the outcome. */
   readonly verdict?: UpdateVerdict | undefined;
+  /** What the node of an update or a renewal had installed, if the run got that far. */
+  readonly report?: NodeReport | undefined;
   readonly durationMs: number;
 }
 

@@ -6,7 +6,6 @@ import { type Dial, type NodeAgent, NodeCallError } from '../model/node-agent.js
 import type { Outcome } from '../model/outcome.js';
 import type { Span, Tracer } from '../model/trace.js';
 import { RunCancellation } from './cancellation.js';
-import { credentialExpiry } from './credential-expiry.js';
 import type { Fences } from './fences.js';
 import { Progress } from './progress.js';
 import type { RunInProgress, RunResult, RunTask, StartRun } from './run.js';
@@ -16,6 +15,7 @@ import {
   reportFailedAttempt,
   type StepResult,
 } from './run-context.js';
+import { credentialExpiry } from './sent-credentials.js';
 import { sequence } from './sequence.js';
 import { Session } from './session.js';
 import { endWithOutcome } from './spans.js';
@@ -136,10 +136,7 @@ async function perform(dependencies: RunnerDependencies, task: RunTask, parts: R
   const lastStep = progress.step;
   const configurationDigest = run?.configurationDigest;
   const annotated = annotateIncomplete(outcome, incomplete);
-  const credentialExpiresAt =
-    configurationDigest === undefined
-      ? undefined
-      : credentialExpiry(run?.credentials, run?.reply, run?.certificates);
+  const credentialExpiresAt = run?.configurationDigest === undefined ? undefined : credentialExpiry(run);
   return {
     runId,
     outcome: annotated,
@@ -149,6 +146,7 @@ async function perform(dependencies: RunnerDependencies, task: RunTask, parts: R
     credentialExpiresAt,
     profile: run?.reply?.profile?.name ? run.reply.profile : undefined,
     verdict: run?.verdict,
+    report: run?.report,
     durationMs,
     lastStep,
   };

@@ -3,8 +3,9 @@
 import type { Rejection } from '../model/binding.js';
 import type { StepName } from '../model/event.js';
 import type { RunContext, RunFeatures, StepResult } from './run-context.js';
-import { askForRenewal, askForUpdate } from './steps/ask-for-update.js';
-import { askHelper } from './steps/ask-helper.js';
+import { certificatesToIssue } from './sent-credentials.js';
+import { askForRenewal } from './steps/ask-for-renewal.js';
+import { askForUpdate } from './steps/ask-for-update.js';
 import { configure } from './steps/configure.js';
 import { enrol, usesNodeKey } from './steps/enrol.js';
 import { generateCsr } from './steps/generate-csr.js';
@@ -12,6 +13,7 @@ import { generateKey } from './steps/generate-key.js';
 import { getInventory } from './steps/get-inventory.js';
 import { getJwt } from './steps/get-jwt.js';
 import { identify } from './steps/identify.js';
+import { askAndNoteRefusal } from './steps/installed.js';
 import { issueCertificates } from './steps/issue-certificates.js';
 import { makeCredentials } from './steps/make-credentials.js';
 import { prepareCertificates } from './steps/prepare-certificates.js';
@@ -42,8 +44,8 @@ function requestsUpgrade({ reply, settings, task }: RunContext): boolean {
   return settings.features.upgrades && Boolean(reply?.upgrade) && task.update === undefined;
 }
 
-function requestsCertificates({ reply }: RunContext): boolean {
-  return reply?.issueCertificate !== undefined;
+function requestsCertificates(run: RunContext): boolean {
+  return certificatesToIssue(run) !== undefined;
 }
 
 /** Returns true if a server token must be signed or a key encrypted. */
@@ -58,7 +60,12 @@ export const sequence: readonly Step[] = [
   { name: 'GENERATE_KEY', gate: ifFeature('ed25519'), maxAttempts: 5, execute: generateKey },
   { name: 'GET_INVENTORY', gate: always, maxAttempts: 5, execute: getInventory },
   { name: 'GENERATE_CSR', gate: ifFeature('pki'), maxAttempts: 1, execute: generateCsr },
-  { name: 'HELPER', gate: ({ task }) => task.update === undefined, maxAttempts: 1, execute: askHelper },
+  {
+    name: 'HELPER',
+    gate: ({ task }) => task.update === undefined,
+    maxAttempts: 1,
+    execute: askAndNoteRefusal,
+  },
   {
     name: 'HELPER',
     gate: ({ task }) => task.update?.kind === 'update',

@@ -9,8 +9,8 @@ import type { KeyFingerprint } from '../../../shared/trust/node-key.js';
 import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
 import { FakeRecords } from '../../../test/support/fakes/fake-records.js';
 import { FakeRun } from '../../../test/support/fakes/fake-runs.js';
-import type { Delivery } from '../model/delivery.js';
 import type { SightedNode } from '../model/node-event.js';
+import { InstallationTracker } from './installations/tracker.js';
 import { Updater } from './updater.js';
 
 const [checkInMs, hourMs, dayMs] = [300_000, 3_600_000, 86_400_000];
@@ -51,10 +51,13 @@ test('1,000 nodes keep valid credentials through restarts and a week of outage, 
         size: nodes.length,
       },
       bindingOf: () => ({ changedAt: 0, nodeKey }),
-      deliveries: {
-        find: async (identity) =>
-          ({ renewal: true, credentialExpiresAt: nodeOf(identity).expiresAt }) as Delivery,
-      },
+      tracker: new InstallationTracker({
+        records: { get: records.get, update: records.update.bind(records) },
+        deliveries: { list: async () => [] },
+        inspector: { inspect: async () => expect.fail() },
+        assessor: { enqueue: () => {} },
+        ...{ logId: () => '', owns: () => true, events: records, clock, log: silentLogger() },
+      }),
       startRun(task) {
         const run = new FakeRun(task);
         const hour = Math.floor(clock.monotonic() / hourMs);
@@ -97,8 +100,10 @@ test('1,000 nodes keep valid credentials through restarts and a week of outage, 
       const isExcused = node.expiresAt <= node.offUntil && now - canRenewSince < 2 * checkInMs;
       if (node.expiresAt <= now && !isExcused) expired.add(node.identity);
       if (isDownOn(day)) continue;
-      const { identity, updateRunId } = node;
+      const { identity, updateRunId, issuedAt, expiresAt } = node;
+      const credentials = [{ kind: 'TLS_CERTIFICATE', state: 'INTACT', issuedAt, expiresAt }];
       const checkIn = {
+        installation: { configurationId: runId, credentials, modifiedPaths: [], modifiedCount: 0 },
         updateRunId,
         renewalDue: now >= node.renewAt,
         routine: false,
@@ -106,7 +111,7 @@ test('1,000 nodes keep valid credentials through restarts and a week of outage, 
         caStatement: 0,
       };
       node.hasReported = true;
-      const sighted = { identity, nodeKey, checkIn } as unknown as SightedNode;
+      const sighted = { identity, bootId: '', nodeKey, checkIn } as unknown as SightedNode;
       updater.consider({ type: 'PROVISIONED', node: sighted, runId, configurationDigest: '' });
     }
     await clock.advance(checkInMs);

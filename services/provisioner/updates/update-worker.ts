@@ -8,17 +8,17 @@ import type { BootId, Identity, RunId } from '../../../shared/model/identity.js'
 import { isCallHome } from '../../../shared/model/route.js';
 import type { EventOf, EventSink } from '../model/event.js';
 import type { RecordedUpdate, RecordOf } from '../model/node-record.js';
-import { isOpen } from '../model/node-record.js';
+import { isOpen, lastDeliveredRun } from '../model/node-record.js';
 import type { CancelCause, Outcome } from '../model/outcome.js';
 import type { RunInProgress, StartRun, UpdateTask } from '../run/run.js';
+import type { InstallationTracker } from './installations/tracker.js';
 
 export interface UpdateWorkerOptions {
   readonly recordOf: RecordOf;
   readonly startRun: StartRun;
   /** Separate, so that an operator's update never waits behind many renewals. */
   readonly slots: Readonly<Record<UpdateTask['kind'], Semaphore>>;
-  /** Emits UPDATE_CONFIRMED for a run that the node has activated. */
-  readonly confirm: (identity: Identity, runId: RunId) => Promise<void>;
+  readonly tracker: Pick<InstallationTracker, 'follow'>;
   /** Returns false while this member must not act on the node. */
   readonly owns: (identity: Identity) => boolean;
   readonly isPaused: () => boolean;
@@ -99,11 +99,27 @@ export class UpdateWorker {
    * @param isResumed true if another process began the work, so that the node's report may already hold the result
    */
   async work(isResumed: boolean): Promise<void> {
-    if (isResumed) await this.#wait(backoff.maxMs);
+    if (isResumed) {
+      await this.#wait(backoff.maxMs);
+      this.#endLapsedUpdate();
+    }
     for (let next = this.#next(); next !== undefined; next = this.#next()) {
       if (next.state === 'SENT') await this.#awaitResult(next);
       else await this.#send(next);
     }
+  }
+
+  /** An update from a restored backup would deliver today's files, which nobody has asked for. */
+  #endLapsedUpdate(): void {
+    const { recordOf, owns, clock } = this.#options;
+    const { update } = recordOf(this.#identity) ?? {};
+    if (this.#stopped.signal.aborted || !owns(this.#identity)) return;
+    if (update?.state === 'PENDING' && clock.now() > update.deadline)
+      this.#finish(
+        update.runId,
+        false,
+        failed('CANCELLED', 'its wait ended while no provisioner was working on the node'),
+      );
   }
 
   /** The older run comes first, so that the node's runs stay in the order of their IDs. */
@@ -151,7 +167,7 @@ export class UpdateWorker {
 
   /** Returns undefined if there is nothing to publish. */
   async #attempt(update: RecordedUpdate, kind: UpdateTask['kind']): Promise<Attempt | undefined> {
-    const { recordOf, owns, isPaused, startRun, confirm } = this.#options;
+    const { recordOf, owns, isPaused, startRun, tracker } = this.#options;
     const record = recordOf(this.#identity);
     if (record === undefined || !this.#isStill(update) || !owns(this.#identity)) return undefined;
     if (isPaused()) return { finish: failed('CANCELLED', 'the provisioner is paused') };
@@ -159,25 +175,36 @@ export class UpdateWorker {
       return { finish: failed('NOT_UPDATABLE', 'the node is no longer confirmed') };
 
     const { identity, address, certificateSha256, discovery = '' } = record;
-    const { runId, force, revision } = update;
+    const { runId, force, revision, credentials } = update;
     const bootId = record.bootId as BootId;
     this.#wasWoken = false;
     this.#run = startRun({
       node: { identity, bootId, address, certificateSha256, source: 'REPORTED', discovery, epoch: '' },
       fetched: undefined,
       previous: { ...record.confirmed, requested: true },
-      update: { runId, kind, force, revision },
+      // A fence from a clock that was far ahead must not block the node until its next boot.
+      force: true,
+      update: {
+        runId,
+        kind,
+        force,
+        revision,
+        credentials,
+        lastDelivered: lastDeliveredRun(record),
+        reported: record.installation?.credentials,
+      },
     });
-    const { outcome, verdict, profile, lastStep } = await this.#run.finished;
+    const { outcome, verdict, profile, lastStep, report } = await this.#run.finished;
     const { reason = '', code = '' } = this.#run.progress.lastError ?? {};
     const isFinal = finalRefusals.includes(reason) || finalCodes.includes(code);
     this.#run = undefined;
     switch (verdict?.state) {
       case 'INSTALLED':
-        await confirm(identity, runId);
-        // Without its stored delivery, the run must time out, or it would block the node's renewals.
+        await tracker.follow(identity, { runId });
+        // If the store has failed, the node's next check-in confirms the run.
         return this.#isStill(update) ? { finish: { state: 'SENT' } } : undefined;
       case 'UNCHANGED':
+        if (report !== undefined) await tracker.follow(identity, report);
         return {
           finish: { state: 'UNCHANGED', profile: profile?.name ?? '', revision: profile?.revision ?? '' },
         };

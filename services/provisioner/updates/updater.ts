@@ -1,40 +1,40 @@
-// Starts the updates that operators request and the renewals that nodes ask for, and reads their results from the
+// Starts the updates that operators request and the renewals that nodes need, and reads their results from the
 // nodes' reports. The records hold all of its state, so the next owner of a node continues the work.
 
 import { Semaphore } from '../../../shared/async/semaphore.js';
 import type { ActivationFailure } from '../../../shared/model/activation-failure.js';
 import { activationReason } from '../../../shared/model/activation-failure.js';
+import type { CheckIn } from '../../../shared/model/check-in.js';
 import type { Identity, RunId } from '../../../shared/model/identity.js';
 import { newRunId } from '../../../shared/model/identity.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
+import { ThrottledWarning } from '../../../shared/telemetry/throttled-warning.js';
 import { checkedIn } from '../history/records/apply-update-event.js';
 import type { NodeRecords } from '../history/records/node-records.js';
 import type { Binding } from '../model/binding.js';
-import type { Deliveries } from '../model/delivery.js';
 import type { UpdateRequest } from '../model/event.js';
-import type { HostEvent } from '../model/node-event.js';
+import type { HostEvent, SightedNode } from '../model/node-event.js';
 import type { NodeRecord } from '../model/node-record.js';
 import { installedRun, isOpen } from '../model/node-record.js';
 import type { CancelCause } from '../model/outcome.js';
 import { ControlError, refuseIfRetired } from '../operator/control-error.js';
+import type { InstallationTracker } from './installations/tracker.js';
+import { nextRenewal } from './next-renewal.js';
 import { RenewalPacer } from './renewal-pacer.js';
 import type { UpdateWorkerOptions } from './update-worker.js';
 import { UpdateWorker } from './update-worker.js';
 
-export interface UpdaterOptions extends Omit<UpdateWorkerOptions, 'recordOf' | 'slots' | 'confirm'> {
+export interface UpdaterOptions extends Omit<UpdateWorkerOptions, 'recordOf' | 'slots'> {
   readonly records: Pick<NodeRecords, 'get' | 'update' | 'flushBriefly' | 'size'>;
   readonly bindingOf: (identity: Identity) => Binding | undefined;
-  readonly deliveries: Pick<Deliveries, 'find'>;
+  readonly tracker: Pick<InstallationTracker, 'follow' | 'checkedIn'>;
   /** The limit for updates, and separately for renewals. */
   readonly concurrency: number;
-  readonly log: Pick<Logger, 'error'>;
+  readonly log: Pick<Logger, 'warn' | 'error'>;
 }
 
 /** Covers two check-ins at the default interval: one to learn the node's place, and one to hold its stream. */
 export const defaultUpdateWaitMs = 15 * 60_000;
-
-/** The bounds of the time between two renewals of one node, whatever it reports. */
-const renewalGap = { minMs: 10_000, maxMs: 3_600_000 };
 
 export class Updater {
   readonly #options: UpdaterOptions;
@@ -44,15 +44,18 @@ export class Updater {
   readonly #leaving = new Map<Promise<void>, Identity>();
   readonly #done = new WeakMap<UpdateWorker, Promise<void>>();
   readonly #pacer = new RenewalPacer();
+  readonly #limitWarning: ThrottledWarning;
   #isStopped = false;
 
   constructor(options: UpdaterOptions) {
     this.#options = options;
+    this.#limitWarning = new ThrottledWarning(options.clock, (message) =>
+      options.log.warn({ event: 'early_renewal_limited' }, message),
+    );
     this.#workerOptions = {
       ...options,
       recordOf: options.records.get,
       slots: { update: new Semaphore(options.concurrency), renewal: new Semaphore(options.concurrency) },
-      confirm: (identity, runId) => this.#confirm(identity, runId),
     };
   }
 
@@ -105,23 +108,30 @@ export class Updater {
     if (event.type !== 'PROVISIONED' || checkIn === undefined || !owns(identity)) return;
     const record = records.get(identity);
     if (nodeKey === undefined || bindingOf(identity)?.nodeKey !== nodeKey) return;
-    if (record?.state !== 'CONFIRMED' || record.confirmed?.runId !== event.runId) return;
+    if (record?.state !== 'CONFIRMED' || event.runId === undefined || record.confirmed?.runId !== event.runId)
+      return;
 
     const now = clock.now();
     const at = event.isReplayed ? Math.min(event.at ?? now, now) : now;
-    records.update(identity, (current) => checkedIn(current, checkIn, at));
+    records.update(identity, (current) => checkedIn(current, checkIn, at, now));
     this.#noteRollback(record, event.updateFailure);
-    const { updateRunId } = checkIn;
-    const awaited = [record.update, record.renewal].find((each) => each?.runId === updateRunId);
-    const isNew =
-      updateRunId !== undefined && (isOpen(awaited) || updateRunId > (installedRun(record) ?? ''));
-    // A replayed report may come from before the last renewal.
-    const isOutdated = event.isReplayed && updateRunId !== record.updatedBy;
-    if (isNew) void this.#confirm(identity, updateRunId);
-    if (checkIn.renewalDue && !isOutdated) this.#renew(identity, now);
+    const runId = checkIn.updateRunId ?? event.runId;
+    // A replayed report may be older than the record, so it can only move the record forwards.
+    if (event.isReplayed && isBehind(record, runId)) return;
+    this.#checkedIn(event.node, runId, checkIn).catch((err: unknown) =>
+      this.#logInternalError(identity, err),
+    );
+  }
+
+  async #checkedIn(node: SightedNode, runId: RunId, checkIn: CheckIn): Promise<void> {
+    const { tracker, records, owns } = this.#options;
+    const isFollowed = await tracker.checkedIn(node, runId, checkIn);
+    const record = records.get(node.identity);
+    if (record === undefined || !owns(node.identity)) return;
+    if (isFollowed) this.#renew(record, checkIn.renewalDue);
     // An open run without a worker, as after an internal error, would block every later one.
-    this.resume(records.get(identity) ?? record);
-    this.#workers.get(identity)?.wake();
+    this.resume(record);
+    this.#settle(node.identity, record.updatedBy);
   }
 
   /** Continues a record's open runs, unless they have a worker. */
@@ -158,24 +168,25 @@ export class Updater {
     await Promise.all(this.#leaving.keys());
   }
 
-  #renew(identity: Identity, now: number): void {
+  #renew(record: NodeRecord, isRequested: boolean): void {
     const { records, isPaused, clock } = this.#options;
-    const { update, renewal, credentialExpiresAt = now } = records.get(identity) ?? {};
-    const since = renewal?.since ?? 0;
-    const isRetry = renewal?.state === 'FAILED';
-    // Retries are most frequent around the expiry.
-    const gapMs = Math.min(
-      Math.max(Math.abs(credentialExpiresAt - since) / 10, renewalGap.minMs),
-      renewalGap.maxMs,
-    );
-    if (isOpen(update) || isOpen(renewal) || Math.abs(now - since) < gapMs || isPaused() || this.#isStopped)
-      return;
-    // A retry has its own delay, and must not use up the rate of other nodes.
-    if (!isRetry && !this.#pacer.admit(credentialExpiresAt - now, records.size, clock.monotonic())) return;
-    this.#start(identity, true, { by: '', force: false, revision: '', deadline: now + defaultUpdateWaitMs });
+    const { identity } = record;
+    if (isOpen(record.update) || isOpen(record.renewal) || isPaused() || this.#isStopped) return;
+    const renewal = nextRenewal(record, isRequested, clock.now());
+    if (renewal === undefined) return;
+    const { credentials, cause, timing } = renewal;
+    if (this.#pacer.admit(identity, renewal, records.size, clock.monotonic())) {
+      const deadline = clock.now() + defaultUpdateWaitMs;
+      this.#start(identity, true, { by: '', force: false, revision: '', deadline, credentials, cause });
+    } else if (timing === 'EARLY') {
+      this.#limitWarning.record(
+        () =>
+          `the renewal of ${identity} (${cause}) waits for the limit on early renewals; if many nodes do, check the provisioner's clock`,
+      );
+    }
   }
 
-  #start(identity: Identity, renewal: boolean, request: UpdateRequest): RunId {
+  #start(identity: Identity, renewal: boolean, request: UpdateRequest & { readonly cause?: string }): RunId {
     const runId = newRunId();
     this.#options.events.publish({ type: 'UPDATE_STARTED', identity, runId, renewal, ...request });
     this.#ensureWorker(identity, false);
@@ -187,14 +198,16 @@ export class Updater {
     const worker = new UpdateWorker(identity, this.#workerOptions);
     const done: Promise<void> = worker
       .work(isResumed)
-      .catch((err: unknown) =>
-        this.#options.log.error(
-          { event: 'update_internal_error', identity, err },
-          'update failed: internal error',
-        ),
+      .then(
+        () => true,
+        (err: unknown) => this.#logInternalError(identity, err),
       )
-      .then(() => {
-        if (!this.#leaving.delete(done)) this.#workers.delete(identity);
+      .then((hasFinished) => {
+        if (this.#leaving.delete(done)) return;
+        this.#workers.delete(identity);
+        // The check-in that ends one run can start the next while the worker is returning.
+        const { update, renewal } = this.#options.records.get(identity) ?? {};
+        if (hasFinished && (isOpen(update) || isOpen(renewal))) this.#ensureWorker(identity, false);
       });
     this.#workers.set(identity, worker);
     this.#done.set(worker, done);
@@ -218,34 +231,22 @@ export class Updater {
     this.#settle(identity, runId);
   }
 
-  /** The stored delivery shows that this site sent the run, even if its events are lost. The next report retries a failed read. */
-  async #confirm(identity: Identity, runId: RunId): Promise<void> {
-    const { deliveries, records, owns, events } = this.#options;
-    const delivery = await deliveries.find(identity, runId).catch(() => undefined);
-    if (
-      delivery === undefined ||
-      this.#isStopped ||
-      !owns(identity) ||
-      records.get(identity)?.updatedBy === runId
-    )
-      return;
-    const { renewal = false, credentialExpiresAt, profile, revision } = delivery;
-    events.publish({
-      type: 'UPDATE_CONFIRMED',
-      identity,
-      runId,
-      renewal,
-      credentialExpiresAt,
-      profile,
-      revision,
-    });
-    this.#settle(identity, runId);
+  #logInternalError(identity: Identity, err: unknown): void {
+    this.#options.log.error(
+      { event: 'update_internal_error', identity, err },
+      'update failed: internal error',
+    );
   }
 
   /** The node's report ends a run that still waits for a lost reply. */
-  #settle(identity: Identity, runId: RunId): void {
+  #settle(identity: Identity, runId: RunId | undefined): void {
     const worker = this.#workers.get(identity);
-    if (worker?.run?.runId === runId) worker.run.settle();
+    if (worker?.run?.runId === runId) worker?.run?.settle();
     worker?.wake();
   }
+}
+
+function isBehind(record: NodeRecord, runId: RunId): boolean {
+  const isAwaited = [record.update, record.renewal].some((each) => isOpen(each) && each.runId === runId);
+  return !isAwaited && runId < (installedRun(record) ?? '');
 }

@@ -73,6 +73,7 @@ export class FleetHarness {
       owns,
     });
     const reports = new Reports({
+      bindingOf: () => undefined,
       confirmations: this.confirmations,
       recordOf: records.get,
       findLoggedRun: async () => undefined,

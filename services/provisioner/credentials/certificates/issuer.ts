@@ -3,7 +3,9 @@
 import type { KeyObject, X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
 import type { Clock } from '../../../../shared/async/clock.js';
+import { memoizeLast } from '../../../../shared/memoize-last.js';
 import type { Identity } from '../../../../shared/model/identity.js';
+import type { Credential } from '../../../../shared/model/installation.js';
 import type { NodeFile } from '../../../../shared/model/node-files.js';
 import { clip } from '../../../../shared/text.js';
 import { sshFile, tlsFiles, tlsKeyFile } from '../../model/certificate-files.js';
@@ -14,13 +16,15 @@ import type {
   TlsCertificateRequest,
 } from '../../model/certificate-request.js';
 import type { CertificateKeys } from '../../model/node-agent.js';
+import type { Authorities } from '../../model/update-changes.js';
 import { checkCsr } from '../csr/csr.js';
 import { CsrError } from '../csr/csr-error.js';
 import type { DenyList } from '../csr/deny-list.js';
 import type { CertificateGuard } from './certificate-guard.js';
 import { isRemoteHost } from './certificate-guard.js';
+import { CurrentAuthority } from './current-authority.js';
 import { type Signer, SignerError } from './signer.js';
-import { signHostKey } from './ssh-authority.js';
+import { signHostKey, sshFingerprintOf } from './ssh-authority.js';
 import { expiryOf, verifyIssued } from './verify.js';
 
 export interface IssuerOptions {
@@ -50,7 +54,7 @@ export type IssueResult =
   | IssueFailure;
 
 /** The part of the issuer that runs and dry runs use. */
-export type Issuer = Pick<CertificateIssuer, 'check' | 'issue' | 'denyHosts'>;
+export type Issuer = Pick<CertificateIssuer, 'check' | 'issue' | 'denyHosts' | 'authorities'>;
 
 const maxMessageBytes = 1_000;
 
@@ -60,10 +64,22 @@ export class CertificateIssuer {
   /** When the chain of the last TLS certificate expires, in Unix milliseconds. */
   authorityExpiresAt: number | undefined;
   readonly #options: IssuerOptions;
+  readonly #tlsAuthority: CurrentAuthority | undefined;
+  readonly #sshFingerprintOf = memoizeLast(sshFingerprintOf);
   #memberHosts: () => readonly string[] = () => [];
 
   constructor(options: IssuerOptions) {
     this.#options = options;
+    this.#tlsAuthority = options.signer && new CurrentAuthority(options.signer, options.clock);
+  }
+
+  /** Identifies the CAs that would sign now. A remote signer's answer can be `maxAgeMs` old. Never rejects. */
+  async authorities(maxAgeMs = 5_000): Promise<Authorities> {
+    const { sshAuthority } = this.#options;
+    return {
+      TLS_CERTIFICATE: await this.#tlsAuthority?.get(maxAgeMs),
+      SSH_HOST_CERTIFICATE: sshAuthority && this.#sshFingerprintOf(sshAuthority.current),
+    };
   }
 
   /** Adds the hosts of a cluster's members to the services' own names. */
@@ -100,28 +116,33 @@ export class CertificateIssuer {
     const { signer, sshAuthority, clock } = this.#options;
     const { tls, ssh } = request;
     const files: NodeFile[] = [];
-    let expiresAt = Number.POSITIVE_INFINITY;
+    const credentials: Credential[] = [];
     if (ssh && sshAuthority) {
       const { sshHostKey } = keys;
       if (sshHostKey === undefined) return failed('REPLY_INVALID', 'the node sent no SSH host key');
       const now = clock.now();
-      expiresAt = now + ssh.lifetimeMs;
-      files.push(
-        sshFile(
-          ssh,
-          sshHostKey.type,
-          signHostKey(sshAuthority.current, sshHostKey, identity, { now, expiresAt }),
-        ),
-      );
+      // The certificate has whole seconds.
+      const expiresAt = Math.floor((now + ssh.lifetimeMs) / 1_000) * 1_000;
+      const line = signHostKey(sshAuthority.current, sshHostKey, identity, { now, expiresAt });
+      const file = sshFile(ssh, sshHostKey.type, line);
+      const authority = this.#sshFingerprintOf(sshAuthority.current);
+      files.push(file);
+      credentials.push({
+        kind: 'SSH_HOST_CERTIFICATE',
+        state: 'INTACT',
+        path: file.path,
+        expiresAt,
+        authority,
+      });
     }
-    if (!tls || !signer) return { kind: 'ISSUED', files, tlsKey: undefined, expiresAt };
+    if (!tls || !signer) return { kind: 'ISSUED', files, tlsKey: undefined, credentials };
     try {
       const issued = await this.#issueTls(signer, identity, tls, keys.csrPem);
       if (issued.kind !== 'ISSUED') return issued;
       return {
         ...issued,
         files: [...issued.files, ...files],
-        expiresAt: Math.min(issued.expiresAt, expiresAt),
+        credentials: [...issued.credentials, ...credentials],
       };
     } catch (error) {
       if (error instanceof CsrError) return failed(error.reason, error.message);
@@ -152,7 +173,14 @@ export class CertificateIssuer {
     const violation = guard?.({ certificate, ca });
     if (violation !== undefined) return failed('CERTIFICATE_DENIED', violation);
     const files = tlsFiles(tls, certificate, ca);
-    return { kind: 'ISSUED', files, tlsKey: tlsKeyFile(tls, publicKeyPem), expiresAt: expiryOf(chain) };
+    const credential: Credential = {
+      kind: 'TLS_CERTIFICATE',
+      state: 'INTACT',
+      path: files[0]?.path,
+      expiresAt: expiryOf(chain),
+      authority: this.#tlsAuthority?.issuedBy(chain.slice(1)),
+    };
+    return { kind: 'ISSUED', files, tlsKey: tlsKeyFile(tls, publicKeyPem), credentials: [credential] };
   }
 
   #denial(name: string): string | undefined {

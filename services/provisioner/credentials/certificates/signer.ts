@@ -15,6 +15,8 @@ export interface SigningRequest {
 export interface Signer {
   /** The setting that selects this signer, for messages. */
   readonly setting: string;
+  /** True if each call is a request to a server. */
+  readonly isRemote?: boolean;
   /** The roots that nodes receive in ca.pem after that of their own certificate. */
   readonly otherRoots?: readonly X509Certificate[];
   /** Returns the CA's certificate, then its issuers. @throws SignerError */

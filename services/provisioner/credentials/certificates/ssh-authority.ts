@@ -7,6 +7,7 @@ import {
   formatSshKey,
   type SshPublicKey,
   splitSshStrings,
+  sshFingerprint,
   sshStrings,
 } from '../../../../shared/trust/ssh.js';
 import { parsePrivateKey } from './local-signer.js';
@@ -36,6 +37,11 @@ function fromOpenSsh(bytes: Buffer): KeyObject {
   const [type, , pair = Buffer.of()] = splitSshStrings(secret.subarray(8));
   if (type?.toString() !== keyType) throw new Error(wrongType);
   return ed25519KeyFromSeed(pair.subarray(0, 32));
+}
+
+/** Returns the CA's fingerprint, as ssh-keygen shows it for a certificate. */
+export function sshFingerprintOf(authority: KeyObject): string {
+  return sshFingerprint(sshStrings(keyType, rawPublicKey(authority)));
 }
 
 /** Returns the CA's public key as OpenSSH writes it. */

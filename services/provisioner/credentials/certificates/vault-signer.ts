@@ -38,6 +38,7 @@ const setupErrors = /unknown role|default issuer|expiration of the CA/;
 
 export class VaultSigner implements Signer {
   readonly setting = 'certificates.vault';
+  readonly isRemote = true;
   readonly #settings: VaultSettings;
 
   constructor(settings: VaultSettings) {

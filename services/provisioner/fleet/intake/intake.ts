@@ -57,10 +57,14 @@ export class Intake {
     if (verdict.kind === 'CONTESTED') this.#checkIncumbent(verdict.incumbent, event);
     idleStreams.sighted(event);
     const lookup = reports.handle(event, verdict.kind);
-    if (verdict.kind === 'ACCEPTED' && lookup === undefined) this.#record(event);
-    if (verdict.kind === 'ACCEPTED') for (const follower of followers) follower.consider(event);
+    const passOn = () => {
+      if (verdict.kind !== 'ACCEPTED') return;
+      this.#record(event);
+      for (const follower of followers) follower.consider(event);
+    };
+    if (lookup === undefined) passOn();
     lookup
-      ?.then(() => verdict.kind === 'ACCEPTED' && this.#record(event))
+      ?.then(passOn)
       .catch((err) =>
         log.error({ event: 'node_event_failed', err }, 'cannot handle an event from discovery'),
       );

@@ -6,6 +6,7 @@ import type { Identity, RunId } from '../../../../shared/model/identity.js';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
 import { isOpenToReport } from '../../history/records/apply-run-event.js';
 import { configuredElsewhere } from '../../history/records/record-change.js';
+import type { Binding } from '../../model/binding.js';
 import type { EventSink } from '../../model/event.js';
 import type { HostEvent, ProvisionedEvent } from '../../model/node-event.js';
 import {
@@ -22,6 +23,8 @@ import type { Verdict } from '../fleet.js';
 export interface ReportsOptions {
   readonly confirmations: Pick<Confirmations, 'handleReport' | 'cancel'>;
   readonly recordOf: RecordOf;
+  /** Returns undefined also if the machine has yet to prove its TPM. */
+  readonly bindingOf: (identity: Identity) => Binding | undefined;
   /** Looks up a run in the event log. Resolves to undefined if the log lacks it or cannot be read. */
   readonly findLoggedRun: (identity: Identity, runId: RunId) => Promise<RecordedRun | undefined>;
   /** Returns true if this site created the run ID, even if the run's events were lost. */
@@ -82,10 +85,31 @@ export class Reports {
     if (!wasAwaited && record?.confirmed?.runId !== runId) {
       if (findRun(record, runId) !== undefined) this.#judge(report, undefined);
       else if (this.#rejected.get(identity) !== runId)
-        return findLoggedRun(identity, runId).then((logged) => this.#judge(report, logged));
+        return findLoggedRun(identity, runId).then((logged) => {
+          this.#judge(report, logged);
+          // The node may have gone on during the lookup. Its next check-in then tries again.
+          if (recordOf(identity) === record) this.#follow(report, verdict);
+        });
     }
     this.#reconfirm(report, verdict);
+    this.#follow(report, verdict);
     return undefined;
+  }
+
+  /** Takes the word of an enrolled node for a run that its record does not have as the confirmed one. */
+  #follow(report: Report, verdict: Verdict['kind']): void {
+    const { recordOf, owns, events } = this.#options;
+    const { runId, configurationDigest, isReplayed, node } = report;
+    const { identity, address, bootId } = node;
+    if (verdict !== 'ACCEPTED' || isReplayed || this.#isClosed || !owns(identity)) return;
+    if (this.#isEnrolled(node) && mayReplaceRun(recordOf(identity), report))
+      events.publish({ type: 'NODE_RECONFIRMED', identity, runId, address, bootId, configurationDigest });
+  }
+
+  /** A machine with a provisional binding has never been accepted by a profile or the helper. */
+  #isEnrolled({ identity, nodeKey, checkIn }: Report['node']): boolean {
+    const binding = checkIn && this.#options.bindingOf(identity);
+    return nodeKey !== undefined && binding?.nodeKey === nodeKey && !binding.provisional && !binding.retired;
   }
 
   #reconfirm(report: Report, verdict: Verdict['kind']): void {
@@ -120,7 +144,10 @@ export class Reports {
       const onItsOwnWord = run?.outcome === undefined;
       confirmations.cancel(runId);
       events.publish({ type: 'NODE_CONFIRMED', identity, runId, configurationDigest, onItsOwnWord, afterMs });
-    } else if (this.#rejected.get(identity) !== runId) {
+    } else if (
+      this.#rejected.get(identity) !== runId &&
+      (run?.outcome !== undefined || !this.#isEnrolled(node))
+    ) {
       this.#rejected.set(identity, runId);
       log.warn(
         { event: 'report_rejected', identity, run_id: runId, address },
@@ -154,6 +181,19 @@ function isBack(record: NodeRecord, { node, configurationDigest, isReplayed, at 
   // Discovery retains a report after its boot has ended, and a boot that is about to stop can still report.
   if (isReplayed && at !== undefined && at < record.stateSince && state !== 'CONFIRMED') return false;
   return node.bootId !== knownBoot || (isReplayed === undefined && !isStopped);
+}
+
+/** Returns false if the report may predate a run or an operator's call, or contradicts the digest that was sent. */
+function mayReplaceRun(
+  record: NodeRecord | undefined,
+  { node, runId, configurationDigest }: Report,
+): boolean {
+  if (record === undefined) return true;
+  const { state, confirmed, callInFlight, configuredBoot } = record;
+  if (confirmed?.runId === runId || state === 'RUNNING' || state === 'AWAITING_CONFIRMATION') return false;
+  if (callInFlight?.bootId === node.bootId || (wasStopped(record) && configuredBoot === node.bootId))
+    return false;
+  return (findRun(record, runId)?.configurationDigest || configurationDigest) === configurationDigest;
 }
 
 function wasStopped({ state, reprovisionedBy }: NodeRecord): boolean {

@@ -5,7 +5,7 @@ import type { EventOf, ProvisioningEvent } from '../../model/event.js';
 import { isLoopReturn } from '../../model/node-past.js';
 import type { NodeRecord } from '../../model/node-record.js';
 import { confirmed, finished, missed, rolledBack, running, started } from './apply-run-event.js';
-import { updated } from './apply-update-event.js';
+import { runReplaced, updated } from './apply-update-event.js';
 import {
   atBoot,
   type Change,
@@ -106,7 +106,13 @@ function changeOf(record: NodeRecord, event: RecordedEvent, at: number): Change 
     case 'NODE_CONFIRMED':
       return confirmed(record, event, at);
     case 'NODE_RECONFIRMED':
-      return { ...running(record, at), ...atBoot(record, event), configuredBoot: event.bootId };
+      return {
+        ...(event.configurationDigest !== undefined &&
+          runReplaced(record, event.runId, event.configurationDigest, at)),
+        ...running(record, at),
+        ...atBoot(record, event),
+        configuredBoot: event.bootId,
+      };
     case 'CONFIRMATION_MISSED':
       return missed(record, event, at);
     case 'OPERATOR_COMMAND':

@@ -4,7 +4,13 @@ import { activationReason } from '../../../../shared/model/activation-failure.js
 import type { BootId, RunId } from '../../../../shared/model/identity.js';
 import type { EventOf } from '../../model/event.js';
 import { lastUnconfirmedRun, maxConsecutiveUpgrades, recentUpgrades } from '../../model/node-past.js';
-import { findRun, lastFinishedRun, type NodeRecord, type RecordedRun } from '../../model/node-record.js';
+import {
+  findRun,
+  lastDeliveredRun,
+  lastFinishedRun,
+  type NodeRecord,
+  type RecordedRun,
+} from '../../model/node-record.js';
 import { applyToRun, maxMessageLength, startedRun } from './apply-to-run.js';
 import { updatesEnded } from './apply-update-event.js';
 import { type Change, failed, gone, idleState, returned, upgradesEnded } from './record-change.js';
@@ -130,7 +136,10 @@ export function confirmed(record: NodeRecord, event: EventOf<'NODE_CONFIRMED'>, 
     confirmed: { at, runId, bootId, configurationDigest },
     unconfirmedRun: undefined,
     rollbacks: undefined,
-    ...(record.confirmed?.runId !== runId && updatesEnded(record)),
+    ...(record.confirmed?.runId !== runId && {
+      ...updatesEnded(record),
+      lastDelivered: onItsOwnWord && !isLatest ? lastDeliveredRun(record) : runId,
+    }),
   };
   const hasNewerRun = (record.run?.runId ?? '') > runId && record.state === 'AWAITING_CONFIRMATION';
   const wasReprovisioned = isLatest && record.reprovisionedBy !== undefined && record.state === 'WAITING';

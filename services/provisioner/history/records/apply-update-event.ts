@@ -1,9 +1,12 @@
 // Computes how updates, renewals and check-ins change a node's record. They never change its state.
 
 import type { CheckIn } from '../../../../shared/model/check-in.js';
+import type { RunId } from '../../../../shared/model/identity.js';
+import { credentialKinds } from '../../../../shared/model/installation.js';
 import type { EventOf } from '../../model/event.js';
+import { isRenewable } from '../../model/node-condition.js';
 import type { NodeRecord, RecordedUpdate, UpdateState } from '../../model/node-record.js';
-import { isOpen } from '../../model/node-record.js';
+import { concernsWholeNode, isOpen, lastDeliveredRun, type RenewalFailure } from '../../model/node-record.js';
 import { maxMessageLength } from './apply-to-run.js';
 import type { Change } from './record-change.js';
 import { storableText } from './storable-text.js';
@@ -19,12 +22,16 @@ export function updated(
   const { runId } = event;
   const slot = event.renewal ? 'renewal' : 'update';
   const run = record[slot]?.runId === runId ? record[slot] : undefined;
-  const moved = (state: UpdateState, reason = '', message = ''): Change =>
-    run && { [slot]: { ...run, state, since: at, reason, message: storableText(message, maxMessageLength) } };
+  const moved = (state: UpdateState, details: Partial<RecordedUpdate> = {}): Change => {
+    if (run === undefined) return undefined;
+    const message = storableText(details.message ?? '', maxMessageLength);
+    const next = { ...run, state, since: at, reason: '', ...details, message };
+    return { [slot]: next, ...(event.renewal && state === 'FAILED' && renewalFailed(record, next)) };
+  };
   switch (event.type) {
     case 'UPDATE_STARTED': {
-      const { force, revision, deadline } = event;
-      const request = { by: storableText(event.by, 255), force, revision, deadline };
+      const { force, revision, deadline, credentials } = event;
+      const request = { by: storableText(event.by, 255), force, revision, deadline, credentials };
       const pending: RecordedUpdate = {
         runId,
         ...request,
@@ -39,26 +46,64 @@ export function updated(
       // The node's report can arrive before the run ends.
       if (run?.state !== 'PENDING') return undefined;
       return {
-        ...moved(event.state, event.reason, event.message),
-        ...(event.state === 'UNCHANGED' && source(event)),
+        ...moved(event.state, { reason: event.reason, message: event.message }),
+        // The operator has accepted the node's configuration, even if it is that of an old snapshot.
+        ...(event.state === 'UNCHANGED' &&
+          !event.renewal && { ...source(event), lastDelivered: record.installation?.configurationId }),
       };
     case 'UPDATE_CONFIRMED':
       return {
-        ...moved('CONFIRMED'),
+        ...moved('CONFIRMED', event.renewal ? { expiresAt: event.credentialExpiresAt } : {}),
         ...source(event),
         updatedBy: runId,
-        rollbackFailedAt: undefined,
+        ...(!event.renewal && { lastDelivered: runId }),
+        // The service of a credential that still fails has not been activated.
+        ...(!record.renewalFailures?.some(({ kind }) => run?.credentials?.includes(kind) === false) && {
+          rollbackFailedAt: undefined,
+        }),
         credentialExpiresAt: event.credentialExpiresAt,
-        // An update replaces the credentials too.
+        // If the update has kept a certificate whose renewal fails, `renewalFailures` still shows that.
         ...(!event.renewal && record.renewal?.state === 'FAILED' && { renewal: undefined }),
       };
     case 'UPDATE_FAILED':
       if (run === undefined || run.state === 'CONFIRMED') return undefined;
       return {
-        ...moved('FAILED', event.reason, event.message),
+        ...moved('FAILED', { reason: event.reason, message: event.message }),
         ...(event.reason === 'ROLLBACK_FAILED' && { rollbackFailedAt: at }),
       };
   }
+}
+
+/** Notes a failure for each credential of the renewal that needs one. */
+function renewalFailed({ installation, renewalFailures = [] }: NodeRecord, renewal: RecordedUpdate): Change {
+  const { runId, since, reason, message, credentials = credentialKinds } = renewal;
+  if (concernsWholeNode(reason)) return undefined;
+  const failures = (installation?.credentials ?? []).flatMap((credential): RenewalFailure | [] => {
+    const { kind } = credential;
+    const last = renewalFailures.find((each) => each.kind === kind);
+    if (!credentials.includes(kind) || !isRenewable(credential, since)) return last ?? [];
+    const attempts = (last?.attempts ?? 0) + Number(credentials.length === 1 && last?.runId !== runId);
+    return { kind, attempts, runId, since, reason, message };
+  });
+  return { renewalFailures: failures };
+}
+
+/** Makes the run that an enrolled node reports the confirmed one. The site's last delivery stays what it was. */
+export function runReplaced(
+  record: NodeRecord,
+  runId: RunId,
+  configurationDigest: string,
+  at: number,
+): Change {
+  if (record.confirmed?.runId === runId) return undefined;
+  return {
+    ...updatesEnded(record),
+    confirmed: { at, runId, configurationDigest },
+    lastDelivered: lastDeliveredRun(record),
+    credentialExpiresAt: undefined,
+    profile: undefined,
+    revision: undefined,
+  };
 }
 
 function source({ profile, revision }: { readonly profile: string; readonly revision: string }): Change {
@@ -71,6 +116,9 @@ export function updatesEnded({ update, renewal }: NodeRecord): Change {
     updatedBy: undefined,
     rollbackFailedAt: undefined,
     checkIn: undefined,
+    installation: undefined,
+    assessment: undefined,
+    renewalFailures: undefined,
     update: isOpen(update) ? update : undefined,
     renewal: isOpen(renewal) ? renewal : undefined,
   };
@@ -81,8 +129,11 @@ export function checkedIn(
   { checkIn: last }: NodeRecord,
   { trustedCas, caStatement }: CheckIn,
   at: number,
+  now: number,
 ): Change {
   const isSame = last?.caStatement === caStatement && last.trustedCas.join() === trustedCas.join();
-  if (last !== undefined && at < last.at + (isSame ? lastSeenResolutionMs : 0)) return undefined;
+  // A time in the future comes from a clock that has since been corrected.
+  if (last !== undefined && last.at <= now && at < last.at + (isSame ? lastSeenResolutionMs : 0))
+    return undefined;
   return { checkIn: { at, trustedCas, caStatement } };
 }

@@ -55,14 +55,15 @@ export class Adoption {
     const { identity, enrolled } = event.node;
     // An approved node has a binding already, but does not know it.
     const binding = bindings.get(identity);
+    const isConfirmed = event.runId !== undefined && recordOf(identity)?.confirmed?.runId === event.runId;
     const isDue =
       binding === undefined
-        ? enroller.mode !== 'off' &&
-          event.runId !== undefined &&
-          recordOf(identity)?.confirmed?.runId === event.runId
+        ? enroller.mode !== 'off' && isConfirmed
         : enrolled !== true || needsTpm(binding, identity, enroller);
     // A running node has now used its approval, so it needs no TPM if its name is listed later.
     if (!isDue && binding?.unusedApproval) void enroller.settle(event.node);
+    // A backup that was taken during the node's first run has a provisional binding.
+    else if (!isDue && binding?.provisional && isConfirmed) void enroller.settle(event.node);
     if (isDue) this.#adopt(event.node);
   }
 

@@ -4,12 +4,12 @@
 import { type Caller, type CallLimits, NodeCallError } from '../../model/node-agent.js';
 import { configurationDigestOf } from '../../transport/node-client/convert.js';
 import { configurationFrom } from '../configuration.js';
-import { credentialExpiry } from '../credential-expiry.js';
 import { configurationRefusal } from '../decision.js';
 import { reconcileConfigure } from '../retry/reconcile.js';
 import { asCaller, callNode } from '../retry/retry-loop.js';
 import { describe } from '../retry/retry-policy.js';
 import { failStep, type RunContext, required, type StepResult } from '../run-context.js';
+import { credentialExpiry } from '../sent-credentials.js';
 import { checkExtends, endUpdate } from './update-verdict.js';
 
 export async function configure(run: RunContext, maxAttempts: number): Promise<StepResult> {
@@ -22,13 +22,14 @@ export async function configure(run: RunContext, maxAttempts: number): Promise<S
   const isRenewal = run.task.update?.kind === 'renewal';
   if (refusal !== undefined && !(isRenewal && refusal.reason === 'EMPTY_CONFIGURATION'))
     return failStep(run, 'CONFIGURE', refusal, 0);
-  const expiresAt = credentialExpiry(run.credentials, reply, run.certificates);
-  const futile = isRenewal ? checkExtends(run, expiresAt) : undefined;
+  const expiresAt = credentialExpiry(run);
+  const futile = isRenewal ? checkExtends(run) : undefined;
   if (futile !== undefined) return endUpdate(run, futile);
   const configuration = configurationFrom({
-    // An agent that predates this field may hash every field that it receives.
+    // An agent that predates these fields may hash every field that it receives.
     validForMs:
       run.node?.features.updates && expiresAt ? Math.max(0, expiresAt - run.clock.now()) : undefined,
+    credentialList: run.node?.features.installation ? run.credentialList : undefined,
     reply,
     credentials: run.credentials,
     certificates: run.certificates,

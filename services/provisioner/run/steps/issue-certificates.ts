@@ -1,6 +1,7 @@
 // ISSUE_CERTIFICATES step: signs the requested certificates, once per pass so that Configure retries are identical.
 
 import { failStep, type RunContext, reportFailedAttempt, required, type StepResult } from '../run-context.js';
+import { certificatesToIssue } from '../sent-credentials.js';
 import { unlessCancelled } from '../wait.js';
 
 const step = 'ISSUE_CERTIFICATES';
@@ -9,7 +10,7 @@ export async function issueCertificates(run: RunContext): Promise<StepResult> {
   const startedAt = run.clock.monotonic();
   const issuing = required(run.enrolment.issuer, 'the certificate issuer').issue(
     run.task.node.identity,
-    required(run.reply?.issueCertificate, 'the certificate request'),
+    required(certificatesToIssue(run), 'the certificate request'),
     required(run.certificateKeys, "the node's keys"),
   );
   run.progress.waitForSigner();

@@ -9,13 +9,15 @@ import type { FailureReason } from '../../model/outcome.js';
 import type { EncryptedKey } from '../configuration.js';
 import { decideCredentials } from '../decision.js';
 import { failStep, type RunContext, required, type StepResult } from '../run-context.js';
+import { replaces } from '../sent-credentials.js';
 import { unlessCancelled, wait } from '../wait.js';
 
 const pollIntervalMs = 1_000;
 
 export async function makeCredentials(run: RunContext): Promise<StepResult> {
   const { clock, cancellation, settings } = run;
-  const issuer = settings.features.ed25519 ? await usableIssuer(run) : undefined;
+  const ed25519 = settings.features.ed25519 && replaces(run, 'SERVER_TOKEN');
+  const issuer = ed25519 ? await usableIssuer(run) : undefined;
   if (cancellation.end !== undefined) return { kind: 'ENDED', outcome: cancellation.end };
   const startedAt = clock.monotonic();
   const fail = (reason: FailureReason, message: string) =>
@@ -25,7 +27,7 @@ export async function makeCredentials(run: RunContext): Promise<StepResult> {
   const now = Math.floor(clock.now() / 1000);
   const decided = decideCredentials(required(run.reply, "the helper's reply"), {
     identity: run.task.node.identity,
-    features: settings.features,
+    features: { ...settings.features, ed25519 },
     publicKey: run.key && Buffer.from(run.key.publicKey).toString('hex'),
     encryptKey: run.token && encryptFor(run.token.ecdhPublic),
     now,

@@ -3,10 +3,11 @@
 import { configurationRefusal } from '../decision.js';
 import { asCaller, callNode } from '../retry/retry-loop.js';
 import { failStep, type RunContext, required, type StepResult } from '../run-context.js';
+import { certificatesToIssue } from '../sent-credentials.js';
 
 export async function prepareCertificates(run: RunContext, maxAttempts: number): Promise<StepResult> {
   const reply = required(run.reply, "the helper's reply");
-  const request = required(reply.issueCertificate, 'the certificate request');
+  const request = required(certificatesToIssue(run), 'the certificate request');
   const { certificateGuard, issuer } = run.enrolment;
   const refusal =
     configurationRefusal(reply, required(run.node, 'the node').features, certificateGuard) ??

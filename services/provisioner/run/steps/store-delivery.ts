@@ -1,12 +1,12 @@
 // Stores a run's delivery before Configure, for later plans, updates and renewals.
 
 import { messageOf } from '../../../../shared/errors.js';
-import type { RunId } from '../../../../shared/model/identity.js';
-import { parseRunId } from '../../../../shared/model/identity.js';
+import { clockSkewMs } from '../../credentials/certificates/signer.js';
 import type { Rejection } from '../../model/binding.js';
-import { credentialExpiry } from '../credential-expiry.js';
-import type { RunContext } from '../run-context.js';
+import { termsOf } from '../../model/delivery.js';
+import type { RunContext, StepResult } from '../run-context.js';
 import { required } from '../run-context.js';
+import { credentialExpiry, sentCredentials } from '../sent-credentials.js';
 import { inputOf } from './ask-helper.js';
 import { usesNodeKey } from './enrol.js';
 
@@ -14,13 +14,32 @@ const storeRetryMs = 5_000;
 
 /** Returns a deferral if the store fails and the node's renewals would depend on it. */
 export async function storeDelivery(run: RunContext): Promise<Rejection | undefined> {
-  const { deliveries, session, task, credentials, certificates } = run;
+  const { deliveries, session, task, match, selection } = run;
   const reply = required(run.reply, "the helper's reply");
   if (!deliveries?.isEnabled) return undefined;
   try {
     const delivery = run.delivery ?? (await deliveries.describe(session.runId, inputOf(run), reply));
-    const credentialExpiresAt = credentialExpiry(credentials, reply, certificates);
-    await deliveries.store(task.node.identity, { ...delivery, credentialExpiresAt }, installedRunOf(run));
+    // A renewal can have other terms than the configuration that it belongs to.
+    const { digests } = delivery.renewal ? await deliveries.digest(task.node.identity, reply) : delivery;
+    const sentAt = Math.floor(run.clock.now());
+    const dates = { notBefore: sentAt - clockSkewMs, issuedAt: sentAt };
+    const sent = sentCredentials(run).map((each) => ({
+      ...each,
+      ...dates,
+      terms: termsOf(digests, each.kind),
+    }));
+    const staying = selection?.staying ?? [];
+    const issued = [...sent, ...staying].map(({ path: _path, issuer: _issuer, ...rest }) => rest);
+    await deliveries.store(
+      task.node.identity,
+      { ...delivery, issued, credentialExpiresAt: credentialExpiry(run) },
+      [match?.installed?.runId, match?.granted?.runId],
+    );
+    run.credentialList = {
+      sent: sent.map(({ kind, path = '', terms = '' }) => ({ kind, path, terms })),
+      keptPaths: delivery.renewal ? [] : staying.flatMap(({ path }) => path ?? []),
+      sentAt,
+    };
     return undefined;
   } catch (error) {
     const deferral = storeUnavailable(error);
@@ -31,12 +50,12 @@ export async function storeDelivery(run: RunContext): Promise<Rejection | undefi
   }
 }
 
-/** Returns the run whose configuration an updated node has. A node in provisioning mode has none. */
-export function installedRunOf({ node, task }: RunContext): RunId | undefined {
-  return task.update && (node?.updateRunId ?? parseRunId(task.previous?.runId ?? ''));
+/** Turns a failure of the store into the end of the step. */
+export function orDeferral<T>(work: Promise<T>): Promise<T | Extract<StepResult, { kind: 'ENDED' }>> {
+  return work.catch((error: unknown) => ({ kind: 'ENDED', outcome: storeUnavailable(error) }));
 }
 
-export function storeUnavailable(error: unknown): Rejection {
+function storeUnavailable(error: unknown): Rejection {
   const message = `cannot use the store of deliveries: ${messageOf(error)}`;
   return { kind: 'DEFERRED', by: 'ENROLMENT', message, retryAfterMs: storeRetryMs };
 }

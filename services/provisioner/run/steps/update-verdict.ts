@@ -1,9 +1,12 @@
 // Decides whether an update or a renewal may go on, and ends it early if it may not.
 
 import type { RunId } from '../../../../shared/model/identity.js';
+import { earliestExpiry, isBroken } from '../../../../shared/model/installation.js';
 import type { NodeDescription } from '../../model/node-agent.js';
+import { isRenewable } from '../../model/node-condition.js';
 import type { UpdateVerdict } from '../run.js';
 import type { RunContext, StepResult } from '../run-context.js';
+import { sentCredentials } from '../sent-credentials.js';
 
 /** Ends the run without a change to the node. */
 export function endUpdate(run: RunContext, verdict: UpdateVerdict): StepResult {
@@ -24,9 +27,16 @@ export function checkUpdatable(node: NodeDescription, runId: RunId): UpdateVerdi
 }
 
 /** A renewal that gains no time would run the node's hooks again and again. */
-export function checkExtends({ installed, clock }: RunContext, expiresAt = 0): UpdateVerdict | undefined {
-  if (expiresAt === 0) return notUpdatable('the site issues no credentials for this node any more');
-  if (expiresAt > clock.now() && expiresAt !== installed?.credentialExpiresAt) return undefined;
+export function checkExtends(run: RunContext): UpdateVerdict | undefined {
+  const now = run.clock.now();
+  const sent = sentCredentials(run);
+  const due = run.match?.credentials.filter((each) => isRenewable(each, now)) ?? [];
+  const gains = due.some((old) =>
+    sent.some(({ kind, expiresAt }) => kind === old.kind && (isBroken(old) || expiresAt !== old.expiresAt)),
+  );
+  const expiresAt = earliestExpiry(sent);
+  if (expiresAt === undefined) return notUpdatable('the site issues no credentials for this node any more');
+  if (gains && expiresAt > now) return undefined;
   return notUpdatable(
     `the new credentials would still expire at ${new Date(expiresAt).toISOString()}; check the helper's certificate, a fixed server_claims.exp, and the expiry of the CA and of the signing token`,
   );

@@ -8,6 +8,7 @@ import { Reports } from '../../fleet/intake/reports.js';
 import { OperatorPause } from '../../fleet/pause.js';
 import { leftFleet } from '../../history/records/changes.js';
 import { markReturns } from '../../history/records/mark-returns.js';
+import { needsTpm } from '../../model/binding.js';
 import { partitionOf } from '../../model/partition.js';
 import { isOwnRunId } from '../../model/run-id.js';
 import { createIncumbentCheck } from '../../run/probe.js';
@@ -60,6 +61,10 @@ export function createIntake(
   const reports = new Reports({
     confirmations,
     recordOf: records.get,
+    bindingOf: (identity) => {
+      const binding = nodeKeys.bindings.get(identity);
+      return needsTpm(binding, identity, nodeKeys) ? undefined : binding;
+    },
     findLoggedRun: (identity, runId) => recordedEvents.findRun(identity, runId),
     isOwnRun: (identity, runId) => isOwnRunId(recordedEvents.position().logId, identity, runId),
     owns,

@@ -1,6 +1,9 @@
-// Builds the updater, the planner and the delivery of CA statements.
+// Builds the updater, the planner, the tracking of installations and the delivery of CA statements.
 
 import { createUpdateRunner } from '../../run/runner.js';
+import { Assessor } from '../../updates/installations/assessor.js';
+import { Inspector } from '../../updates/installations/inspector.js';
+import { InstallationTracker } from '../../updates/installations/tracker.js';
 import { Planner } from '../../updates/plan/planner.js';
 import { CaDistribution } from '../../updates/site-ca/distribution.js';
 import { Updater } from '../../updates/updater.js';
@@ -12,11 +15,12 @@ export function createUpdater(
   base: Base,
   { nodeKeys }: Network,
   runs: Runs,
+  tracker: InstallationTracker,
   isPaused: () => boolean,
 ): Updater {
   return new Updater({
     records: base.records,
-    deliveries: runs.deliveries,
+    tracker,
     owns: runs.owns,
     startRun: createUpdateRunner(runs.runner),
     bindingOf: (identity) => nodeKeys.bindings.get(identity),
@@ -28,6 +32,29 @@ export function createUpdater(
     random: base.random,
     log: base.log,
   });
+}
+
+export function createTracking(
+  { records, recordedEvents, events, clock, log }: Base,
+  { dial, timeouts }: Network,
+  { deliveries, owns }: Runs,
+  planner: Planner,
+): { readonly tracker: InstallationTracker; readonly inspector: Inspector; readonly assessor: Assessor } {
+  const logId = () => recordedEvents.position().logId;
+  const inspector = new Inspector({ ...timeouts, dial, deliveries, clock, log });
+  const assessor = new Assessor({ records, planner, logId, clock, log });
+  const tracker = new InstallationTracker({
+    records,
+    deliveries,
+    inspector,
+    assessor,
+    logId,
+    owns,
+    events,
+    clock,
+    log,
+  });
+  return { tracker, inspector, assessor };
 }
 
 export function createPlanner(base: Base, { deliveries, helper, siteHelper }: Runs): Planner {

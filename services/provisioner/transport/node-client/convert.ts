@@ -17,6 +17,11 @@ import {
 import { describeCallFailure } from '../../../../shared/grpc/client/describe-failure.js';
 import { pinMismatch } from '../../../../shared/grpc/client/node-credentials.js';
 import { type RpcError, statusName } from '../../../../shared/grpc/errors.js';
+import {
+  fromWireDigest,
+  fromWireInstallation,
+  toWireCredentialList,
+} from '../../../../shared/grpc/installation.js';
 import { fromDuration, toDuration } from '../../../../shared/grpc/time.js';
 import { parseBootId, parseIdentity, parseRunId } from '../../../../shared/model/identity.js';
 import { configurationDigest } from '../../../../shared/trust/digest.js';
@@ -63,8 +68,8 @@ export function toNodeDescription(reply: IdentifyResponse, certificateSha256 = '
   const version = checkVersion(reply.version);
   const { challenge, provisioning } = reply;
   const { jwt = false, ed25519 = false, pki = false, upgrades = false, files = false } = reply.features ?? {};
-  const { directories, certificates, updates } = reply.features ?? {};
-  const features = { jwt, ed25519, pki, upgrades, files, directories, certificates, updates };
+  const { directories, certificates, updates, installation } = reply.features ?? {};
+  const features = { jwt, ed25519, pki, upgrades, files, directories, certificates, updates, installation };
   const updateRunId = parseRunId(reply.updateRunId ?? '');
   const description = { identity, bootId, challenge, provisioning, version, features, updateRunId };
   try {
@@ -128,6 +133,8 @@ export function toInventory(reply: GetInventoryResponse): Inventory {
     dataPlugins: reply.dataPlugins,
     machinesJson: reply.machinesJson,
     factsJson: reply.factsJson,
+    factsDigest: fromWireDigest(reply.factsDigest),
+    installation: fromWireInstallation(reply.installation),
   };
 }
 
@@ -180,6 +187,7 @@ export function toConfigureRequest(configuration: Configuration): ConfigureReque
     opaPolicies: Object.fromEntries(configuration.opaPolicies),
     ...(configuration.files.length > 0 && { files: { items: [...configuration.files] } }),
     ...(configuration.directories.length > 0 && { directories: { items: [...configuration.directories] } }),
+    ...(configuration.credentials && { credentials: toWireCredentialList(configuration.credentials) }),
     ...(configuration.tlsKey && { tlsKey: configuration.tlsKey }),
     ...(configuration.credentialsValidForMs !== undefined && {
       credentialsValidFor: toDuration(configuration.credentialsValidForMs),

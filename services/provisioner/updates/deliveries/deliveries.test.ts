@@ -11,8 +11,10 @@ import { nodeRecord } from '../../../../test/support/node-records.js';
 import { inputFor, memoryDeliveries } from '../../../../test/support/plans.js';
 import { temporaryDirectory } from '../../../../test/support/temporary-directory.js';
 import { parseReply } from '../../configuration/helper/reply.js';
+import type { Deliveries, Delivery } from '../../model/delivery.js';
+import { matchDeliveries } from '../../model/delivery-match.js';
+import { changesBetween, isUnchanged } from '../../model/update-changes.js';
 import { readDigestKeyFile } from './digest-key.js';
-import { changesBetween } from './digests.js';
 
 const n1 = identity('n1');
 const run = (id: string) => id as RunId;
@@ -35,6 +37,11 @@ const replyOf = (over: object = {}) =>
 const withFile = (over: object) => ({ files: [{ ...file, ...over }, full.files[1]] });
 const withTls = (over: object) => ({ issue_certificate: { tls: { ...tls, ...over }, ssh: true } });
 const write = { position: { logId: '', sequence: 0 }, partitions: [] };
+
+const find = async (deliveries: Deliveries, runId: RunId) =>
+  (await deliveries.list(n1)).find((each) => each.runId === runId);
+const isSame = (installed: Delivery, next: Delivery) =>
+  isUnchanged(matchDeliveries([installed], installed, undefined), { next, authorities: {}, now: undefined });
 
 test.each<[object, string[]]>([
   [{ certificate: 'other', key: 'other', msg: 'hello' }, []],
@@ -59,7 +66,7 @@ test.each<[object, string[]]>([
   const before = await deliveries.describe(run('a'), inputFor('n1'), replyOf());
   const after = await deliveries.describe(run('b'), inputFor('n1'), replyOf(over));
   expect(Object.values(changesBetween(before.digests, after.digests)).flat()).toEqual(paths);
-  expect(deliveries.isSame(before, after)).toBe(paths.length === 0);
+  expect(isSame(before, after)).toBe(paths.length === 0);
 });
 
 test("a reply without the helper's certificate has the same digests, but needs an update", async () => {
@@ -67,7 +74,7 @@ test("a reply without the helper's certificate has the same digests, but needs a
   const signed = await deliveries.describe(run('a'), inputFor('n1'), replyOf());
   const keyOnly = await deliveries.describe(run('b'), inputFor('n1'), replyOf({ certificate: '' }));
   expect([keyOnly.digests, keyOnly.credentials.helperSigns]).toEqual([signed.digests, false]);
-  expect([deliveries.isSame(signed, keyOnly), deliveries.isSame(keyOnly, signed)]).toEqual([false, false]);
+  expect([isSame(signed, keyOnly), isSame(keyOnly, signed)]).toEqual([false, false]);
 });
 
 test('stores no content, and another process reads the delivery back with the same key', async () => {
@@ -79,8 +86,8 @@ test('stores no content, and another process reads the delivery back with the sa
   ]);
   await deliveries.store(n1, delivery, undefined);
   expect(JSON.stringify(keyedStore.contents())).not.toMatch(/hunter2|setting-value|private-key|signed-cert/);
-  expect(await other.find(n1, run('a'))).toEqual(delivery);
-  expect(other.isSame(delivery, again)).toBe(true);
+  expect(await find(other, run('a'))).toEqual(delivery);
+  expect(isSame(delivery, again)).toBe(true);
   expect(delivery.credentials).toMatchObject({
     helperSigns: true,
     serverClaims: { collectives: ['x', 'y'] },
@@ -94,7 +101,7 @@ test('digests depend on the node and the key, and a key file stays out of the st
   const otherKey = await memoryDeliveries().deliveries.describe(run('a'), inputFor('n1'), replyOf());
   for (const { digests } of [otherNode, otherKey])
     expect(digests['/etc/app']).not.toBe(first.digests['/etc/app']);
-  expect(deliveries.isSame(first, { ...first, digestKey: otherKey.digestKey })).toBe(false);
+  expect(isSame(first, { ...first, digestKey: otherKey.digestKey })).toBe(false);
   expect(await keyedStore.count('site')).toBe(0);
 });
 
@@ -111,7 +118,7 @@ test('keeps the installed delivery and the two newest, and stores their common p
   const { deliveries, keyedStore } = memoryDeliveries();
   const delivery = await deliveries.describe(run('a'), inputFor('n1'), replyOf());
   const store = (id: string, installed: string) =>
-    deliveries.store(n1, { ...delivery, runId: run(id) }, run(installed));
+    deliveries.store(n1, { ...delivery, runId: run(id) }, [run(installed)]);
   const expectKept = async (ids: string) =>
     expect((await keyedStore.get('deliveries', n1))?.value).toMatchObject({
       deliveries: [...ids].map((runId) => ({ runId })),
@@ -130,9 +137,9 @@ test('keeps the installed delivery and the two newest, and stores their common p
 test('treats an invalid entry as absent, and replaces it', async () => {
   const { deliveries, keyedStore } = memoryDeliveries();
   await keyedStore.put('deliveries', n1, { deliveries: [{ runId: 'a' }] }, { ifVersion: null });
-  expect(await deliveries.find(n1, run('a'))).toBeUndefined();
+  expect(await find(deliveries, run('a'))).toBeUndefined();
   await deliveries.store(n1, await deliveries.describe(run('a'), inputFor('n1'), replyOf()), undefined);
-  expect(await deliveries.find(n1, run('a'))).toBeDefined();
+  expect(await find(deliveries, run('a'))).toBeDefined();
 });
 
 test.each([
@@ -147,8 +154,8 @@ test.each([
       content: id,
     }));
     const input = inputFor('n1', { noise: randomBytes(factBytes).toString('base64') });
-    await deliveries.store(n1, await deliveries.describe(run(id), input, replyOf({ files })), run('a'));
-    const found = await deliveries.find(n1, run(id));
+    await deliveries.store(n1, await deliveries.describe(run(id), input, replyOf({ files })), [run('a')]);
+    const found = await find(deliveries, run(id));
     expect([found?.input !== undefined, Object.keys(found?.digests ?? {}).length > 1]).toEqual([
       isWhole,
       isWhole,

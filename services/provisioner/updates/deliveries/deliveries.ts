@@ -9,11 +9,12 @@ import { collectivesOf } from '../../credentials/tokens/server-claims.js';
 import type { NodeKeysMode } from '../../model/binding.js';
 import type { Deliveries, Delivery } from '../../model/delivery.js';
 import type { HelperInput, HelperReply } from '../../model/helper.js';
+import type { Inventory } from '../../model/inventory.js';
 import type { KeyedStore } from '../../store/keyed-store.js';
 import type { NodeRecordStore } from '../../store/node-record-store.js';
 import { decodeEntry, encodeEntry } from './delivery-entry.js';
 import { storedDigestKey } from './digest-key.js';
-import { changesBetween, digestsOf, keyedDigest } from './digests.js';
+import { digestsOf, keyedDigest } from './digests.js';
 import { packInput, unpackInput } from './stored-input.js';
 
 export interface StoredDeliveriesOptions {
@@ -58,58 +59,62 @@ export class StoredDeliveries implements Deliveries {
       runId,
       profile: reply.profile?.name ?? '',
       revision: reply.profile?.revision ?? '',
+      input: packInput(input),
+      factsDigest: input.inventory.factsDigest,
+      ...(await this.digest(input.identity, reply)),
+    };
+  }
+
+  async digest(
+    identity: Identity,
+    reply: HelperReply,
+  ): Promise<Pick<Delivery, 'credentials' | 'digestKey' | 'digests'>> {
+    const { keyedStore, config } = this.#options;
+    this.#key ??= await storedDigestKey(keyedStore);
+    const key = this.#key.reveal();
+    return {
       credentials: {
         serverClaims: { ...reply.serverClaims, collectives: collectivesOf(reply) },
         issueCertificate: reply.issueCertificate,
         helperSigns: reply.certificate !== '',
         ssldir: reply.ssldir,
       },
-      input: packInput(input),
-      ...(await this.digest(input.identity, reply)),
-    };
-  }
-
-  /** Returns the part of a delivery that is compared. @throws the store's error */
-  async digest(identity: Identity, reply: HelperReply): Promise<Pick<Delivery, 'digestKey' | 'digests'>> {
-    const { keyedStore, config } = this.#options;
-    this.#key ??= await storedDigestKey(keyedStore);
-    const key = this.#key.reveal();
-    return {
       digestKey: keyedDigest(key, []),
       digests: digestsOf(key, identity, reply, config.features.ed25519),
     };
   }
 
-  isSame(installed: Delivery, next: Delivery): boolean {
-    const changes = changesBetween(installed.digests, next.digests);
-    // The digests leave the helper's certificate out, because a dry run returns none.
-    if (installed.credentials.helperSigns !== next.credentials.helperSigns) return false;
-    return installed.digestKey === next.digestKey && Object.values(changes).flat().length === 0;
+  store(identity: Identity, delivery: Delivery, needed: readonly (RunId | undefined)[] = []): Promise<void> {
+    return this.#write(identity, (stored) => {
+      const others = stored.filter(({ runId }) => runId !== delivery.runId);
+      const byPriority = new Set([...others.filter(({ runId }) => needed.includes(runId)), others.at(-1)]);
+      const kept = [...byPriority].flatMap((each) => each ?? []).slice(0, 2);
+      return [...kept.map((each) => ({ ...each, refused: undefined })), delivery];
+    });
   }
 
-  async store(identity: Identity, delivery: Delivery, installed: RunId | undefined): Promise<void> {
-    const { keyedStore, clock } = this.#options;
-    for (;;) {
-      const entry = await keyedStore.get(space, identity);
-      const others = decodeEntry(entry?.value).filter(({ runId }) => runId !== delivery.runId);
-      const kept = others.filter(({ runId }, index) => runId === installed || index === others.length - 1);
-      const value = encodeEntry([...kept, delivery], clock.now());
-      const { status } = await keyedStore.put(space, identity, value, { ifVersion: entry?.version ?? null });
-      if (status !== 'OK') continue;
-      if (entry === undefined && this.#created++ % sweepInterval === 0) void this.sweep();
-      return;
-    }
+  amend(identity: Identity, change: (delivery: Delivery) => Delivery): Promise<void> {
+    return this.#write(identity, (stored) => stored.map(change));
   }
 
-  async find(identity: Identity, runId: RunId): Promise<Delivery | undefined> {
-    const entry = await this.#options.keyedStore.get(space, identity);
-    return decodeEntry(entry?.value).find((delivery) => delivery.runId === runId);
+  /** Replaces the inventory in the inputs of a node's deliveries. @throws the store's error */
+  storeFacts(identity: Identity, inventory: Inventory): Promise<void> {
+    const { factsDigest } = inventory;
+    return this.amend(identity, (delivery) => {
+      if (delivery.factsDigest === factsDigest) return delivery;
+      const input = delivery.input === undefined ? undefined : unpackInput(delivery.input, { identity });
+      return { ...delivery, factsDigest, input: input && packInput({ ...input, inventory }) };
+    });
+  }
+
+  async list(identity: Identity): Promise<Delivery[]> {
+    return decodeEntry((await this.#options.keyedStore.get(space, identity))?.value);
   }
 
   /** Returns the input of a node's newest delivery, as an update would send it. @throws the store's error */
   async lastInput(identity: Identity): Promise<HelperInput | undefined> {
-    const { keyedStore, records } = this.#options;
-    const input = decodeEntry((await keyedStore.get(space, identity))?.value).at(-1)?.input;
+    const { records } = this.#options;
+    const input = (await this.list(identity)).at(-1)?.input;
     if (input === undefined) return undefined;
     const [record] = await records.list({ identities: [identity] }, '', 1);
     return record && unpackInput(input, record);
@@ -135,6 +140,21 @@ export class StoredDeliveries implements Deliveries {
         ),
       );
     return this.#sweeping;
+  }
+
+  async #write(identity: Identity, change: (stored: readonly Delivery[]) => Delivery[]): Promise<void> {
+    const { keyedStore, clock } = this.#options;
+    for (;;) {
+      const entry = await keyedStore.get(space, identity);
+      const stored = decodeEntry(entry?.value);
+      const next = change(stored);
+      if (next.every((delivery) => stored.includes(delivery))) return;
+      const value = encodeEntry(next, clock.now());
+      const { status } = await keyedStore.put(space, identity, value, { ifVersion: entry?.version ?? null });
+      if (status !== 'OK') continue;
+      if (entry === undefined && this.#created++ % sweepInterval === 0) void this.sweep();
+      return;
+    }
   }
 
   async #deleteOrphans(): Promise<void> {

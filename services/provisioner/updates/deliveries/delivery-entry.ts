@@ -2,6 +2,7 @@
 
 import { z } from 'zod';
 import type { RunId } from '../../../../shared/model/identity.js';
+import { credentialKinds, credentialStates } from '../../../../shared/model/installation.js';
 import type { Delivery } from '../../model/delivery.js';
 
 const text = z.string();
@@ -34,6 +35,18 @@ const credentials = z.object({
   ssldir: text,
 });
 
+const runId = text.transform((id) => id as RunId);
+const time = z.number().optional();
+const issued = z.object({
+  kind: z.enum(credentialKinds),
+  state: z.enum(credentialStates),
+  notBefore: time,
+  issuedAt: time,
+  expiresAt: time,
+  authority: text.optional(),
+  terms: text.optional(),
+});
+
 const schema = z.object({
   inputs: texts,
   // Pairs, because a file can be named __proto__.
@@ -41,14 +54,17 @@ const schema = z.object({
   /** Oldest first. `input` and `digests` are indexes into the lists above. */
   deliveries: z.array(
     z.object({
-      runId: text.transform((id) => id as RunId),
+      runId,
+      configurationId: runId.optional(),
       renewal: z.literal(true).optional(),
       refused: z.literal(true).optional(),
       profile: text,
       revision: text,
       credentialExpiresAt: z.number().optional(),
       credentials,
+      issued: z.array(issued).optional(),
       input: z.number().optional(),
+      factsDigest: text.optional(),
       digestKey: text,
       digests: z.number(),
     }),

@@ -1,32 +1,17 @@
-// Computes the keyed digest of each part of a configuration, and compares two sets of digests.
+// Computes the keyed digest of each part of a configuration.
 
 import { createHmac } from 'node:crypto';
 import type { Identity } from '../../../../shared/model/identity.js';
 import { collectivesOf, minAbsoluteExp } from '../../credentials/tokens/server-claims.js';
 import type { Delivery } from '../../model/delivery.js';
+import { partNames } from '../../model/delivery.js';
 import type { HelperReply } from '../../model/helper.js';
-
-/** Each list is sorted. */
-export interface PathChanges {
-  readonly added: readonly string[];
-  readonly changed: readonly string[];
-  readonly removed: readonly string[];
-}
 
 /** A path, its attributes as JSON data, and its content. */
 type Part = readonly [path: string, attributes: unknown, content?: Buffer | string];
 
 /** Three deliveries with their inputs must fit in one value of the keyed store. */
 const maxDigestsBytes = 54 * 1_024;
-
-/** The parts that are not paths. Their names are a stored format. */
-const terms = {
-  tls: '(TLS certificate)',
-  ssh: '(SSH host certificate)',
-  ca: '(CA certificate)',
-  ssldir: '(SSL directory)',
-  token: '(server token claims)',
-} as const;
 
 /** Returns 96 bits of an HMAC. The JSON text delimits itself, so it cannot run into the content. */
 export function keyedDigest(
@@ -63,37 +48,26 @@ function* partsOf(reply: HelperReply, hasServerToken: boolean): Generator<Part> 
   if (configuration.size > 0) yield ['server.conf', [...configuration].sort(([a], [b]) => (a < b ? -1 : 1))];
   for (const [name, content] of reply.actionPolicies) yield [`policies/${name}`, [], content];
   for (const [name, content] of reply.opaPolicies) yield [`opa/${name}`, [], content];
-  if (tls) yield [terms.tls, [tls.directory, tls.names, tls.lifetimeMs, tls.owner, tls.group]];
-  if (ssh) yield [terms.ssh, [ssh.directory, ssh.lifetimeMs]];
-  if (reply.ca !== '') yield [terms.ca, [], reply.ca];
-  if (reply.ssldir !== '') yield [terms.ssldir, reply.ssldir];
+  if (tls)
+    yield [partNames.TLS_CERTIFICATE, [tls.directory, tls.names, tls.lifetimeMs, tls.owner, tls.group]];
+  if (ssh) yield [partNames.SSH_HOST_CERTIFICATE, [ssh.directory, ssh.lifetimeMs]];
+  if (reply.ca !== '') yield [partNames.CA, [], reply.ca];
+  if (reply.ssldir !== '') yield [partNames.SSL_DIRECTORY, reply.ssldir];
   if (!hasServerToken) return;
   const { ou = '', exp = minAbsoluteExp, pubSubjects = [], permissions = {} } = serverClaims;
   const granted = Object.entries(permissions).flatMap(([name, isGranted]) => (isGranted ? [name] : []));
   const lifetime = exp < minAbsoluteExp ? exp : undefined;
-  yield [terms.token, [ou, lifetime, collectivesOf(reply), pubSubjects, granted.sort()]];
+  yield [partNames.SERVER_TOKEN, [ou, lifetime, collectivesOf(reply), pubSubjects, granted.sort()]];
 }
 
 /** Returns the paths of the files and directories, sorted. */
 export function pathsOf(digests: Delivery['digests']): string[] {
-  const others = new Set<string>(Object.values(terms));
+  const others = new Set<string>(Object.values(partNames));
   return Object.keys(digests)
     .filter((path) => !others.has(path))
     .sort();
 }
 
 export function includesServerToken(digests: Delivery['digests']): boolean {
-  return Object.hasOwn(digests, terms.token);
-}
-
-/** Returns the paths that differ. Both sets must have the same key. */
-export function changesBetween(installed: Delivery['digests'], next: Delivery['digests']): PathChanges {
-  const paths = Object.keys(next).sort();
-  return {
-    added: paths.filter((path) => !Object.hasOwn(installed, path)),
-    changed: paths.filter((path) => Object.hasOwn(installed, path) && installed[path] !== next[path]),
-    removed: Object.keys(installed)
-      .filter((path) => !Object.hasOwn(next, path))
-      .sort(),
-  };
+  return Object.hasOwn(digests, partNames.SERVER_TOKEN);
 }

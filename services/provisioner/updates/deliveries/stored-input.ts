@@ -42,7 +42,8 @@ const schema = z.object({
 export function packInput({ identity: _, previous: __, key, ...rest }: HelperInput): string | undefined {
   const hex = (data: Uint8Array) => Buffer.from(data).toString('hex');
   const keyAsText = key && { ...key, publicKey: hex(key.publicKey), signature: hex(key.signature) };
-  const json = Buffer.from(JSON.stringify({ ...rest, key: keyAsText }));
+  const inventory = { ...rest.inventory, installation: undefined, factsDigest: undefined };
+  const json = Buffer.from(JSON.stringify({ ...rest, inventory, key: keyAsText }));
   if (json.length > maxJsonBytes) return undefined;
   const encoded = deflateRawSync(json).toString('base64');
   return encoded.length > maxEncodedLength ? undefined : encoded;

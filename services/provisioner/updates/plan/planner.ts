@@ -10,14 +10,25 @@ import { RenderError } from '../../configuration/profiles/profile-set.js';
 import { maxReloadWaitMs, type ProfileSource } from '../../configuration/profiles/profile-source.js';
 import { readBinding } from '../../identity/bindings/bindings.js';
 import type { NodeKeysMode } from '../../model/binding.js';
+import { hasKnownFiles } from '../../model/delivery.js';
+import { type DeliveryMatch, matchRecord, reportedFiles } from '../../model/delivery-match.js';
 import type { HelperInput, HelperReply } from '../../model/helper.js';
+import { runningClone } from '../../model/node-condition.js';
+import type { Assessment } from '../../model/node-record.js';
 import { installedRun, type NodeFilter, type NodeRecord } from '../../model/node-record.js';
 import { ProfileError } from '../../model/profile.js';
 import type { TpmPolicy } from '../../model/tpm.js';
+import {
+  type Authorities,
+  changedPaths,
+  changesOf,
+  type PathChanges,
+  type UpdateContext,
+} from '../../model/update-changes.js';
+import type { Enrolment } from '../../run/run-context.js';
 import type { KeyedStore } from '../../store/keyed-store.js';
 import type { NodeRecordStore } from '../../store/node-record-store.js';
 import type { StoredDeliveries } from '../deliveries/deliveries.js';
-import { changesBetween, type PathChanges } from '../deliveries/digests.js';
 import { unpackInput } from '../deliveries/stored-input.js';
 import { type PredictedFailure, type PredictionContext, predictFailure } from './predict-failure.js';
 
@@ -28,12 +39,12 @@ export interface PlannerOptions {
     readonly upgrades_optional: boolean;
   };
   readonly trust: {
-    readonly enrolment: Pick<PredictionContext, 'serverJwtValidityMs' | 'certificateGuard' | 'issuer'>;
+    readonly enrolment: Pick<Enrolment, 'serverJwtValidityMs' | 'certificateGuard' | 'issuer'>;
     readonly tpms?: TpmPolicy | undefined;
   };
   readonly keyedStore: KeyedStore;
   readonly records: Pick<NodeRecordStore, 'list'>;
-  readonly deliveries: Pick<StoredDeliveries, 'find' | 'digest' | 'isEnabled'>;
+  readonly deliveries: Pick<StoredDeliveries, 'list' | 'digest' | 'isEnabled'>;
   readonly profiles?: Pick<ProfileSource, 'status' | 'awaitReload'> | undefined;
   readonly helper: Pick<ProfileHelper, 'askProfiles'>;
   /** Its dry runs share one helper slot, and bypass the breaker and the metrics. */
@@ -49,6 +60,8 @@ type Verdict = Partial<PathChanges> & {
 };
 
 export type NodePlan = Verdict & { readonly identity: Identity };
+
+type Purpose = 'PLAN' | 'ASSESSMENT';
 
 export interface PlanRequest {
   readonly filter: NodeFilter;
@@ -72,12 +85,15 @@ const unknownMessages = {
   INPUT_TOO_LARGE: "the node's inventory was too large to store",
   DIGEST_KEY_CHANGED: "the digests of the node's last configuration have another key",
   HELPER_NOT_CALLED: 'the node matches no profile, and helper_dry_run is off',
+  INSPECTION_PENDING: "the node's facts or files have changed, and have not been fetched yet",
   PLAN_TIMEOUT: "the node's evaluation did not finish before the call's deadline",
 } as const;
 
 /** A page ends with the node that exceeds one of these. One node's paths have at most 108 KiB. */
 const maxPageMs = 2_000;
 const maxPageBytes = 1 << 20;
+/** How often assessments ask a remote signer for its CA. */
+const authorityTtlMs = 300_000;
 
 export class Planner {
   readonly #options: PlannerOptions;
@@ -92,7 +108,7 @@ export class Planner {
    * @throws the store's error; the signal's reason if it is aborted
    */
   async page({ filter, after, limit, timeoutMs }: PlanRequest, signal: AbortSignal): Promise<PlanPage> {
-    const { config, records, profiles, clock } = this.#options;
+    const { config, trust, records, profiles, clock } = this.#options;
     const late = new AbortController();
     const timer = clock.setTimer(timeoutMs * 0.8, () => late.abort());
     const stop = AbortSignal.any([signal, late.signal]);
@@ -101,12 +117,13 @@ export class Planner {
       if (after === '') await profiles?.awaitReload(Math.min(maxReloadWaitMs, timeoutMs * 0.4));
       const states = (filter.states ?? ['CONFIRMED' as const]).filter((state) => state === 'CONFIRMED');
       const found = await records.list({ ...filter, states }, after, limit + 1);
+      const authorities = (await trust.enrolment.issuer?.authorities()) ?? {};
       const endsAt = clock.monotonic() + Math.min(maxPageMs, timeoutMs * 0.2);
       const nodes: NodePlan[] = [];
       let status = profiles?.status;
       let bytes = 0;
       for (const record of found.slice(0, limit)) {
-        const verdict = await this.#plan(record, stop).catch((error: unknown) => {
+        const verdict = await this.#plan(record, 'PLAN', authorities, stop).catch((error: unknown) => {
           if (!late.signal.aborted) throw error;
           return unknown('PLAN_TIMEOUT');
         });
@@ -114,7 +131,14 @@ export class Planner {
         if (nodes.length > 0 && (late.signal.aborted || profiles?.status.revision !== status?.revision))
           break;
         status = profiles?.status;
-        nodes.push({ identity: record.identity, ...verdict });
+        const { modifiedPaths = [], modifiedCount = 0 } = reportedFiles(record, installedRun(record)) ?? {};
+        const clone = runningClone(record, clock.now());
+        nodes.push({
+          identity: record.identity,
+          ...verdict,
+          ...(modifiedCount > 0 && { modifiedPaths, modifiedCount }),
+          ...(clone && { clone }),
+        });
         bytes += Buffer.byteLength(JSON.stringify(nodes.at(-1)));
         if (bytes > maxPageBytes || clock.monotonic() >= endsAt) break;
       }
@@ -130,22 +154,70 @@ export class Planner {
     }
   }
 
-  async #plan(record: NodeRecord, signal: AbortSignal): Promise<Verdict> {
+  /** Returns a text that changes with the profiles and the CAs, on which every assessment depends. Never rejects. */
+  async basis(): Promise<string> {
+    const { profiles, trust } = this.#options;
+    return JSON.stringify([
+      await trust.enrolment.issuer?.authorities(authorityTtlMs),
+      profiles?.status.revision,
+    ]);
+  }
+
+  /**
+   * Condenses a node's plan. It never calls the helper, and compares the helper's nodes with their last delivery instead.
+   *
+   * @throws the store's error; the signal's reason if it is aborted
+   */
+  async assess(record: NodeRecord, signal: AbortSignal): Promise<Assessment> {
+    const authorities = (await this.#options.trust.enrolment.issuer?.authorities(authorityTtlMs)) ?? {};
+    const verdict = await this.#plan(record, 'ASSESSMENT', authorities, signal);
+    const { result, reason, message = '' } = verdict;
+    switch (result) {
+      case 'UNCHANGED':
+        return { condition: record.installation?.modifiedCount ? 'MODIFIED' : 'CURRENT', message };
+      case 'CHANGED': {
+        const [first, ...others] = changedPaths(verdict);
+        const more = others.length > 0 ? ` and ${others.length} more` : '';
+        return { condition: 'OUTDATED', message: `an update would change ${first}${more}` };
+      }
+      case 'UNKNOWN':
+        return { condition: 'UNKNOWN', message };
+      default:
+        // Viewers can read records, but only operators may see a plan's messages.
+        return { condition: 'UNKNOWN', message: `an update would end with ${reason}` };
+    }
+  }
+
+  async #plan(
+    record: NodeRecord,
+    purpose: Purpose,
+    authorities: Authorities,
+    signal: AbortSignal,
+  ): Promise<Verdict> {
     const { config, trust, deliveries, keyedStore, clock } = this.#options;
     // The embedded store answers without yielding to the event loop.
     await setImmediate();
     signal.throwIfAborted();
     if (!deliveries.isEnabled) return unknown('HELPER_NOT_CALLED');
-    const runId = installedRun(record);
-    const installed = runId && (await deliveries.find(record.identity, runId));
-    if (!installed) return unknown('NO_DELIVERY');
+    const match = matchRecord(await deliveries.list(record.identity), record);
+    if (match?.installed === undefined) return unknown('NO_DELIVERY');
+    if (record.installation?.awaitsInspection) return unknown('INSPECTION_PENDING');
+    const { installed, granted } = match;
     if (installed.input === undefined) return unknown('INPUT_TOO_LARGE');
     const stored = unpackInput(installed.input, record);
     if (stored === undefined) return unknown('NO_DELIVERY');
     // A configured node can be adopted with a TPM after its delivery.
     const tpm = trust.tpms && ((await readBinding(keyedStore, record.identity))?.tpm ?? null);
     const input = { ...stored, tpm };
-    const reply = await this.#ask(input, record, signal);
+    const site = { authorities, now: purpose === 'PLAN' ? clock.now() : undefined };
+    const reply = await this.#ask(input, record, purpose, signal);
+    if (reply === undefined) {
+      if (purpose === 'PLAN') return unknown('HELPER_NOT_CALLED');
+      if (granted === undefined) return unknown('NO_DELIVERY');
+      if (granted.profile !== '')
+        return { result: 'UNKNOWN', message: 'the node no longer matches a profile' };
+      return { message: "it has the helper's last delivery", ...compare(match, { ...site, next: granted }) };
+    }
     if ('result' in reply) return reply;
     const profile = reply.profile?.name;
     const failure = predictFailure(input, reply, {
@@ -156,24 +228,16 @@ export class Planner {
       now: Math.floor(clock.now() / 1_000),
     });
     if (failure !== undefined) return { ...failure, profile };
-    // A renewal has no digests if the node had no delivery before it.
-    if (installed.digestKey === '') return { ...unknown('NO_DELIVERY'), profile };
-    const next = await deliveries.digest(record.identity, reply);
-    if (next.digestKey !== installed.digestKey) return { ...unknown('DIGEST_KEY_CHANGED'), profile };
-    const changes = changesBetween(installed.digests, next.digests);
-    return {
-      result: Object.values(changes).flat().length > 0 ? 'CHANGED' : 'UNCHANGED',
-      ...changes,
-      profile,
-    };
+    return { ...compare(match, { ...site, next: await deliveries.digest(record.identity, reply) }), profile };
   }
 
-  /** Returns the reply, or the verdict if there is none. */
+  /** Returns the reply, the verdict if there is none, or undefined if the helper would have to reply and may not be called. */
   async #ask(
     input: HelperInput,
     { labels }: NodeRecord,
+    purpose: Purpose,
     signal: AbortSignal,
-  ): Promise<HelperReply | Verdict> {
+  ): Promise<HelperReply | Verdict | undefined> {
     const { config, helper, siteHelper } = this.#options;
     try {
       const reply = await helper.askProfiles(input, signal, labels);
@@ -183,7 +247,7 @@ export class Planner {
       const profile = error instanceof RenderError ? error.profile : undefined;
       return { result: 'FAILED', reason: error.reason, message: error.message, profile };
     }
-    if (!config.helper_dry_run || siteHelper === undefined) return unknown('HELPER_NOT_CALLED');
+    if (purpose !== 'PLAN' || !config.helper_dry_run || siteHelper === undefined) return undefined;
     const json = encodeInput(input, undefined, { dryRun: true });
     const { verdict } = await siteHelper.dryRun(Buffer.from(json), signal, input.identity);
     if (verdict.kind === 'FAILED')
@@ -191,6 +255,15 @@ export class Planner {
     // The helper signs nothing in a dry run, so these are at best placeholders.
     return { ...verdict.reply, certificate: '', key: undefined };
   }
+}
+
+function compare(match: DeliveryMatch, context: UpdateContext): Verdict {
+  const { installed } = match;
+  if (installed === undefined || !hasKnownFiles(installed) || !hasKnownFiles(context.next))
+    return unknown('NO_DELIVERY');
+  if (context.next.digestKey !== installed.digestKey) return unknown('DIGEST_KEY_CHANGED');
+  const changes = changesOf(match, context);
+  return { result: changedPaths(changes).length > 0 ? 'CHANGED' : 'UNCHANGED', ...changes };
 }
 
 function unknown(reason: keyof typeof unknownMessages): Verdict {

@@ -1,0 +1,36 @@
+// Computes how a node's reported installation changes its record. No event is needed to recover this change after a
+// crash, because the node's next check-in repeats it.
+
+import { type Credential, earliestExpiry } from '../../../../shared/model/installation.js';
+import type { DeliveryMatch } from '../../model/delivery-match.js';
+import { installedRun, type NodeRecord, type RecordedInstallation } from '../../model/node-record.js';
+import type { Change } from './record-change.js';
+
+export function installed(
+  record: NodeRecord,
+  { configurationId, credentials, source, lastDelivered, installed: delivery }: DeliveryMatch,
+  details: Omit<RecordedInstallation, keyof DeliveryMatch>,
+): Change {
+  const { runId } = details;
+  const { installation: before, confirmed } = record;
+  // The record's own values are right for its run, even if the store lacks that run's delivery.
+  const recorded = runId === installedRun(record) ? record : undefined;
+  const { profile, revision } = delivery ?? recorded ?? {};
+  const expiresAt = earliestExpiry(credentials);
+  const unchanged = credentials.filter((each) => before?.credentials.some((old) => isSame(old, each)));
+  const failures = record.renewalFailures?.filter(({ kind }) => unchanged.some((each) => each.kind === kind));
+  return {
+    installation: { ...details, configurationId, credentials, source },
+    ...(before?.configurationId !== configurationId && { assessment: undefined }),
+    updatedBy: runId === confirmed?.runId ? undefined : runId,
+    lastDelivered,
+    credentialExpiresAt: source === 'ESTIMATE' ? (expiresAt ?? recorded?.credentialExpiresAt) : expiresAt,
+    profile: profile || undefined,
+    revision: revision || undefined,
+    renewalFailures: failures?.length ? failures : undefined,
+  };
+}
+
+function isSame(one: Credential, other: Credential): boolean {
+  return one.kind === other.kind && one.state === other.state && one.issuedAt === other.issuedAt;
+}

@@ -1,0 +1,106 @@
+// Matches what a node reports with its stored deliveries. Either of the two may have gone back in time.
+
+import type { RunId } from '../../../shared/model/identity.js';
+import { type Credential, credentialKinds, type Installation } from '../../../shared/model/installation.js';
+import { configurationIdOf, type Delivery, hasKnownFiles, kindsOf } from './delivery.js';
+import { installedRun, lastDeliveredRun, type NodeRecord, type RecordedInstallation } from './node-record.js';
+
+/** What a node says that it has. */
+export interface NodeReport {
+  /** The last run that it has activated. */
+  readonly runId: RunId;
+  /** Undefined if its agent does not read its files. */
+  readonly installation?: Installation | undefined;
+}
+
+export interface DeliveryMatch
+  extends Pick<RecordedInstallation, 'configurationId' | 'credentials' | 'source'> {
+  /** A delivery of the configuration that the node has. Undefined if none is stored. */
+  readonly installed: Delivery | undefined;
+  /** The ID of the configuration that the site delivered last. */
+  readonly lastDelivered: RunId;
+  /** The newest delivery of that configuration, whose names and claims the node may have. Undefined if it is lost. */
+  readonly granted: Delivery | undefined;
+  readonly isRefused: boolean;
+}
+
+/**
+ * @param stored oldest first
+ * @param lastRun a run of the configuration that the site delivered last, according to the node's record
+ */
+export function matchDeliveries(
+  stored: readonly Delivery[],
+  report: NodeReport,
+  lastRun: RunId | undefined,
+): DeliveryMatch {
+  const ofRun = (runId: RunId) => stored.find((each) => each.runId === runId);
+  const idOf = (runId: RunId) => ofRun(runId)?.configurationId ?? runId;
+  const newestOf = (id: RunId) => stored.findLast((each) => configurationIdOf(each) === id);
+  const exact = ofRun(report.runId);
+  const configurationId = idOf(exact?.runId ?? report.installation?.configurationId ?? report.runId);
+  const installed = exact ?? newestOf(configurationId);
+  const recorded = lastRun ? idOf(lastRun) : stored.map(configurationIdOf).sort().at(-1);
+  const lastDelivered =
+    recorded === undefined || isLater(stored, configurationId, recorded) ? configurationId : recorded;
+  return {
+    configurationId,
+    installed,
+    lastDelivered,
+    granted: newestOf(lastDelivered),
+    isRefused: stored.some(({ refused }) => refused),
+    ...credentialsOf(report, installed),
+  };
+}
+
+/** Like {@link matchDeliveries}, for the report in a record. Returns undefined if the node was never confirmed. */
+export function matchRecord(stored: readonly Delivery[], record: NodeRecord): DeliveryMatch | undefined {
+  const runId = installedRun(record);
+  return (
+    runId &&
+    matchDeliveries(stored, { runId, installation: reportedFiles(record, runId) }, lastDeliveredRun(record))
+  );
+}
+
+/** Returns the record's installation if the node read it from its files while it had this run. */
+export function reportedFiles(
+  { installation }: NodeRecord,
+  runId: RunId | undefined,
+): RecordedInstallation | undefined {
+  return installation?.source === 'FILES' && installation.runId === runId ? installation : undefined;
+}
+
+/** Compares two configurations. Their IDs are ordered by time, but the order in the store also survives a wrong clock. */
+function isLater(stored: readonly Delivery[], id: RunId, than: RunId): boolean {
+  const own = stored.find((each) => configurationIdOf(each) === id);
+  const others = stored.filter((each) => configurationIdOf(each) === than);
+  const [other] = others;
+  if (own === undefined || other === undefined || !hasKnownFiles(own))
+    return id > than && others.every(({ runId }) => id > runId);
+  // The renewal of an old configuration is stored after the newer ones.
+  return own.runId === id && stored.indexOf(own) > stored.indexOf(other);
+}
+
+function credentialsOf(
+  { runId, installation }: NodeReport,
+  installed: Delivery | undefined,
+): Pick<DeliveryMatch, 'credentials' | 'source'> {
+  const kinds = installed && hasKnownFiles(installed) ? kindsOf(installed.credentials) : credentialKinds;
+  if (installation !== undefined) {
+    // An upgraded agent finds its credentials by their file names, which a profile's own files can have too.
+    return {
+      source: 'FILES',
+      credentials: installation.credentials.filter(({ kind }) => kinds.includes(kind)),
+    };
+  }
+  const estimate = (dates: Partial<Credential>) =>
+    kinds.map((kind): Credential => ({ kind, state: 'INTACT', ...dates }));
+  if (installed?.runId !== runId) return { source: 'ESTIMATE', credentials: estimate({}) };
+  const { issued, credentialExpiresAt: expiresAt } = installed;
+  if (issued !== undefined) return { source: 'DELIVERY', credentials: issued };
+  // Older releases stored only the first expiry. A UUIDv7 starts with 48 bits of Unix milliseconds.
+  const issuedAt = Number.parseInt(runId.slice(0, 8) + runId.slice(9, 13), 16);
+  return {
+    source: 'ESTIMATE',
+    credentials: expiresAt === undefined ? [] : estimate({ issuedAt, expiresAt }),
+  };
+}

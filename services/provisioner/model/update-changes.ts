@@ -1,0 +1,89 @@
+// Computes what an update would change on a node, and which of its certificates it would keep.
+
+import type { Credential, CredentialKind } from '../../../shared/model/installation.js';
+import { type Delivery, partNames, termsOf } from './delivery.js';
+import type { DeliveryMatch } from './delivery-match.js';
+import { faultOf } from './node-condition.js';
+
+/** Each list is sorted. */
+export interface PathChanges {
+  readonly added: readonly string[];
+  readonly changed: readonly string[];
+  readonly removed: readonly string[];
+}
+
+/** The `authority` that a new credential of each kind would have, as far as it is known. */
+export type Authorities = { readonly [Kind in CredentialKind]?: string | undefined };
+
+export interface UpdateContext {
+  /** The configuration that the update would send. */
+  readonly next: Pick<Delivery, 'credentials' | 'digestKey' | 'digests'>;
+  readonly authorities: Authorities;
+  /** If undefined, the credentials' faults are ignored. */
+  readonly now: number | undefined;
+}
+
+/** How a plan lists a credential that is replaced although its terms are the same. */
+const replacedNames: Readonly<Record<CredentialKind, string>> = {
+  ...partNames,
+  SERVER_TOKEN: '(server token)',
+  HELPER_CERTIFICATE: '(certificate from the helper)',
+};
+
+/** Returns the paths that differ. Both sets must have the same key. */
+export function changesBetween(installed: Delivery['digests'], next: Delivery['digests']): PathChanges {
+  const paths = Object.keys(next).sort();
+  return {
+    added: paths.filter((path) => !Object.hasOwn(installed, path)),
+    changed: paths.filter((path) => Object.hasOwn(installed, path) && installed[path] !== next[path]),
+    removed: Object.keys(installed)
+      .filter((path) => !Object.hasOwn(next, path))
+      .sort(),
+  };
+}
+
+/** Like {@link changesBetween}, but judges each credential by what the node has, which a renewal can have changed. */
+export function changesOf({ installed, credentials }: DeliveryMatch, context: UpdateContext): PathChanges {
+  const digests = { ...installed?.digests };
+  for (const { kind, terms } of credentials)
+    if (kind !== 'HELPER_CERTIFICATE' && terms && termsOf(digests, kind)) digests[partNames[kind]] = terms;
+  const changes = changesBetween(digests, context.next.digests);
+  const replaced = credentials
+    .filter((each) => isUnsound(each, context))
+    .map(({ kind }) => replacedNames[kind])
+    .filter((name) => !changes.removed.includes(name));
+  return { ...changes, changed: [...new Set([...changes.changed, ...replaced])].sort() };
+}
+
+/** Returns true if the node has the configuration already, apart from its local edits. */
+export function isUnchanged(match: DeliveryMatch, context: UpdateContext): boolean {
+  const { credentials, digestKey } = context.next;
+  // The digests leave the helper's certificate out, because a dry run returns none.
+  if (match.installed?.credentials.helperSigns !== credentials.helperSigns) return false;
+  return match.installed.digestKey === digestKey && changedPaths(changesOf(match, context)).length === 0;
+}
+
+/** Returns the added, changed and removed paths. */
+export function changedPaths({ added = [], changed = [], removed = [] }: Partial<PathChanges>): string[] {
+  return [...added, ...changed, ...removed];
+}
+
+/** Returns the issued certificates that are sound and unchanged. Older agents delete what an update omits. */
+export function keptCertificates(
+  { installed, credentials, source }: DeliveryMatch,
+  context: UpdateContext,
+): Credential[] {
+  if (source !== 'FILES') return [];
+  return credentials.filter((credential) => {
+    const { kind, state, terms = installed && termsOf(installed.digests, kind) } = credential;
+    if (kind === 'SERVER_TOKEN' || state !== 'INTACT' || isUnsound(credential, context)) return false;
+    return terms !== undefined && terms === termsOf(context.next.digests, kind);
+  });
+}
+
+function isUnsound(credential: Credential, { authorities, now }: UpdateContext): boolean {
+  const { kind, state, authority } = credential;
+  if (now !== undefined && faultOf(credential, now) !== undefined) return true;
+  // A CA that was added on the node is a local edit.
+  return state === 'INTACT' && authority !== undefined && authority !== (authorities[kind] ?? authority);
+}

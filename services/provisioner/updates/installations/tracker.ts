@@ -1,0 +1,162 @@
+// Makes a node's record follow the installation that the node reports, whether that is newer, older or unknown.
+
+import type { Clock } from '../../../../shared/async/clock.js';
+import { messageOf } from '../../../../shared/errors.js';
+import type { CheckIn } from '../../../../shared/model/check-in.js';
+import type { Identity, RunId } from '../../../../shared/model/identity.js';
+import type { Logger } from '../../../../shared/telemetry/logger.js';
+import { ThrottledWarning } from '../../../../shared/telemetry/throttled-warning.js';
+import { installed } from '../../history/records/apply-installation.js';
+import type { NodeRecords } from '../../history/records/node-records.js';
+import type { Deliveries } from '../../model/delivery.js';
+import {
+  type DeliveryMatch,
+  matchDeliveries,
+  type NodeReport,
+  reportedFiles,
+} from '../../model/delivery-match.js';
+import type { EventSink } from '../../model/event.js';
+import type { SightedNode } from '../../model/node-event.js';
+import { installedRun, lastDeliveredRun, type NodeRecord } from '../../model/node-record.js';
+import type { Assessor } from './assessor.js';
+import type { Inspector } from './inspector.js';
+
+export interface TrackerOptions {
+  readonly records: Pick<NodeRecords, 'get' | 'update'>;
+  readonly deliveries: Pick<Deliveries, 'list'>;
+  readonly inspector: Pick<Inspector, 'inspect'>;
+  readonly assessor: Pick<Assessor, 'enqueue'>;
+  /** Returns the event log's ID, which changes if the store goes back in time. */
+  readonly logId: () => string;
+  readonly owns: (identity: Identity) => boolean;
+  readonly events: EventSink;
+  readonly clock: Clock;
+  readonly log: Pick<Logger, 'warn'>;
+}
+
+type Report = NodeReport & Pick<CheckIn, 'installationDigest' | 'factsDigest'> & { readonly key?: string };
+
+export class InstallationTracker {
+  readonly #options: TrackerOptions;
+  /** The latest report of each node whose deliveries are being read. */
+  readonly #reading = new Map<Identity, Report>();
+  readonly #storeWarning: ThrottledWarning;
+  #isClosed = false;
+
+  constructor(options: TrackerOptions) {
+    this.#options = options;
+    this.#storeWarning = new ThrottledWarning(options.clock, (message) =>
+      options.log.warn({ event: 'deliveries_read_failed' }, message),
+    );
+  }
+
+  /**
+   * Follows a check-in, and fetches from the node what the check-in omits. A repeated check-in reads nothing.
+   *
+   * @returns true if the record now reflects it
+   */
+  async checkedIn(node: SightedNode, runId: RunId, checkIn: CheckIn): Promise<boolean> {
+    const { records, logId } = this.#options;
+    const { identity, bootId } = node;
+    const { installation, installationDigest, factsDigest } = checkIn;
+    const ids = [logId(), bootId, runId].map((id) => id.slice(-8));
+    const key = [...ids, installationDigest, factsDigest, Number(installation !== undefined)].join();
+    const record = records.get(identity);
+    const isRepeat = record?.installation?.reportKey === key && installedRun(record) === runId;
+    if (isRepeat && !this.#reading.has(identity)) return true;
+    if (!(await this.follow(identity, { runId, installation, installationDigest, factsDigest, key })))
+      return false;
+    if (records.get(identity)?.installation?.awaitsInspection) void this.#inspect(node, installationDigest);
+    return true;
+  }
+
+  /** Returns false if the store failed, or if a later report or another provisioning has overtaken this one. */
+  async follow(identity: Identity, report: Report): Promise<boolean> {
+    const { records, deliveries, assessor, owns } = this.#options;
+    const provisionedBy = records.get(identity)?.confirmed?.runId;
+    this.#reading.set(identity, report);
+    const stored = await deliveries
+      .list(identity)
+      .catch((error: unknown) =>
+        this.#storeWarning.record(
+          () =>
+            `cannot read the deliveries of ${identity}; its next check-in tries again: ${messageOf(error)}`,
+        ),
+      );
+    if (this.#reading.get(identity) !== report) return false;
+    this.#reading.delete(identity);
+    const record = records.get(identity);
+    if (!stored || this.#isClosed || !owns(identity) || record?.state !== 'CONFIRMED') return false;
+    if (record.confirmed?.runId !== provisionedBy) return false;
+
+    const { runId, installationDigest, factsDigest } = report;
+    const known = reportedFiles(record, runId);
+    const installation = report.installation ?? known;
+    const isAwaitedUpdate = record.update?.runId === runId && record.update.state !== 'CONFIRMED';
+    const match = matchDeliveries(
+      stored,
+      { runId, installation },
+      isAwaitedUpdate ? runId : lastDeliveredRun(record),
+    );
+    const digest = report.installation ? installationDigest : known?.digest;
+    const lacksDetails = installationDigest !== undefined && installationDigest !== digest;
+    const lacksFacts =
+      factsDigest !== undefined &&
+      match.installed !== undefined &&
+      match.installed.factsDigest !== factsDigest;
+    const change = installed(record, match, {
+      runId,
+      digest,
+      modifiedPaths: installation?.modifiedPaths ?? [],
+      modifiedCount: installation?.modifiedCount ?? 0,
+      ...(lacksDetails || lacksFacts ? { awaitsInspection: true } : { reportKey: report.key }),
+    });
+    this.#announce(record, runId, match);
+    records.update(identity, () => change);
+    assessor.enqueue(identity);
+    return true;
+  }
+
+  close(): void {
+    this.#isClosed = true;
+  }
+
+  async #inspect(node: SightedNode, installationDigest: string | undefined): Promise<void> {
+    const { inspector, records } = this.#options;
+    const installation = await inspector.inspect(node);
+    const record = records.get(node.identity);
+    const runId = record && installedRun(record);
+    if (installation && runId && record.bootId === node.bootId && !this.#reading.has(node.identity))
+      await this.follow(node.identity, { runId, installation, installationDigest });
+  }
+
+  /** Confirms a run that the node has activated, or logs that it has another one than expected. */
+  #announce(record: NodeRecord, runId: RunId, match: DeliveryMatch): void {
+    const { events, log } = this.#options;
+    const { identity, update, renewal } = record;
+    const expected = installedRun(record) ?? '';
+    const run = [update, renewal].find((each) => each?.runId === runId);
+    const delivery = match.installed?.runId === runId ? match.installed : undefined;
+    // The stored delivery shows that this site sent the run, even if a crash has lost its events.
+    const isUnrecorded =
+      delivery !== undefined && runId > expected && match.configurationId === match.lastDelivered;
+    if (run ? run.state !== 'CONFIRMED' : isUnrecorded) {
+      const { credentialExpiresAt, profile = '', revision = '' } = delivery ?? {};
+      const isRenewal = run ? run === renewal : delivery?.renewal === true;
+      events.publish({
+        type: 'UPDATE_CONFIRMED',
+        identity,
+        runId,
+        renewal: isRenewal,
+        credentialExpiresAt,
+        profile,
+        revision,
+      });
+    } else if (runId !== expected) {
+      log.warn(
+        { event: 'installation_differs', identity, run_id: runId, expected_run_id: expected },
+        'a node has another run than its record, as after a restore of its disk or of the store; the record now follows it',
+      );
+    }
+  }
+}

@@ -1,0 +1,92 @@
+// Decides from a node's record which of its credentials to renew next. All times are by the provisioner's clock.
+
+import { type Credential, type CredentialKind, earliestExpiry } from '../../../shared/model/installation.js';
+import { type CredentialFault, faultOf, isRenewable, renewalFailureOf } from '../model/node-condition.js';
+import { concernsWholeNode, type NodeRecord } from '../model/node-record.js';
+
+export interface Renewal {
+  readonly credentials: readonly CredentialKind[];
+  readonly cause: CredentialFault | 'DUE';
+  /**
+   * - REGULAR: the node and the provisioner agree that it is time.
+   * - EARLY: any other first attempt, for which a single wrong clock or report is enough.
+   * - RETRY: it follows a failure, and has had its own delay.
+   */
+  readonly timing: 'REGULAR' | 'EARLY' | 'RETRY';
+  /** The time until the first of the credentials expires; 0 if that is unknown. */
+  readonly remainingMs: number;
+}
+
+/** A node asks by two thirds of the lifetime, and the alerts start at five sixths. */
+const overdueShare = 3 / 4;
+const delay = { minMs: 10_000, maxMs: 3_600_000 };
+
+/** @param isRequested true if the node asks for a renewal */
+export function nextRenewal(record: NodeRecord, isRequested: boolean, now: number): Renewal | undefined {
+  const all = record.installation?.credentials ?? [];
+  const failureOf = (credential: Credential) => renewalFailureOf(record, credential, now);
+  const isWanted = (each: Credential) =>
+    faultOf(each, now) ||
+    failureOf(each) ||
+    shareUsed(each, now) >= overdueShare ||
+    (isRequested && isRenewable(each, now));
+  const ready = all.filter((each) => isWanted(each) && !mustWait(record, each, now));
+  const renewalOf = (due: Credential[], credentials: Credential[], timing: Renewal['timing']): Renewal => ({
+    credentials: credentials.map(({ kind }) => kind),
+    cause: due.map((each) => faultOf(each, now)).find(Boolean) ?? 'DUE',
+    timing,
+    remainingMs: (earliestExpiry(due) ?? record.credentialExpiresAt ?? now) - now,
+  });
+
+  // Credentials that have failed are renewed one by one, so that none holds back another.
+  const attemptsOf = (credential: Credential) => failureOf(credential)?.attempts ?? 0;
+  const due = ready.filter((each) => failureOf(each) === undefined);
+  if (due.length === 0) {
+    const next = ready.sort((a, b) => attemptsOf(a) - attemptsOf(b)).slice(0, 1);
+    return next.length === 0 ? undefined : renewalOf(next, next, 'RETRY');
+  }
+  const isUndated = (each: Credential) =>
+    each.expiresAt === undefined && record.installation?.source !== 'FILES';
+  const isTime = due.some((each) => shareUsed(each, now) >= 1 / 2 || isUndated(each));
+  // A repair leaves the sound credentials, and so their services, alone.
+  const credentials = isTime ? all.filter((each) => failureOf(each) === undefined) : due;
+  if (concernsWholeNode(record.renewal?.reason)) return renewalOf(due, credentials, 'RETRY');
+  return renewalOf(
+    due,
+    credentials,
+    isTime && isRequested && !wasJustRenewed(record, now) ? 'REGULAR' : 'EARLY',
+  );
+}
+
+/** Returns 0 if the dates are unknown. */
+function shareUsed({ issuedAt, expiresAt }: Credential, now: number): number {
+  if (issuedAt === undefined || expiresAt === undefined) return 0;
+  return (now - issuedAt) / Math.max(expiresAt - issuedAt, 1);
+}
+
+/** Uses the dates that the site issued, so that a node cannot get one renewal after another by reporting old ones. */
+function wasJustRenewed({ renewal }: NodeRecord, now: number): boolean {
+  return (
+    renewal?.expiresAt !== undefined &&
+    now >= renewal.since &&
+    now - renewal.since < (renewal.expiresAt - renewal.since) / 3
+  );
+}
+
+function mustWait(record: NodeRecord, credential: Credential, now: number): boolean {
+  const { since = 0, reason } = record.renewal ?? {};
+  const isBackingOff = (failedAt: number, attempts: number) =>
+    Math.abs(now - failedAt) < retryDelayMs(credential, failedAt, attempts);
+  if (concernsWholeNode(reason) && isBackingOff(since, reason === 'NODE_REFUSED' ? 3 : 1)) return true;
+  const failure = renewalFailureOf(record, credential, now);
+  if (failure === undefined) return Math.abs(now - since) < delay.minMs && reason === '';
+  return failure.attempts > 0 && isBackingOff(failure.since, failure.attempts);
+}
+
+/** Retries are most frequent around the expiry, and soon after a credential has become unusable. */
+function retryDelayMs(credential: Credential, failedAt: number, attempts: number): number {
+  const { expiresAt = Number.POSITIVE_INFINITY } = credential;
+  const isUrgent = credential.expiresAt === undefined || faultOf(credential, failedAt) !== undefined;
+  const maxMs = isUrgent ? Math.min(delay.minMs * 4 ** attempts, delay.maxMs) : delay.maxMs;
+  return Math.min(Math.max(Math.abs(expiresAt - failedAt) / 10, delay.minMs), maxMs);
+}
