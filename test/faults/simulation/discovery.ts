@@ -31,6 +31,8 @@ export interface SimulatedDiscoveryOptions {
   readonly epoch: string;
   /** The sighting interval. */
   readonly intervalMs: number;
+  /** Uses fewer timers and a longer report interval. */
+  readonly isLongRunning?: boolean | undefined;
 }
 
 /** The production defaults. */
@@ -43,7 +45,8 @@ const defaults = {
 };
 
 /** A small number of slots means fewer timers for the fake clock. */
-const slots = 10;
+const finePace = { slots: 10, ticksPerTimer: 1, reportIntervalMs: defaults.rateLimiter.reportIntervalMs };
+const coarsePace = { slots: 1, ticksPerTimer: 30, reportIntervalMs: 60_000 };
 
 export class SimulatedDiscovery {
   readonly proc = new ProcessInstance();
@@ -56,8 +59,9 @@ export class SimulatedDiscovery {
   readonly #ticker: Ticker;
   #watches = new AbortController();
 
-  constructor({ clock: sharedClock, prober, epoch, intervalMs }: SimulatedDiscoveryOptions) {
+  constructor({ clock: sharedClock, prober, epoch, intervalMs, isLongRunning }: SimulatedDiscoveryOptions) {
     const clock = this.proc.clock(sharedClock);
+    const { slots, ticksPerTimer, reportIntervalMs } = isLongRunning ? coarsePace : finePace;
     const signal = this.proc.ended;
     const lookup = async () => [];
     this.#clock = clock;
@@ -76,7 +80,7 @@ export class SimulatedDiscovery {
     const estimator = new CapacityEstimator(() => 0);
     this.#intake = new Intake({
       registry: this.registry,
-      rateLimiter: new ReportRateLimiter(clock, defaults.rateLimiter, estimator),
+      rateLimiter: new ReportRateLimiter(clock, { ...defaults.rateLimiter, reportIntervalMs }, estimator),
       estimator,
       checkIns: new CheckInPacer(clock, 300_000, estimator),
       sourceLimiter: new SourceRateLimiter(clock, 0),
@@ -103,7 +107,9 @@ export class SimulatedDiscovery {
       slots,
       completed: () => {},
     });
-    this.#ticker = new Ticker(clock, 1_000, 1, () => this.registry.tick());
+    this.#ticker = new Ticker(clock, 1_000 * ticksPerTimer, 1, () => {
+      for (let tick = 0; tick < ticksPerTimer; tick++) this.registry.tick();
+    });
   }
 
   get epoch(): string {
@@ -154,6 +160,15 @@ export class SimulatedDiscovery {
   }
 }
 
+const verified = new WeakMap<object, ReturnType<typeof verifyNodeKey>>();
+
+/** Caches the result, because every report of a boot has the same proof. */
+const verifyOnce: typeof verifyNodeKey = (proof, boot) => {
+  const fingerprint = verified.get(proof) ?? verifyNodeKey(proof, boot);
+  verified.set(proof, fingerprint);
+  return fingerprint;
+};
+
 /** Converts the agent's report as the gRPC handler would. */
 function reportOf(nodeReport: NodeReport, certificateSha256: string): Report {
   const { type, eventId, identity, bootId, version, sequence, host, port, provisioned } = nodeReport;
@@ -170,7 +185,7 @@ function reportOf(nodeReport: NodeReport, certificateSha256: string): Report {
     labels: {},
     sequence: BigInt(sequence),
     digest: JSON.stringify(nodeReport),
-    nodeKey: nodeReport.nodeKey && verifyNodeKey(nodeReport.nodeKey, { identity, certificateSha256 }),
+    nodeKey: nodeReport.nodeKey && verifyOnce(nodeReport.nodeKey, { identity, certificateSha256 }),
     enrolled: nodeReport.enrolled,
     checkIn: nodeReport.checkIn,
     activationFailure: nodeReport.activationFailure,

@@ -1,8 +1,9 @@
 // Simulates the signer of TLS certificates.
 
-import { generateKeyPairSync } from 'node:crypto';
+import { generateKeyPairSync, type KeyObject } from 'node:crypto';
 import { CertificateIssuer } from '../../../services/provisioner/credentials/certificates/issuer.js';
 import {
+  type LocalAuthority,
   LocalSigner,
   parseAuthority,
 } from '../../../services/provisioner/credentials/certificates/local-signer.js';
@@ -18,26 +19,32 @@ const sshAuthority = { current: generateKeyPairSync('ed25519').privateKey };
 /** All simulations in a process share one CA, because creating it is slow. */
 let authority: ReturnType<typeof parseAuthority> | undefined;
 
-async function newAuthority(now: number): ReturnType<typeof parseAuthority> {
+/** CAs that a test can replace while the provisioner runs. */
+export interface Authorities {
+  readonly tls: { current: LocalAuthority };
+  readonly ssh: { current: KeyObject };
+}
+
+/** Creates a TLS CA that expires a year after `now`. */
+export async function newAuthority(now: number): ReturnType<typeof parseAuthority> {
   const validity = { notBefore: new Date(0), notAfter: new Date(now + 365 * 86_400_000) };
   const { certificatePem, keyPem } = await issueCertificate({ commonName: 'nodes', ca: true, ...validity });
   return await parseAuthority([certificatePem, keyPem], [], now);
 }
 
 /** Returns the real issuer, with a signer that is unavailable on LOSE_REQUEST, LOSE_REPLY and HANG. */
-export function simulatedIssuer({
-  clock,
-  proc,
-  work,
-  faults,
-}: Omit<SimulatedSigningOptions, 'issuer'>): CertificateIssuer {
+export function simulatedIssuer(
+  { clock, proc, work, faults }: Omit<SimulatedSigningOptions, 'issuer'>,
+  authorities?: Authorities,
+): CertificateIssuer {
   const open = async () => {
+    if (authorities) return new LocalSigner(authorities.tls, clock);
     authority ??= newAuthority(clock.now());
     return new LocalSigner({ current: await authority }, clock);
   };
   const signer: Signer = {
     setting: 'certificates.vault',
-    authorities: async () => [],
+    authorities: async () => authorities?.tls.current.chain ?? [],
     sign: (request) =>
       proc.during(async () => {
         const call = faults.take('*', 'Signer');
@@ -54,5 +61,5 @@ export function simulatedIssuer({
       }),
   };
   const policy = { denyList: parseDenyList([]), guard: undefined, serviceHosts: () => [], trusted: () => [] };
-  return new CertificateIssuer({ signer, sshAuthority, clock, ...policy });
+  return new CertificateIssuer({ signer, sshAuthority: authorities?.ssh ?? sshAuthority, clock, ...policy });
 }

@@ -1,9 +1,21 @@
 // One provisioner process's view of the keyed store, with injected faults at each write.
 
 import type { KeyedStore } from '../../../services/provisioner/store/keyed-store.js';
+import { MemoryKeyedStore } from '../../../services/provisioner/store/local/memory-keyed-store.js';
 import { StoreError } from '../../../services/provisioner/store/log-store.js';
 import type { Faults } from './faults.js';
 import type { ProcessInstance } from './process-instance.js';
+
+export class CopyableKeyedStore extends MemoryKeyedStore {
+  /** Returns an independent copy with the same versions. */
+  copy(): CopyableKeyedStore {
+    const copy = new CopyableKeyedStore();
+    const { rows, counters } = this.contents();
+    for (const entry of rows) copy.apply({ entry });
+    for (const counter of counters) copy.apply({ counter });
+    return copy;
+  }
+}
 
 /** A write fails without effect on LOSE_REQUEST, and after taking effect on LOSE_REPLY. */
 export function simulatedKeyedStore(store: KeyedStore, proc: ProcessInstance, faults: Faults): KeyedStore {

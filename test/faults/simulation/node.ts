@@ -69,6 +69,8 @@ export class SimulatedNode {
   /** The node's error log lines, such as a failure to start from its disk. */
   readonly errors: string[] = [];
   crashes = 0;
+  /** The error of the wall clock. */
+  clockOffsetMs = 0;
   #proc = new ProcessInstance();
   #node: Node | undefined;
   #changesSeen = 0;
@@ -185,7 +187,7 @@ export class SimulatedNode {
         files: proc.files(disk),
         upgradable: true,
         upgradeTimeMs,
-        clock: proc.clock(clock),
+        clock: proc.clock(clock, () => this.clockOffsetMs),
       }),
       boots: new Semaphore(1),
       downMs,
@@ -215,7 +217,7 @@ export class SimulatedNode {
         : undefined,
       randomBytes,
       newEventId: randomUUID,
-      clock: proc.clock(clock),
+      clock: proc.clock(clock, () => this.clockOffsetMs),
       random,
       log: loggerTo(
         { write: (line) => this.errors.push(line) },

@@ -30,14 +30,14 @@ export class ProcessInstance {
     });
   }
 
-  /** Wraps a clock so that its timers are cancelled when the process exits. */
-  clock(of: Clock): Clock {
+  /** Wraps a clock so that its timers are cancelled when the process exits. `offsetMs` shifts its wall time. */
+  clock(of: Clock, offsetMs = () => 0): Clock {
     const timers = new Set<Timer>();
     this.ended.addEventListener('abort', () => {
       for (const timer of timers) timer.cancel();
     });
     return {
-      now: () => of.now(),
+      now: () => of.now() + offsetMs(),
       monotonic: () => of.monotonic(),
       setTimer: (ms, callback) => {
         if (this.hasExited) return { cancel: () => {} };

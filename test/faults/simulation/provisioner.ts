@@ -2,12 +2,14 @@
 
 import { randomUUID } from 'node:crypto';
 import { type ProvisionerConfig, provisionerSchema } from '../../../services/provisioner/config.js';
+import type { ProfileSource } from '../../../services/provisioner/configuration/profiles/profile-source.js';
 import {
   defaultDenyPatterns,
   parseDenyList,
 } from '../../../services/provisioner/credentials/csr/deny-list.js';
 import type { OperatorPause } from '../../../services/provisioner/fleet/pause.js';
 import type { EventSink } from '../../../services/provisioner/model/event.js';
+import type { NodeAgent } from '../../../services/provisioner/model/node-agent.js';
 import { allPartitions } from '../../../services/provisioner/model/partition.js';
 import type { Overview } from '../../../services/provisioner/monitoring/status/overview.js';
 import type { Trust } from '../../../services/provisioner/startup/trust.js';
@@ -15,6 +17,7 @@ import type { KeyedStore } from '../../../services/provisioner/store/keyed-store
 import { MemoryRecordStore } from '../../../services/provisioner/store/local/memory-record-store.js';
 import type { PauseStore } from '../../../services/provisioner/store/pause-store.js';
 import { createProvisioner, type Provisioner } from '../../../services/provisioner/wiring.js';
+import type { Clock } from '../../../shared/async/clock.js';
 import type { Random } from '../../../shared/async/random.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
 import { Metrics } from '../../../shared/telemetry/metrics.js';
@@ -24,7 +27,7 @@ import type { SimulatedDiscovery } from './discovery.js';
 import { connectDiscovery } from './discovery-connection.js';
 import type { Faults } from './faults.js';
 import { simulatedHelper } from './helper.js';
-import { simulatedIssuer } from './issuer.js';
+import { type Authorities, simulatedIssuer } from './issuer.js';
 import { simulatedKeyedStore } from './keyed-store.js';
 import type { Network } from './network.js';
 import { ProcessInstance, type RealWork } from './process-instance.js';
@@ -42,7 +45,15 @@ export const defaultSettings = provisionerSchema.parse({
   helper_concurrency: 8,
 });
 
-export interface SimulatedProvisionerOptions {
+export interface ProvisionerExtensions {
+  readonly profiles?: ProfileSource | undefined;
+  readonly authorities?: Authorities;
+  /** Intercepts the calls to each dialled node. */
+  readonly wrapAgent?: (agent: NodeAgent) => NodeAgent;
+}
+
+export interface SimulatedProvisionerOptions extends ProvisionerExtensions {
+  readonly clockOffsetMs: () => number;
   readonly clock: FakeClock;
   readonly random: Random;
   readonly config: ProvisionerConfig;
@@ -62,6 +73,8 @@ export interface SimulatedProvisionerOptions {
 
 export class SimulatedProvisioner {
   readonly proc = new ProcessInstance();
+  readonly clock: Clock;
+  readonly planner: Provisioner['planner'];
   readonly pause: OperatorPause;
   readonly overview: Overview;
   readonly control: Provisioner['control'];
@@ -75,7 +88,8 @@ export class SimulatedProvisioner {
   constructor(options: SimulatedProvisionerOptions) {
     const { config, random, site, decide, network, faults, work, pauseStore, storage, log } = options;
     const { proc } = this;
-    const clock = proc.clock(options.clock);
+    const clock = proc.clock(options.clock, options.clockOffsetMs);
+    const { profiles, authorities, wrapAgent = (agent) => agent } = options;
     const instance = randomUUID();
     const dialler = { proc, site: config.site, provisioner: instance };
     const verifier = site.keys.verifier();
@@ -88,7 +102,7 @@ export class SimulatedProvisioner {
         tokens: { verify: (token, now) => proc.during(() => work.track(verifier.verify(token, now))) },
         denyList: parseDenyList(defaultDenyPatterns),
         signing: simulatedSigning({ clock, proc, work, faults, issuer: site.issuer }),
-        issuer: simulatedIssuer({ clock, proc, work, faults }),
+        issuer: simulatedIssuer({ clock, proc, work, faults }, authorities),
         serverJwtValidityMs: config.server_jwt_validity,
       },
       signing: undefined,
@@ -103,6 +117,7 @@ export class SimulatedProvisioner {
         log,
         metrics: new Metrics({ site: config.site, service: 'provisioner', processMetrics: false }),
         trust,
+        profiles,
         eventLog: {
           publish: (event) => {
             if (proc.hasExited) return;
@@ -121,7 +136,7 @@ export class SimulatedProvisioner {
       {
         clock,
         random,
-        dial: network.dialFrom(dialler),
+        dial: (...args) => wrapAgent(network.dialFrom(dialler)(...args)),
         firstContact: network.firstContactFrom(dialler),
         helperRunner: simulatedHelper({
           clock,
@@ -134,6 +149,8 @@ export class SimulatedProvisioner {
         connectDiscovery: connectDiscovery(proc, options.discovery),
       },
     );
+    this.clock = clock;
+    this.planner = this.#provisioner.planner;
     this.pause = this.#provisioner.pause;
     this.overview = this.#provisioner.overview;
     this.control = this.#provisioner.control;

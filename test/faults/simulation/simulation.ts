@@ -2,9 +2,8 @@
 // injection.
 
 import type { ProvisionerConfig } from '../../../services/provisioner/config.js';
-import type { RunFeatures } from '../../../services/provisioner/run/run-context.js';
-import { MemoryKeyedStore } from '../../../services/provisioner/store/local/memory-keyed-store.js';
 import type { PauseStore } from '../../../services/provisioner/store/pause-store.js';
+import type { Report } from '../../../shared/agent/reports/report.js';
 import { parseIdentity } from '../../../shared/model/identity.js';
 import { loggerTo } from '../../../shared/telemetry/logger.js';
 import type { Secret } from '../../../shared/trust/secret.js';
@@ -13,19 +12,20 @@ import { SimulatedDiscovery } from './discovery.js';
 import { EventHistory } from './event-history.js';
 import { Faults } from './faults.js';
 import { Invariants } from './invariants.js';
+import { CopyableKeyedStore } from './keyed-store.js';
 import { Network } from './network.js';
 import { SimulatedNode } from './node.js';
 import { MemoryPauseStore } from './pause-store.js';
 import { simulatedProber } from './prober.js';
 import { RealWork } from './process-instance.js';
-import { defaultSettings, SimulatedProvisioner } from './provisioner.js';
+import { defaultSettings, type ProvisionerExtensions, SimulatedProvisioner } from './provisioner.js';
 import { sendReport } from './reporting.js';
 import { type Decide, Site } from './site.js';
 import type { SimulatedStorage } from './storage.js';
 
-export interface SimulationOptions {
+export interface SimulationOptions extends ProvisionerExtensions {
   /** Default: jwt and ed25519. */
-  readonly features?: Partial<RunFeatures>;
+  readonly features?: Partial<ProvisionerConfig['features']>;
   /** Overrides of the default configuration. Durations are in milliseconds. */
   readonly settings?: Partial<ProvisionerConfig>;
   /** Returns the helper's reply. The default configuration turns provisioning mode off. */
@@ -36,6 +36,12 @@ export interface SimulationOptions {
   readonly nodeKeys?: boolean;
   /** If false, nodes have no certificates, so a run can reach a later boot than the sighted one. Default: true. */
   readonly tls?: boolean;
+  /** Makes hours affordable: skips the invariant checks after each timer, and slows discovery's timers. */
+  readonly isLongRunning?: boolean;
+  /** Intercepts each report of a node. */
+  readonly mapReport?: (report: Report) => Report;
+  /** Called when a provisioner process has restored its records. */
+  readonly onServing?: (provisioner: SimulatedProvisioner, simulation: Simulation) => void;
 }
 
 /** The default downtime of a crashed service. */
@@ -63,8 +69,11 @@ export class Simulation {
   readonly faults = new Faults();
   readonly history = new EventHistory(this.clock);
   readonly nodes: SimulatedNode[] = [];
-  /** Outlasts every provisioner. */
-  readonly keyedStore = new MemoryKeyedStore();
+  /** Outlasts every provisioner. To restore a backup, replace this and `storage` while the provisioner is down. */
+  keyedStore = new CopyableKeyedStore();
+  storage: SimulatedStorage | undefined;
+  /** The error of the provisioners' wall clock. */
+  clockOffsetMs = 0;
   /** Every provisioner instance, including those that have exited. Instance number 1 is at index 0. */
   readonly provisioners: SimulatedProvisioner[] = [];
   /** The provisioners' warning log lines, and their log lines for internal errors. */
@@ -83,6 +92,7 @@ export class Simulation {
   private constructor(site: Site, options: SimulationOptions) {
     this.#site = site;
     this.#options = options;
+    this.storage = options.storage;
     this.#network = new Network({
       clock: this.clock,
       faults: this.faults,
@@ -91,6 +101,7 @@ export class Simulation {
     this.clock.settled = async () => {
       do await settle();
       while (this.#work.isPending);
+      if (options.isLongRunning) return;
       for (const provisioner of this.provisioners) this.#invariants.checkFleet(provisioner);
       this.#invariants.checkWaits(this.provisioners, this.nodes, this.clock.now());
       for (const node of this.nodes) await this.#invariants.checkDisk(node);
@@ -139,7 +150,8 @@ export class Simulation {
       hasTls: this.#options.tls ?? true,
       secret: this.#site.secret,
       version: '1.0.0',
-      report: (...args) => sendReport(reporting, identity, ...args),
+      report: (report, ...args) =>
+        sendReport(reporting, identity, this.#options.mapReport?.(report) ?? report, ...args),
     });
     this.nodes.push(node);
     return node;
@@ -153,6 +165,7 @@ export class Simulation {
       prober: simulatedProber(this.#nodeAt),
       epoch: `epoch-${this.#epochs}`,
       intervalMs: this.#config.interval,
+      isLongRunning: this.#options.isLongRunning,
     });
     void this.#discovery.start();
   }
@@ -167,7 +180,7 @@ export class Simulation {
 
   startProvisioner(): void {
     if (this.#provisioner !== undefined) return;
-    this.#provisioner = this.#startProvisioner(this.#pauseStore, this.#options.storage);
+    this.#provisioner = this.#startProvisioner(this.#pauseStore, this.storage);
   }
 
   /** Starts another provisioner for the same site, with its own pause state. The caller must stop it. */
@@ -179,6 +192,8 @@ export class Simulation {
     const instance = this.provisioners.length + 1;
     const { decide = this.#site.defaultReply } = this.#options;
     const provisioner = new SimulatedProvisioner({
+      ...this.#options,
+      clockOffsetMs: () => this.clockOffsetMs,
       clock: this.clock,
       random: noJitter,
       config: this.#config,
@@ -198,7 +213,7 @@ export class Simulation {
       ),
     });
     this.provisioners.push(provisioner);
-    void provisioner.start();
+    void provisioner.start().then(() => this.#options.onServing?.(provisioner, this));
     return provisioner;
   }
 
@@ -226,6 +241,11 @@ export class Simulation {
 
   resume(): void {
     void this.#provisioner?.pause.resume('operator', 'test');
+  }
+
+  /** Stops simulated time until the work is done. The work must not wait for a timer. */
+  track<T>(work: Promise<T>): Promise<T> {
+    return this.#work.track(work);
   }
 
   /** Advances simulated time. */

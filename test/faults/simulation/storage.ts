@@ -6,16 +6,28 @@ import { recordedEvents } from '../../../services/provisioner/api/recorded-event
 import { headerOf } from '../../../services/provisioner/history/events/log/header.js';
 import type { ProvisioningEvent } from '../../../services/provisioner/model/event.js';
 import type { LogEvent } from '../../../services/provisioner/model/log-reader.js';
+import { allPartitions } from '../../../services/provisioner/model/partition.js';
 import { MemoryRecordStore } from '../../../services/provisioner/store/local/memory-record-store.js';
 
 export class SimulatedStorage {
   readonly records = new MemoryRecordStore();
-  readonly logId = randomUUID();
+  logId = randomUUID();
   readonly events = recordedEvents(this);
   readonly #items: LogEvent[] = [];
 
   get last(): number {
     return this.#items.length;
+  }
+
+  /** Returns an independent copy of the state at the time of the call. */
+  async copy(): Promise<SimulatedStorage> {
+    const copy = new SimulatedStorage();
+    copy.logId = this.logId;
+    copy.#items.push(...this.#items);
+    const { records, positions } = await this.records.load(allPartitions);
+    for (const [partition, position] of positions)
+      await copy.records.write({ records, position, partitions: [partition] });
+    return copy;
   }
 
   append(event: ProvisioningEvent, provisioner: string, at: number): void {

@@ -10,7 +10,7 @@ interface File {
 }
 
 /** Maps paths to files. Folders map to undefined. */
-type Tree = Map<string, File | undefined>;
+export type Tree = Map<string, File | undefined>;
 
 type Change = (tree: Tree) => void;
 
@@ -58,6 +58,18 @@ export class CrashingFiles implements Files {
     this.#unsynced = [];
     this.#crashAt = Number.POSITIVE_INFINITY;
     this.#dead = false;
+  }
+
+  /** Returns the current contents, even without power. */
+  snapshot(): Tree {
+    return new Map(this.#live);
+  }
+
+  /** Replaces the contents durably, even without power. */
+  restore(tree: Tree): void {
+    this.#durable = new Map(tree);
+    this.#live = new Map(tree);
+    this.#unsynced = [];
   }
 
   async read(path: string): Promise<Buffer | undefined> {

@@ -1,0 +1,75 @@
+// An operator's commands to one provisioner process, with the real planner and rollout engine.
+
+import { randomUUID } from 'node:crypto';
+import type { Member } from '../../../../services/provisioner/model/member.js';
+import { ControlError } from '../../../../services/provisioner/operator/control-error.js';
+import type { PlanPage } from '../../../../services/provisioner/updates/plan/planner.js';
+import type { RolloutFleet } from '../../../../services/provisioner/updates/rollouts/batch.js';
+import { RolloutStore } from '../../../../services/provisioner/updates/rollouts/rollout-store.js';
+import { Rollouts } from '../../../../services/provisioner/updates/rollouts/rollouts.js';
+import type { Identity } from '../../../../shared/model/identity.js';
+import { simulatedKeyedStore } from '../../simulation/keyed-store.js';
+import type { SimulatedProvisioner } from '../../simulation/provisioner.js';
+import type { Simulation } from '../../simulation/simulation.js';
+import type { SiteConfiguration } from './site-configuration.js';
+
+const by = 'operator';
+const waitMs = 600_000;
+/** The rollout engine's polls would otherwise be most of the simulation's timers. */
+const minPollMs = 30_000;
+
+/** Commands reject with a ControlError if they are refused, and may never settle if the process exits. */
+export class Operator {
+  readonly provisioner: SimulatedProvisioner;
+  readonly #rollouts: Rollouts;
+
+  constructor(simulation: Simulation, provisioner: SimulatedProvisioner, site: SiteConfiguration) {
+    const { clock, proc, records, updater, pause } = provisioner;
+    const fleet: RolloutFleet = {
+      records: (identities) => records.list({ identities }, '', identities.length),
+      send: ({ force, revision }, identity) =>
+        this.update(identity as Identity, force, revision).catch((error: unknown) => {
+          if (error instanceof ControlError) return { reason: error.reason, message: error.message };
+          throw error;
+        }),
+      cancelUpdate: (_rollout, identity, runId) => updater.cancel(identity as Identity, runId, by),
+      obstacle: async () => pause.record && { isBrief: false, message: 'the provisioner is paused' },
+      revision: () => site.profiles?.current.revision ?? '',
+    };
+    const self = { instance: randomUUID(), state: 'ACTIVE' } as Member;
+    this.provisioner = provisioner;
+    const store = new RolloutStore(simulatedKeyedStore(simulation.keyedStore, proc, simulation.faults));
+    this.#rollouts = new Rollouts({
+      store,
+      fleet,
+      membership: { self, hasLease: true, view: { members: [self], owners: new Map() } },
+      clock: { ...clock, setTimer: (ms, callback) => clock.setTimer(Math.max(ms, minPollMs), callback) },
+      log: { info: () => {}, warn: () => {} },
+    });
+    void this.#rollouts.watch();
+  }
+
+  update(identity: Identity, force: boolean, revision = ''): Promise<string> {
+    const { updater, clock } = this.provisioner;
+    return updater.request(identity, { by, force, revision, deadline: Math.round(clock.now() + waitMs) });
+  }
+
+  async plan(after = ''): Promise<PlanPage> {
+    const request = { filter: {}, after, limit: 100, timeoutMs: 60_000 };
+    const page = await this.provisioner.planner.page(request, new AbortController().signal);
+    if (page.isLast) return page;
+    return { ...page, nodes: [...page.nodes, ...(await this.plan(page.nodes.at(-1)?.identity)).nodes] };
+  }
+
+  /** Selects nodes as `slipway update --all` does, and starts their rollout. */
+  async updateAll(): Promise<void> {
+    const { nodes, revision } = await this.plan();
+    const identities = nodes
+      .filter(({ result }) => result !== 'UNCHANGED' && result !== 'REFUSED')
+      .map(({ identity }) => identity)
+      .filter((identity) => this.provisioner.records.get(identity)?.reason !== 'NODE_RETIRED');
+    const settings = { batchSize: 10, maxFailures: 1, waitMs, force: false };
+    if (identities.length > 0)
+      await this.#rollouts.start({ operation: 'UPDATE', identities, revision, ...settings }, by);
+  }
+}

@@ -1,0 +1,151 @@
+// Checks that every accepted node gets valid credentials after a random history, and that the views match its disk.
+// RENEWAL_SEEDS and RENEWAL_FIRST_SEED select the histories. RENEWAL_SKIP omits actions, such as "revert,restore".
+
+import { generateKeyPairSync } from 'node:crypto';
+import { expect, test } from 'vitest';
+import { isOpen, type NodeRecord } from '../../../../services/provisioner/model/node-record.js';
+import type { NodePlan } from '../../../../services/provisioner/updates/plan/planner.js';
+import { seededRandom } from '../../../fleets/personas/seeded-random.js';
+import { newAuthority } from '../../simulation/issuer.js';
+import { type DiskTruth, readDisk } from './disk.js';
+import { playHistory } from './history.js';
+import type { NodeMonitor } from './node-monitor.js';
+import { openScene, type Scene } from './scene.js';
+import { hourMs, identities, lifetimesMs, minuteMs, SiteConfiguration } from './site-configuration.js';
+
+const { RENEWAL_SEEDS = '6', RENEWAL_FIRST_SEED = '1', RENEWAL_SKIP = '' } = process.env;
+const seeds = Array.from({ length: Number(RENEWAL_SEEDS) }, (_, index) => Number(RENEWAL_FIRST_SEED) + index);
+
+/** Covers the rate limit of early renewals and the longest retry delay. */
+const recoveryMs = 3 * hourMs;
+/** Covers a rescan of the files and two routine check-ins. */
+const reportingMs = 12 * minuteMs;
+
+interface Observation {
+  readonly monitor: NodeMonitor;
+  readonly isReleased: boolean;
+  readonly disk: DiskTruth;
+  readonly record: NodeRecord | undefined;
+  readonly plan: NodePlan | undefined;
+}
+
+test.each(seeds)('nodes recover from the history of seed %i', async (seed) => {
+  const random = seededRandom(seed);
+  const site = await SiteConfiguration.open(random() < 0.75, random() < 0.3 ? identities[0] : undefined);
+  const scene = await openScene(site);
+  scene.note(
+    `seed ${seed}, ${site.profiles ? 'profiles' : 'helper'}, released agent: ${site.released ?? 'none'}`,
+  );
+  await playHistory(scene, random, RENEWAL_SKIP.split(','));
+  // A run that the last fault affected may still install its result.
+  await scene.simulation.advance(reportingMs);
+  await eventually(scene, 'recovery', recoveryMs, healthProblems);
+  await expectValidFor(scene, lifetimesMs.ssh);
+  await eventually(scene, 'a lifetime later', reportingMs, healthProblems);
+
+  scene.note('final updateAll');
+  await complete(scene, scene.operator()?.updateAll());
+  for (const monitor of scene.monitors) monitor.mayBeUnknown = false;
+  await eventually(scene, 'final update', reportingMs, (seen) => [
+    ...(seen.disk.isOutdated ? [`still outdated: ${seen.disk.outdated}`] : []),
+    ...healthProblems(seen),
+  ]);
+});
+
+// In a random history, another fault could always explain a renewal.
+test.each(['tls', 'ssh'] as const)('a new %s CA makes nodes outdated, and renews nothing', async (kind) => {
+  const scene = await openScene(await SiteConfiguration.open(true, identities[0]));
+  const { simulation, site } = scene;
+  if (kind === 'tls') site.authorities.tls.current = await newAuthority(simulation.clock.now());
+  else site.authorities.ssh.current = generateKeyPairSync('ed25519').privateKey;
+  await simulation.advance(lifetimesMs.tls / 3);
+  expect(identities.map((identity) => simulation.faults.count(identity, 'Configure'))).toEqual([1, 1, 1]);
+  await eventually(scene, 'new CA', 0, healthProblems);
+});
+
+/** Compares every view of a node with its disk. */
+function viewProblems({ monitor, isReleased, disk, record, plan }: Observation): string[] {
+  const problems: string[] = [];
+  const isUnknown = plan?.result === 'UNKNOWN' && monitor.mayBeUnknown;
+  if (!isUnknown && plan?.result !== (disk.isOutdated ? 'CHANGED' : 'UNCHANGED'))
+    problems.push(
+      `wrong plan: ${JSON.stringify(plan)} in state ${record?.state}, outdated on disk: [${disk.outdated}]`,
+    );
+  const expiry = record?.credentialExpiresAt;
+  if (expiry === undefined) {
+    if (!(isReleased && isUnknown)) problems.push('wrong expiry: none is recorded');
+  } else if (Math.abs(expiry - disk.expiresAt) > 1_000)
+    problems.push(`wrong expiry: the record is off by ${(expiry - disk.expiresAt) / 1_000} s`);
+  return problems;
+}
+
+function healthProblems(seen: Observation): string[] {
+  if (seen.disk.problems.length > 0) return [`invalid credentials: ${seen.disk.problems.join(', ')}`];
+  return isOpen(seen.record?.update) ? ['unfinished update'] : viewProblems(seen);
+}
+
+/** Advances time until no accepted node has a problem, and fails after `timeoutMs`. */
+async function eventually(
+  scene: Scene,
+  phase: string,
+  timeoutMs: number,
+  check: (seen: Observation) => string[],
+): Promise<void> {
+  const { simulation, site } = scene;
+  for (let passedMs = 0; ; ) {
+    expectNoViolations(scene);
+    const plans = await complete(scene, scene.operator()?.plan());
+    const [first] = accepted(scene).flatMap((monitor) => {
+      const { identity } = monitor.node;
+      const disk = readDisk(monitor.node, site, simulation.clock.now());
+      const record = simulation.provisioner?.records.get(identity);
+      const plan = plans.nodes.find((each) => each.identity === identity);
+      const isReleased = identity === site.released;
+      return check({ monitor, isReleased, disk, record, plan }).map((problem) => ({ identity, problem }));
+    });
+    if (first === undefined) return;
+    if (passedMs >= timeoutMs) fail(scene, first.identity, `${phase}: ${first.problem}`);
+    const stepMs = Math.min(passedMs + minuteMs, 20 * minuteMs, timeoutMs - passedMs);
+    await simulation.advance(stepMs);
+    passedMs += stepMs;
+  }
+}
+
+/** Reads the disks every hour, and at each expiry. */
+async function expectValidFor(scene: Scene, durationMs: number): Promise<void> {
+  const { clock } = scene.simulation;
+  for (const end = clock.now() + durationMs; clock.now() < end; ) {
+    const expiries = accepted(scene).map(({ node }) => {
+      const { problems, expiresAt } = readDisk(node, scene.site, clock.now());
+      if (problems.length > 0)
+        fail(scene, node.identity, `after recovery: invalid credentials: ${problems.join(', ')}`);
+      return expiresAt;
+    });
+    await clock.advance(Math.min(end, clock.now() + hourMs, ...expiries) - clock.now());
+  }
+}
+
+function expectNoViolations(scene: Scene): void {
+  for (const { node, violations } of scene.monitors)
+    for (const violation of violations) fail(scene, node.identity, `safety: ${violation}`);
+  for (const error of scene.simulation.errors) fail(scene, identities[0], `internal error: ${error}`);
+}
+
+function accepted({ monitors, isRetired }: Scene): NodeMonitor[] {
+  return monitors.filter(({ node }) => !isRetired(node.identity));
+}
+
+/** Advances time until an operator's command has settled. */
+async function complete<T>({ simulation }: Scene, command: Promise<T> | undefined): Promise<T> {
+  let isSettled = false;
+  void Promise.allSettled([command]).then(() => {
+    isSettled = true;
+  });
+  await simulation.until(() => isSettled, 2 * minuteMs, "the operator's command");
+  return await (command ?? expect.fail('the provisioner is down'));
+}
+
+function fail(scene: Scene, identity: string, problem: string): never {
+  scene.note('failed');
+  throw new Error(`${problem} (${identity})\n${scene.describe(identity)}`);
+}
