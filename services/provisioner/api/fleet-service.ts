@@ -32,7 +32,9 @@ export function fleetService({ records, control, log, ...updates }: FleetService
       return { runId, message, bootId: boot.bootId };
     });
   const implementation: FleetServiceServer = {
-    listNodeRecords: unary(log, (request: ListNodeRecordsRequest) => listNodeRecords(records, request)),
+    listNodeRecords: unary(log, (request: ListNodeRecordsRequest) =>
+      listNodeRecords(records, request, updates.clock),
+    ),
     getFleetTotals: unary(log, (request: GetFleetTotalsRequest) => getFleetTotals(records, request)),
     restartNode: stopHandler('RESTART'),
     shutdownNode: stopHandler('SHUTDOWN'),

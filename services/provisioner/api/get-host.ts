@@ -39,7 +39,7 @@ export async function getHost(
     host: toHost(host),
     waits: waits.map(toWait),
     runs: runs.map(toRun),
-    record: record && toWireRecord(record),
+    record: record && toWireRecord(record, clock.now()),
     ...(binding && { binding }),
     problems: record === undefined ? [] : problemsOf(record, Boolean(binding?.nodeKey), clock.now()),
     provisionerStartedAt: toTimestamp(overview.about.startedAt),

@@ -2,6 +2,7 @@
 
 import { status } from '@grpc/grpc-js';
 import { z } from 'zod';
+import { type Clock, systemClock } from '../../../shared/async/clock.js';
 import { messageOf } from '../../../shared/errors.js';
 import {
   type GetFleetTotalsRequest,
@@ -16,6 +17,7 @@ import { Outcome, UpdateState } from '../../../shared/gen/slipway/provisioner/v1
 import { RpcError } from '../../../shared/grpc/errors.js';
 import { countFitting } from '../../../shared/grpc/pages.js';
 import { optionalTimestamp, toTimestamp } from '../../../shared/grpc/time.js';
+import { runningClone } from '../model/node-condition.js';
 import {
   lastFinishedRun,
   type NodeRecord,
@@ -26,6 +28,7 @@ import {
 import { adviceFor } from '../monitoring/status/waits/format.js';
 import type { NodeRecordStore } from '../store/node-record-store.js';
 import { pageSizeArgument, parseRequest } from './arguments.js';
+import { toInstallationStatus, toWireClone } from './convert-installation.js';
 import { nodeFilterArgument } from './node-filter-argument.js';
 import { isDefaultOrder, pageTokenAfter, parseOrder, parsePageToken } from './node-order-argument.js';
 
@@ -55,6 +58,7 @@ const recordAdvice: ReadonlyMap<string, string> = new Map<RecordReason, string>(
 export async function listNodeRecords(
   reader: RecordReader,
   request: ListNodeRecordsRequest,
+  clock: Clock = systemClock,
 ): Promise<ListNodeRecordsResponse> {
   const { filter, pageSize } = parseRequest(listSchema, request);
   const order = parseOrder(request);
@@ -64,7 +68,7 @@ export async function listNodeRecords(
     ? reader.listSorted(filter, order, after, pageSize + 1)
     : reader.list(filter, after?.identity ?? '', pageSize + 1);
   const found = await listing.catch(throwUnavailable);
-  const page = found.slice(0, pageSize).map(toWireRecord);
+  const page = found.slice(0, pageSize).map((record) => toWireRecord(record, clock.now()));
   const records = page.slice(
     0,
     countFitting(page, (record) => WireRecord.encode(record).finish().length),
@@ -114,7 +118,7 @@ function throwUnavailable(cause: unknown): never {
   });
 }
 
-export function toWireRecord(record: NodeRecord): WireRecord {
+export function toWireRecord(record: NodeRecord, now: number): WireRecord {
   const { identity, state, run, reason, address, bootId, version, labels } = record;
   const lastRun = lastFinishedRun(record);
   const wasInterrupted =
@@ -147,6 +151,8 @@ export function toWireRecord(record: NodeRecord): WireRecord {
     caStatement: record.checkIn?.caStatement,
     update: record.update && toWireUpdate(record.update),
     renewal: record.renewal && toWireUpdate(record.renewal),
+    installation: toInstallationStatus(record, now),
+    clone: toWireClone(runningClone(record, now)),
   };
 }
 

@@ -18,6 +18,7 @@ import type { ServedService } from '../../../shared/grpc/server/server.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
 import type { Planner } from '../updates/plan/planner.js';
 import { identityPageToken, pageSizeArgument, parseRequest } from './arguments.js';
+import { toWireClone } from './convert-installation.js';
 import { nodeFilterArgument } from './node-filter-argument.js';
 import { served } from './rpcs.js';
 
@@ -53,6 +54,9 @@ export function planService(planner: Pick<Planner, 'page'>, log: Logger): Served
             changed: [...changed],
             removed: [...removed],
             profile,
+            modifiedPaths: [...(rest.modifiedPaths ?? [])],
+            modifiedCount: rest.modifiedCount || undefined,
+            clone: toWireClone(rest.clone),
           }),
         ),
         nextPageToken: isLast ? '' : encodePageToken(nodes.at(-1)?.identity ?? ''),

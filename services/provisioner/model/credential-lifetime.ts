@@ -1,18 +1,51 @@
-// Rates a node's credentials by how much of their lifetime has passed.
+// Finds a node's known credentials, and rates them by their faults and by how much of their lifetime has passed.
 
 import type { RunId } from '../../../shared/model/identity.js';
-import type { NodeRecord, RecordedUpdate } from './node-record.js';
+import { type Credential, earliestExpiry } from '../../../shared/model/installation.js';
+import { type CredentialFault, faultOf } from './node-condition.js';
+import { installedRun, type NodeRecord, type RecordedUpdate } from './node-record.js';
 
 /** A renewal is due by two thirds of the lifetime, so it has had half of the remaining time by then. */
 const expiringShare = 5 / 6;
 
 /** Returns undefined if the credentials need no attention, or the node has none. */
 export function credentialAlarm(record: NodeRecord, now: number): 'EXPIRED' | 'EXPIRING' | undefined {
-  const expiresAt = record.credentialExpiresAt;
+  const expiresAt = overdueExpiry(record, now);
   if (expiresAt === undefined) return undefined;
-  if (expiresAt <= now) return 'EXPIRED';
-  const start = lifetimeStart(record);
-  return now - start > (expiresAt - start) * expiringShare ? 'EXPIRING' : undefined;
+  return expiresAt <= now ? 'EXPIRED' : 'EXPIRING';
+}
+
+/** Returns the first expiry, in Unix milliseconds, among the credentials that are expiring or have expired. */
+export function overdueExpiry(record: NodeRecord, now: number): number | undefined {
+  const isOverdue = (expiresAt: number | undefined, start = lifetimeStart(record)) =>
+    expiresAt !== undefined && (expiresAt <= now || now - start > (expiresAt - start) * expiringShare);
+  const credentials = currentInstallation(record)?.credentials ?? [];
+  if (credentials.some(({ expiresAt }) => expiresAt !== undefined))
+    return earliestExpiry(credentials.filter(({ expiresAt, issuedAt }) => isOverdue(expiresAt, issuedAt)));
+  return isOverdue(record.credentialExpiresAt) ? record.credentialExpiresAt : undefined;
+}
+
+/** Returns a confirmed node's installation, unless the node has activated another run since. */
+export function currentInstallation(record: NodeRecord): NodeRecord['installation'] {
+  const { state, installation } = record;
+  return state === 'CONFIRMED' && installation?.runId === installedRun(record) ? installation : undefined;
+}
+
+/** Returns the node's credentials, or none if they are unknown or only estimated. */
+export function knownCredentials(record: NodeRecord): readonly Credential[] {
+  const installation = currentInstallation(record);
+  return installation === undefined || installation.source === 'ESTIMATE' ? [] : installation.credentials;
+}
+
+/** Returns the credentials with a fault other than expiry, which {@link credentialAlarm} covers. */
+export function unusableCredentials(
+  record: NodeRecord,
+  now: number,
+): (Credential & { readonly fault: CredentialFault })[] {
+  return knownCredentials(record).flatMap((credential) => {
+    const fault = faultOf(credential, now);
+    return fault === undefined || fault === 'EXPIRED' ? [] : { ...credential, fault };
+  });
 }
 
 function lifetimeStart({ firstSeenAt, confirmed, run, update, renewal, updatedBy }: NodeRecord): number {

@@ -59,7 +59,12 @@ type Verdict = Partial<PathChanges> & {
   readonly profile?: string | undefined;
 };
 
-export type NodePlan = Verdict & { readonly identity: Identity };
+export type NodePlan = Verdict & {
+  readonly identity: Identity;
+  readonly modifiedPaths?: readonly string[];
+  readonly modifiedCount?: number;
+  readonly clone?: NodeRecord['conflict'];
+};
 
 type Purpose = 'PLAN' | 'ASSESSMENT';
 

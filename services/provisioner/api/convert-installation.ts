@@ -1,0 +1,43 @@
+// Converts a node's installation and running clone to their wire types.
+
+import { CredentialKind } from '../../../shared/gen/slipway/node/v1/installation.js';
+import {
+  type InstallationStatus,
+  NodeCondition,
+  type RunningClone,
+} from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
+import { optionalTimestamp, toTimestamp } from '../../../shared/grpc/time.js';
+import { currentInstallation, knownCredentials } from '../model/credential-lifetime.js';
+import { conditionOf, faultOf, renewalFailureOf } from '../model/node-condition.js';
+import type { NodeRecord } from '../model/node-record.js';
+
+/** Returns undefined unless the node is confirmed and checks in. */
+export function toInstallationStatus(record: NodeRecord, now: number): InstallationStatus | undefined {
+  const assessment = conditionOf(record, now);
+  if (assessment === undefined) return undefined;
+  const installation = currentInstallation(record);
+  return {
+    condition: NodeCondition[assessment.condition],
+    message: assessment.message,
+    configurationId: installation?.configurationId ?? '',
+    reported: installation?.source === 'FILES',
+    credentials: knownCredentials(record).map((credential) => ({
+      kind: CredentialKind[credential.kind],
+      path: credential.path ?? '',
+      fault: faultOf(credential, now) ?? '',
+      notBefore: optionalTimestamp(credential.notBefore),
+      expiresAt: optionalTimestamp(credential.expiresAt),
+      issuer: credential.issuer ?? '',
+      renewalFailure: renewalFailureOf(record, credential, now)?.reason ?? '',
+    })),
+    modifiedPaths: [...(installation?.modifiedPaths ?? [])],
+    modifiedCount: installation?.modifiedCount ?? 0,
+  };
+}
+
+/** Converts the result of `runningClone`. */
+export function toWireClone(clone: NodeRecord['conflict']): RunningClone | undefined {
+  return (
+    clone && { seenAt: toTimestamp(clone.at), address: clone.address, otherAddress: clone.newcomerAddress }
+  );
+}
