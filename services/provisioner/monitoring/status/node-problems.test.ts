@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { RunId } from '../../../../shared/model/identity.js';
+import type { Credential } from '../../../../shared/model/installation.js';
 import { nodeRecord } from '../../../../test/support/node-records.js';
 import { updated } from '../../history/records/apply-update-event.js';
 import type { NodeRecord, RecordedRun, RecordedUpdate } from '../../model/node-record.js';
@@ -130,4 +131,52 @@ it('keeps a failed rollback through attempts that activate nothing, until one is
   expect(after('UPDATE_FINISHED', hours(-1), { state: 'UNCHANGED', reason: '' })).toEqual(stillFailed);
   after('UPDATE_STARTED', now, {});
   expect(after('UPDATE_CONFIRMED', now, {})).toEqual([[], []]);
+});
+
+describe('a reported installation', () => {
+  const runId = runIdAt(hours(-100));
+  const tls = {
+    kind: 'TLS_CERTIFICATE',
+    state: 'INTACT',
+    issuedAt: hours(-20),
+    expiresAt: hours(10),
+  } as const;
+  const having = (...credentials: Credential[]): Partial<NodeRecord> => ({
+    installation: {
+      runId,
+      configurationId: runId,
+      source: 'FILES',
+      credentials,
+      modifiedPaths: [],
+      modifiedCount: 1,
+    },
+  });
+
+  it('rates each credential by its own dates', () => {
+    const token = { ...tls, kind: 'SERVER_TOKEN', issuedAt: now, expiresAt: hours(1) } as const;
+    expect(reasons({ ...having(token, tls), credentialExpiresAt: hours(1) })).toEqual([]);
+    expect(problems(having(token, { ...tls, issuedAt: hours(-90) }))[0]?.summary).toContain('expire in 10h');
+  });
+
+  it("lists a credential's failed renewal once, also after another credential was renewed", () => {
+    const failed = attempt('FAILED', hours(-1), 'ACTIVATION_FAILED');
+    const renewalFailures = [{ ...failed, kind: tls.kind, attempts: 1 }];
+    for (const renewal of [failed, attempt('CONFIRMED', now)])
+      expect(problems({ ...having(tls), renewalFailures, renewal })).toMatchObject([
+        { reason: 'UPDATE_FAILED', summary: expect.stringContaining('TLS'), message: 'hook output' },
+      ]);
+    expect(reasons({ ...having({ ...tls, issuedAt: now }), renewalFailures })).toEqual([]);
+  });
+
+  it('counts an unusable credential and a clone as problems', () => {
+    const conflict = { at: now, address: 'a:1', newcomerAddress: 'b:1' };
+    const record = nodeRecord('n1', {
+      ...having({ ...tls, state: 'MISSING' }),
+      state: 'CONFIRMED',
+      updatedBy: runId,
+      conflict,
+    });
+    const expected = ['CREDENTIALS_UNUSABLE', 'CLONE_RUNNING'];
+    expect([reasons(record), problemReasons(record, now)]).toEqual([expected, expected]);
+  });
 });

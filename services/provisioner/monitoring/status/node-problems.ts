@@ -1,7 +1,14 @@
 // Finds the problems of a confirmed node, with advice for the operator.
 
+import { credentialNames } from '../../../../shared/model/installation.js';
 import { isCallHome } from '../../../../shared/model/route.js';
-import { credentialAlarm } from '../../model/credential-lifetime.js';
+import {
+  credentialAlarm,
+  knownCredentials,
+  overdueExpiry,
+  unusableCredentials,
+} from '../../model/credential-lifetime.js';
+import { faultTexts, renewalFailureOf, runningClone } from '../../model/node-condition.js';
 import type { NodeRecord, RecordedUpdate } from '../../model/node-record.js';
 import { adviceFor, colon, formatSpan, joinSentences } from './waits/format.js';
 import { updateAdvice } from './waits/remediation.js';
@@ -22,21 +29,23 @@ const maxSilenceMs = 2 * 3_600_000;
 export function problemReasons(record: NodeRecord, now: number): string[] {
   if (record.state !== 'CONFIRMED') return [];
   const reasons = new Set<string>(record.rollbackFailedAt === undefined ? [] : ['ROLLBACK_FAILED']);
-  for (const attempt of [record.update, unsupersededRenewal(record)])
+  for (const attempt of [record.update, ...renewalsOf(record, now)])
     if (attempt?.state === 'FAILED' && attempt.reason !== 'CANCELLED')
       reasons.add(attempt.reason === 'ROLLBACK_FAILED' ? attempt.reason : 'UPDATE_FAILED');
   const alarm = credentialAlarm(record, now);
   if (alarm !== undefined) reasons.add(`CREDENTIALS_${alarm}`);
+  if (unusableCredentials(record, now).length > 0) reasons.add('CREDENTIALS_UNUSABLE');
+  if (runningClone(record, now) !== undefined) reasons.add('CLONE_RUNNING');
   if (silenceMs(record, now) > maxSilenceMs) reasons.add('NOT_CHECKING_IN');
   return [...reasons];
 }
 
 /** Returns the most urgent problem first. */
 export function problemsOf(record: NodeRecord, isEnrolled: boolean, now: number): NodeProblem[] {
-  const { state, identity, update, checkIn, credentialExpiresAt = now } = record;
+  const { state, identity, update, checkIn } = record;
   if (state !== 'CONFIRMED') return [];
   const alarm = credentialAlarm(record, now);
-  const span = formatSpan(Math.abs(credentialExpiresAt - now));
+  const span = formatSpan(Math.abs((overdueExpiry(record, now) ?? now) - now));
   const canRenew = isEnrolled && checkIn !== undefined;
   const advice = canRenew
     ? `Check that the node checks in, and that slipway status shows no pause or fault. slipway update ${identity} --force sends new credentials and the current configuration`
@@ -53,8 +62,17 @@ export function problemsOf(record: NodeRecord, isEnrolled: boolean, now: number)
   return [
     ...earlierRollback(record, now),
     ...(alarm === 'EXPIRED' ? credentials(`has credentials that expired ${span} ago`) : []),
+    ...unusableCredentials(record, now).map(({ kind, fault, path = '' }) => ({
+      reason: 'CREDENTIALS_UNUSABLE',
+      summary: `cannot use its ${credentialNames[kind]}, which ${faultTexts[fault]}`,
+      message: path,
+      advice: joinSentences(canRenew ? 'A renewal should replace it automatically' : undefined, advice),
+    })),
+    ...cloneProblem(record, now),
     ...updateProblem(record, update, 'an update', `Then run slipway update ${identity}`, now),
-    ...updateProblem(record, unsupersededRenewal(record), 'a renewal', 'The node asks again by itself', now),
+    ...renewalsOf(record, now).flatMap((renewal) =>
+      updateProblem(record, renewal, renewal.title, 'The renewal is retried automatically', now),
+    ),
     ...(alarm === 'EXPIRING' ? credentials(`has credentials that expire in ${span}${overdue}`) : []),
     ...(silentMs > maxSilenceMs ? [silence] : []),
   ];
@@ -72,7 +90,32 @@ function earlierRollback(
   return [{ reason: 'ROLLBACK_FAILED', summary, message: '', advice }];
 }
 
-/** An update replaces the credentials too. */
+function cloneProblem(record: NodeRecord, now: number): NodeProblem[] {
+  const clone = runningClone(record, now);
+  if (clone === undefined) return [];
+  const summary = `has a running clone. Two machines use its name, at ${clone.address} and ${clone.newcomerAddress}, last seen ${formatSpan(Math.max(now - clone.at, 0))} ago`;
+  const advice = `Switch off the copy, or run slipway agent reset --forget on it and give it its own name. If you do not recognise it, the node key may be stolen: slipway identity retire ${record.identity} refuses both machines`;
+  return [{ reason: 'CLONE_RUNNING', summary, message: '', advice }];
+}
+
+type Attempt = Pick<RecordedUpdate, 'state' | 'since' | 'reason' | 'message'>;
+
+/** Returns the last renewal, and the failed renewal of each credential that still needs one. Lists each run once. */
+function renewalsOf(record: NodeRecord, now: number): (Attempt & { readonly title: string })[] {
+  const failures = knownCredentials(record).flatMap((each) => renewalFailureOf(record, each, now) ?? []);
+  const last = unsupersededRenewal(record);
+  const runs = new Map<string, Attempt>(last && [[last.runId, last]]);
+  for (const failure of failures) runs.set(failure.runId, { ...failure, state: 'FAILED' });
+  return [...runs].map(([runId, attempt]) => {
+    const names = failures.filter((each) => each.runId === runId).map(({ kind }) => credentialNames[kind]);
+    return {
+      ...attempt,
+      title: names.length === 0 ? 'a renewal' : `a renewal of its ${names.join(' and ')}`,
+    };
+  });
+}
+
+/** After a later update, only the credentials' own failures show whether a renewal is still needed. */
 function unsupersededRenewal({ update, renewal }: NodeRecord): RecordedUpdate | undefined {
   return update?.state === 'CONFIRMED' && update.since > (renewal?.since ?? 0) ? undefined : renewal;
 }
@@ -89,7 +132,7 @@ const filesAfter: ReadonlyMap<string, string> = new Map([
 
 function updateProblem(
   { address }: NodeRecord,
-  update: RecordedUpdate | undefined,
+  update: Attempt | undefined,
   kind: string,
   retry: string,
   now: number,

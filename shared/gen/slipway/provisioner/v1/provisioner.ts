@@ -530,13 +530,16 @@ export interface GetHostResponse {
 /** A problem of a confirmed node. */
 export interface NodeProblem {
   /**
-   * CREDENTIALS_EXPIRED, CREDENTIALS_EXPIRING or NOT_CHECKING_IN, or, for an update or a renewal, UPDATE_FAILED,
-   * UPDATE_UNCONFIRMED or, after a later attempt that activated nothing, ROLLBACK_FAILED.
+   * CREDENTIALS_EXPIRED, CREDENTIALS_EXPIRING, CREDENTIALS_UNUSABLE, CLONE_RUNNING or NOT_CHECKING_IN, or, for an update
+   * or a renewal, UPDATE_FAILED, UPDATE_UNCONFIRMED or, after a later attempt that activated nothing, ROLLBACK_FAILED.
    */
   reason: string;
   /** Human-readable text that continues a sentence after the node's name. */
   summary: string;
-  /** The message of the update or renewal. It may come from the node or the helper, and may contain control characters. */
+  /**
+   * The message of the update or renewal, or the path of an unusable credential. It may come from the node or the
+   * helper, and may contain control characters.
+   */
   message: string;
   /** Human-readable advice on the next step. */
   advice: string;

@@ -16,7 +16,8 @@ export interface ListNodeProblemsRequest {
 export interface ProblemGroup {
   /**
    * UPDATE_FAILED for the last update or renewal, ROLLBACK_FAILED until the node activates another, CREDENTIALS_EXPIRED,
-   * CREDENTIALS_EXPIRING (past five sixths of their lifetime) or NOT_CHECKING_IN.
+   * CREDENTIALS_EXPIRING (past five sixths of their lifetime), CREDENTIALS_UNUSABLE (missing, for another key or not
+   * yet valid), CLONE_RUNNING or NOT_CHECKING_IN. UPDATE_FAILED also covers the last renewal of each credential.
    */
   reason: string;
   /** The number of nodes. */
