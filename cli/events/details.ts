@@ -10,11 +10,13 @@ import {
   ReleaseCause,
   type RunFinished,
   type StepFailed,
+  type UpdateStarted,
 } from '../../shared/gen/slipway/provisioner/v1/events.js';
 import { HostState, Outcome, Step, UpdateState } from '../../shared/gen/slipway/provisioner/v1/host.js';
 import { activationReason } from '../../shared/model/activation-failure.js';
 import { printable } from '../../shared/telemetry/printable.js';
 import { count } from '../../shared/text.js';
+import { credentialName } from '../describe/installation.js';
 import { outcomeName } from '../describe/outcomes.js';
 import { stateName } from '../describe/states.js';
 import { enumName } from '../text/enum-name.js';
@@ -57,7 +59,9 @@ export function describeEvent({ details }: Event, view: View): string {
       return `confirmed${when}${onItsOwnWord ? ', self-reported' : ''}`;
     }
     case 'nodeReconfirmed':
-      return `back with its confirmed configuration, at ${printable(details.value.address)}`;
+      return details.value.configurationDigest === undefined
+        ? `back with its confirmed configuration, at ${printable(details.value.address)}`
+        : `the record now follows the run that the node reports, at ${printable(details.value.address)}`;
     case 'confirmationMissed':
       return `no confirmation within ${formatWireDuration(details.value.timeout)}`;
     case 'activationFailed': {
@@ -92,7 +96,9 @@ export function describeEvent({ details }: Event, view: View): string {
       return `by ${printable(details.value.by)}`;
     case 'updateStarted': {
       const { renewal, force, by } = details.value;
-      return renewal ? 'renewal' : `update${force ? ' --force' : ''} by ${printable(by)}`;
+      return renewal
+        ? describeRenewal(details.value)
+        : `update${force ? ' --force' : ''} by ${printable(by)}`;
     }
     case 'updateFinished': {
       const { renewal, state, reason, message } = details.value;
@@ -124,6 +130,11 @@ export function describeEvent({ details }: Event, view: View): string {
     case 'breakerClosed':
       return `the helper recovered after ${formatWireDuration(details.value.after)}`;
   }
+}
+
+function describeRenewal({ credentials, cause }: UpdateStarted): string {
+  const names = credentials.map(credentialName).join(' and ');
+  return `renewal${names && ` of the ${names}`}${colon(cause ?? '')}`;
 }
 
 function runKind(isRenewal: boolean): string {

@@ -130,6 +130,16 @@ const events: readonly (readonly [keyof typeof EventType, Details, string])[] = 
     'reprovision by eve; the result is unknown',
   ],
   [
+    'UPDATE_STARTED',
+    { $case: 'updateStarted', value: { renewal: true, credentials: ['TLS_CERTIFICATE'], cause: 'MISSING' } },
+    'renewal of the TLS certificate: MISSING',
+  ],
+  [
+    'NODE_RECONFIRMED',
+    { $case: 'nodeReconfirmed', value: { address: 'a:1', configurationDigest: 'ab' } },
+    'the record now follows the run that the node reports, at a:1',
+  ],
+  [
     'NODE_RECONFIRMED',
     { $case: 'nodeReconfirmed', value: { address: '10.0.0.7:7430' } },
     'back with its confirmed configuration, at 10.0.0.7:7430',
@@ -173,7 +183,7 @@ describe('an event line', () => {
   });
 
   test('is tested for every event type', () => {
-    expect(events.map(([name]) => name)).toEqual(enumNames(EventType));
+    expect(new Set(events.map(([name]) => name))).toEqual(new Set(enumNames(EventType)));
   });
 
   test('shows the number of an unknown type', () => {

@@ -1,8 +1,9 @@
 // Formats node records as CSV (RFC 4180) that is safe to open in a spreadsheet and to print on a terminal.
 
-import { type NodeRecord, NodeState } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
+import { NodeCondition, type NodeRecord, NodeState } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { UpdateState } from '../../shared/gen/slipway/provisioner/v1/host.js';
 import { printable } from '../../shared/telemetry/printable.js';
+import { describeFaults } from '../describe/installation.js';
 import { enumName } from '../text/enum-name.js';
 
 type Value = string | number | Date | undefined;
@@ -33,6 +34,10 @@ const columns: Readonly<Record<string, (record: NodeRecord) => Value>> = {
   update_reason: ({ update }) => update?.reason,
   renewal_state: ({ renewal }) => renewal && enumName(UpdateState, renewal.state),
   renewal_reason: ({ renewal }) => renewal?.reason,
+  condition: ({ installation }) => installation && enumName(NodeCondition, installation.condition),
+  modified_count: ({ installation }) => (installation?.reported ? installation.modifiedCount : undefined),
+  credential_problems: describeFaults,
+  clone_seen_at: ({ clone }) => clone?.seenAt,
 };
 
 /**

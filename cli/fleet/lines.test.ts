@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import {
   GetFleetTotalsResponse,
+  NodeCondition,
   NodeRecord,
   NodeState,
 } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
@@ -68,5 +69,24 @@ it('fits 80 columns and keeps failures and expiry if every column has a value', 
   const failed = { ...enrolled, state: NodeState.FAILED, consecutiveFailures: 3, nextRetryAt: fromNoon(50) };
   const lines = tableOf([{ ...enrolled, renewal: failure }, failed], 80);
   expect(lines[1]).toMatch(/renewal failed +23 d$/);
+  expect(lines.filter((line) => line.length > 80)).toEqual([]);
+});
+
+it('shows the condition, and marks clones and credentials within 80 columns', () => {
+  const lines = tableOf(
+    [
+      {
+        ...enrolled,
+        installation: { condition: NodeCondition.OUTDATED, credentials: [{ fault: 'MISSING' }] },
+      },
+      {
+        ...enrolled,
+        installation: { condition: NodeCondition.CURRENT, credentials: [{ renewalFailure: 'X' }] },
+      },
+      { ...enrolled, installation: { condition: NodeCondition.MODIFIED }, clone: {} },
+    ],
+    80,
+  );
+  expect(lines.join()).toMatch(/outdated +bad credential.*current +renewal failed.*modified.* cloned/);
   expect(lines.filter((line) => line.length > 80)).toEqual([]);
 });

@@ -9,6 +9,7 @@ import {
 import { UpdateState } from '../../shared/gen/slipway/provisioner/v1/host.js';
 import { printable } from '../../shared/telemetry/printable.js';
 import { count } from '../../shared/text.js';
+import { credentialMark, describeFaults, styledCondition } from '../describe/installation.js';
 import { describeReason } from '../describe/reasons.js';
 import { enumName } from '../text/enum-name.js';
 import { colourise, plainText, type Style, type StyledText } from '../text/style.js';
@@ -28,7 +29,8 @@ const styles: Partial<Record<NodeState, Style>> = {
 const columns: readonly Column[] = [
   { title: 'IDENTITY', noTruncate: true },
   { title: 'STATE', noTruncate: true },
-  { title: 'SINCE', alignRight: true },
+  { title: 'SINCE', alignRight: true, optional: true },
+  { title: 'CONDITION' },
   { title: 'REASON', noTruncate: true },
   { title: 'FAILED', alignRight: true, optional: true },
   { title: 'RETRY IN', alignRight: true, optional: true },
@@ -122,6 +124,7 @@ export function shortMessage({ message }: Pick<NodeRecord, 'message'>): string {
 function rowOf(record: NodeRecord, view: View): StyledText[] {
   const { state, nextRetryAt, consecutiveFailures, lastSeenAt, profile, revision = '' } = record;
   const [failed, failure] = failedUpdate(record) ?? [];
+  const marks = [record.clone && 'cloned', credentialMark(record) || failed];
   const isRetryAhead = nextRetryAt !== undefined && nextRetryAt.getTime() > view.now;
   const returned =
     record.unexpectedReturnAt &&
@@ -130,7 +133,8 @@ function rowOf(record: NodeRecord, view: View): StyledText[] {
     printable(record.identity),
     styledNodeState(state),
     formatDistance(record.stateSince, view),
-    printable(record.reason) || { text: failed ?? '', style: 'bad' },
+    styledCondition(record),
+    printable(record.reason) || { text: marks.filter(Boolean).join(', '), style: 'bad' },
     consecutiveFailures === 0 ? '' : String(consecutiveFailures),
     isRetryAhead ? formatDistance(nextRetryAt, view) : '',
     expiryCell(record, view),
@@ -139,7 +143,12 @@ function rowOf(record: NodeRecord, view: View): StyledText[] {
     printable(record.address),
     printable(record.version),
     {
-      text: [returned, failure && printable(failure.reason), shortMessage(failure ?? record)]
+      text: [
+        returned,
+        describeFaults(record),
+        failure && printable(failure.reason),
+        shortMessage(failure ?? record),
+      ]
         .filter(Boolean)
         .join('; '),
       style: 'quiet',

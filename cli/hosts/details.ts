@@ -26,7 +26,7 @@ import type { View } from '../text/view.js';
 import { describeActivationFailure } from './activation-failure.js';
 import { positionOrStep } from './rows.js';
 import { wasTakenOver } from './run-history.js';
-import { upkeepFields } from './upkeep.js';
+import { describeProblems, upkeepFields } from './upkeep.js';
 
 export function hostDetails(response: GetHostResponse, view: View): string[] {
   const { host, record, waits, runs, provisionerStartedAt } = response;
@@ -53,6 +53,13 @@ export function hostDetails(response: GetHostResponse, view: View): string[] {
         ['boot', printable(shown.bootId)],
         ['version', printable(shown.version)],
         ...upkeepFields(response, view),
+        [
+          'problems',
+          describeProblems(response).flatMap(({ heading, details }): StyledText[] => [
+            { text: `${heading}:`, style: 'bad' },
+            ...details,
+          ]),
+        ],
         ['node key', describeBinding(response.binding, view)],
         ['certificate', Buffer.from(shown.certificateSha256).toString('hex')],
         ['discovery', printable(shown.discovery)],

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import { NodeState } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
+import { CredentialKind } from '../../shared/gen/slipway/node/v1/installation.js';
+import { NodeCondition, NodeState } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { HostState, UpdateState } from '../../shared/gen/slipway/provisioner/v1/host.js';
 import { GetHostResponse } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { fromNoon, plainView } from '../../test/support/views.js';
@@ -64,4 +65,24 @@ test('says that nothing renews the credentials of a node that is not enrolled', 
   expect(whyLines({ ...response, binding: undefined }, plainView).join('\n')).toMatch(
     /nothing renews them.*slipway reprovision n1 does/,
   );
+});
+
+test('shows the condition and each credential below the headline, and escapes their text', () => {
+  const credentials = [{ kind: CredentialKind.TLS_CERTIFICATE, expiresAt: fromNoon(60), issuer: 'CA\u001b' }];
+  const installation = {
+    condition: NodeCondition.MODIFIED,
+    message: '\u001b',
+    modifiedPaths: ['/a\u001b'],
+    credentials,
+  };
+  const edited = GetHostResponse.create({
+    ...response,
+    problems: [],
+    record: { ...response.record, installation },
+  });
+  const text = whyLines(edited, plainView).join('\n');
+  expect(text).toMatch(
+    /^n1 has been confirmed.*modified locally.*n1 --force.*\/a.*TLS certificate: expiry in 1 min.*issuer CA/s,
+  );
+  expect(text).not.toContain('\u001b');
 });

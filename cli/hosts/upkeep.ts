@@ -1,12 +1,19 @@
-// Formats how current a node is: its profile, credentials, check-ins, updates and problems.
+// Formats how current a node is: its profile, condition, credentials, check-ins, updates and problems.
 
-import { NodeState, type UpdateStatus } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
+import {
+  NodeCondition,
+  type NodeCredential,
+  type NodeRecord,
+  NodeState,
+  type UpdateStatus,
+} from '../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { UpdateState } from '../../shared/gen/slipway/provisioner/v1/host.js';
 import type { GetHostResponse } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { printable } from '../../shared/telemetry/printable.js';
+import { credentialName, describeFault, editedPaths, styledCondition } from '../describe/installation.js';
 import { enumName } from '../text/enum-name.js';
 import type { Field } from '../text/fields.js';
-import { printableLines } from '../text/multiline.js';
+import { joinLines, printableLines } from '../text/multiline.js';
 import type { StyledText } from '../text/style.js';
 import { formatTime } from '../text/time.js';
 import type { View } from '../text/view.js';
@@ -28,14 +35,49 @@ export function upkeepFields({ record, binding }: GetHostResponse, view: View): 
       : '';
   return [
     ['profile', profile ? printable(`${profile}, revision ${revision}`) : ''],
+    ...conditionFields(record),
     [
       'credentials',
       expiresAt === undefined ? '' : [{ text: expiry, style: isExpired ? 'bad' : undefined }, note],
+    ],
+    [
+      record.installation?.reported ? 'installed' : 'delivered',
+      (record.installation?.credentials ?? []).map((each) => credentialLine(each, view)),
     ],
     ['last seen', formatTime(record.lastSeenAt, view)],
     ['update', updateLine(record.update, view)],
     ['renewal', updateLine(record.renewal, view)],
   ];
+}
+
+function conditionFields(record: NodeRecord): Field[] {
+  const { identity, installation } = record;
+  if (installation === undefined) return [];
+  const { condition, message } = installation;
+  const { text, style } = styledCondition(record);
+  const advice =
+    condition === NodeCondition.MODIFIED
+      ? `slipway update ${identity} --force restores the delivered files`
+      : `review with slipway plan ${identity}, then run slipway update ${identity}`;
+  const summary = { text: message === '' ? text : `${text}: ${joinLines(message)}`, style };
+  return [
+    ['condition', [summary, condition === NodeCondition.CURRENT ? '' : printable(advice)]],
+    ['modified', editedPaths(installation).join(', ')],
+  ];
+}
+
+function credentialLine(credential: NodeCredential, view: View): StyledText {
+  const { kind, expiresAt, issuer } = credential;
+  const fault = describeFault(credential);
+  const parts = [
+    fault,
+    expiresAt && `expiry ${formatTime(expiresAt, view)}`,
+    issuer && `issuer ${printable(issuer)}`,
+  ];
+  return {
+    text: `${credentialName(kind)}: ${parts.filter(Boolean).join('; ') || 'expiry unknown'}`,
+    style: fault === '' ? undefined : 'bad',
+  };
 }
 
 function updateLine(update: UpdateStatus | undefined, view: View): StyledText {

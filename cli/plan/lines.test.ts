@@ -1,6 +1,8 @@
 import { expect, test } from 'vitest';
+import { RunningClone } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { NodePlan, PlanNodesResponse, PlanResult } from '../../shared/gen/slipway/provisioner/v1/plan.js';
 import { plainView } from '../../test/support/views.js';
+import { planView } from '../ui/views/plan.js';
 import { planLines } from './lines.js';
 
 const { CHANGED, UNCHANGED, FAILED, UNKNOWN } = PlanResult;
@@ -36,7 +38,7 @@ test('groups nodes by their changes and messages, and ends with the command', ()
         n0
 
     Planned 6 nodes at revision abc: 3 would change, 1 would fail, 1 unknown, 1 unchanged.
-    To apply the changes, run: slipway update --match 'n*'"
+    To apply the changes and bring the unknown nodes up to date, run: slipway update --match 'n*'"
   `);
 });
 
@@ -61,4 +63,21 @@ test('suggests reprovisioning if the site cannot update nodes', () => {
   expect(render([{ result: CHANGED }], { updatesEnabled: false })).toMatch(
     /slipway reprovision --match 'n\*'$/,
   );
+});
+
+test('lists local edits and clones, also in the dashboard, and counts modified nodes apart', () => {
+  const edited = { result: UNCHANGED, modifiedPaths: ['/a\n'], modifiedCount: 3 };
+  const nodes = [edited, { result: UNCHANGED, clone: RunningClone.create() }];
+  expect(render(nodes)).toMatch(
+    /^1 node modified locally:\n {2}edited +\/a\\u\{a\}\n.*2 more files.*ID --force\n +n0\n.*running clone.*n1\n.*1 modified locally, 1 unchanged.\nNothing would change without --force/s,
+  );
+  expect(render([{ ...edited, result: CHANGED }])).toContain('overwrites these local edits');
+  const plan = { ...PlanNodesResponse.create({ nodes }), revisionChanged: false };
+  expect(planView('', plan, new Date(), plainView)).toMatchObject({
+    selected: 0,
+    groups: [
+      { result: { text: 'Modified locally' }, paths: { length: 2 } },
+      { result: { text: 'Running clone' } },
+    ],
+  });
 });

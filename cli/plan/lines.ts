@@ -7,12 +7,13 @@ import {
 } from '../../shared/gen/slipway/provisioner/v1/plan.js';
 import { printable } from '../../shared/telemetry/printable.js';
 import { count } from '../../shared/text.js';
+import { editedPaths } from '../describe/installation.js';
 import { quoteWord } from '../launch/quote.js';
 import { joinLines } from '../text/multiline.js';
 import { colourise, type Style } from '../text/style.js';
 import type { View } from '../text/view.js';
 import { indented } from '../text/wrap.js';
-import { advice, grouped, sections } from './groups.js';
+import { advice, cloneAdvice, editNotes, grouped, type Section, sectionOf, sections } from './groups.js';
 
 export interface PlanLayout {
   /** Lists everything instead of the first items of each list. */
@@ -39,14 +40,27 @@ export function planLines(plan: PlanNodesResponse, { full, selection }: PlanLayo
     return [
       colourise({ text: `${count(group.length, 'node')} ${title}${source}:`, style }, view),
       ...shorten(group.slice(0, 1).flatMap(detailsOf), 'paths', (line) => [line]).map((line) => `  ${line}`),
+      ...group
+        .slice(0, 1)
+        .flatMap(editLines)
+        .map((line) => `  ${line}`),
       ...indented(identities.join(', '), 4, view.columns),
       '',
     ];
   };
-  const withResult = (wanted: PlanResult) => plan.nodes.filter(({ result }) => result === wanted);
+  const withResult = (wanted: Section) => plan.nodes.filter((node) => sectionOf(node) === wanted);
   const body = sections.flatMap(([result, title, style]) =>
     shorten(grouped(withResult(result)), 'groups', (group) => groupLines(group, title, style)),
   );
+  const cloned = plan.nodes.filter(({ clone }) => clone !== undefined);
+  if (cloned.length > 0) {
+    const title = colourise(
+      { text: `${count(cloned.length, 'node')} with a running clone:`, style: 'bad' },
+      view,
+    );
+    const names = shorten(cloned, 'nodes', ({ identity }) => [printable(identity)]).join(', ');
+    body.push(title, `  ${cloneAdvice}`, ...indented(names, 4, view.columns), '');
+  }
 
   const totals = [...sections, [PlanResult.UNCHANGED, 'unchanged'] as const].flatMap(([result, title]) => {
     const { length } = withResult(result);
@@ -59,9 +73,17 @@ export function planLines(plan: PlanNodesResponse, { full, selection }: PlanLayo
   const how = plan.updatesEnabled
     ? `run: ${command}`
     : `set node_keys for updates in place, or run: ${command}`;
-  if (withResult(PlanResult.CHANGED).length > 0) return [...body, summary, `To apply the changes, ${how}`];
-  if (withResult(PlanResult.UNKNOWN).length === 0) return [...body, summary, 'Nothing would change.'];
+  const hasUnknown = withResult(PlanResult.UNKNOWN).length > 0;
+  const repair = hasUnknown ? ' and bring the unknown nodes up to date' : '';
+  const unforced = withResult('MODIFIED').length > 0 ? ' without --force' : '';
+  if (withResult(PlanResult.CHANGED).length > 0)
+    return [...body, summary, `To apply the changes${repair}, ${how}`];
+  if (!hasUnknown) return [...body, summary, `Nothing would change${unforced}.`];
   return [...body, summary, `No change is known. To bring the unknown nodes up to date, ${how}`];
+}
+
+function editLines(node: NodePlan): string[] {
+  return [...editedPaths(node).map((path) => `edited   ${path}`), ...editNotes(node)];
 }
 
 function detailsOf({ added, changed, removed, reason, message }: NodePlan): string[] {

@@ -74,13 +74,22 @@ it('leaves out the nodes that are not confirmed, even if it is forced', async ()
   expect(started).toMatchObject([{ identities: ['n0'] }]);
 });
 
+it('says how many nodes it left out because they only have local edits', async () => {
+  const nodes = [{ identity: 'n0', result: UNCHANGED, modifiedPaths: ['/a'], modifiedCount: 1 }];
+  const planNodes = answering(() => PlanNodesResponse.create({ nodes, updatesEnabled: true })).handler;
+  const { run } = await setUp([UNCHANGED], '', { plan: { planNodes } });
+  const { code, out, err } = await run('update', '--all', '--json');
+  expect([code, JSON.parse(out).leftOut]).toMatchObject([0, { unchanged: 1, modified: 1 }]);
+  expect(err).toMatch(/^Left out 1 node whose only difference is a local edit.*without --force/s);
+});
+
 it('succeeds without a rollout if no node would change', async () => {
   const { run, started } = await setUp([UNCHANGED]);
   const { code, out } = await run('update', '--all', '--json');
   expect([code, started, JSON.parse(out).leftOut]).toEqual([
     0,
     [],
-    { unchanged: 1, refused: 0, unconfirmed: 0 },
+    { unchanged: 1, modified: 0, refused: 0, unconfirmed: 0 },
   ]);
 });
 

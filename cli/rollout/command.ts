@@ -146,7 +146,8 @@ async function selectAndRoll(
     if (json) terminal.out(jsonDocument({ ...document, stopped: '', continueCommand: '', ...extra }));
   };
   if (selected.length === 0) {
-    write('No node needs an update.\n');
+    const hasEdits = 'leftOut' in extra && extra.leftOut.modified > 0;
+    write(hasEdits ? 'No node would change without --force.\n' : 'No node needs an update.\n');
     return printUnstarted();
   }
   if (!isOneUpdate || flags.dryRun)

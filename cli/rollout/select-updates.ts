@@ -12,19 +12,24 @@ import { CommandError } from '../command-error.js';
 import type { Connection } from '../connection/connect.js';
 import { filterOf } from '../fleet/filter.js';
 import { fetchPlan } from '../plan/fetch.js';
+import { restoreAdvice, type Section, sectionOf } from '../plan/groups.js';
 import type { Terminal } from '../terminal.js';
 
 export interface UpdateSelection {
   readonly selected: readonly NodeRecord[];
   readonly revision: string;
+  /** `unchanged` includes the `modified` nodes, as their result in a plan does. */
   readonly leftOut: Readonly<Record<keyof typeof reasons, number>>;
 }
 
 const reasons = {
   unchanged: 'that would not change',
+  modified: 'whose only difference is a local edit',
   refused: 'that would be refused',
   unconfirmed: 'without a confirmed configuration',
 } as const;
+
+const shownNames = 10;
 
 /** Plans cover only confirmed nodes, so the plan for this filter has only the state of the profiles and settings. */
 export const noPlannedNodes: NodeFilter = filterOf({ state: [NodeState.SHUT_DOWN] });
@@ -53,24 +58,51 @@ export async function selectUpdates(
       throw new CommandError(`${problem}\nCorrect the profiles, or pass --force to send the previous ones.`);
     terminal.err(`warning: ${problem}\n`);
   }
-  const results = new Map(plan.nodes.map(({ identity, result }) => [identity, result]));
-  const leftOut = { unchanged: 0, refused: 0, unconfirmed: 0 };
+  const results = new Map(plan.nodes.map((node) => [node.identity, sectionOf(node)]));
+  const leftOut = { unchanged: 0, modified: 0, refused: 0, unconfirmed: 0 };
   const selected: NodeRecord[] = [];
   for (const record of matching) {
     const reason = filter && reasonToLeaveOut(record, results.get(record.identity));
     if (reason === undefined) selected.push(record);
     else leftOut[reason] += 1;
   }
-  for (const reason of ['unchanged', 'refused', 'unconfirmed'] as const)
+  for (const reason of ['unchanged', 'refused', 'unconfirmed', 'modified'] as const)
     if (leftOut[reason] > 0) terminal.err(`Left out ${count(leftOut[reason], 'node')} ${reasons[reason]}.\n`);
-  return { selected, revision: plan.revision, leftOut };
+  if (leftOut.modified > 0) terminal.err(`slipway plan lists the edits. ${restoreAdvice}\n`);
+  warnAboutNodes(selected, matching, terminal);
+  return {
+    selected,
+    revision: plan.revision,
+    leftOut: { ...leftOut, unchanged: leftOut.unchanged + leftOut.modified },
+  };
+}
+
+function warnAboutNodes(
+  selected: readonly NodeRecord[],
+  matching: readonly NodeRecord[],
+  terminal: Terminal,
+): void {
+  const warn = (text: string, nodes: readonly NodeRecord[]) => {
+    const names = nodes.slice(0, shownNames).map(({ identity }) => printable(identity));
+    const more = nodes.length > shownNames ? ` and ${nodes.length - shownNames} more` : '';
+    if (nodes.length > 0) terminal.err(`warning: ${text} ${names.join(', ')}${more}\n`);
+  };
+  warn(
+    'an update that is sent overwrites the local edits on',
+    selected.filter(({ installation }) => installation?.modifiedCount),
+  );
+  warn(
+    'an update reaches only one of the two machines that run as',
+    matching.filter(({ clone }) => clone),
+  );
 }
 
 function reasonToLeaveOut(
   { state }: NodeRecord,
-  result: PlanResult | undefined,
+  result: Section | undefined,
 ): keyof typeof reasons | undefined {
   if (state !== NodeState.CONFIRMED) return 'unconfirmed';
   if (result === PlanResult.UNCHANGED) return 'unchanged';
+  if (result === 'MODIFIED') return 'modified';
   return result === PlanResult.REFUSED ? 'refused' : undefined;
 }

@@ -50,6 +50,8 @@ export const problemLabels = {
   ROLLBACK_FAILED: 'Update not rolled back',
   UPDATE_FAILED: 'Update or renewal failed',
   CREDENTIALS_EXPIRED: 'Credentials expired',
+  CREDENTIALS_UNUSABLE: 'Credentials unusable',
+  CLONE_RUNNING: 'Running clone',
   CREDENTIALS_EXPIRING: 'Credentials near expiry',
   NOT_CHECKING_IN: 'Not checking in',
 } as const;
@@ -156,6 +158,11 @@ export interface NodeRow {
   readonly detail: string;
   /** True if it came back unconfigured after a confirmation, without an operator's request. */
   readonly returnedUnrequested: boolean;
+  /** The text is empty unless the node is confirmed and checks in. */
+  readonly condition: TonedText;
+  readonly isCloned: boolean;
+  /** Its credentials' faults and failed renewals. May be empty. */
+  readonly credentialProblems: string;
   readonly profile: string;
   readonly changed: string;
   /** The time until its first credential expires. The text is empty if it has none. */

@@ -39,6 +39,8 @@ interface Sources extends Lists {
 const problemTitles: Readonly<Record<keyof typeof problemLabels, readonly [title: string, Tone]>> = {
   ROLLBACK_FAILED: ['could not roll back an update, so the workload may be down', 'bad'],
   CREDENTIALS_EXPIRED: ['with expired credentials', 'bad'],
+  CREDENTIALS_UNUSABLE: ['with an unusable credential', 'bad'],
+  CLONE_RUNNING: ['with a running clone', 'bad'],
   UPDATE_FAILED: ['failed an update or a renewal', 'bad'],
   CREDENTIALS_EXPIRING: ['with credentials near expiry', 'warning'],
   NOT_CHECKING_IN: ['stopped checking in', 'warning'],

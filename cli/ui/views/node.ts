@@ -61,12 +61,12 @@ export function nodeDetails(sources: NodeSources, view: View): NodeDetails {
     configuration: factsOf([
       ['profile', printable(record?.profile ?? '')],
       ['revision', printable(record?.revision ?? '')],
-      ...upkeepNamed('update'),
+      ...upkeepNamed('condition', 'modified', 'update'),
     ]),
     credentials: factsOf([
       ...credentials,
       ...upkeepNamed('credentials').map(([, lines]): Field => ['expiry', [lines].flat().map(withoutVerb)]),
-      ...upkeepNamed('renewal'),
+      ...upkeepNamed('installed', 'delivered', 'renewal'),
     ]),
     ...delivered,
     activity: events

@@ -4,21 +4,26 @@ import { type NodeRecord, NodeState } from '../../../shared/gen/slipway/provisio
 import { Outcome, UpdateState } from '../../../shared/gen/slipway/provisioner/v1/host.js';
 import { isCallHome } from '../../../shared/model/route.js';
 import { printable } from '../../../shared/telemetry/printable.js';
+import { describeFaults, styledCondition } from '../../describe/installation.js';
 import { describeRunResult } from '../../describe/outcomes.js';
 import { enumName } from '../../text/enum-name.js';
 import { summariseLines } from '../../text/multiline.js';
 import { formatRoughSpan } from '../../text/time.js';
 import type { View } from '../../text/view.js';
 import type { NodeRow, StateName, TonedText } from '../protocol.js';
-import { ago, capitalise, labelOf } from './tones.js';
+import { ago, capitalise, labelOf, toned } from './tones.js';
 
 export function nodeRow(record: NodeRecord, view: View): NodeRow {
   const { identity, state, stateSince, address, version, profile = '' } = record;
+  const condition = styledCondition(record);
   return {
     identity: printable(identity),
     state: stateNameOf(state),
     ...lastResult(record),
     returnedUnrequested: record.unexpectedReturnAt !== undefined,
+    condition: toned({ ...condition, text: capitalise(condition.text) }),
+    isCloned: record.clone !== undefined,
+    credentialProblems: capitalise(describeFaults(record)),
     profile: printable(profile),
     changed: ago(stateSince, view),
     expires: expiryOf(record, view),

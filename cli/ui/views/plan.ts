@@ -1,11 +1,12 @@
 // Formats a finished plan, and selects the nodes of its rollout.
 
-import { type NodePlan, PlanResult } from '../../../shared/gen/slipway/provisioner/v1/plan.js';
+import { NodePlan, PlanResult } from '../../../shared/gen/slipway/provisioner/v1/plan.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { counted } from '../../../shared/text.js';
+import { editedPaths } from '../../describe/installation.js';
 import { sentence } from '../../hosts/why.js';
 import type { Plan } from '../../plan/fetch.js';
-import { advice, grouped, sections } from '../../plan/groups.js';
+import { advice, cloneAdvice, editNotes, grouped, sectionOf, sections } from '../../plan/groups.js';
 import { joinLines } from '../../text/multiline.js';
 import { formatClock } from '../../text/time.js';
 import type { View } from '../../text/view.js';
@@ -18,7 +19,7 @@ export function planView(id: string, plan: Plan, at: Date, view: View): PlanView
   const results = [...sections, [PlanResult.UNCHANGED, 'unchanged', 'good'] as const].map(
     ([result, title, style]) => ({
       label: toned({ text: capitalise(title), style }),
-      nodes: plan.nodes.filter((node) => node.result === result),
+      nodes: plan.nodes.filter((node) => sectionOf(node) === result),
     }),
   );
   const groups = results.slice(0, -1).map(({ label, nodes }) => ({ label, all: grouped(nodes) }));
@@ -30,9 +31,9 @@ export function planView(id: string, plan: Plan, at: Date, view: View): PlanView
     totals: results.flatMap(({ label, nodes }) =>
       nodes.length > 0 ? { ...label, count: nodes.length } : [],
     ),
-    groups: groups.flatMap(({ label, all }) =>
-      all.slice(0, limits.groups).map((nodes) => groupOf(label, nodes)),
-    ),
+    groups: groups
+      .flatMap(({ label, all }) => all.slice(0, limits.groups).map((nodes) => groupOf(label, nodes)))
+      .concat(cloneGroup(plan)),
     moreGroups: groups.reduce((sum, { all }) => sum + Math.max(all.length - limits.groups, 0), 0),
     selected: nodesToApply(plan).length,
     operation: plan.updatesEnabled ? 'update' : 'reprovision',
@@ -58,14 +59,22 @@ export function planObstacle({ revisionChanged, profilesProblem }: Plan): string
   );
 }
 
+function cloneGroup(plan: Plan): PlanGroup[] {
+  const nodes = plan.nodes.filter(({ clone }) => clone !== undefined);
+  const group = groupOf({ text: 'Running clone', tone: 'bad' }, nodes);
+  return nodes.length === 0 ? [] : [{ ...group, paths: [], morePaths: 0, messages: [cloneAdvice] }];
+}
+
 function groupOf(result: TonedText, nodes: readonly NodePlan[]): PlanGroup {
-  const { added = [], changed = [], removed = [], reason = '', message = '' } = nodes[0] ?? {};
+  const [first = NodePlan.create()] = nodes;
+  const { added, changed, removed, reason, message } = first;
   const marked = (list: readonly string[], change: TonedText) =>
     list.map((path) => ({ change, path: printable(path) }));
   const paths = [
     ...marked(added, { text: 'Added', tone: 'good' }),
     ...marked(changed, { text: 'Changed', tone: 'warning' }),
     ...marked(removed, { text: 'Removed', tone: 'bad' }),
+    ...marked(editedPaths(first), { text: 'Edited', tone: 'warning' }),
   ];
   const cause = `${capitalise(joinLines(message))} (${printable(reason)}).`;
   return {
@@ -75,6 +84,6 @@ function groupOf(result: TonedText, nodes: readonly NodePlan[]): PlanGroup {
     profiles: [...new Set(nodes.map(({ profile }) => printable(profile)))].filter(Boolean),
     paths: paths.slice(0, limits.paths),
     morePaths: Math.max(paths.length - limits.paths, 0),
-    messages: reason === '' ? [] : [cause].concat(advice.get(reason) ?? []),
+    messages: (reason === '' ? [] : [cause]).concat(advice.get(reason) ?? [], editNotes(first)),
   };
 }

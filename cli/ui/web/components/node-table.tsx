@@ -25,13 +25,24 @@ export const columns: readonly Column[] = [
     classes: 'identity',
     cell: ({ identity }) => <NodeLink identity={identity} />,
   },
-  { title: 'State', sort: 'state', classes: 'state', cell: ({ state }) => <StateBadge state={state} /> },
+  {
+    title: 'State',
+    sort: 'state',
+    classes: 'state',
+    cell: ({ state, condition: { text, tone } }) => (
+      <>
+        <StateBadge state={state} /> {text !== '' && <small class={`toned ${tone}`}>{text}</small>}
+      </>
+    ),
+  },
   {
     title: 'Last result',
     sort: 'reason',
     classes: 'detail muted',
-    cell: ({ returnedUnrequested, reason, detail }) => (
-      <span title={detail}>
+    cell: ({ returnedUnrequested, isCloned, credentialProblems, reason, detail }) => (
+      <span title={credentialProblems || detail}>
+        {isCloned && <span class="badge bad">Cloned</span>}{' '}
+        {credentialProblems !== '' && <span class="toned bad">{credentialProblems}.</span>}{' '}
         {returnedUnrequested && <span class="badge warning">Returned unrequested</span>}{' '}
         {reason !== '' && <code class="toned bad">{reason}</code>} {detail}
       </span>

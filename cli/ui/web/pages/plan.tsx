@@ -111,7 +111,7 @@ function Group({ group }: { readonly group: PlanGroup }): JSX.Element {
       </div>
       <ul class="card-body changes">
         {paths.map(({ change, path }) => (
-          <li key={path}>
+          <li key={change.text + path}>
             <span class={`toned ${change.tone}`}>{change.text}</span> <code>{path}</code>
           </li>
         ))}
