@@ -289,6 +289,30 @@ groups:
             identity retire NAME" for a machine that no longer exists.
           manual: docs/reference/metrics-and-alerts.md#node-credentials
 
+      - alert: SlipwayNodeCredentialsUnusable
+        expr: sum by (site) (slipway_provisioner_nodes_with_unusable_credentials) > 0
+        for: 30m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $value }} nodes in site {{ $labels.site }} have an unusable credential"
+          description: >-
+            It is missing, for another key or not yet valid, and no renewal has replaced it. "slipway fleet" marks the
+            nodes with "bad credential", and "slipway why ID" gives the cause and the next step.
+          manual: docs/reference/metrics-and-alerts.md#node-credentials
+
+      # A single conflict keeps the gauge up for 16 minutes.
+      - alert: SlipwayNodeCloned
+        expr: sum by (site) (slipway_provisioner_nodes_cloned) > 0
+        for: 30m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $value }} nodes in site {{ $labels.site }} have a running clone"
+          description: >-
+            "slipway fleet" marks the nodes with "cloned", and "slipway why ID" gives both addresses and the next step.
+          manual: docs/reference/cli.md#node-conditions
+
       - alert: SlipwayRenewalsFail
         expr: sum by (site) (increase(slipway_provisioner_updates_total{kind="RENEWAL",result="FAILED"}[1h])) >= 3
         labels:

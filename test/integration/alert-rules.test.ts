@@ -45,6 +45,8 @@ const healthy: Readonly<Record<string, Values>> = {
   [provisionerSeries('rollback_failures_total')]: '0x300',
   [provisionerSeries('events_lost_total')]: '0x300',
   [provisionerSeries('nodes_expiring')]: '0x300',
+  [provisionerSeries('nodes_cloned')]: '0x283 1x17',
+  [provisionerSeries('nodes_with_unusable_credentials')]: '0x290 1x10',
   [provisionerSeries('nodes_expired')]: '0x300',
   [provisionerSeries('updates_total', 'kind="RENEWAL",result="CONFIRMED"')]: '0+1x300',
   [provisionerSeries('updates_total', 'kind="RENEWAL",result="FAILED"')]: '0x295 1x5',
@@ -254,6 +256,16 @@ const cases: readonly Case[] = [
       [provisionerSeries('updates_total', 'kind="UPDATE",result="ROLLBACK_FAILED"')]: '0x280 1x20',
     },
     fires: ['RollbackFails'],
+  },
+  {
+    title: 'a clone keeps running',
+    overrides: { [provisionerSeries('nodes_cloned')]: '0x260 1x40' },
+    fires: ['NodeCloned'],
+  },
+  {
+    title: 'a credential stays unusable',
+    overrides: { [provisionerSeries('nodes_with_unusable_credentials')]: '0x260 1x40' },
+    fires: ['NodeCredentialsUnusable'],
   },
   {
     title: 'renewals keep failing',

@@ -1,4 +1,5 @@
 import { expect, it, vi } from 'vitest';
+import type { RunId } from '../../../../shared/model/identity.js';
 import { Metrics } from '../../../../shared/telemetry/metrics.js';
 import { FakeClock } from '../../../../test/support/fakes/fake-clock.js';
 import { nodeRecord } from '../../../../test/support/node-records.js';
@@ -83,4 +84,33 @@ it('counts each update and renewal when it has a result', async () => {
     'updates_total{kind="UPDATE",result="ROLLBACK_FAILED"} 1',
     'updates_total{kind="UPDATE",result="UNCHANGED"} 1',
   ]);
+});
+
+it('counts conditions, clones and unusable credentials', async () => {
+  const { scrape, all, clock } = started([]);
+  const runId = 'r1' as RunId;
+  const installation = {
+    runId,
+    configurationId: runId,
+    source: 'FILES',
+    credentials: [{ kind: 'TLS_CERTIFICATE', state: 'MISSING' }],
+    modifiedPaths: [],
+    modifiedCount: 0,
+  } as const;
+  const record = nodeRecord('n1', {
+    state: 'CONFIRMED',
+    updatedBy: runId,
+    installation,
+    assessment: { condition: 'CURRENT', message: '' },
+    checkIn: { at: 0, trustedCas: [], caStatement: 0 },
+    conflict: { at: clock.now(), address: 'a:1', newcomerAddress: 'b:1' },
+  });
+  all.mockReturnValue([record]);
+  expect(await scrape()).toEqual(
+    expect.arrayContaining([
+      'nodes_by_condition{condition="OUTDATED"} 1',
+      'nodes_cloned 1',
+      'nodes_with_unusable_credentials 1',
+    ]),
+  );
 });

@@ -4,9 +4,10 @@ import type { Clock, Timer } from '../../../../shared/async/clock.js';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
 import type { Metrics } from '../../../../shared/telemetry/metrics.js';
 import { ThrottledWarning } from '../../../../shared/telemetry/throttled-warning.js';
-import { credentialAlarm } from '../../model/credential-lifetime.js';
+import { credentialAlarm, unusableCredentials } from '../../model/credential-lifetime.js';
 import type { EventSink } from '../../model/event.js';
-import { type NodeRecord, type NodeState, nodeStates } from '../../model/node-record.js';
+import { conditionOf, runningClone } from '../../model/node-condition.js';
+import { type NodeRecord, type NodeState, nodeConditions, nodeStates } from '../../model/node-record.js';
 
 export interface NodeMetricsOptions {
   readonly metrics: Metrics;
@@ -62,6 +63,24 @@ export function createNodeMetrics({
     help: 'Nodes whose credentials have expired.',
     read: () => current().EXPIRED,
   });
+  metrics.gauge({
+    name: 'nodes_by_condition',
+    help: 'Confirmed nodes that check in, by how their installation compares with what the site would deliver.',
+    labels: { condition: nodeConditions },
+    read: (set) => {
+      for (const condition of nodeConditions) set({ condition }, current().conditions[condition]);
+    },
+  });
+  metrics.gauge({
+    name: 'nodes_cloned',
+    help: 'Confirmed nodes whose name a second machine has used in the last 16 minutes.',
+    read: () => current().cloned,
+  });
+  metrics.gauge({
+    name: 'nodes_with_unusable_credentials',
+    help: 'Nodes with a credential that is missing, for another key or not yet valid.',
+    read: () => current().unusable,
+  });
   const schedule = (): Timer =>
     clock.setTimer(checkIntervalMs, () => {
       current();
@@ -91,10 +110,22 @@ function updateCounter(metrics: Metrics): EventSink['publish'] {
 type Tally = ReturnType<typeof tally>;
 
 function tally(records: Iterable<NodeRecord>, now: number) {
-  const totals = { states: new Map<NodeState, number>(), earliest: Infinity, EXPIRING: 0, EXPIRED: 0 };
+  const totals = {
+    states: new Map<NodeState, number>(),
+    earliest: Infinity,
+    EXPIRING: 0,
+    EXPIRED: 0,
+    conditions: { CURRENT: 0, OUTDATED: 0, MODIFIED: 0, UNKNOWN: 0 },
+    cloned: 0,
+    unusable: 0,
+  };
   for (const record of records) {
     const { state, credentialExpiresAt } = record;
     totals.states.set(state, (totals.states.get(state) ?? 0) + 1);
+    const condition = conditionOf(record, now)?.condition;
+    if (condition !== undefined) totals.conditions[condition] += 1;
+    if (runningClone(record, now) !== undefined) totals.cloned += 1;
+    if (unusableCredentials(record, now).length > 0) totals.unusable += 1;
     // Retired nodes have this state too.
     if (state === 'SHUT_DOWN' || credentialExpiresAt === undefined) continue;
     totals.earliest = Math.min(totals.earliest, credentialExpiresAt);
