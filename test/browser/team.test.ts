@@ -78,7 +78,7 @@ test('approves a machine, shows its key and configuration, and sorts, exports an
 
   await page.getByRole('link', { name }).click();
   await expectText(region(page, 'Configuration')).toMatch(
-    /^Configuration Profile web Revision \w+ Files \/etc\/motd \/etc\/nginx\/conf.d\/site.conf$/,
+    /^Configuration Profile web Revision \w+ Condition .+ Files \/etc\/motd \/etc\/nginx\/conf.d\/site.conf$/,
   );
   await expectText(region(page, 'Node key')).toContain(fingerprint);
   await expectText(region(page, 'Credentials')).toContain(`TLS ${name} Issued for 60 d in /etc/nginx/tls`);
