@@ -62,7 +62,13 @@ export function sampleEvents(
       onItsOwnWord: false,
       afterMs: 1_500,
     },
-    NODE_RECONFIRMED: { type: 'NODE_RECONFIRMED', ...run, ...location, bootId: boot(5) },
+    NODE_RECONFIRMED: {
+      type: 'NODE_RECONFIRMED',
+      ...run,
+      ...location,
+      bootId: boot(5),
+      configurationDigest: 'ab'.repeat(32),
+    },
     CONFIRMATION_MISSED: { type: 'CONFIRMATION_MISSED', ...run, timeoutMs: 120_000 },
     ACTIVATION_FAILED: {
       type: 'ACTIVATION_FAILED',
@@ -105,6 +111,8 @@ export function sampleEvents(
       force: true,
       revision: 'abc123',
       deadline: 1_800_000_000_000,
+      credentials: ['TLS_CERTIFICATE'],
+      cause: 'DUE',
     },
     UPDATE_FINISHED: {
       type: 'UPDATE_FINISHED',

@@ -6,7 +6,7 @@ import { concernsWholeNode, type NodeRecord } from '../model/node-record.js';
 
 export interface Renewal {
   readonly credentials: readonly CredentialKind[];
-  readonly cause: CredentialFault | 'DUE';
+  readonly cause: CredentialFault | 'DUE' | 'REQUESTED';
   /**
    * - REGULAR: the node and the provisioner agree that it is time.
    * - EARLY: any other first attempt, for which a single wrong clock or report is enough.
@@ -31,12 +31,20 @@ export function nextRenewal(record: NodeRecord, isRequested: boolean, now: numbe
     shareUsed(each, now) >= overdueShare ||
     (isRequested && isRenewable(each, now));
   const ready = all.filter((each) => isWanted(each) && !mustWait(record, each, now));
-  const renewalOf = (due: Credential[], credentials: Credential[], timing: Renewal['timing']): Renewal => ({
+  const renewalOf = (
+    due: Credential[],
+    credentials: readonly Credential[],
+    timing: Renewal['timing'],
+  ): Renewal => ({
     credentials: credentials.map(({ kind }) => kind),
     cause: due.map((each) => faultOf(each, now)).find(Boolean) ?? 'DUE',
     timing,
     remainingMs: (earliestExpiry(due) ?? record.credentialExpiresAt ?? now) - now,
   });
+
+  // An agent that does not describe its installation may have a reason that the dates do not show.
+  if (isRequested && all.length > 0 && !all.some(isWanted) && !describesInstallation(record))
+    return { ...renewalOf([], all, 'EARLY'), cause: 'REQUESTED' };
 
   // Credentials that have failed are renewed one by one, so that none holds back another.
   const attemptsOf = (credential: Credential) => failureOf(credential)?.attempts ?? 0;
@@ -56,6 +64,10 @@ export function nextRenewal(record: NodeRecord, isRequested: boolean, now: numbe
     credentials,
     isTime && isRequested && !wasJustRenewed(record, now) ? 'REGULAR' : 'EARLY',
   );
+}
+
+function describesInstallation({ installation }: NodeRecord): boolean {
+  return installation?.digest !== undefined || installation?.awaitsInspection === true;
 }
 
 /** Returns 0 if the dates are unknown. */

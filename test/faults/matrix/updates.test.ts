@@ -1,5 +1,6 @@
 // The fault matrix of updates and renewals, and the rules that decide what they send.
 
+import { decodeJwt } from 'jose';
 import { expect, test } from 'vitest';
 import type { RecordedUpdate } from '../../../services/provisioner/model/node-record.js';
 import { isOpen } from '../../../services/provisioner/model/node-record.js';
@@ -87,6 +88,11 @@ function cellsOf(kind: 'update' | 'renewal', step: FaultStep) {
       simulation.faults.at(target, point, 1, toFault(simulation, node, fault, variant));
       const oldRole = site.role;
       site.role = `${fault} ${variant}`;
+      // An update keeps a certificate whose names have not changed.
+      if (step.endsWith('_CERTIFICATES'))
+        site.more = {
+          issue_certificate: { tls: { directory: '/etc/tls', names: [`n${node.boots}.example.org`] } },
+        };
       yield { ...scene, oldRole };
       expect(simulation.faults.untriggered).toEqual([]);
     }
@@ -242,29 +248,43 @@ test('a node that is retired during the helper call of a renewal receives nothin
 });
 
 test.each([
-  [{}, 'CONFIRMED'],
-  [{ server_claims: { collectives: ['admin'] } }, 'FAILED'],
-  [withCertificate, 'FAILED'],
-])('without a stored delivery, a renewal with the reply %j is %s', async (more, state) => {
-  const { site, record, resultOf, update, loseDeliveries, expectConfigured } = await open();
-  await loseDeliveries();
-  Object.assign(site, { role: 'new', more });
-  expect(await resultOf('renewal')).toMatchObject({ state });
-  await expectConfigured('old');
-  expect(await update()).toMatchObject({ state: 'CONFIRMED' });
-  await expectConfigured('new');
-  expect(record()?.renewal?.state).not.toBe('FAILED');
-});
+  [{}, ['mcollective']],
+  [{ server_claims: { collectives: ['admin'] } }, ['admin']],
+  [withCertificate, ['mcollective']],
+])(
+  'without a stored delivery, a renewal with the reply %j grants %j, and adds no file',
+  async (more, collectives) => {
+    const { node, site, record, resultOf, update, loseDeliveries, expectConfigured } = await open();
+    await loseDeliveries();
+    Object.assign(site, { role: 'new', more });
+    expect(await resultOf('renewal')).toMatchObject({ state: 'CONFIRMED' });
+    expect(decodeJwt(String(await node.files.read(`${node.directory}/server.jwt`)))).toMatchObject({
+      collectives,
+    });
+    expect(await node.files.list(`${node.directory}/helper-files`)).toEqual([]);
+    await expectConfigured('old');
+    expect(await update()).toMatchObject({ state: 'CONFIRMED' });
+    await expectConfigured('new');
+    expect(record()?.renewal?.state).not.toBe('FAILED');
+  },
+);
 
 test('a run that the node rejects fails at the first attempt', async () => {
-  const { simulation, node, site, resultOf, loseDeliveries } = await open();
+  const { simulation, node, site, resultOf, loseDeliveries } = await open({
+    // Without the list of credentials, the agent accepts no other claims in a renewal.
+    wrapAgent: (agent) => ({
+      ...agent,
+      configure: (caller, sent, limits) =>
+        agent.configure(caller, { ...sent, credentials: undefined }, limits),
+    }),
+  });
   await loseDeliveries();
   site.more = { server_claims: { ou: 'other' } };
   expect((await resultOf('renewal')).message).toContain('server_jwt');
   expect(simulation.faults.count(node.identity, 'Helper')).toBe(2);
 });
 
-test('an installed update whose delivery is lost does not block renewals', async () => {
+test('an installed update whose delivery is lost is confirmed, and does not block renewals', async () => {
   const { simulation, node, site, update, count, loseDeliveries } = await open();
   const act = async () => {
     simulation.crashProvisioner();
@@ -272,8 +292,8 @@ test('an installed update whose delivery is lost does not block renewals', async
   };
   simulation.faults.at(node.identity, 'Restart', 1, { kind: 'DO', when: 'DONE', act });
   site.role = 'new';
-  expect(await update()).toMatchObject({ state: 'FAILED', reason: 'CONFIRMATION_MISSED' });
-  await simulation.until(() => count('UPDATE_CONFIRMED') === 1, timeoutMs, 'a renewal');
+  expect(await update()).toMatchObject({ state: 'CONFIRMED' });
+  await simulation.until(() => count('UPDATE_CONFIRMED') === 2, timeoutMs, 'a renewal');
 });
 
 test('a check-in resumes an open update that has no worker', async () => {

@@ -54,6 +54,7 @@ export interface ProvisionerExtensions {
 
 export interface SimulatedProvisionerOptions extends ProvisionerExtensions {
   readonly clockOffsetMs: () => number;
+  readonly isLongRunning?: boolean;
   readonly clock: FakeClock;
   readonly random: Random;
   readonly config: ProvisionerConfig;
@@ -137,6 +138,7 @@ export class SimulatedProvisioner {
         clock,
         random,
         dial: (...args) => wrapAgent(network.dialFrom(dialler)(...args)),
+        assessmentPollMs: options.isLongRunning ? 60_000 : undefined,
         firstContact: network.firstContactFrom(dialler),
         helperRunner: simulatedHelper({
           clock,

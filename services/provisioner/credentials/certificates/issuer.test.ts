@@ -81,7 +81,7 @@ test.each([
   const signer = await signerOf(chain, keys.privateKey.export({ format: 'pem', type }).toString());
   const result = await issuerWith({ signer }).issue(['*.example.net', '192.0.2.1', '2001:db8::1']);
   expect(result).toMatchObject({
-    expiresAt: now + 10 * dayMs,
+    credentials: [{ expiresAt: now + 10 * dayMs }],
     tlsKey: { path: '/tls/key.pem', mode: 0o640 },
   });
   const [certificates, roots] =

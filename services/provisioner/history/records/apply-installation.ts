@@ -8,7 +8,7 @@ import type { Change } from './record-change.js';
 
 export function installed(
   record: NodeRecord,
-  { configurationId, credentials, source, lastDelivered, installed: delivery }: DeliveryMatch,
+  { configurationId, credentials, source, installed: delivery }: DeliveryMatch,
   details: Omit<RecordedInstallation, keyof DeliveryMatch>,
 ): Change {
   const { runId } = details;
@@ -23,7 +23,6 @@ export function installed(
     installation: { ...details, configurationId, credentials, source },
     ...(before?.configurationId !== configurationId && { assessment: undefined }),
     updatedBy: runId === confirmed?.runId ? undefined : runId,
-    lastDelivered,
     credentialExpiresAt: source === 'ESTIMATE' ? (expiresAt ?? recorded?.credentialExpiresAt) : expiresAt,
     profile: profile || undefined,
     revision: revision || undefined,

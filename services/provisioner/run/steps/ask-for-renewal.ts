@@ -12,12 +12,11 @@ import type { CertificateRequest } from '../../model/certificate-request.js';
 import { type Delivery, hasKnownFiles, kindsOf, termsOf } from '../../model/delivery.js';
 import type { DeliveryMatch } from '../../model/delivery-match.js';
 import type { HelperReply } from '../../model/helper.js';
-import { isRenewable } from '../../model/node-condition.js';
 import { outcomeOf, type RunContext, required, type StepResult } from '../run-context.js';
 import { inputOf } from './ask-helper.js';
 import { askAndNoteRefusal, matchInstalled } from './installed.js';
 import { orDeferral } from './store-delivery.js';
-import { endUpdate, notUpdatable } from './update-verdict.js';
+import { dueCredentials, endUpdate, notUpdatable } from './update-verdict.js';
 
 const emptyReply: HelperReply = {
   defer: false,
@@ -53,7 +52,7 @@ export async function askForRenewal(run: RunContext): Promise<StepResult> {
   const match = await orDeferral(matchInstalled(run));
   if ('outcome' in match) return match;
   const selected = match.credentials.filter(({ kind }) => requested.includes(kind));
-  const due = selected.filter((each) => isRenewable(each, run.clock.now()) && wasReported(each, reported));
+  const due = dueCredentials(run).filter((each) => selected.includes(each) && wasReported(each, reported));
   if (due.length === 0) return endUpdate(run, { state: 'UNCHANGED' });
 
   const asked = await askAndNoteRefusal(run);

@@ -59,6 +59,8 @@ export interface Overrides {
   /** Connects to an address whose certificate is unknown. */
   readonly firstContact?: FirstContact;
   readonly helperRunner?: ProgramRunner;
+  /** How often the profiles and the CAs are checked for a change that makes nodes outdated. */
+  readonly assessmentPollMs?: number | undefined;
   readonly connectDiscovery?: ConnectDiscovery;
   /** Resolves the names of discovery services. By default, a replaced `connectDiscovery` gets them unresolved. */
   readonly lookupDiscovery?: typeof systemLookup;

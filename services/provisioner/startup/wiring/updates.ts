@@ -35,14 +35,21 @@ export function createUpdater(
 }
 
 export function createTracking(
-  { records, recordedEvents, events, clock, log }: Base,
+  { overrides, records, recordedEvents, events, clock, log }: Base,
   { dial, timeouts }: Network,
   { deliveries, owns }: Runs,
   planner: Planner,
 ): { readonly tracker: InstallationTracker; readonly inspector: Inspector; readonly assessor: Assessor } {
   const logId = () => recordedEvents.position().logId;
   const inspector = new Inspector({ ...timeouts, dial, deliveries, clock, log });
-  const assessor = new Assessor({ records, planner, logId, clock, log });
+  const assessor = new Assessor({
+    records,
+    planner,
+    logId,
+    pollIntervalMs: overrides.assessmentPollMs,
+    clock,
+    log,
+  });
   const tracker = new InstallationTracker({
     records,
     deliveries,

@@ -14,11 +14,11 @@ export interface AssessorOptions {
   readonly records: Pick<NodeRecords, 'get' | 'update' | 'all'>;
   readonly planner: Pick<Planner, 'assess' | 'basis'>;
   readonly logId: () => string;
+  readonly pollIntervalMs?: number | undefined;
   readonly clock: Clock;
   readonly log: Pick<Logger, 'warn'>;
 }
 
-const pollIntervalMs = 1_000;
 const maxMessageLength = 200;
 
 export class Assessor {
@@ -41,7 +41,8 @@ export class Assessor {
 
   /** Polls for changes of the site until it is closed. */
   start(): void {
-    this.#timer = this.#options.clock.setTimer(pollIntervalMs, () => {
+    const { clock, pollIntervalMs = 1_000 } = this.#options;
+    this.#timer = clock.setTimer(pollIntervalMs, () => {
       this.start();
       void this.#poll();
     });

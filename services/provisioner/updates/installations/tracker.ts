@@ -93,11 +93,8 @@ export class InstallationTracker {
     const known = reportedFiles(record, runId);
     const installation = report.installation ?? known;
     const isAwaitedUpdate = record.update?.runId === runId && record.update.state !== 'CONFIRMED';
-    const match = matchDeliveries(
-      stored,
-      { runId, installation },
-      isAwaitedUpdate ? runId : lastDeliveredRun(record),
-    );
+    const lastRun = isAwaitedUpdate ? runId : lastDeliveredRun(record);
+    const match = matchDeliveries(stored, { runId, installation }, lastRun);
     const digest = report.installation ? installationDigest : known?.digest;
     const lacksDetails = installationDigest !== undefined && installationDigest !== digest;
     const lacksFacts =
@@ -112,7 +109,10 @@ export class InstallationTracker {
       ...(lacksDetails || lacksFacts ? { awaitsInspection: true } : { reportKey: report.key }),
     });
     this.#announce(record, runId, match);
-    records.update(identity, () => change);
+    // Without the configuration's ID, a lost renewal would look like a lost update.
+    const lastDelivered =
+      report.installation || (report.key && !lacksDetails) ? match.lastDelivered : lastRun;
+    records.update(identity, () => ({ ...change, lastDelivered }));
     assessor.enqueue(identity);
     return true;
   }

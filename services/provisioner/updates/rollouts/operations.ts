@@ -63,9 +63,11 @@ export const operations: Readonly<Record<Rollout['operation'], Operation>> = {
     needsRuns: true,
     skippedReasons: ['PROVISIONING', 'NOT_ENROLLED', 'NODE_RETIRED'],
     isUnderway: (before, { update }) => update !== undefined && update.runId !== before.updateRunId,
-    resultOf({ before, receipt }, { update }) {
+    resultOf({ before, receipt }, { update, installation }) {
       const isRequested = receipt ? update?.runId === receipt : update?.runId !== before.updateRunId;
       if (update === undefined || !isRequested) return undefined;
+      if (update.state === 'UNCHANGED' && installation?.modifiedCount)
+        return skipped('UNCHANGED', 'the only differences are local edits; pass --force to overwrite them');
       if (update.state === 'UNCHANGED')
         return skipped('UNCHANGED', 'the node already has this configuration');
       if (update.state === 'FAILED') return failed(update.reason, firstLine(update));

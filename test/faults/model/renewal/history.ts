@@ -177,15 +177,17 @@ function actionsOf(
     },
     revert: () => pick(random, saved.get(identity) ?? [])(),
     backup: async () => {
-      const deliveries = new Map(monitors.map((each) => [each, each.deliveries]));
+      const deliveries = new Map(monitors.map((each) => [each, { ...each }]));
       const [keyedStore, storage] = [simulation.keyedStore.copy(), await simulation.storage?.copy()];
       save('store', async () => {
         simulation.crashProvisioner();
         simulation.keyedStore = keyedStore.copy();
         simulation.storage = await storage?.copy();
         for (const [each, known] of deliveries) {
-          each.deliveries = known;
-          each.mayLackDelivery = true;
+          each.deliveries = known.deliveries;
+          // A released agent does not show whether its unknown run was only a renewal.
+          each.mayLackDelivery =
+            known.mayLackDelivery || known.sent !== each.sent || each.node.identity === site.released;
           each.mayBeUnknown = true;
         }
         // The log keeps its ID only if its high-water mark is restored too.

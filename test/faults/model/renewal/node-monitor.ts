@@ -20,7 +20,9 @@ export class NodeMonitor {
   readonly violations = new Set<string>();
   /** The runs that may be the last delivery, as far as the store can know. Backups include them. */
   deliveries: readonly Run[] = [];
-  /** True from a restore until the next confirmed delivery. */
+  /** The number of Configure calls that an operator or a provisioning caused. */
+  sent = 0;
+  /** True from a restore that has lost a delivery until the next confirmed one. */
   mayLackDelivery = false;
   /** True after a revert or a restore. */
   mayBeUnknown = false;
@@ -63,6 +65,7 @@ export class NodeMonitor {
     run.grants = this.#site.versions
       .slice(run.firstVersion)
       .map((each) => this.#site.grant(this.node.identity, each));
+    if (run.isRequested) this.sent += 1;
     if (run.isRequested) for (const { motd } of run.grants) this.#requestedContents.add(motd);
     // A restored store can resume a renewal that started before the restore.
     if (this.mayLackDelivery && !this.deliveries.includes(run)) this.deliveries = [...this.deliveries, run];

@@ -3,6 +3,7 @@
 
 import { generateKeyPairSync } from 'node:crypto';
 import { expect, test } from 'vitest';
+import { conditionOf } from '../../../../services/provisioner/model/node-condition.js';
 import { isOpen, type NodeRecord } from '../../../../services/provisioner/model/node-record.js';
 import type { NodePlan } from '../../../../services/provisioner/updates/plan/planner.js';
 import { seededRandom } from '../../../fleets/personas/seeded-random.js';
@@ -27,6 +28,9 @@ interface Observation {
   readonly disk: DiskTruth;
   readonly record: NodeRecord | undefined;
   readonly plan: NodePlan | undefined;
+  readonly condition: string | undefined;
+  /** True if the condition cannot reflect edits, because only a plan calls the helper. */
+  readonly usesHelper: boolean;
 }
 
 test.each(seeds)('nodes recover from the history of seed %i', async (seed) => {
@@ -64,13 +68,29 @@ test.each(['tls', 'ssh'] as const)('a new %s CA makes nodes outdated, and renews
 });
 
 /** Compares every view of a node with its disk. */
-function viewProblems({ monitor, isReleased, disk, record, plan }: Observation): string[] {
+function viewProblems({
+  monitor,
+  isReleased,
+  disk,
+  record,
+  plan,
+  condition,
+  usesHelper,
+}: Observation): string[] {
   const problems: string[] = [];
   const isUnknown = plan?.result === 'UNKNOWN' && monitor.mayBeUnknown;
   if (!isUnknown && plan?.result !== (disk.isOutdated ? 'CHANGED' : 'UNCHANGED'))
     problems.push(
       `wrong plan: ${JSON.stringify(plan)} in state ${record?.state}, outdated on disk: [${disk.outdated}]`,
     );
+  const unedited = disk.isModified ? 'MODIFIED' : 'CURRENT';
+  const conditions = isUnknown ? ['UNKNOWN'] : [disk.isOutdated ? 'OUTDATED' : unedited];
+  if (usesHelper && !isUnknown && !disk.outdated.some((part) => part.endsWith('Ca')))
+    conditions.push(unedited);
+  if (usesHelper && monitor.mayBeUnknown) conditions.push('UNKNOWN', 'OUTDATED');
+  if (!conditions.includes(condition ?? ''))
+    problems.push(`wrong condition: ${condition}, not ${conditions}`);
+  if (Boolean(plan?.modifiedCount) !== disk.isModified) problems.push(`wrong edits: ${plan?.modifiedPaths}`);
   const expiry = record?.credentialExpiresAt;
   if (expiry === undefined) {
     if (!(isReleased && isUnknown)) problems.push('wrong expiry: none is recorded');
@@ -101,7 +121,9 @@ async function eventually(
       const record = simulation.provisioner?.records.get(identity);
       const plan = plans.nodes.find((each) => each.identity === identity);
       const isReleased = identity === site.released;
-      return check({ monitor, isReleased, disk, record, plan }).map((problem) => ({ identity, problem }));
+      const condition = record && conditionOf(record, simulation.clock.now())?.condition;
+      const seen = { monitor, isReleased, disk, record, plan, condition, usesHelper: !site.profiles };
+      return check(seen).map((problem) => ({ identity, problem }));
     });
     if (first === undefined) return;
     if (passedMs >= timeoutMs) fail(scene, first.identity, `${phase}: ${first.problem}`);

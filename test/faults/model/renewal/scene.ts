@@ -41,6 +41,10 @@ export async function openScene(site: SiteConfiguration): Promise<Scene> {
       );
   const wrapAgent = (agent: NodeAgent): NodeAgent => ({
     ...agent,
+    identify: async (limits) => {
+      const node = await agent.identify(limits);
+      return node.identity === site.released ? { ...node, features: asReleased(node.features) } : node;
+    },
     getInventory: async (caller, ...rest) => {
       const inventory = await agent.getInventory(caller, ...rest);
       return caller.identity === site.released ? asReleased(inventory) : inventory;
