@@ -91,6 +91,7 @@ const unknownMessages = {
   DIGEST_KEY_CHANGED: "the digests of the node's last configuration have another key",
   HELPER_NOT_CALLED: 'the node matches no profile, and helper_dry_run is off',
   INSPECTION_PENDING: "the node's facts or files have changed, and have not been fetched yet",
+  NODE_REVERTED: "the node has an earlier configuration than the helper's last delivery",
   PLAN_TIMEOUT: "the node's evaluation did not finish before the call's deadline",
 } as const;
 
@@ -233,7 +234,10 @@ export class Planner {
       now: Math.floor(clock.now() / 1_000),
     });
     if (failure !== undefined) return { ...failure, profile };
-    return { ...compare(match, { ...site, next: await deliveries.digest(record.identity, reply) }), profile };
+    const verdict = compare(match, { ...site, next: await deliveries.digest(record.identity, reply) });
+    // The condition of a helper's node rests on its last delivery, which only an update can correct.
+    const isReverted = profile === undefined && match.configurationId !== match.lastDelivered;
+    return verdict.result === 'UNCHANGED' && isReverted ? unknown('NODE_REVERTED') : { ...verdict, profile };
   }
 
   /** Returns the reply, the verdict if there is none, or undefined if the helper would have to reply and may not be called. */

@@ -392,8 +392,9 @@ export interface ConfigureRequest {
     | File
     | undefined;
   /**
-   * The time until the first of the node's credentials expires, including those that it keeps. Not set if there is none. The node
-   * asks for a renewal at a random point between half and two thirds of this time. Sent only with Features.updates.
+   * The time until the first of the node's credentials expires, including those that it keeps. Not set if there is
+   * none. The node asks for a renewal at a random point between half and two thirds of this time, or sooner if a kept
+   * credential is due. Sent only with Features.updates.
    */
   credentialsValidFor?:
     | Duration

@@ -72,7 +72,8 @@ export interface NodePlan {
   removed: string[];
   /**
    * For FAILED: a failure reason from host.proto, or NOT_UPDATABLE. For REFUSED: NODE_REFUSED. For DEFERRED: DEFERRED.
-   * For UNKNOWN: NO_DELIVERY, INPUT_TOO_LARGE, DIGEST_KEY_CHANGED, HELPER_NOT_CALLED, INSPECTION_PENDING or PLAN_TIMEOUT.
+   * For UNKNOWN: NO_DELIVERY, INPUT_TOO_LARGE, DIGEST_KEY_CHANGED, HELPER_NOT_CALLED, INSPECTION_PENDING,
+   * NODE_REVERTED or PLAN_TIMEOUT.
    */
   reason: string;
   /** A human-readable message. Set together with `reason`. */

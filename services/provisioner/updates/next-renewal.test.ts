@@ -1,0 +1,92 @@
+import { expect, test } from 'vitest';
+import { type Identity, newRunId } from '../../../shared/model/identity.js';
+import type { Credential, CredentialKind } from '../../../shared/model/installation.js';
+import { nodeRecord } from '../../../test/support/node-records.js';
+import { applyEvent } from '../history/records/apply-event.js';
+import type { NodeRecord } from '../model/node-record.js';
+import { nextRenewal } from './next-renewal.js';
+import { RenewalPacer } from './renewal-pacer.js';
+
+const [tls, ssh] = ['TLS_CERTIFICATE', 'SSH_HOST_CERTIFICATE'] as const;
+const hourMs = 3_600_000;
+/** The credentials last from hour 0 to hour 100. */
+const hour = (count: number) => Date.UTC(2030, 0, 1) + count * hourMs;
+
+function recordWith(state: Credential['state'] = 'INTACT', more: object = {}): NodeRecord {
+  const [runId, dates] = [newRunId(), { notBefore: hour(0), issuedAt: hour(0), expiresAt: hour(100) }];
+  const credentials: Credential[] = [
+    { kind: tls, state, ...dates },
+    { kind: ssh, state: 'INTACT', ...dates },
+  ];
+  const rest = { runId, configurationId: runId, digest: 'digest', modifiedPaths: [], modifiedCount: 0 };
+  return nodeRecord('n1', {
+    state: 'CONFIRMED',
+    installation: { source: 'FILES', credentials, ...rest, ...more },
+  });
+}
+
+function failed(record: NodeRecord, credentials: CredentialKind[], at: number, reason = 'ACTIVATION_FAILED') {
+  const run = { identity: record.identity, runId: newRunId(), renewal: true };
+  const request = { by: '', force: false, revision: '', deadline: at, credentials };
+  const started = applyEvent(record, { type: 'UPDATE_STARTED', ...run, ...request }, at);
+  return applyEvent(started, { type: 'UPDATE_FAILED', ...run, reason, message: '' }, at) ?? expect.fail();
+}
+
+test.each([
+  ['INTACT', 49, true, undefined],
+  ['INTACT', 50, true, ['DUE', 'REGULAR', tls, ssh]],
+  ['INTACT', 74, false, undefined],
+  ['INTACT', 75, false, ['DUE', 'EARLY', tls, ssh]],
+  ['INTACT', 200, false, ['EXPIRED', 'EARLY', tls, ssh]],
+  ['INTACT', 200, true, ['EXPIRED', 'REGULAR', tls, ssh]],
+  ['INTACT', -1, false, ['NOT_YET_VALID', 'EARLY', tls, ssh]],
+  ['EDITED', 1, false, undefined],
+  ['MISSING', 1, true, ['MISSING', 'EARLY', tls]],
+  ['KEY_MISMATCH', 1, true, ['KEY_MISMATCH', 'EARLY', tls]],
+] as const)(
+  'a certificate that is %s at hour %i, requested: %s, gives %j',
+  (state, hours, isRequested, expected) => {
+    const renewal = nextRenewal(recordWith(state), isRequested, hour(hours));
+    expect(renewal && [renewal.cause, renewal.timing, ...renewal.credentials]).toEqual(expected);
+  },
+);
+
+test("treats an older agent's request for fresh credentials as early", () => {
+  const record = recordWith('INTACT', { source: 'DELIVERY', digest: undefined });
+  expect(nextRenewal(record, true, hour(1))).toMatchObject({ cause: 'REQUESTED', timing: 'EARLY' });
+});
+
+test('tries each credential alone at once after a failure, and then backs off', () => {
+  const at = hour(60);
+  let record = failed(recordWith(), [tls, ssh], at);
+  for (const kind of [tls, ssh]) {
+    expect(nextRenewal(record, false, at)).toMatchObject({ credentials: [kind], timing: 'RETRY' });
+    record = failed(record, [kind], at);
+  }
+  expect(nextRenewal(record, true, at + hourMs - 1)).toBeUndefined();
+  expect(nextRenewal(record, true, at + hourMs)).toMatchObject({ credentials: [tls] });
+});
+
+test('keeps the credentials together if the node was unreachable', () => {
+  const record = failed(recordWith(), [tls, ssh], hour(60), 'UNREACHABLE');
+  expect(nextRenewal(record, true, hour(60))).toBeUndefined();
+  expect(nextRenewal(record, true, hour(61))).toMatchObject({ credentials: [tls, ssh] });
+});
+
+test('limits early renewals for each node and for the fleet, without delaying regular ones', () => {
+  const pacer = new RenewalPacer();
+  const admitted = (names: string[], now: number, timing: 'EARLY' | 'REGULAR' = 'EARLY') =>
+    names.filter((name) =>
+      pacer.admit(
+        name as Identity,
+        { credentials: [tls], cause: 'EXPIRED', timing, remainingMs: -1 },
+        100,
+        now,
+      ),
+    ).length;
+  const [one, all] = [Array(20).fill('one'), Array.from({ length: 100 }, (_, index) => `n${index}`)];
+  expect([admitted(one, 0), admitted(all, 0), admitted(all, 60_000), admitted(one, hourMs)]).toEqual([
+    3, 7, 1, 1,
+  ]);
+  expect(admitted(all, hourMs, 'REGULAR')).toBe(100);
+});

@@ -1,0 +1,100 @@
+// Checks what a check-in can and cannot make the provisioner do, and what it costs.
+
+import { expect, test, vi } from 'vitest';
+import type { Report } from '../../../../shared/agent/reports/report.js';
+import { CheckIn } from '../../../../shared/gen/slipway/discovery/v1/registry.js';
+import { toWireCheckIn } from '../../../../shared/grpc/installation.js';
+import { Secret } from '../../../../shared/trust/secret.js';
+import { Simulation } from '../../simulation/simulation.js';
+import { SimulatedStorage } from '../../simulation/storage.js';
+import { hourMs, minuteMs } from './site-configuration.js';
+
+async function open(count = 1) {
+  const site = { forge: (report: Report) => report, reply: {}, reports: [] as Report[] };
+  const simulation = await Simulation.open({
+    nodeKeys: true,
+    isLongRunning: true,
+    storage: new SimulatedStorage(),
+    settings: { server_jwt_validity: 4 * hourMs },
+    decide: () => ({ configuration: { 'plugin.choria.server.provision': 'false' }, ...site.reply }),
+    mapReport: (report) => {
+      site.reports.push(report);
+      return site.forge(report);
+    },
+  });
+  const token = new Secret(
+    await simulation.site.keys.token(simulation.clock.now() / 1_000, { maxUses: count }),
+  );
+  for (let index = 0; index < count; index++) simulation.addNode(`n${index}.example.net`, token).start();
+  await simulation.advance(2 * minuteMs);
+  const [node = expect.fail()] = simulation.nodes;
+  const calls = (point: 'Configure' | 'Helper') =>
+    simulation.nodes.reduce((sum, { identity }) => sum + simulation.faults.count(identity, point), 0) - count;
+  return { simulation, site, node, calls, record: () => simulation.provisioner?.records.get(node.identity) };
+}
+
+test.each([{ state: 'MISSING' as const }, { issuedAt: 0, expiresAt: 1 }])(
+  'a report that was forged to say %j sends nothing, and the record recovers',
+  async (lie) => {
+    const { simulation, site, calls, record } = await open();
+    const truth = record()?.installation ?? expect.fail();
+    const installation = { ...truth, credentials: truth.credentials.map((each) => ({ ...each, ...lie })) };
+    site.forge = ({ checkIn, ...rest }) => ({
+      ...rest,
+      checkIn: checkIn && { ...checkIn, renewalDue: true, installation, installationDigest: 'forged' },
+    });
+    await simulation.advance(20 * minuteMs);
+    site.forge = (report) => report;
+    await simulation.advance(10 * minuteMs);
+    expect([record()?.renewal?.state, calls('Helper'), calls('Configure')]).toEqual(['UNCHANGED', 0, 0]);
+    expect(record()?.installation?.credentials).toEqual(truth.credentials);
+  },
+);
+
+test("a jump of the provisioner's clock renews only a few nodes", async () => {
+  const { simulation, calls } = await open(25);
+  simulation.clockOffsetMs = 48 * hourMs;
+  await simulation.advance(5 * minuteMs);
+  expect(calls('Configure')).toBeGreaterThanOrEqual(10);
+  expect(calls('Configure')).toBeLessThanOrEqual(15);
+});
+
+test("a jump of the node's clock renews nothing", async () => {
+  const { simulation, site, node, calls } = await open();
+  node.clockOffsetMs = 48 * hourMs;
+  await simulation.advance(hourMs);
+  expect([site.reports.at(-1)?.checkIn?.renewalDue, calls('Configure')]).toEqual([true, 0]);
+});
+
+test('a routine check-in is small, and reads nothing from the store', async () => {
+  const { simulation, site } = await open();
+  await simulation.advance(20 * minuteMs);
+  const get = vi.spyOn(simulation.keyedStore, 'get');
+  await simulation.advance(20 * minuteMs);
+  const checkIn = toWireCheckIn(site.reports.at(-1)?.checkIn ?? expect.fail());
+  expect(CheckIn.encode(checkIn).finish().length).toBeLessThan(50);
+  expect(get.mock.calls.filter(([space]) => space === 'deliveries')).toEqual([]);
+});
+
+test('a node that was refused at its reprovisioning cannot renew from a snapshot while the helper fails', async () => {
+  const { simulation, site, node, calls, record } = await open();
+  const snapshot = node.files.snapshot();
+  site.reply = { refuse: true };
+  const request = { identity: node.identity, by: 'operator', address: '' };
+  void simulation.provisioner?.control.stop('REPROVISION', request, new AbortController().signal);
+  await simulation.until(() => record()?.state === 'REFUSED', hourMs);
+  site.reply = { configuration: 'invalid' };
+  node.crash();
+  node.files.restore(snapshot);
+  await simulation.advance(4 * hourMs);
+  expect([record()?.renewal?.reason, calls('Configure')]).toEqual(['HELPER_INVALID', 0]);
+});
+
+test('a pending update in a restored backup sends nothing', async () => {
+  const { simulation, node, calls, record } = await open();
+  const request = { by: 'operator', force: true, revision: '', deadline: simulation.clock.now() + minuteMs };
+  void simulation.provisioner?.updater.request(node.identity, request);
+  simulation.crashProvisioner(hourMs);
+  await simulation.advance(hourMs + 10 * minuteMs);
+  expect([record()?.update?.reason, calls('Configure')]).toEqual(['CANCELLED', 0]);
+});
