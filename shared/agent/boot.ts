@@ -3,7 +3,7 @@
 import { basename } from 'node:path';
 import type { CheckIn } from '../model/check-in.js';
 import { type Identity, newBootId } from '../model/identity.js';
-import { isBroken } from '../model/installation.js';
+import { type Credential, isBroken, isNotYetValid } from '../model/installation.js';
 import type { Secret } from '../trust/secret.js';
 import { Agent } from './core/agent.js';
 import type { AgentOptions } from './core/agent-options.js';
@@ -113,10 +113,12 @@ export async function startBoot(
   const credentialWatch = times
     ? new CredentialWatch({ times, delayMs, onDue: reportNow, clock, log })
     : undefined;
+  const isUnusable = (credential: Credential) =>
+    isBroken(credential) || isNotYetValid(credential, clock.now());
   const checkIn = () => ({
     updateRunId: configuration?.updateRunId,
     renewalDue: Boolean(
-      credentialWatch?.isDue || installation?.current.installation?.credentials.some(isBroken),
+      credentialWatch?.isDue || installation?.current.installation?.credentials.some(isUnusable),
     ),
     ...installation?.current,
     ...(options.caTrust?.() ?? { trustedCas: [], caStatement: 0 }),

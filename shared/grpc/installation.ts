@@ -14,11 +14,9 @@ import {
   maxModifiedPaths,
 } from '../model/installation.js';
 import { clip } from '../text.js';
-import { optionalTimestamp, toTimestamp } from './time.js';
+import { maxTimestampMs, optionalTimestamp, toTimestamp } from './time.js';
 
 const maxBytes = { path: 4_096, text: 200, digest: 64, installationInCheckIn: 4_096 };
-/** The last moment that a protobuf Timestamp can hold. */
-const maxTimestampMs = Date.UTC(9999, 11, 31, 23, 59, 59);
 
 /** Omits an installation that could make the report too large. The provisioner then fetches it. */
 export function toWireCheckIn({ updateRunId, trustedCas, ...rest }: CheckIn): WireCheckIn {

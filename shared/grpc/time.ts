@@ -5,6 +5,9 @@ import type { Duration } from '../gen/google/protobuf/duration.js';
 /** The maximum of google.protobuf.Duration: about 10,000 years. */
 const maxDurationMs = 315_576_000_000_000;
 
+/** The last moment that a protobuf Timestamp can hold. */
+export const maxTimestampMs = Date.UTC(9999, 11, 31, 23, 59, 59);
+
 /** The maximum time that a Date can represent. */
 const maxDateMs = 8_640_000_000_000_000;
 

@@ -55,6 +55,13 @@ export function isBroken({ state }: Credential): boolean {
   return state === 'MISSING' || state === 'KEY_MISMATCH';
 }
 
+/** The clock of a signer or of another machine may be this far ahead. */
+const maxSkewMs = 5 * 60_000;
+
+export function isNotYetValid({ notBefore }: Credential, now: number): boolean {
+  return notBefore !== undefined && notBefore > now + maxSkewMs;
+}
+
 /** Returns undefined if no expiry is known. */
 export function earliestExpiry(credentials: readonly Credential[]): number | undefined {
   const times = credentials.flatMap(({ expiresAt }) => expiresAt ?? []);

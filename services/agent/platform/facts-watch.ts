@@ -19,7 +19,7 @@ export class FactsWatch {
   readonly #clock: Clock;
   readonly #collect: typeof readFactsJson;
   readonly #limit = new TokenBucket(collections.burst);
-  #last: { readonly digest: string; readonly signs: string; readonly at: number } | undefined;
+  #last: { readonly digest: string; readonly indicators: string; readonly at: number } | undefined;
   #isChecking = false;
 
   constructor(settings: FactsSettings, clock: Clock, collect: typeof readFactsJson = readFactsJson) {
@@ -30,9 +30,9 @@ export class FactsWatch {
 
   /** Collects the facts now, and returns them as JSON. Never rejects. */
   async read(warn: (message: string) => void): Promise<string> {
-    const signs = await this.#readSigns();
+    const indicators = await this.#readIndicators();
     const json = await this.#collect(this.#settings, warn);
-    this.#remember(json, signs);
+    this.#remember(json, indicators);
     return json;
   }
 
@@ -48,8 +48,8 @@ export class FactsWatch {
   }
 
   async #check(): Promise<void> {
-    const [signs, last, now] = [await this.#readSigns(), this.#last, this.#clock.monotonic()];
-    if (last?.signs === signs && now - last.at < maxAgeMs) return;
+    const [indicators, last, now] = [await this.#readIndicators(), this.#last, this.#clock.monotonic()];
+    if (last?.indicators === indicators && now - last.at < maxAgeMs) return;
     if (!this.#limit.take(collections.refillMs, now)) return;
     let isComplete = true;
     const json = await this.#collect(
@@ -60,15 +60,15 @@ export class FactsWatch {
       },
     );
     // A busy machine must not look like one that has lost facts.
-    if (isComplete && this.#last === last) this.#remember(json, signs);
+    if (isComplete && this.#last === last) this.#remember(json, indicators);
   }
 
-  #remember(json: string, signs: string): void {
-    this.#last = { digest: digestOfFacts(json), signs, at: this.#clock.monotonic() };
+  #remember(json: string, indicators: string): void {
+    this.#last = { digest: digestOfFacts(json), indicators, at: this.#clock.monotonic() };
   }
 
   /** Returns the state of the facts that are cheap to read and likely to change. */
-  async #readSigns(): Promise<string> {
+  async #readIndicators(): Promise<string> {
     const { facts_dir: directory = '' } = this.#settings;
     const names = directory === '' ? [] : await readdir(directory).catch(() => []);
     const versions = await Promise.all(names.map((name) => versionOf(join(directory, name))));

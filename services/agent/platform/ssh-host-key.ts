@@ -34,9 +34,11 @@ export async function readSshHostKey(
       if (key === undefined) throw new Error(`${path} is not an SSH public key`);
       return formatSshKey(key);
     }
-    throw new Error(
-      `${folder} has no ${only === undefined ? 'SSH host key' : `${only}.pub`}; create one with ssh-keygen -A`,
-    );
+    if (only !== undefined)
+      throw new Error(
+        `${folder} has no ${only}.pub; create it, or run slipway update to certify another key`,
+      );
+    throw new Error(`${folder} has no SSH host key; create one with ssh-keygen -A`);
   } catch (error) {
     const violations = [{ field: 'ssh_directory', description: messageOf(error) }];
     throw new RefusedError({ reason: 'ARGUMENT_INVALID', violations });

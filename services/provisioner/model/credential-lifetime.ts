@@ -1,9 +1,9 @@
 // Finds a node's known credentials, and rates them by their faults and by how much of their lifetime has passed.
 
-import type { RunId } from '../../../shared/model/identity.js';
 import { type Credential, earliestExpiry } from '../../../shared/model/installation.js';
 import { type CredentialFault, faultOf } from './node-condition.js';
 import { installedRun, type NodeRecord, type RecordedUpdate } from './node-record.js';
+import { createdAt } from './run-id.js';
 
 /** A renewal is due by two thirds of the lifetime, so it has had half of the remaining time by then. */
 const expiringShare = 5 / 6;
@@ -63,9 +63,4 @@ function lifetimeStart({ firstSeenAt, confirmed, run, update, renewal, updatedBy
 
 function confirmedAt(update: RecordedUpdate | undefined): number {
   return update?.state === 'CONFIRMED' ? update.since : 0;
-}
-
-/** A UUIDv7 starts with 48 bits of Unix milliseconds. */
-function createdAt(runId: RunId): number {
-  return Number.parseInt(runId.slice(0, 8) + runId.slice(9, 13), 16);
 }

@@ -13,6 +13,7 @@ function delivery(text: string): Delivery {
 test.each([
   ['a renewal that the store has lost', '2', '2', '5/2', '2', '2'],
   ['an update that the store has lost', '2', '2', '5', undefined, undefined],
+  ['a lost update from before the last renewal', '2 7/2', '2', '5', undefined, undefined],
   ['an update whose events are lost', '2 5', '2', '5', '5', '5'],
   ['an update that was rolled back', '2 5', '2', '2', '2', '2'],
   ['a snapshot', '2 5', '5', '2', '2', '5'],

@@ -1,9 +1,12 @@
 // Matches what a node reports with its stored deliveries. Either of the two may have gone back in time.
 
 import type { RunId } from '../../../shared/model/identity.js';
+import type { CredentialKind } from '../../../shared/model/installation.js';
 import { type Credential, credentialKinds, type Installation } from '../../../shared/model/installation.js';
 import { configurationIdOf, type Delivery, hasKnownFiles, kindsOf } from './delivery.js';
+import { isRenewable } from './node-condition.js';
 import { installedRun, lastDeliveredRun, type NodeRecord, type RecordedInstallation } from './node-record.js';
+import { createdAt } from './run-id.js';
 
 /** What a node says that it has. */
 export interface NodeReport {
@@ -21,6 +24,8 @@ export interface DeliveryMatch
   readonly lastDelivered: RunId;
   /** The newest delivery of that configuration, whose names and claims the node may have. Undefined if it is lost. */
   readonly granted: Delivery | undefined;
+  /** For an older agent whose configuration is unknown: the one that it has if the store lost only renewals. */
+  readonly lastKnown: Delivery | undefined;
   readonly isRefused: boolean;
 }
 
@@ -41,12 +46,16 @@ export function matchDeliveries(
   const installed = exact ?? newestOf(configurationId);
   const recorded = lastRun ? idOf(lastRun) : stored.map(configurationIdOf).sort().at(-1);
   const lastDelivered =
-    recorded === undefined || isLater(stored, configurationId, recorded) ? configurationId : recorded;
+    recorded === undefined || isLater(stored, report, configurationId, recorded) ? configurationId : recorded;
   return {
     configurationId,
     installed,
     lastDelivered,
     granted: newestOf(lastDelivered),
+    lastKnown:
+      report.installation || (installed && hasKnownFiles(installed)) || lastDelivered !== configurationId
+        ? undefined
+        : stored.findLast(hasKnownFiles),
     isRefused: stored.some(({ refused }) => refused),
     ...credentialsOf(report, installed),
   };
@@ -69,13 +78,26 @@ export function reportedFiles(
   return installation?.source === 'FILES' && installation.runId === runId ? installation : undefined;
 }
 
+/** Returns the kinds for which the node has a credential that is due, although the site has issued one that is not. */
+export function supersededKinds(
+  stored: readonly Delivery[],
+  credentials: readonly Credential[],
+  now: number,
+): CredentialKind[] {
+  const fresh = stored.flatMap(({ issued = [] }) => issued).filter((each) => !isRenewable(each, now));
+  return credentials
+    .filter((each) => isRenewable(each, now) && fresh.some(({ kind }) => kind === each.kind))
+    .map(({ kind }) => kind);
+}
+
 /** Compares two configurations. Their IDs are ordered by time, but the order in the store also survives a wrong clock. */
-function isLater(stored: readonly Delivery[], id: RunId, than: RunId): boolean {
+function isLater(stored: readonly Delivery[], { installation }: NodeReport, id: RunId, than: RunId): boolean {
   const own = stored.find((each) => configurationIdOf(each) === id);
   const others = stored.filter((each) => configurationIdOf(each) === than);
   const [other] = others;
-  if (own === undefined || other === undefined || !hasKnownFiles(own))
-    return id > than && others.every(({ runId }) => id > runId);
+  // The ID from an older agent can also be that of a renewal whose delivery was pruned.
+  const mayBeRenewal = installation === undefined && others.some(({ runId }) => runId > id);
+  if (own === undefined || other === undefined || !hasKnownFiles(own)) return id > than && !mayBeRenewal;
   // The renewal of an old configuration is stored after the newer ones.
   return own.runId === id && stored.indexOf(own) > stored.indexOf(other);
 }
@@ -97,8 +119,8 @@ function credentialsOf(
   if (installed?.runId !== runId) return { source: 'ESTIMATE', credentials: estimate({}) };
   const { issued, credentialExpiresAt: expiresAt } = installed;
   if (issued !== undefined) return { source: 'DELIVERY', credentials: issued };
-  // Older releases stored only the first expiry. A UUIDv7 starts with 48 bits of Unix milliseconds.
-  const issuedAt = Number.parseInt(runId.slice(0, 8) + runId.slice(9, 13), 16);
+  // Older releases stored only the first expiry.
+  const issuedAt = createdAt(runId);
   return {
     source: 'ESTIMATE',
     credentials: expiresAt === undefined ? [] : estimate({ issuedAt, expiresAt }),

@@ -8,11 +8,11 @@ import type { HelperInput, HelperReply, ServerClaims } from './helper.js';
 /** The keyed store keeps it whole, so property names are a stored format. It contains no file content and no secret. */
 export interface Delivery {
   readonly runId: RunId;
-  /** True if the run replaced only credentials. The profile, terms and digests are then those of its configuration. */
+  /** True if the run replaced only credentials. The profile and the digests are then those of its configuration. */
   readonly renewal?: true | undefined;
   /** Set for a renewal. See {@link configurationIdOf}. */
   readonly configurationId?: RunId | undefined;
-  /** True if the site has since refused the node. Only a reply that accepts it again permits a renewal. */
+  /** True if the site has since refused the node or replaced its key. Only a reply that accepts it permits a renewal. */
   readonly refused?: true | undefined;
   /** Empty if the helper replied. */
   readonly profile: string;

@@ -1,6 +1,11 @@
 // Derives from a node's record how its installation compares with the site's, and what is wrong with its credentials.
 
-import { type Credential, credentialNames, isBroken } from '../../../shared/model/installation.js';
+import {
+  type Credential,
+  credentialNames,
+  isBroken,
+  isNotYetValid,
+} from '../../../shared/model/installation.js';
 import { isWithin } from './node-past.js';
 import { type Assessment, installedRun, type NodeRecord, type RenewalFailure } from './node-record.js';
 
@@ -14,16 +19,14 @@ export const faultTexts: Readonly<Record<CredentialFault, string>> = {
   EXPIRED: 'has expired',
 };
 
-/** The clock of a signer or of another member may be this far ahead. */
-const maxSkewMs = 5 * 60_000;
 /** A clone causes a conflict at each check-in. This covers three at the default interval. */
 const cloneSilenceMs = 16 * 60_000;
 
 /** Returns why the credential is unusable at `now`, or undefined if it is not known to be. */
 export function faultOf(credential: Credential, now: number): CredentialFault | undefined {
-  const { state, notBefore = now, expiresAt = Number.POSITIVE_INFINITY } = credential;
+  const { state, expiresAt = Number.POSITIVE_INFINITY } = credential;
   if (isBroken(credential)) return state === 'MISSING' ? state : 'KEY_MISMATCH';
-  if (notBefore > now + maxSkewMs) return 'NOT_YET_VALID';
+  if (isNotYetValid(credential, now)) return 'NOT_YET_VALID';
   return expiresAt <= now ? 'EXPIRED' : undefined;
 }
 

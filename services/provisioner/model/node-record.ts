@@ -53,8 +53,6 @@ export interface RecordedUpdate extends UpdateRequest {
   readonly runId: RunId;
   readonly state: UpdateState;
   readonly since: number;
-  /** For a confirmed renewal: when the first of the node's credentials will expire. */
-  readonly expiresAt?: number | undefined;
   /** Empty unless the state is FAILED. */
   readonly reason: string;
   readonly message: string;
@@ -69,6 +67,8 @@ export interface RecordedInstallation extends Installation {
    * credentials that the node lacks, and gives them all the same dates or none.
    */
   readonly source: 'FILES' | 'DELIVERY' | 'ESTIMATE';
+  /** The credentials that were due at the check-in although the site had just issued their successors. */
+  readonly superseded?: readonly CredentialKind[] | undefined;
   /** The agent's digest of the installation. */
   readonly digest?: string | undefined;
   /** Identifies the check-in's content, so that a repeat costs no read. Undefined if the next one must be read. */

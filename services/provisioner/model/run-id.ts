@@ -1,4 +1,4 @@
-// Marks run IDs, so that a site recognises its own runs even if a crash has lost their events.
+// Dates run IDs, and marks them so that a site recognises its own runs even if a crash has lost their events.
 
 import { createHmac } from 'node:crypto';
 import { type Identity, newRunId, type RunId } from '../../../shared/model/identity.js';
@@ -14,6 +14,11 @@ export function newMarkedRunId(logId: string, identity: Identity): RunId {
 /** Returns true if a provisioner with this event log created the ID for this node. */
 export function isOwnRunId(logId: string, identity: Identity, runId: RunId): boolean {
   return marked(logId, identity, runId) === runId;
+}
+
+/** A UUIDv7 starts with 48 bits of Unix milliseconds. */
+export function createdAt(runId: RunId): number {
+  return Number.parseInt(runId.slice(0, 8) + runId.slice(9, 13), 16);
 }
 
 function marked(logId: string, identity: Identity, runId: RunId): RunId {

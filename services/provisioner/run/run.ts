@@ -10,6 +10,7 @@ import type { IncompleteState } from '../model/incomplete-run.js';
 import type { Inventory } from '../model/inventory.js';
 import type { NodeKey } from '../model/node-agent.js';
 import type { SightedNode } from '../model/node-event.js';
+import type { RenewalFailure } from '../model/node-record.js';
 import type { Interruption, Outcome, UpdateFailureReason } from '../model/outcome.js';
 import type { RunProgress } from './progress.js';
 
@@ -67,6 +68,8 @@ export interface UpdateTask extends Pick<UpdateRequest, 'force' | 'revision' | '
   /** From the node's record: a run of the configuration that was delivered last, and the credentials of its check-in. */
   readonly lastDelivered?: RunId | undefined;
   readonly reported?: readonly Credential[] | undefined;
+  /** Set if the run retries one credential. */
+  readonly lastFailure?: RenewalFailure | undefined;
 }
 
 /** Why an update or a renewal sent nothing. */

@@ -1,12 +1,10 @@
 // Determines which credentials a run sends, and when they expire.
 
+import { maxTimestampMs } from '../../../shared/grpc/time.js';
 import { type Credential, type CredentialKind, earliestExpiry } from '../../../shared/model/installation.js';
 import { tryParseCertificate } from '../../../shared/tls/certificate-chain.js';
 import type { CertificateRequest } from '../model/certificate-request.js';
 import type { RunContext } from './run-context.js';
-
-/** The last moment that a protobuf Timestamp can hold. */
-const maxTimestampMs = Date.UTC(9999, 11, 31, 23, 59, 59);
 
 /** Returns false if the run leaves this kind of credential as it is. */
 export function replaces({ selection }: RunContext, kind: CredentialKind): boolean {

@@ -12,7 +12,7 @@ const hourMs = 3_600_000;
 /** The credentials last from hour 0 to hour 100. */
 const hour = (count: number) => Date.UTC(2030, 0, 1) + count * hourMs;
 
-function recordWith(state: Credential['state'] = 'INTACT', more: object = {}): NodeRecord {
+function recordWith(state: Credential['state'] = 'INTACT'): NodeRecord {
   const [runId, dates] = [newRunId(), { notBefore: hour(0), issuedAt: hour(0), expiresAt: hour(100) }];
   const credentials: Credential[] = [
     { kind: tls, state, ...dates },
@@ -21,7 +21,7 @@ function recordWith(state: Credential['state'] = 'INTACT', more: object = {}): N
   const rest = { runId, configurationId: runId, digest: 'digest', modifiedPaths: [], modifiedCount: 0 };
   return nodeRecord('n1', {
     state: 'CONFIRMED',
-    installation: { source: 'FILES', credentials, ...rest, ...more },
+    installation: { source: 'FILES', credentials, ...rest },
   });
 }
 
@@ -36,13 +36,14 @@ test.each([
   ['INTACT', 49, true, undefined],
   ['INTACT', 50, true, ['DUE', 'REGULAR', tls, ssh]],
   ['INTACT', 74, false, undefined],
-  ['INTACT', 75, false, ['DUE', 'EARLY', tls, ssh]],
-  ['INTACT', 200, false, ['EXPIRED', 'EARLY', tls, ssh]],
+  ['INTACT', 75, false, ['DUE', 'UNREQUESTED', tls, ssh]],
+  ['INTACT', 200, false, ['EXPIRED', 'UNREQUESTED', tls, ssh]],
   ['INTACT', 200, true, ['EXPIRED', 'REGULAR', tls, ssh]],
-  ['INTACT', -1, false, ['NOT_YET_VALID', 'EARLY', tls, ssh]],
+  ['INTACT', -1, false, ['NOT_YET_VALID', 'UNREQUESTED', tls, ssh]],
+  ['INTACT', -1, true, ['NOT_YET_VALID', 'REPAIR', tls, ssh]],
   ['EDITED', 1, false, undefined],
-  ['MISSING', 1, true, ['MISSING', 'EARLY', tls]],
-  ['KEY_MISMATCH', 1, true, ['KEY_MISMATCH', 'EARLY', tls]],
+  ['MISSING', 1, true, ['MISSING', 'REPAIR', tls]],
+  ['KEY_MISMATCH', 1, true, ['KEY_MISMATCH', 'REPAIR', tls]],
 ] as const)(
   'a certificate that is %s at hour %i, requested: %s, gives %j',
   (state, hours, isRequested, expected) => {
@@ -50,11 +51,6 @@ test.each([
     expect(renewal && [renewal.cause, renewal.timing, ...renewal.credentials]).toEqual(expected);
   },
 );
-
-test("treats an older agent's request for fresh credentials as early", () => {
-  const record = recordWith('INTACT', { source: 'DELIVERY', digest: undefined });
-  expect(nextRenewal(record, true, hour(1))).toMatchObject({ cause: 'REQUESTED', timing: 'EARLY' });
-});
 
 test('tries each credential alone at once after a failure, and then backs off', () => {
   const at = hour(60);
@@ -75,7 +71,7 @@ test('keeps the credentials together if the node was unreachable', () => {
 
 test('limits early renewals for each node and for the fleet, without delaying regular ones', () => {
   const pacer = new RenewalPacer();
-  const admitted = (names: string[], now: number, timing: 'EARLY' | 'REGULAR' = 'EARLY') =>
+  const admitted = (names: string[], now: number, timing: 'REPAIR' | 'REGULAR' = 'REPAIR') =>
     names.filter((name) =>
       pacer.admit(
         name as Identity,

@@ -1,18 +1,25 @@
 // Decides from a node's record which of its credentials to renew next. All times are by the provisioner's clock.
 
-import { type Credential, type CredentialKind, earliestExpiry } from '../../../shared/model/installation.js';
+import {
+  type Credential,
+  type CredentialKind,
+  earliestExpiry,
+  isBroken,
+} from '../../../shared/model/installation.js';
 import { type CredentialFault, faultOf, isRenewable, renewalFailureOf } from '../model/node-condition.js';
 import { concernsWholeNode, type NodeRecord } from '../model/node-record.js';
 
 export interface Renewal {
   readonly credentials: readonly CredentialKind[];
-  readonly cause: CredentialFault | 'DUE' | 'REQUESTED';
+  readonly cause: CredentialFault | 'DUE';
   /**
    * - REGULAR: the node and the provisioner agree that it is time.
-   * - EARLY: any other first attempt, for which a single wrong clock or report is enough.
+   * - REPEATED: the same, but the site has just issued a newer credential than the node reports.
+   * - REPAIR: they agree that a credential is unusable before its time.
+   * - UNREQUESTED: only the provisioner's clock calls for it.
    * - RETRY: it follows a failure, and has had its own delay.
    */
-  readonly timing: 'REGULAR' | 'EARLY' | 'RETRY';
+  readonly timing: 'REGULAR' | 'REPEATED' | 'REPAIR' | 'UNREQUESTED' | 'RETRY';
   /** The time until the first of the credentials expires; 0 if that is unknown. */
   readonly remainingMs: number;
 }
@@ -42,10 +49,6 @@ export function nextRenewal(record: NodeRecord, isRequested: boolean, now: numbe
     remainingMs: (earliestExpiry(due) ?? record.credentialExpiresAt ?? now) - now,
   });
 
-  // An agent that does not describe its installation may have a reason that the dates do not show.
-  if (isRequested && all.length > 0 && !all.some(isWanted) && !describesInstallation(record))
-    return { ...renewalOf([], all, 'EARLY'), cause: 'REQUESTED' };
-
   // Credentials that have failed are renewed one by one, so that none holds back another.
   const attemptsOf = (credential: Credential) => failureOf(credential)?.attempts ?? 0;
   const due = ready.filter((each) => failureOf(each) === undefined);
@@ -59,30 +62,16 @@ export function nextRenewal(record: NodeRecord, isRequested: boolean, now: numbe
   // A repair leaves the sound credentials, and so their services, alone.
   const credentials = isTime ? all.filter((each) => failureOf(each) === undefined) : due;
   if (concernsWholeNode(record.renewal?.reason)) return renewalOf(due, credentials, 'RETRY');
-  return renewalOf(
-    due,
-    credentials,
-    isTime && isRequested && !wasJustRenewed(record, now) ? 'REGULAR' : 'EARLY',
-  );
-}
-
-function describesInstallation({ installation }: NodeRecord): boolean {
-  return installation?.digest !== undefined || installation?.awaitsInspection === true;
+  if (!isRequested && !due.some(isBroken)) return renewalOf(due, credentials, 'UNREQUESTED');
+  if (!isRequested || !isTime) return renewalOf(due, credentials, 'REPAIR');
+  const isRepeated = due.every(({ kind }) => record.installation?.superseded?.includes(kind));
+  return renewalOf(due, credentials, isRepeated ? 'REPEATED' : 'REGULAR');
 }
 
 /** Returns 0 if the dates are unknown. */
 function shareUsed({ issuedAt, expiresAt }: Credential, now: number): number {
   if (issuedAt === undefined || expiresAt === undefined) return 0;
   return (now - issuedAt) / Math.max(expiresAt - issuedAt, 1);
-}
-
-/** Uses the dates that the site issued, so that a node cannot get one renewal after another by reporting old ones. */
-function wasJustRenewed({ renewal }: NodeRecord, now: number): boolean {
-  return (
-    renewal?.expiresAt !== undefined &&
-    now >= renewal.since &&
-    now - renewal.since < (renewal.expiresAt - renewal.since) / 3
-  );
 }
 
 function mustWait(record: NodeRecord, credential: Credential, now: number): boolean {

@@ -7,14 +7,15 @@ import type { Renewal } from './next-renewal.js';
 
 /** The whole fleet could renew in `drainShare` of the time that its credentials have left. */
 const regular = { burst: 20, drainShare: 1 / 4 };
-/** One a minute, or the whole fleet in `drainMs` if that is faster. */
-const earlyInFleet = { burst: 10, refillMs: 60_000, drainMs: 12 * 3_600_000 };
+/** Early renewals: one per `refillMs`, or the whole fleet in `drainMs` if that is faster. */
+const earlyInFleet = {
+  REPAIR: { burst: 10, refillMs: 60_000, drainMs: 12 * 3_600_000 },
+  UNREQUESTED: { burst: 10, refillMs: 600_000, drainMs: 7 * 86_400_000 },
+};
 const earlyOnNode = { burst: 3, refillMs: 3_600_000 };
 
 export class RenewalPacer {
-  /** One for each power of two of the remaining time, so that long lifetimes never delay short ones. */
-  readonly #regular = new Map<number, TokenBucket>();
-  readonly #early = new TokenBucket(earlyInFleet.burst);
+  readonly #inFleet = new Map<string | number, TokenBucket>();
   readonly #earlyByNode = new LRUCache<Identity, TokenBucket>({ maxSize: 100_000, sizeCalculation: () => 1 });
 
   /**
@@ -22,21 +23,30 @@ export class RenewalPacer {
    *
    * @param now monotonic milliseconds
    */
-  admit(identity: Identity, { timing, remainingMs }: Renewal, fleetSize: number, now: number): boolean {
-    if (timing === 'EARLY') return this.#admitEarly(identity, fleetSize, now);
+  admit(identity: Identity, renewal: Renewal, fleetSize: number, now: number): boolean {
     // A retry has had its own delay, and must not use up the rate of other nodes.
-    if (timing === 'RETRY' || remainingMs <= 0) return true;
-    const power = Math.floor(Math.log2(remainingMs));
-    const bucket = this.#regular.get(power) ?? new TokenBucket(regular.burst);
-    this.#regular.set(power, bucket);
-    return bucket.take((2 ** power * regular.drainShare) / fleetSize, now);
-  }
-
-  #admitEarly(identity: Identity, fleetSize: number, now: number): boolean {
+    if (renewal.timing === 'RETRY') return true;
+    if (renewal.timing === 'REGULAR') return this.#admitInFleet(renewal, fleetSize, now);
     const own = this.#earlyByNode.get(identity) ?? new TokenBucket(earlyOnNode.burst);
-    const refillMs = Math.min(earlyInFleet.refillMs, earlyInFleet.drainMs / fleetSize);
-    if (!own.has(earlyOnNode.refillMs, now) || !this.#early.take(refillMs, now)) return false;
+    if (!own.has(earlyOnNode.refillMs, now) || !this.#admitInFleet(renewal, fleetSize, now)) return false;
     this.#earlyByNode.set(identity, own);
     return own.take(earlyOnNode.refillMs, now);
+  }
+
+  #admitInFleet({ timing, remainingMs }: Renewal, fleetSize: number, now: number): boolean {
+    if (timing === 'REPAIR' || timing === 'UNREQUESTED') {
+      const { burst, refillMs, drainMs } = earlyInFleet[timing];
+      return this.#bucket(timing, burst).take(Math.min(refillMs, drainMs / fleetSize), now);
+    }
+    if (remainingMs <= 0) return true;
+    // Each power of two of the remaining time has a bucket, so that long lifetimes never delay short ones.
+    const power = Math.floor(Math.log2(remainingMs));
+    return this.#bucket(power, regular.burst).take((2 ** power * regular.drainShare) / fleetSize, now);
+  }
+
+  #bucket(key: string | number, burst: number): TokenBucket {
+    const bucket = this.#inFleet.get(key) ?? new TokenBucket(burst);
+    this.#inFleet.set(key, bucket);
+    return bucket;
   }
 }

@@ -56,6 +56,8 @@ export class UpdateWorker {
   /** The last run that got as far as Restart, and so may be on the node. */
   #mayBeSent: RunId | undefined;
   #cancelled: RunId | undefined;
+  /** An update that another process began, until its first attempt here. */
+  #inherited: RunId | undefined;
 
   constructor(identity: Identity, options: UpdateWorkerOptions) {
     this.#identity = identity;
@@ -100,26 +102,13 @@ export class UpdateWorker {
    */
   async work(isResumed: boolean): Promise<void> {
     if (isResumed) {
+      this.#inherited = this.#options.recordOf(this.#identity)?.update?.runId;
       await this.#wait(backoff.maxMs);
-      this.#endLapsedUpdate();
     }
     for (let next = this.#next(); next !== undefined; next = this.#next()) {
       if (next.state === 'SENT') await this.#awaitResult(next);
       else await this.#send(next);
     }
-  }
-
-  /** An update from a restored backup would deliver today's files, which nobody has asked for. */
-  #endLapsedUpdate(): void {
-    const { recordOf, owns, clock } = this.#options;
-    const { update } = recordOf(this.#identity) ?? {};
-    if (this.#stopped.signal.aborted || !owns(this.#identity)) return;
-    if (update?.state === 'PENDING' && clock.now() > update.deadline)
-      this.#finish(
-        update.runId,
-        false,
-        failed('CANCELLED', 'its wait ended while no provisioner was working on the node'),
-      );
   }
 
   /** The older run comes first, so that the node's runs stay in the order of their IDs. */
@@ -167,13 +156,19 @@ export class UpdateWorker {
 
   /** Returns undefined if there is nothing to publish. */
   async #attempt(update: RecordedUpdate, kind: UpdateTask['kind']): Promise<Attempt | undefined> {
-    const { recordOf, owns, isPaused, startRun, tracker } = this.#options;
+    const { recordOf, owns, isPaused, startRun, tracker, clock } = this.#options;
     const record = recordOf(this.#identity);
     if (record === undefined || !this.#isStill(update) || !owns(this.#identity)) return undefined;
     if (isPaused()) return { finish: failed('CANCELLED', 'the provisioner is paused') };
     if (record.state !== 'CONFIRMED' || record.confirmed === undefined)
       return { finish: failed('NOT_UPDATABLE', 'the node is no longer confirmed') };
 
+    if (this.#inherited === update.runId) {
+      this.#inherited = undefined;
+      // An update from a restored backup would deliver today's files, which nobody has asked for.
+      if (clock.now() > update.deadline)
+        return { finish: failed('CANCELLED', 'its wait ended while no provisioner was working on the node') };
+    }
     const { identity, address, certificateSha256, discovery = '' } = record;
     const { runId, force, revision, credentials } = update;
     const bootId = record.bootId as BootId;
@@ -192,19 +187,22 @@ export class UpdateWorker {
         credentials,
         lastDelivered: lastDeliveredRun(record),
         reported: record.installation?.credentials,
+        lastFailure: record.renewalFailures?.find((each) => credentials?.includes(each.kind)),
       },
     });
     const { outcome, verdict, profile, lastStep, report } = await this.#run.finished;
     const { reason = '', code = '' } = this.#run.progress.lastError ?? {};
     const isFinal = finalRefusals.includes(reason) || finalCodes.includes(code);
     this.#run = undefined;
+    // No new check-in follows these results, although they can change the node's condition.
+    if (report && (verdict?.state === 'UNCHANGED' || outcome.kind === 'REFUSED'))
+      await tracker.follow(identity, report);
     switch (verdict?.state) {
       case 'INSTALLED':
         await tracker.follow(identity, { runId });
         // If the store has failed, the node's next check-in confirms the run.
         return this.#isStill(update) ? { finish: { state: 'SENT' } } : undefined;
       case 'UNCHANGED':
-        if (report !== undefined) await tracker.follow(identity, report);
         return {
           finish: { state: 'UNCHANGED', profile: profile?.name ?? '', revision: profile?.revision ?? '' },
         };

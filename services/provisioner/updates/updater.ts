@@ -178,7 +178,7 @@ export class Updater {
     if (this.#pacer.admit(identity, renewal, records.size, clock.monotonic())) {
       const deadline = clock.now() + defaultUpdateWaitMs;
       this.#start(identity, true, { by: '', force: false, revision: '', deadline, credentials, cause });
-    } else if (timing === 'EARLY') {
+    } else if (timing !== 'REGULAR') {
       this.#limitWarning.record(
         () =>
           `the renewal of ${identity} (${cause}) waits for the limit on early renewals; if many nodes do, check the provisioner's clock`,

@@ -269,6 +269,15 @@ test.each([
   },
 );
 
+test('an edit after the first renewal without a stored delivery waits for an update', async () => {
+  const { simulation, node, site, count, resultOf, loseDeliveries } = await open();
+  await loseDeliveries();
+  await resultOf('renewal');
+  site.more = { server_claims: { ou: 'unreleased' } };
+  await simulation.until(() => count('UPDATE_CONFIRMED') === 2, timeoutMs, 'the next renewal');
+  expect(decodeJwt(String(await node.files.read(`${node.directory}/server.jwt`))).ou).toBe('choria');
+});
+
 test('a run that the node rejects fails at the first attempt', async () => {
   const { simulation, node, site, resultOf, loseDeliveries } = await open({
     // Without the list of credentials, the agent accepts no other claims in a renewal.

@@ -96,7 +96,7 @@ export class Reports {
     return undefined;
   }
 
-  /** Takes the word of an enrolled node for a run that its record does not have as the confirmed one. */
+  /** Accepts the run that an enrolled node reports in place of the confirmed one. */
   #follow(report: Report, verdict: Verdict['kind']): void {
     const { recordOf, owns, events } = this.#options;
     const { runId, configurationDigest, isReplayed, node } = report;
@@ -106,10 +106,16 @@ export class Reports {
       events.publish({ type: 'NODE_RECONFIRMED', identity, runId, address, bootId, configurationDigest });
   }
 
-  /** A machine with a provisional binding has never been accepted by a profile or the helper. */
+  /** Returns false for a machine that has the name's key, but that the site has never configured. */
   #isEnrolled({ identity, nodeKey, checkIn }: Report['node']): boolean {
-    const binding = checkIn && this.#options.bindingOf(identity);
-    return nodeKey !== undefined && binding?.nodeKey === nodeKey && !binding.provisional && !binding.retired;
+    const { bindingOf, recordOf } = this.#options;
+    const [binding, record] = [checkIn && bindingOf(identity), recordOf(identity)];
+    if (nodeKey === undefined || binding?.nodeKey !== nodeKey || binding.provisional || binding.retired)
+      return false;
+    // A key that replaced another is not provisional, even if the helper has deferred or refused it ever since.
+    const { boundAt = 0 } = binding;
+    const { endedAt = 0, configurationDigest } = (record && lastFinishedRun(record)) ?? {};
+    return (record?.confirmed?.at ?? 0) >= boundAt || endedAt < boundAt || Boolean(configurationDigest);
   }
 
   #reconfirm(report: Report, verdict: Verdict['kind']): void {

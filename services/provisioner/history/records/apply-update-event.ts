@@ -53,7 +53,7 @@ export function updated(
       };
     case 'UPDATE_CONFIRMED':
       return {
-        ...moved('CONFIRMED', event.renewal ? { expiresAt: event.credentialExpiresAt } : {}),
+        ...moved('CONFIRMED'),
         ...source(event),
         updatedBy: runId,
         ...(!event.renewal && { lastDelivered: runId }),

@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { machine, openNodeKeys } from '../../../../test/support/harnesses/node-keys-harness.js';
 import { sighted } from '../../../../test/support/node-events.js';
 import { nodeRecord } from '../../../../test/support/node-records.js';
+import { memoryDeliveries } from '../../../../test/support/plans.js';
 import { BindingCommands, type BindingCommandsOptions } from './commands.js';
 
 const [node, stranger] = [machine('n1', 1), machine('n1', 2)];
@@ -10,6 +11,7 @@ const { identity } = node;
 async function open(options: Parameters<typeof openNodeKeys>[0] = {}) {
   const keys = await openNodeKeys(options);
   const commands = new BindingCommands({
+    deliveries: memoryDeliveries().deliveries,
     ...keys,
     events: { publish: () => {} },
     fleet: { hostReader: { get: () => undefined }, requests: { release: () => undefined } },

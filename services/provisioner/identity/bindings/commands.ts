@@ -6,6 +6,7 @@ import type { KeyFingerprint } from '../../../../shared/trust/node-key.js';
 import type { Fleet } from '../../fleet/fleet.js';
 import type { NodeRecords } from '../../history/records/node-records.js';
 import type { Binding, NodeKeysMode } from '../../model/binding.js';
+import type { Deliveries } from '../../model/delivery.js';
 import type { EventSink } from '../../model/event.js';
 import { ControlError, refuseIfRetired } from '../../operator/control-error.js';
 import type { Confirmations } from '../../run/confirmations.js';
@@ -29,7 +30,7 @@ export interface BindingCommandsOptions {
   readonly fleet: Pick<Fleet, 'hostReader' | 'requests'>;
   readonly confirmations: Pick<Confirmations, 'forget'>;
   readonly records: Pick<NodeRecords, 'get' | 'flushBriefly'>;
-  readonly deliveries: { forget(identity: Identity): Promise<void> };
+  readonly deliveries: Pick<Deliveries, 'amend'> & { forget(identity: Identity): Promise<void> };
   readonly events: EventSink;
   readonly clock: Clock;
 }
@@ -81,6 +82,9 @@ export class BindingCommands {
       fleet.requests.release(identity, by);
     if (before !== after) events.publish(bindingChanged(identity, 'APPROVED', updated, by));
     publisher.changed(identity, true);
+    // Another machine needs a reply that accepts it before it can renew its predecessor's credentials.
+    if (before !== undefined && before.nodeKey !== after?.nodeKey)
+      await this.#options.deliveries.amend(identity, (each) => ({ ...each, refused: true }));
     return { ...updated, wasPending: machines.some(({ refusal }) => refusal.nodeKey === after?.nodeKey) };
   }
 

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { machine, openNodeKeys } from '../../../../test/support/harnesses/node-keys-harness.js';
 import { sighted } from '../../../../test/support/node-events.js';
+import { memoryDeliveries } from '../../../../test/support/plans.js';
 import type { NodeAgent } from '../../model/node-agent.js';
 import type { PublishedBinding } from '../../transport/sightings/discovery-client.js';
 import { BindingCommands, type BindingCommandsOptions } from './commands.js';
@@ -22,6 +23,7 @@ async function open(hash: string | undefined, required = false) {
   };
   const keys = await openNodeKeys({ tpms });
   const commands = new BindingCommands({
+    deliveries: memoryDeliveries().deliveries,
     ...keys,
     events: { publish: () => {} },
     fleet: { hostReader: { get: () => undefined }, requests: { release: () => undefined } },

@@ -1,5 +1,6 @@
 // CREDENTIALS step: signs the server token and encrypts the helper's key, once per pass so that Configure
-// retries are identical. If signing is unavailable, the run waits instead of failing the node.
+// retries are identical. If signing is unavailable, the run waits instead of failing the node. A renewal fails, so
+// that the node's certificates can be renewed without the token.
 
 import { messageOf } from '../../../../shared/errors.js';
 import { encryptKey, newX25519Pair, sharedSecret } from '../../../../shared/trust/key-transfer.js';
@@ -23,6 +24,7 @@ export async function makeCredentials(run: RunContext): Promise<StepResult> {
   const fail = (reason: FailureReason, message: string) =>
     failStep(run, 'CREDENTIALS', { kind: 'FAILED', reason, message }, clock.monotonic() - startedAt);
 
+  if (typeof issuer === 'string') return fail('SIGNING_FAILED', issuer);
   // Read the clock after the wait, because the helper's expiry may be relative to now.
   const now = Math.floor(clock.now() / 1000);
   const decided = decideCredentials(required(run.reply, "the helper's reply"), {
@@ -55,18 +57,20 @@ export function encryptFor(nodeEcdhPublic: Uint8Array): (key: Secret) => Encrypt
   };
 }
 
-/** Waits until the signing credentials are usable. Returns undefined if the run must end first. */
-async function usableIssuer(run: RunContext): Promise<ServerTokenIssuer | undefined> {
+/** Waits until the signing credentials are usable. Returns undefined if the run must end first, and the cause if it must not wait. */
+async function usableIssuer(run: RunContext): Promise<ServerTokenIssuer | string | undefined> {
   const { cancellation, log, task, session, progress } = run;
   const signing = required(run.enrolment.signing, 'the token signer');
   let loggedReason = '';
-  cancellation.pauseTimeout();
+  // An open update holds back the node's renewals, so it must end.
+  if (task.update === undefined) cancellation.pauseTimeout();
   try {
     for (;;) {
       // A hung disk must not block a cancelled run.
       const state = await unlessCancelled(run, signing.current());
       if (state === undefined) return undefined;
       if (state.kind === 'USABLE') return state.issuer;
+      if (task.update?.kind === 'renewal') return `${state.setting} ${state.why}`;
       progress.waitForCredentials(`${state.setting} ${state.why}`);
       if (state.why !== loggedReason) {
         const fields = { identity: task.node.identity, run_id: session.runId, step: 'CREDENTIALS' } as const;

@@ -33,7 +33,7 @@ export async function storeDelivery(run: RunContext): Promise<Rejection | undefi
     await deliveries.store(
       task.node.identity,
       { ...delivery, issued, credentialExpiresAt: credentialExpiry(run) },
-      [match?.installed?.runId, match?.granted?.runId],
+      [match?.installed?.runId, match?.granted?.runId, match?.lastKnown?.runId],
     );
     run.credentialList = {
       sent: sent.map(({ kind, path = '', terms = '' }) => ({ kind, path, terms })),

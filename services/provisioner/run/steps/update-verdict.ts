@@ -1,7 +1,6 @@
 // Decides whether an update or a renewal may go on, and ends it early if it may not.
 
 import type { RunId } from '../../../../shared/model/identity.js';
-import type { Credential } from '../../../../shared/model/installation.js';
 import { earliestExpiry, isBroken } from '../../../../shared/model/installation.js';
 import type { NodeDescription } from '../../model/node-agent.js';
 import { isRenewable } from '../../model/node-condition.js';
@@ -27,18 +26,12 @@ export function checkUpdatable(node: NodeDescription, runId: RunId): UpdateVerdi
   return node.updateRunId === runId ? { state: 'INSTALLED' } : undefined;
 }
 
-/** Returns the credentials that justify a renewal. If the agent does not read its files, its request can be enough. */
-export function dueCredentials({ match, clock }: RunContext): readonly Credential[] {
-  const { credentials = [], source } = match ?? {};
-  const due = credentials.filter((each) => isRenewable(each, clock.now()));
-  return due.length === 0 && source !== 'FILES' ? credentials : due;
-}
-
 /** A renewal that gains no time would run the node's hooks again and again. */
 export function checkExtends(run: RunContext): UpdateVerdict | undefined {
   const now = run.clock.now();
   const sent = sentCredentials(run);
-  const gains = dueCredentials(run).some((old) =>
+  const due = run.match?.credentials.filter((each) => isRenewable(each, now)) ?? [];
+  const gains = due.some((old) =>
     sent.some(({ kind, expiresAt }) => kind === old.kind && (isBroken(old) || expiresAt !== old.expiresAt)),
   );
   const expiresAt = earliestExpiry(sent);

@@ -1,6 +1,7 @@
 // Makes a node's record follow the installation that the node reports, whether that is newer, older or unknown.
 
 import type { Clock } from '../../../../shared/async/clock.js';
+import { Semaphore } from '../../../../shared/async/semaphore.js';
 import { messageOf } from '../../../../shared/errors.js';
 import type { CheckIn } from '../../../../shared/model/check-in.js';
 import type { Identity, RunId } from '../../../../shared/model/identity.js';
@@ -8,12 +9,13 @@ import type { Logger } from '../../../../shared/telemetry/logger.js';
 import { ThrottledWarning } from '../../../../shared/telemetry/throttled-warning.js';
 import { installed } from '../../history/records/apply-installation.js';
 import type { NodeRecords } from '../../history/records/node-records.js';
-import type { Deliveries } from '../../model/delivery.js';
+import type { Deliveries, Delivery } from '../../model/delivery.js';
 import {
   type DeliveryMatch,
   matchDeliveries,
   type NodeReport,
   reportedFiles,
+  supersededKinds,
 } from '../../model/delivery-match.js';
 import type { EventSink } from '../../model/event.js';
 import type { SightedNode } from '../../model/node-event.js';
@@ -31,15 +33,20 @@ export interface TrackerOptions {
   readonly owns: (identity: Identity) => boolean;
   readonly events: EventSink;
   readonly clock: Clock;
-  readonly log: Pick<Logger, 'warn'>;
+  readonly log: Pick<Logger, 'warn' | 'error'>;
 }
 
-type Report = NodeReport & Pick<CheckIn, 'installationDigest' | 'factsDigest'> & { readonly key?: string };
+interface Report extends NodeReport, Pick<CheckIn, 'installationDigest' | 'factsDigest'> {
+  /** Set if the report is a check-in, and so did not come over the node's own connection. */
+  readonly key?: string;
+}
 
 export class InstallationTracker {
   readonly #options: TrackerOptions;
   /** The latest report of each node whose deliveries are being read. */
   readonly #reading = new Map<Identity, Report>();
+  /** After an upgrade or a restore, every node's check-in needs a read. */
+  readonly #reads = new Semaphore(4);
   readonly #storeWarning: ThrottledWarning;
   #isClosed = false;
 
@@ -56,7 +63,7 @@ export class InstallationTracker {
    * @returns true if the record now reflects it
    */
   async checkedIn(node: SightedNode, runId: RunId, checkIn: CheckIn): Promise<boolean> {
-    const { records, logId } = this.#options;
+    const { records, logId, log } = this.#options;
     const { identity, bootId } = node;
     const { installation, installationDigest, factsDigest } = checkIn;
     const ids = [logId(), bootId, runId].map((id) => id.slice(-8));
@@ -66,7 +73,10 @@ export class InstallationTracker {
     if (isRepeat && !this.#reading.has(identity)) return true;
     if (!(await this.follow(identity, { runId, installation, installationDigest, factsDigest, key })))
       return false;
-    if (records.get(identity)?.installation?.awaitsInspection) void this.#inspect(node, installationDigest);
+    if (records.get(identity)?.installation?.awaitsInspection)
+      this.#inspect(node, installationDigest).catch((err: unknown) =>
+        log.error({ event: 'node_event_failed', identity, err }, 'cannot handle an event from discovery'),
+      );
     return true;
   }
 
@@ -75,8 +85,8 @@ export class InstallationTracker {
     const { records, deliveries, assessor, owns } = this.#options;
     const provisionedBy = records.get(identity)?.confirmed?.runId;
     this.#reading.set(identity, report);
-    const stored = await deliveries
-      .list(identity)
+    const stored = await this.#reads
+      .use(() => deliveries.list(identity))
       .catch((error: unknown) =>
         this.#storeWarning.record(
           () =>
@@ -89,36 +99,46 @@ export class InstallationTracker {
     if (!stored || this.#isClosed || !owns(identity) || record?.state !== 'CONFIRMED') return false;
     if (record.confirmed?.runId !== provisionedBy) return false;
 
-    const { runId, installationDigest, factsDigest } = report;
-    const known = reportedFiles(record, runId);
-    const installation = report.installation ?? known;
-    const isAwaitedUpdate = record.update?.runId === runId && record.update.state !== 'CONFIRMED';
-    const lastRun = isAwaitedUpdate ? runId : lastDeliveredRun(record);
-    const match = matchDeliveries(stored, { runId, installation }, lastRun);
-    const digest = report.installation ? installationDigest : known?.digest;
-    const lacksDetails = installationDigest !== undefined && installationDigest !== digest;
-    const lacksFacts =
-      factsDigest !== undefined &&
-      match.installed !== undefined &&
-      match.installed.factsDigest !== factsDigest;
-    const change = installed(record, match, {
-      runId,
-      digest,
-      modifiedPaths: installation?.modifiedPaths ?? [],
-      modifiedCount: installation?.modifiedCount ?? 0,
-      ...(lacksDetails || lacksFacts ? { awaitsInspection: true } : { reportKey: report.key }),
-    });
-    this.#announce(record, runId, match);
-    // Without the configuration's ID, a lost renewal would look like a lost update.
-    const lastDelivered =
-      report.installation || (report.key && !lacksDetails) ? match.lastDelivered : lastRun;
-    records.update(identity, () => ({ ...change, lastDelivered }));
+    this.#apply(record, stored, report);
     assessor.enqueue(identity);
     return true;
   }
 
   close(): void {
     this.#isClosed = true;
+  }
+
+  #apply(record: NodeRecord, stored: readonly Delivery[], report: Report): void {
+    const { records, clock } = this.#options;
+    const { runId, installationDigest, factsDigest } = report;
+    const known = reportedFiles(record, runId);
+    const installation = report.installation ?? known;
+    const isAwaitedUpdate = record.update?.runId === runId && record.update.state !== 'CONFIRMED';
+    const lastRun = isAwaitedUpdate ? runId : lastDeliveredRun(record);
+    const match = matchDeliveries(stored, { runId, installation }, lastRun);
+    // A lost update changes what the node is granted, so only its own connection can establish one.
+    const isDirect = report.key === undefined && report.installation !== undefined;
+    const isUnproven = !isDirect && match.granted === undefined && match.lastDelivered !== lastRun;
+    const digest = (report.installation && installationDigest) ?? known?.digest;
+    const lacksDetails = installationDigest !== undefined && (installationDigest !== digest || isUnproven);
+    const lacksFacts =
+      factsDigest !== undefined &&
+      match.installed !== undefined &&
+      match.installed.factsDigest !== factsDigest;
+    const superseded = supersededKinds(stored, match.credentials, clock.now());
+    const change = installed(record, match, {
+      runId,
+      digest,
+      modifiedPaths: installation?.modifiedPaths ?? [],
+      modifiedCount: installation?.modifiedCount ?? 0,
+      ...(superseded.length > 0 && { superseded }),
+      ...(lacksDetails || lacksFacts ? { awaitsInspection: true } : { reportKey: report.key }),
+    });
+    this.#announce(record, runId, match);
+    records.update(record.identity, () => ({
+      ...change,
+      lastDelivered: isUnproven ? lastRun : match.lastDelivered,
+    }));
   }
 
   async #inspect(node: SightedNode, installationDigest: string | undefined): Promise<void> {
@@ -130,7 +150,7 @@ export class InstallationTracker {
       await this.follow(node.identity, { runId, installation, installationDigest });
   }
 
-  /** Confirms a run that the node has activated, or logs that it has another one than expected. */
+  /** Confirms a run that the node has activated, or logs that it reports an unexpected one. */
   #announce(record: NodeRecord, runId: RunId, match: DeliveryMatch): void {
     const { events, log } = this.#options;
     const { identity, update, renewal } = record;
@@ -155,7 +175,7 @@ export class InstallationTracker {
     } else if (runId !== expected) {
       log.warn(
         { event: 'installation_differs', identity, run_id: runId, expected_run_id: expected },
-        'a node has another run than its record, as after a restore of its disk or of the store; the record now follows it',
+        'a node reports a different run from the recorded one, as after a restore of its disk or of the store; the record now follows it',
       );
     }
   }

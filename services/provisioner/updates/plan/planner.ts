@@ -219,6 +219,7 @@ export class Planner {
     const reply = await this.#ask(input, record, purpose, signal);
     if (reply === undefined) {
       if (purpose === 'PLAN') return unknown('HELPER_NOT_CALLED');
+      if (match.isRefused) return { result: 'REFUSED', reason: 'NODE_REFUSED' };
       if (granted === undefined) return unknown('NO_DELIVERY');
       if (granted.profile !== '')
         return { result: 'UNKNOWN', message: 'the node no longer matches a profile' };

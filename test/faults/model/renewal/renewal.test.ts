@@ -67,6 +67,29 @@ test.each(['tls', 'ssh'] as const)('a new %s CA makes nodes outdated, and renews
   await eventually(scene, 'new CA', 0, healthProblems);
 });
 
+test.each([
+  ['Signing', ['token has expired']],
+  ['Signer', ['tls has expired']],
+])('an outage of the %s holds back no other credential', async (point, problems) => {
+  const { simulation, site } = await openScene(await SiteConfiguration.open(true, identities[0]));
+  simulation.faults.choose = (call) => (call.point === point ? [{ kind: 'LOSE_REQUEST' }] : []);
+  await simulation.advance(2 * lifetimesMs.ssh);
+  for (const node of simulation.nodes)
+    expect(readDisk(node, site, simulation.clock.now()).problems).toEqual(problems);
+});
+
+test('a released agent renews after a restore although its claims and directory were edited', async () => {
+  const scene = await openScene(await SiteConfiguration.open(true, identities[0]));
+  const { simulation, site } = scene;
+  const backup = { keyedStore: simulation.keyedStore.copy(), storage: await simulation.storage?.copy() };
+  await simulation.advance(lifetimesMs.tls);
+  simulation.crashProvisioner();
+  Object.assign(simulation, backup);
+  site.grant = () => site.latest;
+  await site.edit({ collective: 'unreleased', directory: '/srv/tls' });
+  await expectValidFor(scene, 3 * lifetimesMs.ssh);
+});
+
 /** Compares every view of a node with its disk. */
 function viewProblems({
   monitor,

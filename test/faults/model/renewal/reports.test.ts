@@ -1,12 +1,15 @@
 // Checks what a check-in can and cannot make the provisioner do, and what it costs.
 
+import { decodeJwt } from 'jose';
 import { expect, test, vi } from 'vitest';
 import type { Report } from '../../../../shared/agent/reports/report.js';
 import { CheckIn } from '../../../../shared/gen/slipway/discovery/v1/registry.js';
 import { toWireCheckIn } from '../../../../shared/grpc/installation.js';
+import { newRunId } from '../../../../shared/model/identity.js';
 import { Secret } from '../../../../shared/trust/secret.js';
 import { Simulation } from '../../simulation/simulation.js';
 import { SimulatedStorage } from '../../simulation/storage.js';
+import { paths, readText } from './disk.js';
 import { hourMs, minuteMs } from './site-configuration.js';
 
 async function open(count = 1) {
@@ -55,8 +58,7 @@ test("a jump of the provisioner's clock renews only a few nodes", async () => {
   const { simulation, calls } = await open(25);
   simulation.clockOffsetMs = 48 * hourMs;
   await simulation.advance(5 * minuteMs);
-  expect(calls('Configure')).toBeGreaterThanOrEqual(10);
-  expect(calls('Configure')).toBeLessThanOrEqual(15);
+  expect(calls('Configure')).toBe(10);
 });
 
 test("a jump of the node's clock renews nothing", async () => {
@@ -97,4 +99,46 @@ test('a pending update in a restored backup sends nothing', async () => {
   simulation.crashProvisioner(hourMs);
   await simulation.advance(hourMs + 10 * minuteMs);
   expect([record()?.update?.reason, calls('Configure')]).toEqual(['CANCELLED', 0]);
+});
+
+test('a forged run does not change what the node is granted', async () => {
+  const { simulation, site, node, calls } = await open();
+  const updateRunId = newRunId();
+  site.reply = { server_claims: { ou: 'unreleased' } };
+  site.forge = ({ checkIn, ...rest }) => ({
+    ...rest,
+    checkIn: checkIn && { ...checkIn, updateRunId, installation: undefined, installationDigest: undefined },
+  });
+  await simulation.advance(5 * minuteMs);
+  site.forge = (report) => report;
+  await simulation.advance(3 * hourMs);
+  expect([calls('Configure'), decodeJwt(readText(node, paths.token) ?? '').ou]).toEqual([1, 'choria']);
+});
+
+test('a node that keeps going back to an expired token is renewed only a few times', async () => {
+  const { simulation, node, calls } = await open();
+  const snapshot = node.files.snapshot();
+  await simulation.advance(5 * hourMs);
+  const before = calls('Configure');
+  for (let reverts = 0; reverts < 10; reverts++) {
+    node.crash();
+    node.files.restore(snapshot);
+    await simulation.advance(4 * minuteMs);
+  }
+  expect(calls('Configure') - before).toBe(3);
+});
+
+test('a replacement machine that the helper defers cannot report itself configured', async () => {
+  const { simulation, site, node, record } = await open();
+  node.vanish();
+  site.reply = { defer: true };
+  void simulation.provisioner?.bindingCommands.allowRebind(node.identity, hourMs, 'operator');
+  const { checkIn } = site.reports.at(-1) ?? expect.fail();
+  simulation.addNode(node.identity, simulation.site.token).start();
+  await simulation.until(() => record()?.state === 'DEFERRED', hourMs);
+  const provisioned = { runId: newRunId(), configurationDigest: 'ab'.repeat(32) };
+  site.forge = (report) => ({ ...report, type: 'PROVISIONED', enrolled: true, provisioned, checkIn });
+  await simulation.advance(10 * minuteMs);
+  expect(record()?.confirmed?.runId).not.toBe(provisioned.runId);
+  expect(simulation.warnings).toContainEqual(expect.objectContaining({ event: 'report_rejected' }));
 });
