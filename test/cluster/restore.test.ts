@@ -1,0 +1,98 @@
+// Tests that real agents keep renewing after a cluster's database is restored from a dump.
+
+import { X509Certificate } from 'node:crypto';
+import { rmSync } from 'node:fs';
+import { type TestContext, test } from 'vitest';
+import { freePorts } from '../../cli/launch/ports.js';
+import { scrape } from '../../cli/launch/scrape.js';
+import { shareOf } from '../../services/provisioner/cluster/placement.js';
+import { routes } from '../support/e2e/node-keys/machine.js';
+import { ProfiledNode, profilesOnly } from '../support/e2e/node-keys/profiled-node.js';
+import { eventually, type Program } from '../support/e2e/node-keys/program.js';
+import { KeySite } from '../support/e2e/node-keys/site.js';
+import { sharedPostgres } from '../support/postgres/fixture.js';
+
+const postgres = sharedPostgres();
+const names = ['a', 'b'];
+
+function startMembers(site: KeySite, url: string): Promise<Program[]> {
+  return Promise.all(
+    names.map(async (name) => {
+      const { api, monitor } = await freePorts(['api', 'monitor']);
+      const own = { listen: `127.0.0.1:${api}`, monitor_port: monitor, data_dir: name };
+      site.configure('provisioner', { ...own, cluster: { name, url, lease: '10s' } }, name);
+      const program = site.service('provisioner', name);
+      const owned = async () => (await scrape(monitor))?.sum('slipway_provisioner_cluster_partitions_owned');
+      await eventually(`the share of ${name}`, async () => (await owned()) === shareOf(name, names).size);
+      site.connectTo(api);
+      return program;
+    }),
+  );
+}
+
+async function renewAfterRestore({ expect, onTestFinished }: TestContext, mode: 'stopped' | 'running') {
+  const database = await postgres().createDatabase();
+  const site = await KeySite.prepare(profilesOnly);
+  onTestFinished(({ task }) => site.close(task.result?.state === 'fail'));
+  const [members] = await Promise.all([startMembers(site, database.url), site.startDiscovery()]);
+  // The certificates are renewed together with the token, which can have a shorter lifetime.
+  const profile = { server_claims: { exp: 60 } };
+  const nodes = await Promise.all([
+    ProfiledNode.provision(site, 'updated.test', profile),
+    ProfiledNode.provision(site, 'absent.test', profile),
+    ProfiledNode.provision(site, 'dialled.test', profile, routes.dialled),
+    ProfiledNode.provision(site, 'check-in.test', profile, { call_home_keep_open: false }),
+  ]);
+  const [updated, ...others] = nodes;
+  const [absent] = others;
+  for (const member of members) expect(member.output).toContain('node_confirmed');
+
+  const dump = await postgres().dump(database.name);
+  await updated.edit('released');
+  await updated.update();
+  // A deleted key brings the first renewal forward. The one after the restore starts when it is due.
+  const renew = (node: ProfiledNode) => node.renews(() => rmSync(node.path('tls/key.pem')));
+  await Promise.all(nodes.map(renew));
+  await Promise.all(nodes.map((node) => node.edit('unreleased')));
+
+  await absent.machine.stop();
+  if (mode === 'stopped') await Promise.all(members.map((member) => member.end('SIGTERM')));
+  await postgres().sql(database.name, 'alter schema slipway_default rename to slipway_replaced');
+  await postgres().restore(database.name, dump, ['--single-transaction']);
+  await postgres().sql(database.name, 'drop schema slipway_replaced cascade');
+  if (mode === 'stopped') await startMembers(site, database.url);
+  else await Promise.any(members.map((member) => member.logged(/event_log_replaced/)));
+
+  await Promise.all(
+    nodes.map(async (node) => {
+      const { tls, ssh } = node.certificates;
+      if (node === absent) await node.machine.start();
+      await eventually(
+        `new certificates on ${node.identity}`,
+        () => node.certificates.tls !== tls && node.certificates.ssh !== ssh && node.keysMatch,
+      );
+      await eventually(`the new certificate in the record of ${node.identity}`, async () => {
+        const { credentials = [] } = (await site.record(node.identity))?.installation ?? {};
+        const recorded = credentials.find(({ kind }) => kind === 'TLS_CERTIFICATE')?.expiresAt;
+        return Number(recorded) === Date.parse(new X509Certificate(node.certificates.tls).validTo);
+      });
+    }),
+  );
+  expect(nodes.map((node) => node.read('motd'))).toEqual(['released', 'first', 'first', 'first']);
+  await Promise.all([updated.becomes('UNKNOWN'), ...others.map((node) => node.becomes('OUTDATED'))]);
+  await expect.poll(() => updated.plan()).toMatchObject({ result: 'UNKNOWN', reason: 'NO_DELIVERY' });
+
+  await site.run('update', '--all', '--yes');
+  for (const node of nodes) {
+    await node.becomes('CURRENT');
+    expect(node.read('motd')).toBe('unreleased');
+    expect(await site.events('NODE_CONFIRMED', node.identity)).toHaveLength(1);
+  }
+}
+
+test.concurrent('nodes renew after a restore, and get other files only from an update', (context) =>
+  renewAfterRestore(context, 'stopped'));
+
+test.concurrent('nodes renew after a restore under running members', { tags: 'extended' }, (context) =>
+  renewAfterRestore(context, 'running'),
+);
