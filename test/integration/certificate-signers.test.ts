@@ -16,6 +16,7 @@ import {
 import { parseDenyList } from '../../services/provisioner/credentials/csr/deny-list.js';
 import { certificatesFields } from '../../services/provisioner/settings/certificates.js';
 import { newCsr } from '../../shared/agent/core/own-keys.js';
+import { parseCredential } from '../../shared/agent/state/parse-credential.js';
 import { systemClock } from '../../shared/async/clock.js';
 import type { Identity } from '../../shared/model/identity.js';
 import { silentLogger } from '../../shared/telemetry/logger.js';
@@ -144,8 +145,8 @@ test('defers if the server redirects, hangs or sends nonsense, and never reveals
   ]);
 });
 
-test('signs through Vault, and defers while its token has expired or it is sealed', async ({ skip }) => {
-  skip(isMissing('vault'), 'vault is not on the PATH; conda-forge has it');
+/** Starts a server with an empty PKI engine. `vault` runs a command against it. */
+async function startVault() {
   const home = temporaryDirectory();
   const address = `127.0.0.1:${(await freePorts(['vault'])).vault}`;
   const [url, ca_file] = [`https://${address}`, join(home, 'vault-ca.pem')];
@@ -174,6 +175,12 @@ test('signs through Vault, and defers while its token has expired or it is seale
   await expect.poll(() => output).toContain('Root Token');
   const vault = (line: string) => execFileSync('vault', line.split(' '), { env, encoding: 'utf8' });
   vault('secrets enable pki');
+  return { vault, url, ca_file };
+}
+
+test('signs through Vault, and defers while its token has expired or it is sealed', async ({ skip }) => {
+  skip(isMissing('vault'), 'vault is not on the PATH; conda-forge has it');
+  const { vault, url, ca_file } = await startVault();
   const root = vault(
     'write -field=certificate pki/root/generate/internal common_name=nodes key_type=ec ttl=48h',
   );
@@ -208,4 +215,52 @@ test('signs through Vault, and defers while its token has expired or it is seale
   expect(states()[0]?.problem).toBeUndefined();
   vault('operator seal');
   expect(await issue()).toEqual(unavailable('sealed'));
+});
+
+test("identifies Vault's root or intermediate as the agent does, also after a rotation", async ({ skip }) => {
+  skip(isMissing('vault'), 'vault is not on the PATH; conda-forge has it');
+  const { vault, url, ca_file } = await startVault();
+  vault('secrets enable -path=intermediate pki');
+  const newAuthority = {
+    pki: (name: string) =>
+      vault(`write -field=issuer_id pki/root/rotate/internal common_name=${name} key_type=ec ttl=48h`),
+    intermediate: (name: string) => {
+      const csr = vault(
+        `write -field=csr intermediate/intermediate/generate/internal common_name=${name} key_type=ec`,
+      );
+      const chain = vault(
+        `write -field=certificate pki/root/sign-intermediate csr=@${fileWith(csr)} format=pem_bundle ttl=24h`,
+      );
+      const reply = vault(
+        `write -format=json intermediate/intermediate/set-signed certificate=@${fileWith(chain)}`,
+      );
+      return JSON.parse(reply).data.imported_issuers[0];
+    },
+  };
+  const seen = new Set<unknown>();
+  for (const [mount, create] of Object.entries(newAuthority)) {
+    create(`${mount}-1`);
+    vault(`write ${mount}/roles/nodes allowed_domains=example.net allow_subdomains=true key_type=ec`);
+    const { issuer, issue } = await open({
+      vault: { url, mount, role: 'nodes', token_file: fileWith('root'), ca_file },
+    });
+    const current = async () => (await issuer.authorities(0)).TLS_CERTIFICATE;
+    const expectNewAuthority = async () => {
+      // The issuer returns its previous answer if Vault is slow.
+      await expect.poll(current).not.toBeOneOf([undefined, ...seen]);
+      // Read before signing, because the issuer also takes the CA from each new certificate.
+      const announced = await current();
+      const result = await issue();
+      const files = 'files' in result ? result.files : [];
+      const text = (name: string) =>
+        Buffer.from(files.find(({ path }) => path === `/tls/${name}`)?.content ?? []).toString();
+      expect(parseCertificates(text('cert.pem'))).toHaveLength(mount === 'pki' ? 1 : 2);
+      const installed = parseCredential('TLS_CERTIFICATE', text('cert.pem'), '', text('ca.pem'));
+      expect([installed?.authority, await current()]).toEqual([announced, announced]);
+      seen.add(announced);
+    };
+    await expectNewAuthority();
+    vault(`write ${mount}/config/issuers default=${create(`${mount}-2`)}`);
+    await expectNewAuthority();
+  }
 });
