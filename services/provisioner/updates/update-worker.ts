@@ -177,8 +177,6 @@ export class UpdateWorker {
       node: { identity, bootId, address, certificateSha256, source: 'REPORTED', discovery, epoch: '' },
       fetched: undefined,
       previous: { ...record.confirmed, requested: true },
-      // A fence from a clock that was far ahead must not block the node until its next boot.
-      force: true,
       update: {
         runId,
         kind,

@@ -1,5 +1,6 @@
 // Finds the problems of a confirmed node, with advice for the operator.
 
+import { posix } from 'node:path';
 import { credentialNames } from '../../../../shared/model/installation.js';
 import { isCallHome } from '../../../../shared/model/route.js';
 import {
@@ -65,7 +66,10 @@ export function problemsOf(record: NodeRecord, isEnrolled: boolean, now: number)
     ...unusableCredentials(record, now).map(({ kind, fault, path = '' }) => ({
       reason: 'CREDENTIALS_UNUSABLE',
       summary: `cannot use its ${credentialNames[kind]}, which ${faultTexts[fault]}`,
-      message: path,
+      message:
+        record.installation?.modifiedPaths
+          .filter((each) => posix.dirname(each) === posix.dirname(path))
+          .join('\n') || path,
       advice: joinSentences(canRenew ? 'A renewal should replace it automatically' : undefined, advice),
     })),
     ...cloneProblem(record, now),

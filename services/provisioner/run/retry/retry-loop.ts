@@ -181,7 +181,7 @@ class RetryLoop<T> {
   }
 
   #classifyFailure(failure: CallFailure) {
-    const { session, task, clock } = this.#run;
+    const { session, task, node, clock } = this.#run;
     this.#invalidateCacheAfter(failure);
     const isLocked = failure.kind === 'STATUS' && failure.reason === 'LOCKED';
     this.#lockedSince = isLocked ? (this.#lockedSince ?? clock.monotonic()) : undefined;
@@ -189,7 +189,8 @@ class RetryLoop<T> {
       step: this.#call.step,
       hasNextToken: session.hasNextToken,
       atFirstFencedCall: session.atFirstFencedCall,
-      force: task.force ?? false,
+      // Only this site can have set the fence of an enrolled node, with a clock that was wrong.
+      force: task.force === true || node?.enrolment === 'bound',
       now: clock.now(),
       lockedForMs: clock.monotonic() - (this.#lockedSince ?? clock.monotonic()),
     });

@@ -25,7 +25,7 @@ export interface RetryContext {
   readonly step: StepName;
   readonly hasNextToken: boolean;
   readonly atFirstFencedCall: boolean;
-  /** True if an operator allows overtaking a fence that is far ahead of the clock. */
+  /** True if the run may overtake a fence that is far ahead of the clock. */
   readonly force: boolean;
   /** Wall clock, Unix milliseconds. */
   readonly now: number;

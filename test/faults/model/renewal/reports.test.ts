@@ -142,3 +142,17 @@ test('a replacement machine that the helper defers cannot report itself configur
   expect(record()?.confirmed?.runId).not.toBe(provisioned.runId);
   expect(simulation.warnings).toContainEqual(expect.objectContaining({ event: 'report_rejected' }));
 });
+
+test('an enrolled node is provisioned although a wrong clock has left its fence days ahead', async () => {
+  const { simulation, node, calls, record } = await open();
+  const act = () => {
+    simulation.clockOffsetMs = 0;
+    simulation.crashProvisioner();
+  };
+  simulation.clockOffsetMs = 72 * hourMs;
+  simulation.faults.at(node.identity, 'Helper', 1, { kind: 'DO', when: 'ARRIVES', act });
+  const request = { identity: node.identity, by: 'operator', address: '' };
+  void simulation.provisioner?.control.stop('REPROVISION', request, new AbortController().signal);
+  await simulation.advance(10 * minuteMs);
+  expect([record()?.state, calls('Helper'), calls('Configure')]).toEqual(['CONFIRMED', 2, 1]);
+});

@@ -519,7 +519,7 @@ export interface NodeProblem {
   /** Human-readable text that continues a sentence after the node's name. */
   summary: string;
   /**
-   * The message of the update or renewal, or the path of an unusable credential. It may come from the node or the
+   * The message of the update or renewal, or the paths of an unusable credential. It may come from the node or the
    * helper, and may contain control characters.
    */
   message: string;
