@@ -3,7 +3,7 @@
 import { basename } from 'node:path';
 import type { CheckIn } from '../model/check-in.js';
 import { type Identity, newBootId } from '../model/identity.js';
-import { type Credential, isBroken, isNotYetValid } from '../model/installation.js';
+import { isBroken, isNotYetValid } from '../model/installation.js';
 import type { Secret } from '../trust/secret.js';
 import { Agent } from './core/agent.js';
 import type { AgentOptions } from './core/agent-options.js';
@@ -102,6 +102,7 @@ export async function startBoot(
     provisioningByDefault,
     store,
     installation,
+    isRenewalDue: () => credentialWatch?.isDue ?? false,
     onEnrolmentChanged: () => {
       reportNow();
       if (isEnrolled()) void installation?.read();
@@ -113,13 +114,11 @@ export async function startBoot(
   const credentialWatch = times
     ? new CredentialWatch({ times, delayMs, onDue: reportNow, clock, log })
     : undefined;
-  const isUnusable = (credential: Credential) =>
-    isBroken(credential) || isNotYetValid(credential, clock.now());
+  const installed = () => installation?.current.installation?.credentials ?? [];
   const checkIn = () => ({
     updateRunId: configuration?.updateRunId,
-    renewalDue: Boolean(
-      credentialWatch?.isDue || installation?.current.installation?.credentials.some(isUnusable),
-    ),
+    renewalDue: credentialWatch?.isDue || installed().some(isBroken),
+    notYetValid: installed().some((each) => isNotYetValid(each, clock.now())) || undefined,
     ...installation?.current,
     ...(options.caTrust?.() ?? { trustedCas: [], caStatement: 0 }),
     activationFailure: store.state.activationFailure,

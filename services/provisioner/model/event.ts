@@ -74,6 +74,8 @@ export interface UpdateRequest {
   readonly deadline: number;
   /** For a renewal: the credentials to replace. Undefined means all. */
   readonly credentials?: readonly CredentialKind[] | undefined;
+  /** For a renewal: why it started. */
+  readonly cause?: string | undefined;
 }
 
 interface UpdateEvent<Type> {
@@ -248,7 +250,7 @@ export type ProvisioningEvent =
       /** Empty unless an operator made the change. */
       readonly by: string;
     }
-  | (UpdateEvent<'UPDATE_STARTED'> & UpdateRequest & { readonly cause?: string | undefined })
+  | (UpdateEvent<'UPDATE_STARTED'> & UpdateRequest)
   | (UpdateEvent<'UPDATE_FINISHED'> & {
       readonly state: 'SENT' | 'UNCHANGED' | 'FAILED';
       /** Empty unless the state is FAILED. */

@@ -17,7 +17,8 @@ export interface Inventory {
   readonly machinesJson: string;
   /** Raw JSON, passed on unchanged. */
   readonly factsJson: string;
-  /** The helper receives neither of these. */
+  /** The helper receives none of the following. */
   readonly factsDigest?: string | undefined;
   readonly installation?: Installation | undefined;
+  readonly renewalDue?: boolean | undefined;
 }

@@ -44,8 +44,8 @@ export function renewalFailureOf(
   credential: Credential,
   now: number,
 ): RenewalFailure | undefined {
-  if (!isRenewable(credential, now)) return undefined;
-  return record.renewalFailures?.find(({ kind }) => kind === credential.kind);
+  const failure = record.renewalFailures?.find(({ kind }) => kind === credential.kind);
+  return failure?.wasRequested || isRenewable(credential, now) ? failure : undefined;
 }
 
 /** Returns undefined unless the node is confirmed and checks in. */

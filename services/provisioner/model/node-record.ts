@@ -90,6 +90,8 @@ export interface RenewalFailure extends Pick<RecordedUpdate, 'runId' | 'since' |
   readonly kind: CredentialKind;
   /** How often the credential has failed alone. At 0, another credential may have been the cause. */
   readonly attempts: number;
+  /** True if the node asked for the renewal before the credential was due. */
+  readonly wasRequested?: boolean | undefined;
 }
 
 export interface OperatorCall {

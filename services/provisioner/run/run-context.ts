@@ -141,6 +141,8 @@ export interface RunContext extends RunDependencies {
   /** What an updated node has now, and how that relates to its stored deliveries. */
   report?: NodeReport;
   match?: DeliveryMatch;
+  /** The credentials for which a renewal is needed. */
+  due?: readonly Credential[];
   /** The credentials that an update or a renewal replaces, and those that it leaves on the node. */
   selection?: { readonly kinds: readonly CredentialKind[]; readonly staying: readonly Credential[] };
   /** The configuration that an update or a renewal sends. */

@@ -61,7 +61,7 @@ export interface RunTask {
   readonly update?: UpdateTask;
 }
 
-export interface UpdateTask extends Pick<UpdateRequest, 'force' | 'revision' | 'credentials'> {
+export interface UpdateTask extends Pick<UpdateRequest, 'force' | 'revision' | 'credentials' | 'cause'> {
   /** Every attempt of an update has the same ID. */
   readonly runId: RunId;
   readonly kind: 'update' | 'renewal';

@@ -25,15 +25,21 @@ function recordWith(state: Credential['state'] = 'INTACT'): NodeRecord {
   });
 }
 
-function failed(record: NodeRecord, credentials: CredentialKind[], at: number, reason = 'ACTIVATION_FAILED') {
+function failed(
+  record: NodeRecord,
+  credentials: CredentialKind[],
+  at: number,
+  reason = 'ACTIVATION_FAILED',
+  cause = 'DUE',
+) {
   const run = { identity: record.identity, runId: newRunId(), renewal: true };
-  const request = { by: '', force: false, revision: '', deadline: at, credentials };
+  const request = { by: '', force: false, revision: '', deadline: at, credentials, cause };
   const started = applyEvent(record, { type: 'UPDATE_STARTED', ...run, ...request }, at);
   return applyEvent(started, { type: 'UPDATE_FAILED', ...run, reason, message: '' }, at) ?? expect.fail();
 }
 
 test.each([
-  ['INTACT', 49, true, undefined],
+  ['INTACT', 49, true, ['REQUESTED', 'REQUESTED', tls, ssh]],
   ['INTACT', 50, true, ['DUE', 'REGULAR', tls, ssh]],
   ['INTACT', 74, false, undefined],
   ['INTACT', 75, false, ['DUE', 'UNREQUESTED', tls, ssh]],
@@ -47,26 +53,39 @@ test.each([
 ] as const)(
   'a certificate that is %s at hour %i, requested: %s, gives %j',
   (state, hours, isRequested, expected) => {
-    const renewal = nextRenewal(recordWith(state), isRequested, hour(hours));
+    const renewal = nextRenewal(recordWith(state), { renewalDue: isRequested }, hour(hours));
     expect(renewal && [renewal.cause, renewal.timing, ...renewal.credentials]).toEqual(expected);
   },
 );
 
-test('tries each credential alone at once after a failure, and then backs off', () => {
-  const at = hour(60);
-  let record = failed(recordWith(), [tls, ssh], at);
+test('repairs credentials that are not valid yet by both clocks', () => {
+  expect(nextRenewal(recordWith(), { renewalDue: false, notYetValid: true }, hour(-1))?.timing).toBe(
+    'REPAIR',
+  );
+  expect(nextRenewal(recordWith(), { renewalDue: false, notYetValid: true }, hour(1))).toBeUndefined();
+});
+
+test.each([
+  ['DUE', hour(60)],
+  ['REQUESTED', hour(1)],
+])('tries each credential alone after a %s renewal fails, and then backs off', (cause, at) => {
+  let record = failed(recordWith(), [tls, ssh], at, undefined, cause);
   for (const kind of [tls, ssh]) {
-    expect(nextRenewal(record, false, at)).toMatchObject({ credentials: [kind], timing: 'RETRY' });
-    record = failed(record, [kind], at);
+    expect(nextRenewal(record, { renewalDue: false }, at)).toMatchObject({
+      credentials: [kind],
+      cause,
+      timing: 'RETRY',
+    });
+    record = failed(record, [kind], at, undefined, cause);
   }
-  expect(nextRenewal(record, true, at + hourMs - 1)).toBeUndefined();
-  expect(nextRenewal(record, true, at + hourMs)).toMatchObject({ credentials: [tls] });
+  expect(nextRenewal(record, { renewalDue: true }, at + hourMs - 1)).toBeUndefined();
+  expect(nextRenewal(record, { renewalDue: true }, at + hourMs)).toMatchObject({ credentials: [tls] });
 });
 
 test('keeps the credentials together if the node was unreachable', () => {
   const record = failed(recordWith(), [tls, ssh], hour(60), 'UNREACHABLE');
-  expect(nextRenewal(record, true, hour(60))).toBeUndefined();
-  expect(nextRenewal(record, true, hour(61))).toMatchObject({ credentials: [tls, ssh] });
+  expect(nextRenewal(record, { renewalDue: true }, hour(60))).toBeUndefined();
+  expect(nextRenewal(record, { renewalDue: true }, hour(61))).toMatchObject({ credentials: [tls, ssh] });
 });
 
 test('limits early renewals for each node and for the fleet, without delaying regular ones', () => {

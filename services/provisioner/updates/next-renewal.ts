@@ -1,5 +1,6 @@
 // Decides from a node's record which of its credentials to renew next. All times are by the provisioner's clock.
 
+import type { CheckIn } from '../../../shared/model/check-in.js';
 import {
   type Credential,
   type CredentialKind,
@@ -11,15 +12,16 @@ import { concernsWholeNode, type NodeRecord } from '../model/node-record.js';
 
 export interface Renewal {
   readonly credentials: readonly CredentialKind[];
-  readonly cause: CredentialFault | 'DUE';
+  readonly cause: CredentialFault | 'DUE' | 'REQUESTED';
   /**
    * - REGULAR: the node and the provisioner agree that it is time.
    * - REPEATED: the same, but the site has just issued a newer credential than the node reports.
    * - REPAIR: they agree that a credential is unusable before its time.
+   * - REQUESTED: only the node finds it due.
    * - UNREQUESTED: only the provisioner's clock calls for it.
    * - RETRY: it follows a failure, and has had its own delay.
    */
-  readonly timing: 'REGULAR' | 'REPEATED' | 'REPAIR' | 'UNREQUESTED' | 'RETRY';
+  readonly timing: 'REGULAR' | 'REPEATED' | 'REPAIR' | 'REQUESTED' | 'UNREQUESTED' | 'RETRY';
   /** The time until the first of the credentials expires; 0 if that is unknown. */
   readonly remainingMs: number;
 }
@@ -28,8 +30,12 @@ export interface Renewal {
 const overdueShare = 3 / 4;
 const delay = { minMs: 10_000, maxMs: 3_600_000 };
 
-/** @param isRequested true if the node asks for a renewal */
-export function nextRenewal(record: NodeRecord, isRequested: boolean, now: number): Renewal | undefined {
+/** Returns undefined if no credential needs a renewal, or if all that do must wait. */
+export function nextRenewal(
+  record: NodeRecord,
+  { renewalDue: isRequested, notYetValid }: Pick<CheckIn, 'renewalDue' | 'notYetValid'>,
+  now: number,
+): Renewal | undefined {
   const all = record.installation?.credentials ?? [];
   const failureOf = (credential: Credential) => renewalFailureOf(record, credential, now);
   const isWanted = (each: Credential) =>
@@ -44,10 +50,14 @@ export function nextRenewal(record: NodeRecord, isRequested: boolean, now: numbe
     timing: Renewal['timing'],
   ): Renewal => ({
     credentials: credentials.map(({ kind }) => kind),
-    cause: due.map((each) => faultOf(each, now)).find(Boolean) ?? 'DUE',
+    cause:
+      due.map((each) => faultOf(each, now)).find(Boolean) ??
+      (due.some((each) => isRenewable(each, now)) ? 'DUE' : 'REQUESTED'),
     timing,
     remainingMs: (earliestExpiry(due) ?? record.credentialExpiresAt ?? now) - now,
   });
+
+  if (isRequested && all.length > 0 && !all.some(isWanted)) return renewalOf([], all, 'REQUESTED');
 
   // Credentials that have failed are renewed one by one, so that none holds back another.
   const attemptsOf = (credential: Credential) => failureOf(credential)?.attempts ?? 0;
@@ -62,7 +72,7 @@ export function nextRenewal(record: NodeRecord, isRequested: boolean, now: numbe
   // A repair leaves the sound credentials, and so their services, alone.
   const credentials = isTime ? all.filter((each) => failureOf(each) === undefined) : due;
   if (concernsWholeNode(record.renewal?.reason)) return renewalOf(due, credentials, 'RETRY');
-  if (!isRequested && !due.some(isBroken)) return renewalOf(due, credentials, 'UNREQUESTED');
+  if (!isRequested && !notYetValid && !due.some(isBroken)) return renewalOf(due, credentials, 'UNREQUESTED');
   if (!isRequested || !isTime) return renewalOf(due, credentials, 'REPAIR');
   const isRepeated = due.every(({ kind }) => record.installation?.superseded?.includes(kind));
   return renewalOf(due, credentials, isRepeated ? 'REPEATED' : 'REGULAR');

@@ -10,6 +10,7 @@ const regular = { burst: 20, drainShare: 1 / 4 };
 /** Early renewals: one per `refillMs`, or the whole fleet in `drainMs` if that is faster. */
 const earlyInFleet = {
   REPAIR: { burst: 10, refillMs: 60_000, drainMs: 12 * 3_600_000 },
+  REQUESTED: { burst: 10, refillMs: 600_000, drainMs: 7 * 86_400_000 },
   UNREQUESTED: { burst: 10, refillMs: 600_000, drainMs: 7 * 86_400_000 },
 };
 const earlyOnNode = { burst: 3, refillMs: 3_600_000 };
@@ -34,7 +35,7 @@ export class RenewalPacer {
   }
 
   #admitInFleet({ timing, remainingMs }: Renewal, fleetSize: number, now: number): boolean {
-    if (timing === 'REPAIR' || timing === 'UNREQUESTED') {
+    if (timing === 'REPAIR' || timing === 'REQUESTED' || timing === 'UNREQUESTED') {
       const { burst, refillMs, drainMs } = earlyInFleet[timing];
       return this.#bucket(timing, burst).take(Math.min(refillMs, drainMs / fleetSize), now);
     }

@@ -170,7 +170,7 @@ export class UpdateWorker {
         return { finish: failed('CANCELLED', 'its wait ended while no provisioner was working on the node') };
     }
     const { identity, address, certificateSha256, discovery = '' } = record;
-    const { runId, force, revision, credentials } = update;
+    const { runId, force, revision, credentials, cause } = update;
     const bootId = record.bootId as BootId;
     this.#wasWoken = false;
     this.#run = startRun({
@@ -183,6 +183,7 @@ export class UpdateWorker {
         force,
         revision,
         credentials,
+        cause,
         lastDelivered: lastDeliveredRun(record),
         reported: record.installation?.credentials,
         lastFailure: record.renewalFailures?.find((each) => credentials?.includes(each.kind)),

@@ -128,7 +128,7 @@ export class Updater {
     const isFollowed = await tracker.checkedIn(node, runId, checkIn);
     const record = records.get(node.identity);
     if (record === undefined || !owns(node.identity)) return;
-    if (isFollowed) this.#renew(record, checkIn.renewalDue);
+    if (isFollowed) this.#renew(record, checkIn);
     // An open run without a worker, as after an internal error, would block every later one.
     this.resume(record);
     this.#settle(node.identity, record.updatedBy);
@@ -168,11 +168,11 @@ export class Updater {
     await Promise.all(this.#leaving.keys());
   }
 
-  #renew(record: NodeRecord, isRequested: boolean): void {
+  #renew(record: NodeRecord, checkIn: CheckIn): void {
     const { records, isPaused, clock } = this.#options;
     const { identity } = record;
     if (isOpen(record.update) || isOpen(record.renewal) || isPaused() || this.#isStopped) return;
-    const renewal = nextRenewal(record, isRequested, clock.now());
+    const renewal = nextRenewal(record, checkIn, clock.now());
     if (renewal === undefined) return;
     const { credentials, cause, timing } = renewal;
     if (this.#pacer.admit(identity, renewal, records.size, clock.monotonic())) {
@@ -186,7 +186,7 @@ export class Updater {
     }
   }
 
-  #start(identity: Identity, renewal: boolean, request: UpdateRequest & { readonly cause?: string }): RunId {
+  #start(identity: Identity, renewal: boolean, request: UpdateRequest): RunId {
     const runId = newRunId();
     this.#options.events.publish({ type: 'UPDATE_STARTED', identity, runId, renewal, ...request });
     this.#ensureWorker(identity, false);

@@ -22,6 +22,7 @@ export interface AgentOptions extends AdmissionOptions {
   readonly store: NodeStore;
   /** Undefined unless the node is configured and has a node key. */
   readonly installation?: Pick<InstallationWatch, 'read'> | undefined;
+  readonly isRenewalDue?: () => boolean;
   /** Rejects with the signal's reason if the signal is aborted while the request is queued. */
   readonly newCsr: NewCsr;
   readonly random: Random;

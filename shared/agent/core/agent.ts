@@ -174,7 +174,7 @@ export class Agent {
   /** @throws RefusedError, AgentStoppedError */
   async getInventory(call: Call): Promise<Inventory> {
     await this.#mutations.admitRead('GetInventory', call);
-    const { platform, enrolment, installation } = this.#options;
+    const { platform, enrolment, installation, isRenewalDue } = this.#options;
     const facts = await platform.readFacts();
     return {
       version: this.#version,
@@ -182,6 +182,7 @@ export class Agent {
       ...facts,
       factsDigest: enrolment && digestOfFacts(facts.factsJson),
       installation: await installation?.read(),
+      renewalDue: installation && isRenewalDue?.(),
     };
   }
 

@@ -163,7 +163,9 @@ export class ConfigurationCommitter {
     if (isRenewal) await this.#checkRenewal(installed, files, configuration);
     const staying = stayingCredentials(configuration, installed, isRenewal);
     const credentialFiles = sentCredentials(configuration, files)?.concat(staying);
-    const credentials = this.#credentialTimes(configuration, await this.#validityOf(staying, configuration));
+    // A credential that was only found by its name may be a profile's own file, which no renewal replaces.
+    const timed = staying.filter(({ terms }) => !isRenewal || terms !== undefined);
+    const credentials = this.#credentialTimes(configuration, await this.#validityOf(timed, configuration));
     const replaces = pathsOf(installed);
     const keys = keyFilesOf(own, standardFiles);
     const commit = (state: NodeState, staged: Staged) => {

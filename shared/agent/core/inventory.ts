@@ -20,6 +20,7 @@ export interface Inventory extends Facts {
   readonly upgradable: boolean;
   /** Set by a configured node. */
   readonly installation?: Installation | undefined;
+  readonly renewalDue?: boolean | undefined;
   readonly factsDigest?: string | undefined;
 }
 

@@ -30,8 +30,8 @@ export function updated(
   };
   switch (event.type) {
     case 'UPDATE_STARTED': {
-      const { force, revision, deadline, credentials } = event;
-      const request = { by: storableText(event.by, 255), force, revision, deadline, credentials };
+      const { force, revision, deadline, credentials, cause } = event;
+      const request = { by: storableText(event.by, 255), force, revision, deadline, credentials, cause };
       const pending: RecordedUpdate = {
         runId,
         ...request,
@@ -78,12 +78,13 @@ export function updated(
 function renewalFailed({ installation, renewalFailures = [] }: NodeRecord, renewal: RecordedUpdate): Change {
   const { runId, since, reason, message, credentials = credentialKinds } = renewal;
   if (concernsWholeNode(reason)) return undefined;
+  const wasRequested = renewal.cause === 'REQUESTED';
   const failures = (installation?.credentials ?? []).flatMap((credential): RenewalFailure | [] => {
     const { kind } = credential;
     const last = renewalFailures.find((each) => each.kind === kind);
-    if (!credentials.includes(kind) || !isRenewable(credential, since)) return last ?? [];
+    if (!credentials.includes(kind) || !(wasRequested || isRenewable(credential, since))) return last ?? [];
     const attempts = (last?.attempts ?? 0) + Number(credentials.length === 1 && last?.runId !== runId);
-    return { kind, attempts, runId, since, reason, message };
+    return { kind, attempts, runId, since, reason, message, wasRequested };
   });
   return { renewalFailures: failures };
 }

@@ -41,14 +41,21 @@ export async function askForRenewal(run: RunContext): Promise<StepResult> {
     runId,
     credentials: requested = credentialKinds,
     reported,
+    cause,
     lastFailure,
   } = required(run.task.update, 'the update');
   const deliveries = required(run.deliveries, 'the deliveries');
   const match = await orDeferral(matchInstalled(run));
   if ('outcome' in match) return match;
   const selected = match.credentials.filter(({ kind }) => requested.includes(kind));
-  const due = selected.filter((each) => isRenewable(each, run.clock.now()) && wasReported(each, reported));
+  // An older agent cannot confirm its request, so only the rate limits apply to it.
+  const isRequested =
+    cause === 'REQUESTED' && (lastFailure?.wasRequested || run.inventory?.renewalDue !== false);
+  const due = selected.filter(
+    (each) => (isRequested || isRenewable(each, run.clock.now())) && wasReported(each, reported),
+  );
   if (due.length === 0) return endUpdate(run, { state: 'UNCHANGED' });
+  run.due = due;
 
   const asked = await askAndNoteRefusal(run);
   if (run.reply?.refuse || run.cancellation.end !== undefined) return asked;

@@ -3,7 +3,6 @@
 import type { RunId } from '../../../../shared/model/identity.js';
 import { earliestExpiry, isBroken } from '../../../../shared/model/installation.js';
 import type { NodeDescription } from '../../model/node-agent.js';
-import { isRenewable } from '../../model/node-condition.js';
 import type { UpdateVerdict } from '../run.js';
 import type { RunContext, StepResult } from '../run-context.js';
 import { sentCredentials } from '../sent-credentials.js';
@@ -30,8 +29,7 @@ export function checkUpdatable(node: NodeDescription, runId: RunId): UpdateVerdi
 export function checkExtends(run: RunContext): UpdateVerdict | undefined {
   const now = run.clock.now();
   const sent = sentCredentials(run);
-  const due = run.match?.credentials.filter((each) => isRenewable(each, now)) ?? [];
-  const gains = due.some((old) =>
+  const gains = run.due?.some((old) =>
     sent.some(({ kind, expiresAt }) => kind === old.kind && (isBroken(old) || expiresAt !== old.expiresAt)),
   );
   const expiresAt = earliestExpiry(sent);

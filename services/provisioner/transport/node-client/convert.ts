@@ -133,6 +133,7 @@ export function toInventory(reply: GetInventoryResponse): Inventory {
     dataPlugins: reply.dataPlugins,
     machinesJson: reply.machinesJson,
     factsJson: reply.factsJson,
+    renewalDue: reply.renewalDue,
     factsDigest: fromWireDigest(reply.factsDigest),
     installation: fromWireInstallation(reply.installation),
   };

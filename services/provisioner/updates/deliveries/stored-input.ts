@@ -42,7 +42,12 @@ const schema = z.object({
 export function packInput({ identity: _, previous: __, key, ...rest }: HelperInput): string | undefined {
   const hex = (data: Uint8Array) => Buffer.from(data).toString('hex');
   const keyAsText = key && { ...key, publicKey: hex(key.publicKey), signature: hex(key.signature) };
-  const inventory = { ...rest.inventory, installation: undefined, factsDigest: undefined };
+  const inventory = {
+    ...rest.inventory,
+    installation: undefined,
+    factsDigest: undefined,
+    renewalDue: undefined,
+  };
   const json = Buffer.from(JSON.stringify({ ...rest, inventory, key: keyAsText }));
   if (json.length > maxJsonBytes) return undefined;
   const encoded = deflateRawSync(json).toString('base64');

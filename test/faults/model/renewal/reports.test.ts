@@ -36,8 +36,8 @@ async function open(count = 1) {
   return { simulation, site, node, calls, record: () => simulation.provisioner?.records.get(node.identity) };
 }
 
-test.each([{ state: 'MISSING' as const }, { issuedAt: 0, expiresAt: 1 }])(
-  'a report that was forged to say %j sends nothing, and the record recovers',
+test.each([{}, { state: 'MISSING' as const }, { issuedAt: 0, expiresAt: 1 }])(
+  'a forged request with the credential %j sends nothing, and the record recovers',
   async (lie) => {
     const { simulation, site, calls, record } = await open();
     const truth = record()?.installation ?? expect.fail();
@@ -61,11 +61,11 @@ test("a jump of the provisioner's clock renews only a few nodes", async () => {
   expect(calls('Configure')).toBe(10);
 });
 
-test("a jump of the node's clock renews nothing", async () => {
+test.each([48, -48])("a jump of the node's clock by %i hours causes a single renewal", async (hours) => {
   const { simulation, site, node, calls } = await open();
-  node.clockOffsetMs = 48 * hourMs;
+  node.clockOffsetMs = hours * hourMs;
   await simulation.advance(hourMs);
-  expect([site.reports.at(-1)?.checkIn?.renewalDue, calls('Configure')]).toEqual([true, 0]);
+  expect([site.reports.at(-1)?.checkIn?.renewalDue, calls('Configure')]).toEqual([false, 1]);
 });
 
 test('a routine check-in is small, and reads nothing from the store', async () => {

@@ -47,7 +47,9 @@ export async function openScene(site: SiteConfiguration): Promise<Scene> {
     },
     getInventory: async (caller, ...rest) => {
       const inventory = await agent.getInventory(caller, ...rest);
-      return caller.identity === site.released ? asReleased(inventory) : inventory;
+      return caller.identity === site.released
+        ? { ...asReleased(inventory), renewalDue: undefined }
+        : inventory;
     },
     configure: (caller, configuration, limits) => {
       const { identity, runId } = caller;
@@ -113,7 +115,7 @@ export async function openScene(site: SiteConfiguration): Promise<Scene> {
 /** Removes the fields that released agents do not send. */
 function asReleased<T extends object>(message: T): T {
   const copy = { ...message };
-  for (const field of ['installation', 'installationDigest', 'factsDigest'])
+  for (const field of ['installation', 'installationDigest', 'factsDigest', 'notYetValid'])
     Reflect.deleteProperty(copy, field);
   return copy;
 }

@@ -187,7 +187,11 @@ export interface CheckIn {
     | Installation
     | undefined;
   /** An opaque digest of the node's facts, at most 64 characters. Not set until the agent has collected them. */
-  factsDigest?: string | undefined;
+  factsDigest?:
+    | string
+    | undefined;
+  /** True if a credential starts more than five minutes in the future by the node's clock. */
+  notYetValid?: boolean | undefined;
 }
 
 /** A configuration that the node could not activate, and rolled back. */
@@ -715,6 +719,7 @@ function createBaseCheckIn(): CheckIn {
     installationDigest: undefined,
     installation: undefined,
     factsDigest: undefined,
+    notYetValid: undefined,
   };
 }
 
@@ -743,6 +748,9 @@ export const CheckIn: MessageFns<CheckIn> = {
     }
     if (message.factsDigest !== undefined) {
       writer.uint32(66).string(message.factsDigest);
+    }
+    if (message.notYetValid !== undefined) {
+      writer.uint32(72).bool(message.notYetValid);
     }
     return writer;
   },
@@ -824,6 +832,14 @@ export const CheckIn: MessageFns<CheckIn> = {
             message.factsDigest = reader.string();
             continue;
           }
+          case 9: {
+            if (tag !== 72) {
+              break;
+            }
+
+            message.notYetValid = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -851,6 +867,7 @@ export const CheckIn: MessageFns<CheckIn> = {
       ? Installation.fromPartial(object.installation)
       : undefined;
     message.factsDigest = object.factsDigest ?? undefined;
+    message.notYetValid = object.notYetValid ?? undefined;
     return message;
   },
 };

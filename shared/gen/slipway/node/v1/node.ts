@@ -263,7 +263,11 @@ export interface GetInventoryResponse {
     | Installation
     | undefined;
   /** The value that CheckIn.facts_digest has for these facts. */
-  factsDigest?: string | undefined;
+  factsDigest?:
+    | string
+    | undefined;
+  /** Set with `installation`: true if the time that the node chose for its renewal has come. */
+  renewalDue?: boolean | undefined;
 }
 
 /** The subject of the certificate signing request. Empty fields are omitted from the subject. */
@@ -1249,6 +1253,7 @@ function createBaseGetInventoryResponse(): GetInventoryResponse {
     factsJson: "",
     installation: undefined,
     factsDigest: undefined,
+    renewalDue: undefined,
   };
 }
 
@@ -1286,6 +1291,9 @@ export const GetInventoryResponse: MessageFns<GetInventoryResponse> = {
     }
     if (message.factsDigest !== undefined) {
       writer.uint32(90).string(message.factsDigest);
+    }
+    if (message.renewalDue !== undefined) {
+      writer.uint32(96).bool(message.renewalDue);
     }
     return writer;
   },
@@ -1391,6 +1399,14 @@ export const GetInventoryResponse: MessageFns<GetInventoryResponse> = {
             message.factsDigest = reader.string();
             continue;
           }
+          case 12: {
+            if (tag !== 96) {
+              break;
+            }
+
+            message.renewalDue = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1421,6 +1437,7 @@ export const GetInventoryResponse: MessageFns<GetInventoryResponse> = {
       ? Installation.fromPartial(object.installation)
       : undefined;
     message.factsDigest = object.factsDigest ?? undefined;
+    message.renewalDue = object.renewalDue ?? undefined;
     return message;
   },
 };
