@@ -90,3 +90,8 @@ it('shows the condition, and marks clones and credentials within 80 columns', ()
   expect(lines.join()).toMatch(/outdated +bad credential.*current +renewal failed.*modified.* cloned/);
   expect(lines.filter((line) => line.length > 80)).toEqual([]);
 });
+
+it('marks a failed rollback after a later update has changed nothing', () => {
+  const record = { ...enrolled, update: { state: UpdateState.UNCHANGED }, rollbackFailedAt: new Date(0) };
+  expect(tableOf([record], 80).join()).toContain('rollback failed');
+});

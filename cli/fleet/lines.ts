@@ -124,7 +124,10 @@ export function shortMessage({ message }: Pick<NodeRecord, 'message'>): string {
 function rowOf(record: NodeRecord, view: View): StyledText[] {
   const { state, nextRetryAt, consecutiveFailures, lastSeenAt, profile, revision = '' } = record;
   const [failed, failure] = failedUpdate(record) ?? [];
-  const marks = [record.clone && 'cloned', credentialMark(record) || failed];
+  const marks = [
+    record.clone && 'cloned',
+    record.rollbackFailedAt ? 'rollback failed' : credentialMark(record) || failed,
+  ];
   const isRetryAhead = nextRetryAt !== undefined && nextRetryAt.getTime() > view.now;
   const returned =
     record.unexpectedReturnAt &&

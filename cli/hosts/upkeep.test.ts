@@ -82,7 +82,7 @@ test('shows the condition and each credential below the headline, and escapes th
   });
   const text = whyLines(edited, plainView).join('\n');
   expect(text).toMatch(
-    /^n1 has been confirmed.*modified locally.*n1 --force.*\/a.*TLS certificate: expiry in 1 min.*issuer CA/s,
+    /^n1 has been confirmed.*modified locally.*n1 --force.*\/a.*TLS certificate: expires in 1 min.*issuer CA/s,
   );
   expect(text).not.toContain('\u001b');
 });

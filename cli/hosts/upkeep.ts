@@ -26,13 +26,10 @@ export function upkeepFields({ record, binding }: GetHostResponse, view: View): 
   const expiry = `${isExpired ? 'expired' : 'expire'} ${formatTime(expiresAt, view)}`;
   // No name is bound while node_keys is off.
   const isEnrolled = Boolean(binding?.nodeKey);
-  const cause = isEnrolled
-    ? "the node's agent does not check in"
-    : 'the node is not enrolled with a node key';
-  const note =
-    record.state === NodeState.CONFIRMED && !(isEnrolled && record.lastSeenAt)
-      ? `nothing renews them, because ${cause}; slipway reprovision ${printable(identity)} does`
-      : '';
+  const caveat = isEnrolled
+    ? 'as last delivered; no check-in is on record'
+    : `nothing renews them, because the node is not enrolled with a node key; slipway reprovision ${printable(identity)} does`;
+  const note = record.state === NodeState.CONFIRMED && !(isEnrolled && record.lastSeenAt) ? caveat : '';
   return [
     ['profile', profile ? printable(`${profile}, revision ${revision}`) : ''],
     ...conditionFields(record),
@@ -70,8 +67,8 @@ function credentialLine(credential: NodeCredential, view: View): StyledText {
   const { kind, expiresAt, issuer } = credential;
   const fault = describeFault(credential);
   const parts = [
-    fault,
-    expiresAt && `expiry ${formatTime(expiresAt, view)}`,
+    credential.fault === 'EXPIRED' ? describeFault({ ...credential, fault: '' }) : fault,
+    expiresAt && `${expiresAt.getTime() > view.now ? 'expires' : 'expired'} ${formatTime(expiresAt, view)}`,
     issuer && `issuer ${printable(issuer)}`,
   ];
   return {

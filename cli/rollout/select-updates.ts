@@ -88,11 +88,11 @@ function warnAboutNodes(
     if (nodes.length > 0) terminal.err(`warning: ${text} ${names.join(', ')}${more}\n`);
   };
   warn(
-    'an update that is sent overwrites the local edits on',
+    'an update that is forced or has other changes overwrites the local edits on',
     selected.filter(({ installation }) => installation?.modifiedCount),
   );
   warn(
-    'an update reaches only one of the two machines that run as',
+    'an update reaches only one machine for each of these cloned nodes:',
     matching.filter(({ clone }) => clone),
   );
 }

@@ -1,7 +1,7 @@
 // Tests that the site follows what real agents have on disk, and repairs their credentials.
 
 import { execFileSync } from 'node:child_process';
-import { X509Certificate } from 'node:crypto';
+import { generateKeyPairSync, X509Certificate } from 'node:crypto';
 import { cpSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, test, vi } from 'vitest';
 import { routes } from '../support/e2e/node-keys/machine.js';
@@ -170,4 +170,14 @@ describe('a running node', { concurrent: true }, () => {
     expect(node.keysMatch).toBe(true);
     expect((await node.plan())?.modifiedPaths).toEqual([expect.stringContaining('motd')]);
   });
+});
+
+// It runs last, because it makes every node of the site outdated.
+test('a plan sees a CA that was replaced a moment ago', async ({ expect }) => {
+  const node = await ProfiledNode.provision(site, 'ca.test');
+  const { privateKey } = generateKeyPairSync('ed25519');
+  writeFileSync(site.path('ssh-ca-key.pem'), privateKey.export({ format: 'pem', type: 'pkcs8' }));
+  expect(await node.plan()).toMatchObject({ result: 'CHANGED', changed: ['(SSH host certificate)'] });
+  await node.update();
+  expect(node.hooks).toEqual(['sshd']);
 });

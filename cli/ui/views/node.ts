@@ -61,12 +61,12 @@ export function nodeDetails(sources: NodeSources, view: View): NodeDetails {
     configuration: factsOf([
       ['profile', printable(record?.profile ?? '')],
       ['revision', printable(record?.revision ?? '')],
-      ...upkeepNamed('condition', 'modified', 'update'),
+      ...upkeepNamed('condition', 'modified', 'installed', 'delivered', 'update'),
     ]),
     credentials: factsOf([
       ...credentials,
       ...upkeepNamed('credentials').map(([, lines]): Field => ['expiry', [lines].flat().map(withoutVerb)]),
-      ...upkeepNamed('installed', 'delivered', 'renewal'),
+      ...upkeepNamed('renewal'),
     ]),
     ...delivered,
     activity: events

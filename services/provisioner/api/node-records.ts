@@ -152,6 +152,7 @@ export function toWireRecord(record: NodeRecord, now: number): WireRecord {
     update: record.update && toWireUpdate(record.update),
     renewal: record.renewal && toWireUpdate(record.renewal),
     installation: toInstallationStatus(record, now),
+    rollbackFailedAt: optionalTimestamp(record.rollbackFailedAt),
     clone: toWireClone(runningClone(record, now)),
   };
 }

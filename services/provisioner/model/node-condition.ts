@@ -13,7 +13,7 @@ export type CredentialFault = 'MISSING' | 'KEY_MISMATCH' | 'NOT_YET_VALID' | 'EX
 
 /** Each continues a sentence that starts with the credential's name. */
 export const faultTexts: Readonly<Record<CredentialFault, string>> = {
-  MISSING: 'has a missing or damaged file',
+  MISSING: 'is missing, damaged or without its key',
   KEY_MISMATCH: 'does not match its key',
   NOT_YET_VALID: 'is not valid yet',
   EXPIRED: 'has expired',

@@ -81,9 +81,14 @@ export function keptCertificates(
   });
 }
 
-function isUnsound(credential: Credential, { authorities, now }: UpdateContext): boolean {
-  const { kind, state, authority } = credential;
-  if (now !== undefined && faultOf(credential, now) !== undefined) return true;
-  // A CA that was added on the node is a local edit.
+/** Returns true if the credential came with other CAs than a new one would. A CA that was added on the node is a local edit. */
+export function hasOtherAuthority({ kind, state, authority }: Credential, authorities: Authorities): boolean {
   return state === 'INTACT' && authority !== undefined && authority !== (authorities[kind] ?? authority);
+}
+
+function isUnsound(credential: Credential, { authorities, now }: UpdateContext): boolean {
+  return (
+    (now !== undefined && faultOf(credential, now) !== undefined) ||
+    hasOtherAuthority(credential, authorities)
+  );
 }

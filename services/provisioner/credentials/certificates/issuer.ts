@@ -3,6 +3,7 @@
 import type { KeyObject, X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
 import type { Clock } from '../../../../shared/async/clock.js';
+import type { FilePoller } from '../../../../shared/files/file-poller.js';
 import { memoizeLast } from '../../../../shared/memoize-last.js';
 import type { Identity } from '../../../../shared/model/identity.js';
 import type { Credential } from '../../../../shared/model/installation.js';
@@ -32,6 +33,8 @@ export interface IssuerOptions {
   readonly signer: Signer | undefined;
   /** Undefined if the site has no SSH host CA. */
   readonly sshAuthority: { readonly current: KeyObject } | undefined;
+  /** The files of the authorities. */
+  readonly files?: readonly Pick<FilePoller, 'refresh'>[];
   readonly denyList: DenyList;
   readonly guard: CertificateGuard | undefined;
   /** Returns the names and addresses of the site's own services. */
@@ -54,7 +57,7 @@ export type IssueResult =
   | IssueFailure;
 
 /** The part of the issuer that runs and dry runs use. */
-export type Issuer = Pick<CertificateIssuer, 'check' | 'issue' | 'denyHosts' | 'authorities'>;
+export type Issuer = Pick<CertificateIssuer, 'check' | 'issue' | 'denyHosts' | 'authorities' | 'reload'>;
 
 const maxMessageBytes = 1_000;
 
@@ -71,6 +74,12 @@ export class CertificateIssuer {
   constructor(options: IssuerOptions) {
     this.#options = options;
     this.#tlsAuthority = options.signer && new CurrentAuthority(options.signer, options.clock);
+  }
+
+  /** Reads the authorities now instead of at the next poll. Never rejects. */
+  async reload(): Promise<void> {
+    await Promise.all((this.#options.files ?? []).map((each) => each.refresh()));
+    await this.authorities(0);
   }
 
   /** Identifies the CAs that would sign now. A remote signer's answer can be `maxAgeMs` old. Never rejects. */

@@ -69,12 +69,12 @@ export async function openCertificates(
     : undefined;
   const vault = vaultSettings.url === undefined ? undefined : new VaultSigner(vaultSettings);
   const signer = local ? new LocalSigner(local, clock) : vault;
-  const issuer = new CertificateIssuer({ ...options, signer, sshAuthority: ssh });
+  const files = [local, ssh].flatMap((each) => each ?? []);
+  const issuer = new CertificateIssuer({ ...options, signer, sshAuthority: ssh, files });
   if (vault) await attempt(vault.setting, probe(vault, issuer, options));
 
   const close = () => {
-    local?.close();
-    ssh?.close();
+    for (const each of files) each.close();
   };
   if (problems.length > 0) {
     close();

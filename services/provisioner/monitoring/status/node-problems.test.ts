@@ -52,10 +52,15 @@ describe('credentials', () => {
       expect(reasons({ credentialExpiresAt, ...over })).toEqual(['CREDENTIALS_EXPIRING']);
   });
 
-  it('are overdue only on an enrolled node that checks in, and otherwise need a reprovision', () => {
+  it('are overdue only on an enrolled node that checks in, and need a reprovision on one that cannot', () => {
     const over = { credentialExpiresAt: hours(1), checkIn: { at: now, trustedCas: [], caStatement: 0 } };
     expect(problems(over)[0]?.summary).toContain('overdue');
-    expect(problems({ ...over, checkIn: undefined })).toEqual(problems(over, false));
+    expect(problems({ ...over, checkIn: undefined })).toMatchObject([
+      {
+        summary: 'has credentials that expire in 1h',
+        advice: expect.stringMatching(/renews when it starts.*reprovision n1/),
+      },
+    ]);
     expect(problems(over, false)).toMatchObject([
       { summary: 'has credentials that expire in 1h', advice: 'Run slipway reprovision n1' },
     ]);

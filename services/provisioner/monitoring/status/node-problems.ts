@@ -48,9 +48,9 @@ export function problemsOf(record: NodeRecord, isEnrolled: boolean, now: number)
   const alarm = credentialAlarm(record, now);
   const span = formatSpan(Math.abs((overdueExpiry(record, now) ?? now) - now));
   const canRenew = isEnrolled && checkIn !== undefined;
-  const advice = canRenew
-    ? `Check that the node checks in, and that slipway status shows no pause or fault. slipway update ${identity} --force sends new credentials and the current configuration`
-    : `Run slipway reprovision ${identity}`;
+  const renewals = renewalsOf(record, now);
+  const isFailing = renewals.some((each) => each.state === 'FAILED');
+  const advice = isFailing ? 'Fix the cause of the failed renewal' : renewalAdvice(record, isEnrolled);
   const credentials = (summary: string) => [{ reason: `CREDENTIALS_${alarm}`, summary, message: '', advice }];
   const overdue = canRenew ? ', and their renewal is overdue' : '';
   const silentMs = silenceMs(record, now);
@@ -61,7 +61,7 @@ export function problemsOf(record: NodeRecord, isEnrolled: boolean, now: number)
     advice: 'Check that the node is running and that its agent can reach discovery',
   };
   return [
-    ...earlierRollback(record, now),
+    ...earlierRollback(record, renewals, now),
     ...(alarm === 'EXPIRED' ? credentials(`has credentials that expired ${span} ago`) : []),
     ...unusableCredentials(record, now).map(({ kind, fault, path = '' }) => ({
       reason: 'CREDENTIALS_UNUSABLE',
@@ -70,11 +70,14 @@ export function problemsOf(record: NodeRecord, isEnrolled: boolean, now: number)
         record.installation?.modifiedPaths
           .filter((each) => posix.dirname(each) === posix.dirname(path))
           .join('\n') || path,
-      advice: joinSentences(canRenew ? 'A renewal should replace it automatically' : undefined, advice),
+      advice: joinSentences(
+        canRenew && !isFailing ? 'A renewal should replace it automatically' : undefined,
+        advice,
+      ),
     })),
     ...cloneProblem(record, now),
     ...updateProblem(record, update, 'an update', `Then run slipway update ${identity}`, now),
-    ...renewalsOf(record, now).flatMap((renewal) =>
+    ...renewals.flatMap((renewal) =>
       updateProblem(record, renewal, renewal.title, 'The renewal is retried automatically', now),
     ),
     ...(alarm === 'EXPIRING' ? credentials(`has credentials that expire in ${span}${overdue}`) : []),
@@ -82,12 +85,23 @@ export function problemsOf(record: NodeRecord, isEnrolled: boolean, now: number)
   ];
 }
 
+function renewalAdvice({ identity, checkIn }: NodeRecord, isEnrolled: boolean): string {
+  if (!isEnrolled) return `Run slipway reprovision ${identity}`;
+  if (checkIn === undefined)
+    return `If the node is off, it renews when it starts. If its agent cannot check in, run slipway reprovision ${identity}`;
+  return `Check that the node checks in, and that slipway status shows no pause or fault. slipway update ${identity} --force sends new credentials and the current configuration`;
+}
+
 /** Returns a failed rollback whose update or renewal a later attempt has replaced in the record. */
 function earlierRollback(
-  { identity, update, renewal, rollbackFailedAt }: NodeRecord,
+  { identity, update, rollbackFailedAt }: NodeRecord,
+  renewals: readonly Attempt[],
   now: number,
 ): NodeProblem[] {
-  if (rollbackFailedAt === undefined || [update, renewal].some((each) => each?.reason === 'ROLLBACK_FAILED'))
+  if (
+    rollbackFailedAt === undefined ||
+    [update, ...renewals].some((each) => each?.reason === 'ROLLBACK_FAILED')
+  )
     return [];
   const summary = `failed to roll back ${formatSpan(now - rollbackFailedAt)} ago, and has activated nothing since`;
   const advice = `Check the node's workload, because it may be down. Then run slipway update ${identity} --force`;
@@ -97,8 +111,8 @@ function earlierRollback(
 function cloneProblem(record: NodeRecord, now: number): NodeProblem[] {
   const clone = runningClone(record, now);
   if (clone === undefined) return [];
-  const summary = `has a running clone. Two machines use its name, at ${clone.address} and ${clone.newcomerAddress}, last seen ${formatSpan(Math.max(now - clone.at, 0))} ago`;
-  const advice = `Switch off the copy, or run slipway agent reset --forget on it and give it its own name. If you do not recognise it, the node key may be stolen: slipway identity retire ${record.identity} refuses both machines`;
+  const summary = `has a clone. Two machines used its name ${formatSpan(Math.max(now - clone.at, 0))} ago: ${clone.address} held it, and ${clone.newcomerAddress} claimed it`;
+  const advice = `Find out which is the copy, because either can hold the name. Switch it off, or run slipway agent reset --forget on it and give it its own name. If you do not recognise it, the node key may be stolen: slipway identity retire ${record.identity} refuses both machines`;
   return [{ reason: 'CLONE_RUNNING', summary, message: '', advice }];
 }
 

@@ -22,6 +22,7 @@ import {
   type Authorities,
   changedPaths,
   changesOf,
+  hasOtherAuthority,
   type PathChanges,
   type UpdateContext,
 } from '../../model/update-changes.js';
@@ -120,7 +121,11 @@ export class Planner {
     const stop = AbortSignal.any([signal, late.signal]);
     try {
       // A plan often follows an edit within a second, and must show its effect.
-      if (after === '') await profiles?.awaitReload(Math.min(maxReloadWaitMs, timeoutMs * 0.4));
+      if (after === '')
+        await Promise.all([
+          profiles?.awaitReload(Math.min(maxReloadWaitMs, timeoutMs * 0.4)),
+          trust.enrolment.issuer?.reload(),
+        ]);
       const states = (filter.states ?? ['CONFIRMED' as const]).filter((state) => state === 'CONFIRMED');
       const found = await records.list({ ...filter, states }, after, limit + 1);
       const authorities = (await trust.enrolment.issuer?.authorities()) ?? {};
@@ -184,7 +189,11 @@ export class Planner {
       case 'CHANGED': {
         const [first, ...others] = changedPaths(verdict);
         const more = others.length > 0 ? ` and ${others.length} more` : '';
-        return { condition: 'OUTDATED', message: `an update would change ${first}${more}` };
+        const hasOldCa = record.installation?.credentials.some((each) =>
+          hasOtherAuthority(each, authorities),
+        );
+        const cause = hasOldCa ? 'the CAs have changed; ' : '';
+        return { condition: 'OUTDATED', message: `${cause}an update would change ${first}${more}` };
       }
       case 'UNKNOWN':
         return { condition: 'UNKNOWN', message };

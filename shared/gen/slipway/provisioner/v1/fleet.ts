@@ -263,7 +263,11 @@ export interface NodeRecord {
     | InstallationStatus
     | undefined;
   /** Set if a second machine has used the confirmed node's name in the last 16 minutes. */
-  clone?: RunningClone | undefined;
+  clone?:
+    | RunningClone
+    | undefined;
+  /** When the rollback of an update or a renewal failed, so that the workload may be down. Cleared by a later activation. */
+  rollbackFailedAt?: Date | undefined;
 }
 
 export interface NodeRecord_LabelsEntry {
@@ -734,6 +738,7 @@ function createBaseNodeRecord(): NodeRecord {
     caStatement: undefined,
     installation: undefined,
     clone: undefined,
+    rollbackFailedAt: undefined,
   };
 }
 
@@ -825,6 +830,9 @@ export const NodeRecord: MessageFns<NodeRecord> = {
     }
     if (message.clone !== undefined) {
       RunningClone.encode(message.clone, writer.uint32(266).fork()).join();
+    }
+    if (message.rollbackFailedAt !== undefined) {
+      Timestamp.encode(toTimestamp(message.rollbackFailedAt), writer.uint32(274).fork()).join();
     }
     return writer;
   },
@@ -1077,6 +1085,14 @@ export const NodeRecord: MessageFns<NodeRecord> = {
             message.clone = RunningClone.decode(reader, reader.uint32());
             continue;
           }
+          case 34: {
+            if (tag !== 274) {
+              break;
+            }
+
+            message.rollbackFailedAt = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1139,6 +1155,7 @@ export const NodeRecord: MessageFns<NodeRecord> = {
     message.clone = (object.clone !== undefined && object.clone !== null)
       ? RunningClone.fromPartial(object.clone)
       : undefined;
+    message.rollbackFailedAt = object.rollbackFailedAt ?? undefined;
     return message;
   },
 };

@@ -245,7 +245,11 @@ export interface NodeRecord {
     | InstallationStatus
     | undefined;
   /** Set if a second machine has used the confirmed node's name in the last 16 minutes. */
-  clone?: RunningClone | undefined;
+  clone?:
+    | RunningClone
+    | undefined;
+  /** When the rollback of an update or a renewal failed, so that the workload may be down. Cleared by a later activation. */
+  rollbackFailedAt?: Date | undefined;
 }
 
 export interface NodeRecord_LabelsEntry {
