@@ -40,9 +40,12 @@ export class FactsWatch {
   digest(): string | undefined {
     if (!this.#isChecking) {
       this.#isChecking = true;
-      void this.#check().finally(() => {
-        this.#isChecking = false;
-      });
+      // Starting a process can throw if memory is short. A later scan tries again.
+      void this.#check()
+        .catch(() => {})
+        .then(() => {
+          this.#isChecking = false;
+        });
     }
     return this.#last?.digest;
   }

@@ -99,7 +99,7 @@ test.each([
   expect(found.map(({ path }) => path).join(' ')).toBe(expected);
 });
 
-test('collects the facts again when facts_dir changes, and ignores a collection that timed out', async () => {
+test('collects the facts again when facts_dir changes, and ignores a collection that fails or times out', async () => {
   const directory = temporaryDirectory();
   const path = join(directory, 'site.json');
   const collect = vi.fn(async (_settings: unknown, _warn: unknown, _onFailed?: (message: string) => void) =>
@@ -108,6 +108,7 @@ test('collects the facts again when facts_dir changes, and ignores a collection 
   const watch = new FactsWatch({ labels: {}, facts_dir: directory }, new FakeClock(), collect);
   writeFileSync(path, '{"rack": 1}');
   await watch.read(() => {});
+  collect.mockRejectedValueOnce(new Error('spawn ENOMEM'));
   collect.mockImplementationOnce(async (_settings, _warn, onFailed) => {
     onFailed?.('timed out');
     return '{}';
