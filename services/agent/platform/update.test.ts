@@ -138,9 +138,17 @@ test('a renewal touches only credentials and their services, and a later update 
   expect(Object.keys(node.snapshot())).not.toContain('app/db/conf');
 });
 
+test('a deleted credential does not drop an accepted update', async () => {
+  const node = await enrolled(hourMs);
+  await deliver(node.agent, boundCall(node.newCall(), 'update'), changesOf(node, 'update'));
+  rmSync(join(node.configDir, 'server.jwt'));
+  expect(await node.boot()).toBe(false);
+  expect(Object.keys(node.snapshot())).toEqual(expect.arrayContaining(['app/db/other', 'node/server.jwt']));
+  await expectMatchingKeys(node);
+});
+
 test.each<[string, (node: LinuxAgentHarness) => unknown]>([
   ['a reset', (node) => resetState(node.stateDir)],
-  ['a failed self-check', (node) => rmSync(join(node.configDir, 'server.jwt'))],
   ['a rename', (node) => Object.assign(node, { identity: 'web-2.example.net' })],
 ])('%s drops an accepted update', async (_name, act) => {
   const node = await enrolled(hourMs);

@@ -87,7 +87,17 @@ async function checkViews(
 function loggedFields(record: NodeRecord, now: number) {
   const { address, bootId, configuredBoot, certificateSha256, source, discovery, version, labels, ...rest } =
     takenOver(record, now);
-  const { firstSeenAt, updatedAt, stateSince, admittedAt, lastSightedAt, checkIn, ...logged } = rest;
+  const {
+    firstSeenAt,
+    updatedAt,
+    stateSince,
+    admittedAt,
+    lastSightedAt,
+    checkIn,
+    installation,
+    assessment,
+    ...logged
+  } = rest;
   return logged;
 }
 
