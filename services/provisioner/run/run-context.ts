@@ -108,6 +108,8 @@ export interface RunDependencies {
   readonly intervalMs: () => number;
   readonly confirmations: Pick<Confirmations, 'expect' | 'runEnded'>;
   readonly deliveries?: Deliveries;
+  /** Returns a run of the configuration that the site last delivered to a node, from its record. */
+  readonly lastDeliveredTo?: (identity: Identity) => RunId | undefined;
   /** Returns undefined if the site has no profiles. */
   readonly profilesRevision?: () => string | undefined;
   readonly bindings?: RunBindings;

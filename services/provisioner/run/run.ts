@@ -65,8 +65,7 @@ export interface UpdateTask extends Pick<UpdateRequest, 'force' | 'revision' | '
   /** Every attempt of an update has the same ID. */
   readonly runId: RunId;
   readonly kind: 'update' | 'renewal';
-  /** From the node's record: a run of the configuration that was delivered last, and the credentials of its check-in. */
-  readonly lastDelivered?: RunId | undefined;
+  /** The credentials in the node's check-in. */
   readonly reported?: readonly Credential[] | undefined;
   /** Set if the run retries one credential. */
   readonly lastFailure?: RenewalFailure | undefined;

@@ -8,7 +8,7 @@ import type { BootId, Identity, RunId } from '../../../shared/model/identity.js'
 import { isCallHome } from '../../../shared/model/route.js';
 import type { EventOf, EventSink } from '../model/event.js';
 import type { RecordedUpdate, RecordOf } from '../model/node-record.js';
-import { isOpen, lastDeliveredRun } from '../model/node-record.js';
+import { isOpen } from '../model/node-record.js';
 import type { CancelCause, Outcome } from '../model/outcome.js';
 import type { RunInProgress, StartRun, UpdateTask } from '../run/run.js';
 import type { InstallationTracker } from './installations/tracker.js';
@@ -184,7 +184,6 @@ export class UpdateWorker {
         revision,
         credentials,
         cause,
-        lastDelivered: lastDeliveredRun(record),
         reported: record.installation?.credentials,
         lastFailure: record.renewalFailures?.find((each) => credentials?.includes(each.kind)),
       },

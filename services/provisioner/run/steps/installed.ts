@@ -13,7 +13,7 @@ export async function matchInstalled(run: RunContext): Promise<DeliveryMatch> {
   const report: NodeReport = { runId, installation: inventory?.installation };
   const stored = await required(run.deliveries, 'the deliveries').list(task.node.identity);
   run.report = report;
-  run.match = matchDeliveries(stored, report, task.update?.lastDelivered);
+  run.match = matchDeliveries(stored, report, run.lastDeliveredTo?.(task.node.identity));
   return run.match;
 }
 

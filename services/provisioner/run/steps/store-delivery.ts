@@ -4,6 +4,7 @@ import { messageOf } from '../../../../shared/errors.js';
 import { clockSkewMs } from '../../credentials/certificates/signer.js';
 import type { Rejection } from '../../model/binding.js';
 import { termsOf } from '../../model/delivery.js';
+import { type DeliveryMatch, matchDeliveries } from '../../model/delivery-match.js';
 import type { RunContext, StepResult } from '../run-context.js';
 import { required } from '../run-context.js';
 import { credentialExpiry, sentCredentials } from '../sent-credentials.js';
@@ -14,7 +15,7 @@ const storeRetryMs = 5_000;
 
 /** Returns a deferral if the store fails and the node's renewals would depend on it. */
 export async function storeDelivery(run: RunContext): Promise<Rejection | undefined> {
-  const { deliveries, session, task, match, selection } = run;
+  const { deliveries, session, task, selection } = run;
   const reply = required(run.reply, "the helper's reply");
   if (!deliveries?.isEnabled) return undefined;
   try {
@@ -30,6 +31,7 @@ export async function storeDelivery(run: RunContext): Promise<Rejection | undefi
     }));
     const staying = selection?.staying ?? [];
     const issued = [...sent, ...staying].map(({ path: _path, issuer: _issuer, ...rest }) => rest);
+    const match = run.match ?? (await matchLastDelivered(run));
     await deliveries.store(
       task.node.identity,
       { ...delivery, issued, credentialExpiresAt: credentialExpiry(run) },
@@ -48,6 +50,17 @@ export async function storeDelivery(run: RunContext): Promise<Rejection | undefi
     run.log.warn(fields, `${deferral.message}; plans will list the node as unknown`);
     return undefined;
   }
+}
+
+/** A provisioning run must keep the last delivery too, because the node can return from a snapshot instead. */
+async function matchLastDelivered({
+  task,
+  deliveries,
+  lastDeliveredTo,
+}: RunContext): Promise<DeliveryMatch | undefined> {
+  const { identity } = task.node;
+  const runId = lastDeliveredTo?.(identity);
+  return runId && deliveries && matchDeliveries(await deliveries.list(identity), { runId }, runId);
 }
 
 /** Turns a failure of the store into the end of the step. */

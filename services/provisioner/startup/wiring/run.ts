@@ -5,6 +5,7 @@ import type { Identity } from '../../../../shared/model/identity.js';
 import { createHelper, SiteHelper, type SiteHelperOptions } from '../../configuration/helper/site-helper.js';
 import { ProfileHelper } from '../../configuration/profiles/profile-helper.js';
 import { Breaker } from '../../fleet/breaker.js';
+import { lastDeliveredRun } from '../../model/node-record.js';
 import { newMarkedRunId } from '../../model/run-id.js';
 import { LastInputs } from '../../operator/dry-run/last-inputs.js';
 import { Confirmations, confirmTimeoutMs } from '../../run/confirmations.js';
@@ -83,6 +84,10 @@ export function createRuns(base: Base, { dial, timeouts, nodeKeys }: Network, la
     fences,
     confirmations,
     deliveries,
+    lastDeliveredTo: (identity) => {
+      const record = records.get(identity);
+      return record && lastDeliveredRun(record);
+    },
     profilesRevision: () => base.profiles?.current.revision,
     bindings: nodeKeys.enroller,
     enrolment,

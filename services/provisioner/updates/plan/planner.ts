@@ -246,7 +246,10 @@ export class Planner {
     if (failure !== undefined) return { ...failure, profile };
     const verdict = compare(match, { ...site, next: await deliveries.digest(record.identity, reply) });
     // The condition of a helper's node rests on its last delivery, which only an update can correct.
-    const isReverted = profile === undefined && match.configurationId !== match.lastDelivered;
+    const isReverted =
+      profile === undefined &&
+      match.configurationId !== match.lastDelivered &&
+      (granted === undefined || compare(match, { ...site, next: granted }).result !== 'UNCHANGED');
     return verdict.result === 'UNCHANGED' && isReverted ? unknown('NODE_REVERTED') : { ...verdict, profile };
   }
 

@@ -185,6 +185,7 @@ function actionsOf(
         simulation.storage = await storage?.copy();
         for (const [each, known] of deliveries) {
           each.deliveries = known.deliveries;
+          each.sentBeforeRestore = each.sent;
           // A released agent does not show whether its unknown run was only a renewal.
           each.mayLackDelivery =
             known.mayLackDelivery || known.sent !== each.sent || each.node.identity === site.released;

@@ -22,6 +22,8 @@ export class NodeMonitor {
   deliveries: readonly Run[] = [];
   /** The number of Configure calls that an operator or a provisioning caused. */
   sent = 0;
+  /** Confirming an earlier run does not bring back a delivery that the restore has lost. */
+  sentBeforeRestore = 0;
   /** True from a restore that has lost a delivery until the next confirmed one. */
   mayLackDelivery = false;
   /** True after a revert or a restore. */
@@ -49,7 +51,10 @@ export class NodeMonitor {
       const run = this.#runs.get(event.runId);
       if (run?.isRequested && this.deliveries.includes(run)) {
         this.deliveries = this.deliveries.slice(this.deliveries.indexOf(run));
-        if (run === [...this.#runs.values()].findLast((each) => each.isRequested))
+        if (
+          this.sent > this.sentBeforeRestore &&
+          run === [...this.#runs.values()].findLast((each) => each.isRequested)
+        )
           this.mayLackDelivery = false;
       }
     }

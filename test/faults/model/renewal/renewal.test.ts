@@ -17,6 +17,9 @@ import { hourMs, identities, lifetimesMs, minuteMs, SiteConfiguration } from './
 const { RENEWAL_SEEDS = '6', RENEWAL_FIRST_SEED = '1', RENEWAL_SKIP = '' } = process.env;
 const seeds = Array.from({ length: Number(RENEWAL_SEEDS) }, (_, index) => Number(RENEWAL_FIRST_SEED) + index);
 
+/** Histories that reach rare cases, such as a revert during a reprovisioning. They change if the actions do. */
+const rareSeeds = process.env.RENEWAL_SEEDS === undefined ? [107, 143, 770, 999] : [];
+
 /** Covers the rate limit of early renewals and the longest retry delay. */
 const recoveryMs = 3 * hourMs;
 /** Covers a rescan of the files and two routine check-ins. */
@@ -33,7 +36,7 @@ interface Observation {
   readonly usesHelper: boolean;
 }
 
-test.each(seeds)('nodes recover from the history of seed %i', async (seed) => {
+test.each([...seeds, ...rareSeeds])('nodes recover from the history of seed %i', async (seed) => {
   const random = seededRandom(seed);
   const site = await SiteConfiguration.open(random() < 0.75, random() < 0.3 ? identities[0] : undefined);
   const scene = await openScene(site);
