@@ -106,13 +106,14 @@ export class Reports {
       events.publish({ type: 'NODE_RECONFIRMED', identity, runId, address, bootId, configurationDigest });
   }
 
-  /** Returns false for a machine that has the name's key, but that the site has never configured. */
+  /** Returns false for a machine that has the name's key, but was never configured or approved. */
   #isEnrolled({ identity, nodeKey, checkIn }: Report['node']): boolean {
     const { bindingOf, recordOf } = this.#options;
     const [binding, record] = [checkIn && bindingOf(identity), recordOf(identity)];
     if (nodeKey === undefined || binding?.nodeKey !== nodeKey || binding.provisional || binding.retired)
       return false;
-    // A key that replaced another is not provisional, even if the helper has deferred or refused it ever since.
+    if (binding.approvedBy) return true;
+    // A key that a token has rebound is not provisional, even if the helper has deferred or refused it ever since.
     const { boundAt = 0 } = binding;
     const { endedAt = 0, configurationDigest } = (record && lastFinishedRun(record)) ?? {};
     return (record?.confirmed?.at ?? 0) >= boundAt || endedAt < boundAt || Boolean(configurationDigest);

@@ -57,12 +57,15 @@ export class BindingCommands {
     const { machines } = await keyRefusals.pending(identity);
     // Ties the store to the event log, so that a restore is noticed on a site that enrols only by approval.
     await this.#options.enrolmentSwitch.allows();
-    const updated = await bindings.update(identity, (current) => {
+    const updated = await bindings.update(identity, async (current) => {
       refuseIfRetired(identity, current);
       const nodeKey = keyToApprove(approval, current, machines);
       if (current === undefined && bindings.isFull)
         throw new ControlError('NOT_NOW', 'BINDINGS_LIMIT', bindingsLimitMessage);
       if (current?.nodeKey === nodeKey && !current.provisional) return current;
+      // Another machine needs a reply that accepts it before it can renew its predecessor's credentials.
+      if (current !== undefined && current.nodeKey !== nodeKey)
+        await this.#options.deliveries.amend(identity, (each) => ({ ...each, refused: true }));
       const replaced = current?.provisional
         ? undefined
         : current?.unusedApproval
@@ -82,9 +85,6 @@ export class BindingCommands {
       fleet.requests.release(identity, by);
     if (before !== after) events.publish(bindingChanged(identity, 'APPROVED', updated, by));
     publisher.changed(identity, true);
-    // Another machine needs a reply that accepts it before it can renew its predecessor's credentials.
-    if (before !== undefined && before.nodeKey !== after?.nodeKey)
-      await this.#options.deliveries.amend(identity, (each) => ({ ...each, refused: true }));
     return { ...updated, wasPending: machines.some(({ refusal }) => refusal.nodeKey === after?.nodeKey) };
   }
 
