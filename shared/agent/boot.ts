@@ -3,7 +3,7 @@
 import { basename } from 'node:path';
 import type { CheckIn } from '../model/check-in.js';
 import { type Identity, newBootId } from '../model/identity.js';
-import { isBroken, isNotYetValid } from '../model/installation.js';
+import { hasExpired, isBroken, isNotYetValid } from '../model/installation.js';
 import type { Secret } from '../trust/secret.js';
 import { Agent } from './core/agent.js';
 import type { AgentOptions } from './core/agent-options.js';
@@ -118,7 +118,9 @@ export async function startBoot(
   const checkIn = () => ({
     updateRunId: configuration?.updateRunId,
     renewalDue: credentialWatch?.isDue || installed().some(isBroken),
-    notYetValid: installed().some((each) => isNotYetValid(each, clock.now())) || undefined,
+    outsideValidity:
+      installed().some((each) => isNotYetValid(each, clock.now()) || hasExpired(each, clock.now())) ||
+      undefined,
     ...installation?.current,
     ...(options.caTrust?.() ?? { trustedCas: [], caStatement: 0 }),
     activationFailure: store.state.activationFailure,

@@ -18,6 +18,6 @@ export interface CheckIn {
   /** Omitted from routine check-ins. */
   readonly installation?: Installation | undefined;
   readonly factsDigest?: string | undefined;
-  /** True if a credential is not valid yet by the node's clock. */
-  readonly notYetValid?: boolean | undefined;
+  /** True if a credential has expired or is not valid yet by the node's clock. */
+  readonly outsideValidity?: boolean | undefined;
 }

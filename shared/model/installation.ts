@@ -62,6 +62,10 @@ export function isNotYetValid({ notBefore }: Credential, now: number): boolean {
   return notBefore !== undefined && notBefore > now + maxSkewMs;
 }
 
+export function hasExpired({ expiresAt }: Credential, now: number): boolean {
+  return expiresAt !== undefined && expiresAt <= now;
+}
+
 /** Returns undefined if no expiry is known. */
 export function earliestExpiry(credentials: readonly Credential[]): number | undefined {
   const times = credentials.flatMap(({ expiresAt }) => expiresAt ?? []);

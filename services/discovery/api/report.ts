@@ -161,7 +161,7 @@ const checkInSchema = z.object({
   installationDigest: printable(64).optional(),
   installation: z.custom<Installation>().transform(fromWireInstallation).optional(),
   factsDigest: printable(64).optional(),
-  notYetValid: z.boolean().optional(),
+  outsideValidity: z.boolean().optional(),
 });
 
 const reportSchema = z.object({

@@ -3,6 +3,7 @@
 import {
   type Credential,
   credentialNames,
+  hasExpired,
   isBroken,
   isNotYetValid,
 } from '../../../shared/model/installation.js';
@@ -24,10 +25,10 @@ const cloneSilenceMs = 16 * 60_000;
 
 /** Returns why the credential is unusable at `now`, or undefined if it is not known to be. */
 export function faultOf(credential: Credential, now: number): CredentialFault | undefined {
-  const { state, expiresAt = Number.POSITIVE_INFINITY } = credential;
+  const { state } = credential;
   if (isBroken(credential)) return state === 'MISSING' ? state : 'KEY_MISMATCH';
   if (isNotYetValid(credential, now)) return 'NOT_YET_VALID';
-  return expiresAt <= now ? 'EXPIRED' : undefined;
+  return hasExpired(credential, now) ? 'EXPIRED' : undefined;
 }
 
 /** Returns true if the credential is unusable, is past half of its lifetime, or has unknown dates. */

@@ -223,6 +223,11 @@ export function concernsWholeNode(reason: string | undefined): boolean {
   return reason === 'UNREACHABLE' || reason === 'CANCELLED' || reason === 'NODE_REFUSED';
 }
 
+/** Returns true if the node could not activate a renewal. Its agent then requests none for a while. */
+export function failedOnNode(failure: RenewalFailure | undefined): boolean {
+  return failure?.reason === 'ACTIVATION_FAILED' || failure?.reason === 'ROLLBACK_FAILED';
+}
+
 /** Returns the record's last run that has an outcome. */
 export function lastFinishedRun({ run, previousRun }: NodeRecord): RecordedRun | undefined {
   return run?.outcome === undefined ? previousRun : run;

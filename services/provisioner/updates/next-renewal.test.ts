@@ -59,10 +59,10 @@ test.each([
 );
 
 test('repairs credentials that are not valid yet by both clocks', () => {
-  expect(nextRenewal(recordWith(), { renewalDue: false, notYetValid: true }, hour(-1))?.timing).toBe(
+  expect(nextRenewal(recordWith(), { renewalDue: false, outsideValidity: true }, hour(-1))?.timing).toBe(
     'REPAIR',
   );
-  expect(nextRenewal(recordWith(), { renewalDue: false, notYetValid: true }, hour(1))).toBeUndefined();
+  expect(nextRenewal(recordWith(), { renewalDue: false, outsideValidity: true }, hour(1))).toBeUndefined();
 });
 
 test.each([
@@ -80,6 +80,14 @@ test.each([
   }
   expect(nextRenewal(record, { renewalDue: true }, at + hourMs - 1)).toBeUndefined();
   expect(nextRenewal(record, { renewalDue: true }, at + hourMs)).toMatchObject({ credentials: [tls] });
+});
+
+test.each([
+  ['ACTIVATION_FAILED', 'REGULAR'],
+  ['SIGNING_FAILED', 'UNREQUESTED'],
+])('after %s of another credential, an overdue one is %s', (reason, timing) => {
+  const record = failed(recordWith(), [tls], hour(75), reason);
+  expect(nextRenewal(record, { renewalDue: false }, hour(75))).toMatchObject({ credentials: [ssh], timing });
 });
 
 test('keeps the credentials together if the node was unreachable', () => {

@@ -8,7 +8,7 @@ import {
   isBroken,
 } from '../../../shared/model/installation.js';
 import { type CredentialFault, faultOf, isRenewable, renewalFailureOf } from '../model/node-condition.js';
-import { concernsWholeNode, type NodeRecord } from '../model/node-record.js';
+import { concernsWholeNode, failedOnNode, type NodeRecord } from '../model/node-record.js';
 
 export interface Renewal {
   readonly credentials: readonly CredentialKind[];
@@ -33,7 +33,7 @@ const delay = { minMs: 10_000, maxMs: 3_600_000 };
 /** Returns undefined if no credential needs a renewal, or if all that do must wait. */
 export function nextRenewal(
   record: NodeRecord,
-  { renewalDue: isRequested, notYetValid }: Pick<CheckIn, 'renewalDue' | 'notYetValid'>,
+  { renewalDue: isRequested, outsideValidity }: Pick<CheckIn, 'renewalDue' | 'outsideValidity'>,
   now: number,
 ): Renewal | undefined {
   const all = record.installation?.credentials ?? [];
@@ -72,8 +72,10 @@ export function nextRenewal(
   // A repair leaves the sound credentials, and so their services, alone.
   const credentials = isTime ? all.filter((each) => failureOf(each) === undefined) : due;
   if (concernsWholeNode(record.renewal?.reason)) return renewalOf(due, credentials, 'RETRY');
-  if (!isRequested && !notYetValid && !due.some(isBroken)) return renewalOf(due, credentials, 'UNREQUESTED');
-  if (!isRequested || !isTime) return renewalOf(due, credentials, 'REPAIR');
+  const nodeAgrees = isRequested || all.some((each) => failedOnNode(failureOf(each)));
+  if (!nodeAgrees && !outsideValidity && !due.some(isBroken))
+    return renewalOf(due, credentials, 'UNREQUESTED');
+  if (!nodeAgrees || !isTime) return renewalOf(due, credentials, 'REPAIR');
   const isRepeated = due.every(({ kind }) => record.installation?.superseded?.includes(kind));
   return renewalOf(due, credentials, isRepeated ? 'REPEATED' : 'REGULAR');
 }

@@ -181,7 +181,7 @@ export class Updater {
     } else if (timing !== 'REGULAR') {
       this.#limitWarning.record(
         () =>
-          `the renewal of ${identity} (${cause}) waits for the limit on early renewals; if many nodes do, check the provisioner's clock`,
+          `the renewal of ${identity} (${cause}) waits for the limit on early renewals; if many nodes do, check their clocks and the provisioner's`,
       );
     }
   }

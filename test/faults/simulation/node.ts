@@ -1,7 +1,6 @@
 // A simulated machine: a mock node on a fake disk, which a test can start, crash and reboot.
 
 import { randomBytes, randomUUID } from 'node:crypto';
-import { MockPlatform } from '../../../services/mock-node/platform/mock-platform.js';
 import { Node, type Phase } from '../../../services/mock-node/swarm/node.js';
 import type { Agent } from '../../../shared/agent/core/agent.js';
 import type { Report } from '../../../shared/agent/reports/report.js';
@@ -16,6 +15,7 @@ import { CrashingFiles } from '../../support/fakes/crashing-files.js';
 import type { FakeClock } from '../../support/fakes/fake-clock.js';
 import { type NodeOnDisk, readNodeState } from '../../support/node-state/read-node-state.js';
 import { newCertificate, newCsr } from './boot-keys.js';
+import { HookedPlatform } from './hooked-platform.js';
 import { withPowerLossCallback } from './power-loss.js';
 import { ProcessInstance } from './process-instance.js';
 
@@ -71,6 +71,8 @@ export class SimulatedNode {
   crashes = 0;
   /** The error of the wall clock. */
   clockOffsetMs = 0;
+  /** While true, an update or a renewal that includes the TLS certificate is rolled back. */
+  hookFails = false;
   #proc = new ProcessInstance();
   #node: Node | undefined;
   #changesSeen = 0;
@@ -181,7 +183,8 @@ export class SimulatedNode {
       host: ip,
       port,
       version,
-      platform: new MockPlatform({
+      platform: new HookedPlatform({
+        hookFails: () => this.hookFails,
         identity,
         directory: this.directory,
         files: proc.files(disk),

@@ -50,6 +50,11 @@ export function updated(
         // The operator has accepted the node's configuration, even if it is that of an old snapshot.
         ...(event.state === 'UNCHANGED' &&
           !event.renewal && { ...source(event), lastDelivered: record.installation?.configurationId }),
+        // The node has not confirmed the request, so there is nothing to retry.
+        ...(event.state === 'UNCHANGED' &&
+          run.cause === 'REQUESTED' && {
+            renewalFailures: record.renewalFailures?.filter(({ kind }) => !run.credentials?.includes(kind)),
+          }),
       };
     case 'UPDATE_CONFIRMED':
       return {

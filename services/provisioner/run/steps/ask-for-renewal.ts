@@ -5,6 +5,7 @@ import { isAbsoluteExp } from '../../credentials/tokens/server-claims.js';
 import { hasKnownFiles, kindsOf } from '../../model/delivery.js';
 import type { HelperReply } from '../../model/helper.js';
 import { isRenewable } from '../../model/node-condition.js';
+import { failedOnNode } from '../../model/node-record.js';
 import { renewalTerms } from '../../model/renewal-terms.js';
 import { outcomeOf, type RunContext, required, type StepResult } from '../run-context.js';
 import { inputOf } from './ask-helper.js';
@@ -50,7 +51,7 @@ export async function askForRenewal(run: RunContext): Promise<StepResult> {
   const selected = match.credentials.filter(({ kind }) => requested.includes(kind));
   // An older agent cannot confirm its request, so only the rate limits apply to it.
   const isRequested =
-    cause === 'REQUESTED' && (lastFailure?.wasRequested || run.inventory?.renewalDue !== false);
+    cause === 'REQUESTED' && (failedOnNode(lastFailure) || run.inventory?.renewalDue !== false);
   const due = selected.filter(
     (each) => (isRequested || isRenewable(each, run.clock.now())) && wasReported(each, reported),
   );
@@ -65,7 +66,10 @@ export async function askForRenewal(run: RunContext): Promise<StepResult> {
   if ('outcome' in current) return current;
   // Once the node has activated a renewal in place of a lost delivery, later edits wait for an update again.
   const last = match.granted;
-  const wasDelivered = last && (hasKnownFiles(last) || (last.runId === run.report?.runId && !lastFailure));
+  const isActivated =
+    match.installed?.runId === run.report?.runId && match.configurationId === match.lastDelivered;
+  const wasRejected = match.source !== 'FILES' && lastFailure?.reason === 'RPC_FAILED';
+  const wasDelivered = last && (hasKnownFiles(last) || (isActivated && !wasRejected));
   const grant = fresh && !wasDelivered ? current : last;
   if (grant === undefined) return asked;
 
@@ -101,7 +105,7 @@ export async function askForRenewal(run: RunContext): Promise<StepResult> {
   run.selection = { kinds, staying: known.filter(({ kind }) => !kinds.includes(kind)) };
   run.delivery = {
     ...(installed ?? unknownFiles),
-    credentials: installed ? terms : grant.credentials,
+    credentials: installed ? terms : { ...grant.credentials, serverClaims: terms.serverClaims },
     ...{ runId, configurationId: match.configurationId, renewal: true, refused: undefined },
     ...{ input: current.input, factsDigest: current.factsDigest },
   };

@@ -43,7 +43,12 @@ type Kind = keyof typeof weights;
 type Saved = Map<string, (() => unknown)[]>;
 
 /** Returns once the faults have stopped. Skipping a kind of action leaves the other steps as they are. */
-export async function playHistory(scene: Scene, random: Random, skipped: readonly string[]): Promise<void> {
+export async function playHistory(
+  scene: Scene,
+  random: Random,
+  skipped: readonly string[],
+  hooksFail: boolean,
+): Promise<void> {
   const { simulation, monitors, note } = scene;
   const saved: Saved = new Map();
   const kinds = Object.entries(weights).flatMap(([kind, weight]) => Array<Kind>(weight).fill(kind as Kind));
@@ -52,6 +57,10 @@ export async function playHistory(scene: Scene, random: Random, skipped: readonl
   for (let step = 0; step < steps; step++) {
     const [kind, monitor] = [pick(random, kinds), pick(random, monitors)];
     const { identity } = monitor.node;
+    if (hooksFail) {
+      monitor.node.hookFails = random() < 0.6;
+      note(`the hook of ${identity} ${monitor.node.hookFails ? 'fails' : 'works'}`);
+    }
     const actions = actionsOf(scene, monitor, saved, seededRandom(random() * 2 ** 32));
     const perform = async (name: Kind, context = '') => {
       if (skipped.includes(name)) return;
@@ -78,6 +87,7 @@ export async function playHistory(scene: Scene, random: Random, skipped: readonl
     );
   }
   simulation.clockOffsetMs = 0;
+  for (const node of simulation.nodes) node.hookFails = false;
   const isUp = () =>
     scene.operator() && simulation.discovery && simulation.nodes.every(({ phase }) => phase !== 'DOWN');
   for (let left = 300; !isUp() && left > 0; left--) await simulation.advance(minuteMs);

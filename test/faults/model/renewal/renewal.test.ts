@@ -43,7 +43,7 @@ test.each([...seeds, ...rareSeeds])('nodes recover from the history of seed %i',
   scene.note(
     `seed ${seed}, ${site.profiles ? 'profiles' : 'helper'}, released agent: ${site.released ?? 'none'}`,
   );
-  await playHistory(scene, random, RENEWAL_SKIP.split(','));
+  await playHistory(scene, random, RENEWAL_SKIP.split(','), seed % 4 === 0);
   // A run that the last fault affected may still install its result.
   await scene.simulation.advance(reportingMs);
   await eventually(scene, 'recovery', recoveryMs, healthProblems);
@@ -91,6 +91,26 @@ test('a released agent renews after a restore although its claims and directory 
   site.grant = () => site.latest;
   await site.edit({ collective: 'unreleased', directory: '/srv/tls' });
   await expectValidFor(scene, 3 * lifetimesMs.ssh);
+});
+
+test('a failing hook releases no edit after a restore has lost the last delivery', async () => {
+  const scene = await openScene(await SiteConfiguration.open(false, undefined));
+  const { simulation, site } = scene;
+  const [node = expect.fail()] = simulation.nodes;
+  const backup = { keyedStore: simulation.keyedStore.copy(), storage: await simulation.storage?.copy() };
+  await complete(scene, scene.operator()?.update(node.identity, true));
+  await simulation.advance(reportingMs);
+  simulation.crashProvisioner();
+  Object.assign(simulation, backup);
+  await simulation.advance(lifetimesMs.tls);
+  await site.edit({ collective: 'unreleased', names: ['unreleased.example.net'] });
+  node.hookFails = true;
+  await simulation.advance(lifetimesMs.ssh);
+  expect(readDisk(node, site, simulation.clock.now()).problems).toEqual(['tls has expired']);
+  node.hookFails = false;
+  await simulation.advance(recoveryMs);
+  await expectValidFor(scene, lifetimesMs.tls);
+  expectNoViolations(scene);
 });
 
 /** Compares every view of a node with its disk. */

@@ -6,6 +6,7 @@ import type { Report } from '../../../../shared/agent/reports/report.js';
 import { CheckIn } from '../../../../shared/gen/slipway/discovery/v1/registry.js';
 import { toWireCheckIn } from '../../../../shared/grpc/installation.js';
 import { newRunId } from '../../../../shared/model/identity.js';
+import { keyFingerprint } from '../../../../shared/trust/node-key.js';
 import { Secret } from '../../../../shared/trust/secret.js';
 import { Simulation } from '../../simulation/simulation.js';
 import { SimulatedStorage } from '../../simulation/storage.js';
@@ -59,6 +60,31 @@ test("a jump of the provisioner's clock renews only a few nodes", async () => {
   simulation.clockOffsetMs = 48 * hourMs;
   await simulation.advance(5 * minuteMs);
   expect(calls('Configure')).toBe(10);
+});
+
+test('tokens from a slow clock are repaired soon after it is corrected', async () => {
+  const { simulation } = await open(12);
+  const expired = () =>
+    simulation.nodes.filter(
+      (node) => Number(decodeJwt(readText(node, paths.token) ?? '').exp) * 1_000 < simulation.clock.now(),
+    );
+  simulation.clockOffsetMs = -48 * hourMs;
+  await simulation.advance(5 * minuteMs);
+  expect(expired()).toHaveLength(10);
+  simulation.clockOffsetMs = 0;
+  await simulation.advance(12 * minuteMs);
+  expect(expired().length).toBe(0);
+});
+
+test('the retry of a forged request sends nothing either', async () => {
+  const { simulation, site, record, calls } = await open();
+  site.forge = ({ checkIn, ...rest }) => ({ ...rest, checkIn: checkIn && { ...checkIn, renewalDue: true } });
+  simulation.faults.choose = ({ point }) => (point === 'GetInventory' ? [{ kind: 'HANG' }] : []);
+  await simulation.until(() => record()?.renewal?.state === 'FAILED', hourMs);
+  site.forge = (report) => report;
+  simulation.faults.choose = () => [];
+  await simulation.advance(35 * minuteMs);
+  expect([calls('Configure'), record()?.renewalFailures ?? []]).toEqual([0, []]);
 });
 
 test.each([48, -48])("a jump of the node's clock by %i hours causes a single renewal", async (hours) => {
@@ -141,6 +167,33 @@ test('a replacement machine that the helper defers cannot report itself configur
   await simulation.advance(10 * minuteMs);
   expect(record()?.confirmed?.runId).not.toBe(provisioned.runId);
   expect(simulation.warnings).toContainEqual(expect.objectContaining({ event: 'report_rejected' }));
+});
+
+test('an approved replacement renews after the restore of a backup in which it was deferred', async () => {
+  const { simulation, site, node, record } = await open();
+  const { identity } = node;
+  node.vanish();
+  site.reply = { defer: true };
+  const replacement = simulation.addNode(identity, simulation.site.token);
+  replacement.start();
+  await simulation.advance(10 * minuteMs);
+  const nodeKey = keyFingerprint(site.reports.at(-1)?.nodeKey?.publicKey ?? expect.fail());
+  void simulation.provisioner?.bindingCommands.approve({ identity, nodeKey, unverified: false }, 'operator');
+  await simulation.until(() => record()?.state === 'DEFERRED', hourMs);
+  await simulation.advance(5_000);
+  const [keyedStore, storage = expect.fail()] = [
+    simulation.keyedStore.copy(),
+    await simulation.storage?.copy(),
+  ];
+  site.reply = {};
+  await simulation.until(() => record()?.state === 'CONFIRMED', hourMs);
+  simulation.crashProvisioner();
+  storage.logId = crypto.randomUUID();
+  Object.assign(simulation, { keyedStore, storage });
+  await simulation.advance(5 * hourMs);
+  expect(decodeJwt(readText(replacement, paths.token) ?? '').exp).toBeGreaterThan(
+    simulation.clock.now() / 1_000,
+  );
 });
 
 test('an enrolled node is provisioned although a wrong clock has left its fence days ahead', async () => {

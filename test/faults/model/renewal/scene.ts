@@ -115,7 +115,7 @@ export async function openScene(site: SiteConfiguration): Promise<Scene> {
 /** Removes the fields that released agents do not send. */
 function asReleased<T extends object>(message: T): T {
   const copy = { ...message };
-  for (const field of ['installation', 'installationDigest', 'factsDigest', 'notYetValid'])
+  for (const field of ['installation', 'installationDigest', 'factsDigest', 'outsideValidity'])
     Reflect.deleteProperty(copy, field);
   return copy;
 }

@@ -190,8 +190,8 @@ export interface CheckIn {
   factsDigest?:
     | string
     | undefined;
-  /** True if a credential starts more than five minutes in the future by the node's clock. */
-  notYetValid?: boolean | undefined;
+  /** True if a credential has expired, or starts more than five minutes in the future, by the node's clock. */
+  outsideValidity?: boolean | undefined;
 }
 
 /** A configuration that the node could not activate, and rolled back. */
@@ -719,7 +719,7 @@ function createBaseCheckIn(): CheckIn {
     installationDigest: undefined,
     installation: undefined,
     factsDigest: undefined,
-    notYetValid: undefined,
+    outsideValidity: undefined,
   };
 }
 
@@ -749,8 +749,8 @@ export const CheckIn: MessageFns<CheckIn> = {
     if (message.factsDigest !== undefined) {
       writer.uint32(66).string(message.factsDigest);
     }
-    if (message.notYetValid !== undefined) {
-      writer.uint32(72).bool(message.notYetValid);
+    if (message.outsideValidity !== undefined) {
+      writer.uint32(72).bool(message.outsideValidity);
     }
     return writer;
   },
@@ -837,7 +837,7 @@ export const CheckIn: MessageFns<CheckIn> = {
               break;
             }
 
-            message.notYetValid = reader.bool();
+            message.outsideValidity = reader.bool();
             continue;
           }
         }
@@ -867,7 +867,7 @@ export const CheckIn: MessageFns<CheckIn> = {
       ? Installation.fromPartial(object.installation)
       : undefined;
     message.factsDigest = object.factsDigest ?? undefined;
-    message.notYetValid = object.notYetValid ?? undefined;
+    message.outsideValidity = object.outsideValidity ?? undefined;
     return message;
   },
 };
