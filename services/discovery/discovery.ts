@@ -92,6 +92,7 @@ export class Discovery {
       maxStreams: config.max_streams,
       maxKeepOpenStreams: config.max_keep_open_streams,
       idleTimeoutMs: config.stream_idle_timeout,
+      checkInIntervalMs: config.check_in_interval,
       attemptsPerSecond: Math.min(config.max_reports_per_second / 2, maxAttemptsPerSecond),
       emit: (event) => {
         this.events.append(event);

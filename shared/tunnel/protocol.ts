@@ -11,6 +11,12 @@ export const windowBytes = 256 << 10;
 
 export const maxTunnelsPerStream = 8;
 
+/** The limit for one CallInNodes request. */
+export const maxWantedNodes = 200;
+
+/** Whether a node can be called now, is still to check in, or should have answered. */
+export type Presence = 'CONNECTED' | 'EXPECTED' | 'OVERDUE';
+
 /** A stream is dead after this many heartbeat intervals without a message. */
 export const missedHeartbeats = 3;
 

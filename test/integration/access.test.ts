@@ -63,6 +63,7 @@ const table: Readonly<Record<string, Requirement>> = {
   [`${callHome}/CallHome`]: 'TOKEN',
   [`${tunnels}/OpenTunnel`]: ['provisioner'],
   [`${tunnels}/ReleaseStream`]: ['provisioner'],
+  [`${tunnels}/CallInNodes`]: ['provisioner'],
   [`${bindings}/SetBindings`]: ['provisioner'],
   [`${agent}/Identify`]: 'OPEN',
   [`${agent}/GetJwt`]: 'PROOF',

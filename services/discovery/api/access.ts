@@ -19,4 +19,8 @@ export const registryAccess: AccessTable = { Report: 'OPEN' };
 export const callHomeAccess: AccessTable = { CallHome: 'OPEN' };
 
 /** Access rules for slipway.discovery.v1.NodeTunnelService. */
-export const tunnelAccess: AccessTable = { OpenTunnel: ['provisioner'], ReleaseStream: ['provisioner'] };
+export const tunnelAccess: AccessTable = {
+  OpenTunnel: ['provisioner'],
+  ReleaseStream: ['provisioner'],
+  CallInNodes: ['provisioner'],
+};

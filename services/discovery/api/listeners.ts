@@ -151,6 +151,7 @@ export class Listeners {
           limits: {
             OpenTunnel: { maxRequestBytes: maxMessageBytes },
             ReleaseStream: { maxRequestBytes: maxMessageBytes },
+            CallInNodes: { maxRequestBytes: maxMessageBytes },
           },
         },
       ],

@@ -3,6 +3,7 @@
 import { status } from '@grpc/grpc-js';
 import type { Clock } from '../../../shared/async/clock.js';
 import type {
+  CallInNodesRequest,
   NodeTunnelServiceServer,
   OpenTunnelRequest,
   OpenTunnelResponse,
@@ -22,6 +23,8 @@ import type { Logger } from '../../../shared/telemetry/logger.js';
 import {
   maxFrameBytes,
   maxTunnelsPerStream,
+  maxWantedNodes,
+  type Presence,
   type TunnelRefusal,
   windowBytes,
 } from '../../../shared/tunnel/protocol.js';
@@ -42,7 +45,7 @@ const refusals: Readonly<Record<TunnelRefusal, readonly [code: status, explanati
   TUNNELS_LIMIT: [status.RESOURCE_EXHAUSTED, `already has ${maxTunnelsPerStream} tunnels`],
 };
 
-/** Creates the OpenTunnel and ReleaseStream handlers. */
+/** Creates the service's handlers. */
 export function tunnelService(switchboard: Switchboard, log: Logger, clock: Clock): NodeTunnelServiceServer {
   return {
     openTunnel: duplexStream({ log, clock }, maxBacklogBytes, (call) => relay(switchboard, call)),
@@ -51,6 +54,16 @@ export function tunnelService(switchboard: Switchboard, log: Logger, clock: Cloc
       if (idleMs < 0) throw invalidField('idle_for', 'must not be negative');
       switchboard.release(targetArgument(target), Math.min(idleMs, maxIdleMs));
       return {};
+    }),
+    callInNodes: unary(log, ({ nodes }: CallInNodesRequest) => {
+      if (nodes.length > maxWantedNodes) throw invalidField('nodes', `has more than ${maxWantedNodes} items`);
+      const found: Record<Presence, string[]> = { CONNECTED: [], EXPECTED: [], OVERDUE: [] };
+      for (const node of nodes) {
+        const identity = parseIdentity(node.identity);
+        if (identity === undefined) throw invalidField('nodes.identity', 'is not a valid identity');
+        found[switchboard.callIn(identity, fromDuration(node.silentFor))].push(identity);
+      }
+      return { connected: found.CONNECTED, expected: found.EXPECTED };
     }),
   };
 }

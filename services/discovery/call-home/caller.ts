@@ -24,8 +24,8 @@ export interface Caller extends Boot {
   wantedUntil: number;
   /** Ticks skip the node until this time, unless it reports or its lease has an event. */
   dormantUntil: number;
-  /** True if the last report asked for a renewal. */
-  renewalDue: boolean;
+  /** True if the node is configured, and so gives its place to any node that waits to be provisioned. */
+  isConfigured: boolean;
   /** The sighting to emit when the node next holds a stream. */
   withheld: Sighting['type'] | undefined;
   /** True if watchers have received a sighting of this boot. */
@@ -50,7 +50,7 @@ export function newCaller(
     idleUntil: 0,
     wantedUntil: 0,
     dormantUntil: 0,
-    renewalDue: false,
+    isConfigured: false,
     withheld: undefined,
     offered: false,
     stopping: false,

@@ -6,7 +6,7 @@ import type { Clock } from '../../../shared/async/clock.js';
 import type { BootId, Identity } from '../../../shared/model/identity.js';
 import { isCallHome } from '../../../shared/model/route.js';
 import type { Metrics } from '../../../shared/telemetry/metrics.js';
-import { maxTunnelsPerStream, type TunnelRefusal } from '../../../shared/tunnel/protocol.js';
+import { maxTunnelsPerStream, type Presence, type TunnelRefusal } from '../../../shared/tunnel/protocol.js';
 import type { Reply, Report } from '../model/announcement.js';
 import { type Boot, isSameBoot } from '../model/boot.js';
 import type { NodeEvent } from '../model/node-event.js';
@@ -24,6 +24,7 @@ export interface SwitchboardOptions {
   readonly maxKeepOpenStreams: number;
   /** A stream that no provisioner has used or released gives way after this time. */
   readonly idleTimeoutMs: number;
+  readonly checkInIntervalMs: number;
   /** The total rate at which waiting nodes are told to try again. */
   readonly attemptsPerSecond: number;
   /** Receives the events that watchers may see. */
@@ -51,6 +52,8 @@ const reconnectMs = 3000;
 /** Allows for the node's jitter and for connecting. */
 const lateBy = (delayMs: number) => delayMs * 1.1 + reconnectMs;
 
+/** The longest delay of a node that could not reach discovery. */
+const reconnectBackoffMs = 60_000;
 const minRetryMs = 1000;
 /** How long a provisioner has to retry once the configured node that it wanted has called. */
 const wantedMs = 30_000;
@@ -70,12 +73,14 @@ export class Switchboard {
   /** Configured nodes have their own pool, so that they never displace a waiting node. */
   readonly #keptOpen: StreamPool<Caller>;
   readonly #metrics: CallHomeMetrics;
+  readonly #startedAt: number;
   /** How far provisioners have worked through the pool: the latest `placedAt` that got a tunnel, and when one last did. */
   readonly #progress = { placedAt: 0, at: 0 };
 
   constructor(options: SwitchboardOptions) {
     const { clock } = options;
     this.#options = options;
+    this.#startedAt = clock.monotonic();
     this.#pool = new StreamPool(options.maxStreams, clock, (caller) => {
       this.#metrics.streamEvicted();
       this.#dismiss(caller);
@@ -141,8 +146,9 @@ export class Switchboard {
     const caller = this.#callerFor(lease);
     caller.reports++;
     caller.dormantUntil = 0;
-    caller.renewalDue = report.checkIn?.renewalDue === true;
-    if (caller.renewalDue) caller.wantedUntil = Math.max(caller.wantedUntil, this.#now() + renewalMs);
+    caller.isConfigured = lease.phase === 'CONFIGURED';
+    if (report.checkIn?.renewalDue)
+      caller.wantedUntil = Math.max(caller.wantedUntil, this.#now() + renewalMs);
     const hadPlace = this.#pool.has(caller);
     if (!this.#takePlace(caller, lease, keepOpen)) {
       if (caller.stream === stream) caller.stream = undefined;
@@ -206,6 +212,24 @@ export class Switchboard {
       this.#updateIdle(caller);
     };
     return { send: tunnel.send, close };
+  }
+
+  /**
+   * Holds a configured node's stream from its next check-in, and returns whether it can be called.
+   *
+   * @param silentMs the time since its last check-in at any instance
+   */
+  callIn(identity: Identity, silentMs: number): Presence {
+    const caller = this.#callers.get(identity);
+    if (caller === undefined) {
+      // After a start, a node is unknown until its next check-in, which a burst can delay by another interval.
+      const learningMs = lateBy(2 * this.#options.checkInIntervalMs) + reconnectBackoffMs;
+      return this.#now() - this.#startedAt < Math.min(silentMs, learningMs) ? 'EXPECTED' : 'OVERDUE';
+    }
+    this.#want(caller);
+    if (caller.stopping) return 'OVERDUE';
+    if (caller.stream !== undefined) return 'CONNECTED';
+    return this.#now() <= caller.dueAt ? 'EXPECTED' : 'OVERDUE';
   }
 
   /** Lets a node's stream give way for `idleMs`. */
@@ -318,7 +342,7 @@ export class Switchboard {
     const cutoff = this.#now() - this.#options.idleTimeoutMs;
     // A node in a slow queue must not lose its turn, so the timeout applies only if it was passed over or nothing moves.
     const isQueued = caller.placedAt > this.#progress.placedAt && this.#progress.at >= cutoff;
-    const isUnused = caller.renewalDue || this.#isReleased(caller) || (caller.usedAt < cutoff && !isQueued);
+    const isUnused = caller.isConfigured || this.#isReleased(caller) || (caller.usedAt < cutoff && !isQueued);
     this.#pool.setIdle(caller, isUnused && (caller.stream?.tunnels ?? 0) === 0);
   }
 

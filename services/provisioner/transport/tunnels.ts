@@ -4,6 +4,7 @@ import type { Socket } from 'node:net';
 import { type ChannelCredentials, type ServiceError, status } from '@grpc/grpc-js';
 import { type Clock, sleep } from '../../../shared/async/clock.js';
 import {
+  type CallInNodesResponse,
   FrameType,
   NodeTunnelServiceClient,
   type OpenTunnelResponse,
@@ -24,6 +25,12 @@ export interface DiscoveryInstance {
   readonly discovery: string;
   /** The instance's IP address and port; undefined if the name has not been resolved. */
   readonly address?: string;
+}
+
+export interface WantedNode {
+  readonly identity: string;
+  /** The time since its last check-in. */
+  readonly silentMs: number;
 }
 
 export interface TunnelsOptions {
@@ -88,6 +95,28 @@ export class Tunnels {
       () => release(false),
       () => release(true),
     );
+  }
+
+  /** Asks every instance to hold the nodes' streams. Returns each instance's answer, or undefined if it gave none. */
+  callIn(nodes: readonly WantedNode[]): Promise<(CallInNodesResponse | undefined)[]> {
+    const ask = async (instance: DiscoveryInstance) => {
+      const { client, release } = this.#poolOf(instance).acquire();
+      try {
+        const response = await callUnary(
+          client.callInNodes.bind(client),
+          { nodes: nodes.map(({ identity, silentMs }) => ({ identity, silentFor: toDuration(silentMs) })) },
+          { timeoutMs: callTimeoutMs },
+        );
+        release(false);
+        return response;
+      } catch (error) {
+        const isOlder = error instanceof RpcError && error.code === status.UNIMPLEMENTED;
+        release(!isOlder);
+        // With an older release, only a tunnel shows whether a node has a stream.
+        return isOlder ? { connected: nodes.map(({ identity }) => identity), expected: [] } : undefined;
+      }
+    };
+    return Promise.all(this.#options.instances().map(ask));
   }
 
   close(): void {

@@ -94,6 +94,7 @@ const tunnels: NodeTunnelServiceServer = {
       call.end();
     });
   },
+  callInNodes: (_call, callback) => callback(null, { connected: [], expected: [] }),
   releaseStream: (_call, callback) => callback(null, {}),
 };
 

@@ -203,6 +203,28 @@ export interface ReleaseStreamRequest {
 export interface ReleaseStreamResponse {
 }
 
+/** The request for CallInNodes. */
+export interface CallInNodesRequest {
+  /** At most 200 nodes. */
+  nodes: WantedNode[];
+}
+
+/** An enrolled node that a provisioner is about to call. */
+export interface WantedNode {
+  /** The node's identity. */
+  identity: string;
+  /** The time since its last check-in at any instance. An instance that is younger may not know the node yet. */
+  silentFor: Duration | undefined;
+}
+
+/** The response of CallInNodes. A node that is in neither list is overdue, or checks in at another instance. */
+export interface CallInNodesResponse {
+  /** The nodes that hold a stream. */
+  connected: string[];
+  /** The nodes whose next check-in is still to come. */
+  expected: string[];
+}
+
 function createBaseCallHomeRequest(): CallHomeRequest {
   return { message: undefined };
 }
@@ -1187,6 +1209,197 @@ export const ReleaseStreamResponse: MessageFns<ReleaseStreamResponse> = {
   },
 };
 
+function createBaseCallInNodesRequest(): CallInNodesRequest {
+  return { nodes: [] };
+}
+
+export const CallInNodesRequest: MessageFns<CallInNodesRequest> = {
+  encode(message: CallInNodesRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.nodes ?? []) {
+      WantedNode.encode(v!, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): CallInNodesRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseCallInNodesRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.nodes.push(WantedNode.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<CallInNodesRequest>): CallInNodesRequest {
+    return CallInNodesRequest.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<CallInNodesRequest>): CallInNodesRequest {
+    const message = createBaseCallInNodesRequest();
+    message.nodes = object.nodes?.map((e) => WantedNode.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseWantedNode(): WantedNode {
+  return { identity: "", silentFor: undefined };
+}
+
+export const WantedNode: MessageFns<WantedNode> = {
+  encode(message: WantedNode, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.identity !== undefined && message.identity !== "") {
+      writer.uint32(10).string(message.identity);
+    }
+    if (message.silentFor !== undefined) {
+      Duration.encode(message.silentFor, writer.uint32(18).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): WantedNode {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseWantedNode();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.identity = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.silentFor = Duration.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<WantedNode>): WantedNode {
+    return WantedNode.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<WantedNode>): WantedNode {
+    const message = createBaseWantedNode();
+    message.identity = object.identity ?? "";
+    message.silentFor = (object.silentFor !== undefined && object.silentFor !== null)
+      ? Duration.fromPartial(object.silentFor)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseCallInNodesResponse(): CallInNodesResponse {
+  return { connected: [], expected: [] };
+}
+
+export const CallInNodesResponse: MessageFns<CallInNodesResponse> = {
+  encode(message: CallInNodesResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.connected ?? []) {
+      writer.uint32(10).string(v!);
+    }
+    for (const v of message.expected ?? []) {
+      writer.uint32(18).string(v!);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): CallInNodesResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseCallInNodesResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.connected.push(reader.string());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.expected.push(reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<CallInNodesResponse>): CallInNodesResponse {
+    return CallInNodesResponse.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<CallInNodesResponse>): CallInNodesResponse {
+    const message = createBaseCallInNodesResponse();
+    message.connected = object.connected?.map((e) => e) || [];
+    message.expected = object.expected?.map((e) => e) || [];
+    return message;
+  },
+};
+
 /** Receives the streams of nodes. Discovery serves it on listen_nodes. */
 export type CallHomeServiceService = typeof CallHomeServiceService;
 export const CallHomeServiceService = {
@@ -1244,7 +1457,7 @@ export const CallHomeServiceClient = makeGenericClientConstructor(
   serviceName: string;
 };
 
-/** Connects provisioners to nodes that call home. Both RPCs require the provisioner role. */
+/** Connects provisioners to nodes that call home. All RPCs require the provisioner role. */
 export type NodeTunnelServiceService = typeof NodeTunnelServiceService;
 export const NodeTunnelServiceService = {
   /**
@@ -1283,6 +1496,19 @@ export const NodeTunnelServiceService = {
       Buffer.from(ReleaseStreamResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ReleaseStreamResponse => ReleaseStreamResponse.decode(value),
   },
+  /**
+   * Reports which configured nodes hold a stream. Each of the others gets a spare place at its next check-in, and
+   * keeps it for at least 30 s after the last call that names it.
+   */
+  callInNodes: {
+    path: "/slipway.discovery.v1.NodeTunnelService/CallInNodes" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: CallInNodesRequest): Buffer => Buffer.from(CallInNodesRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): CallInNodesRequest => CallInNodesRequest.decode(value),
+    responseSerialize: (value: CallInNodesResponse): Buffer => Buffer.from(CallInNodesResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): CallInNodesResponse => CallInNodesResponse.decode(value),
+  },
 } as const;
 
 export interface NodeTunnelServiceServer extends UntypedServiceImplementation {
@@ -1305,6 +1531,11 @@ export interface NodeTunnelServiceServer extends UntypedServiceImplementation {
    * node. Opening a tunnel cancels the declaration. An unknown node is not an error.
    */
   releaseStream: handleUnaryCall<ReleaseStreamRequest, ReleaseStreamResponse>;
+  /**
+   * Reports which configured nodes hold a stream. Each of the others gets a spare place at its next check-in, and
+   * keeps it for at least 30 s after the last call that names it.
+   */
+  callInNodes: handleUnaryCall<CallInNodesRequest, CallInNodesResponse>;
 }
 
 export interface NodeTunnelServiceClient extends Client {
@@ -1345,6 +1576,25 @@ export interface NodeTunnelServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ReleaseStreamResponse) => void,
+  ): ClientUnaryCall;
+  /**
+   * Reports which configured nodes hold a stream. Each of the others gets a spare place at its next check-in, and
+   * keeps it for at least 30 s after the last call that names it.
+   */
+  callInNodes(
+    request: CallInNodesRequest,
+    callback: (error: ServiceError | null, response: CallInNodesResponse) => void,
+  ): ClientUnaryCall;
+  callInNodes(
+    request: CallInNodesRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: CallInNodesResponse) => void,
+  ): ClientUnaryCall;
+  callInNodes(
+    request: CallInNodesRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: CallInNodesResponse) => void,
   ): ClientUnaryCall;
 }
 

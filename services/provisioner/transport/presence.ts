@@ -1,0 +1,82 @@
+// Finds out whether enrolled nodes can be called, and calls in those that only check in.
+
+import type { Clock } from '../../../shared/async/clock.js';
+import { Semaphore } from '../../../shared/async/semaphore.js';
+import { isCallHome } from '../../../shared/model/route.js';
+import { maxWantedNodes, type Presence } from '../../../shared/tunnel/protocol.js';
+import { type Dial, type NodeAgent, NodeCallError } from '../model/node-agent.js';
+import type { NodeRecord } from '../model/node-record.js';
+import type { Tunnels } from './tunnels.js';
+
+export interface PresenceProbeOptions {
+  readonly dial: Dial;
+  readonly tunnels: Pick<Tunnels, 'callIn'>;
+  readonly identifyTimeoutMs: number;
+  readonly clock: Clock;
+}
+
+const maxConcurrentDials = 32;
+/** Three times the longest `check_in_interval`. */
+const maxSilenceMs = 3 * 3_600_000;
+
+export class PresenceProbe {
+  readonly #options: PresenceProbeOptions;
+  readonly #dials = new Semaphore(maxConcurrentDials);
+
+  constructor(options: PresenceProbeOptions) {
+    this.#options = options;
+  }
+
+  /** Passes each node's presence to the listener as soon as it is known, and resolves after the last. Never rejects. */
+  async probe(
+    records: readonly NodeRecord[],
+    listener: (record: NodeRecord, presence: Presence) => void,
+  ): Promise<void> {
+    const calling = records.filter(({ address }) => isCallHome(address));
+    const probes = records
+      .filter(({ address }) => !isCallHome(address))
+      .map((record) => this.#dials.use(async () => listener(record, await this.#identify(record))));
+    for (let first = 0; first < calling.length; first += maxWantedNodes)
+      probes.push(this.#callIn(calling.slice(first, first + maxWantedNodes), listener));
+    await Promise.all(probes);
+  }
+
+  async #callIn(
+    records: readonly NodeRecord[],
+    listener: Parameters<PresenceProbe['probe']>[1],
+  ): Promise<void> {
+    const { tunnels, clock } = this.#options;
+    const nodes = records.map((record) => ({
+      record,
+      identity: record.identity,
+      silentMs: Math.max(clock.now() - (record.checkIn?.at ?? 0), 0),
+    }));
+    const answers = await tunnels.callIn(nodes);
+    const connected = new Set(answers.flatMap((answer) => answer?.connected ?? []));
+    const expected = new Set(answers.flatMap((answer) => answer?.expected ?? []));
+    // An instance that has not answered may hold any of the streams.
+    const isIncomplete = answers.length === 0 || answers.includes(undefined);
+    for (const { record, identity, silentMs } of nodes) {
+      const isExpected = (isIncomplete || expected.has(identity)) && silentMs < maxSilenceMs;
+      if (connected.has(identity)) listener(record, 'CONNECTED');
+      else listener(record, isExpected ? 'EXPECTED' : 'OVERDUE');
+    }
+  }
+
+  async #identify(record: NodeRecord): Promise<Presence> {
+    const { dial, identifyTimeoutMs } = this.#options;
+    let agent: NodeAgent | undefined;
+    try {
+      agent = dial(record);
+      await agent.identify({ timeoutMs: identifyTimeoutMs, signal: new AbortController().signal });
+      return 'CONNECTED';
+    } catch (error) {
+      // The request itself reports a forbidden address or a refused key.
+      const isRefused =
+        agent === undefined || (error instanceof NodeCallError && error.failure.kind === 'KEY_REFUSED');
+      return isRefused ? 'CONNECTED' : 'OVERDUE';
+    } finally {
+      agent?.close();
+    }
+  }
+}
