@@ -150,7 +150,7 @@ export interface Client {
   update(identity: string, options?: { readonly force?: boolean }): Promise<fleet.UpdateNodeResponse>;
   /** Ends an update that still waits for its node. */
   cancelUpdate(identity: string, runId: string): Promise<fleet.CancelUpdateResponse>;
-  /** Starts to apply an operation to nodes in batches, and returns at once. */
+  /** Starts to apply an operation to nodes, a few at a time, and returns at once. */
   startRollout(
     operation: Exclude<rollouts.RolloutOperation, 'UNSPECIFIED' | 'UNRECOGNIZED'>,
     identities: readonly string[],
@@ -175,7 +175,10 @@ export interface Client {
   /** Lets new nodes enrol again after a restore or a failover. */
   openEnrolment(): Promise<identity.OpenEnrolmentResponse>;
   /** Predicts what an update would change on each confirmed node, ordered by identity. */
-  plan(filter?: NodeFilter): AsyncGenerator<plan.NodePlan & { revision: string }, void, undefined>;
+  plan(
+    filter?: NodeFilter,
+    options?: { readonly allowRemoval?: boolean },
+  ): AsyncGenerator<plan.NodePlan & { revision: string }, void, undefined>;
   /** Dry-runs the helper on a host's last input, or on the given JSON text. */
   testHelper(
     input: { readonly identity: string } | { readonly inputJson: string },

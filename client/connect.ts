@@ -57,7 +57,17 @@ const optionNames = {
   listEvents: ['filter', 'newestFirst'],
   nodes: ['order', 'descending'],
   allowRebind: ['forMs'],
-  startRollout: ['batchSize', 'maxFailures', 'wait', 'force', 'revision'],
+  startRollout: [
+    'batchSize',
+    'maxFailures',
+    'wait',
+    'force',
+    'revision',
+    'fingerprints',
+    'followFacts',
+    'allowRemoval',
+  ],
+  plan: ['allowRemoval'],
 } as const;
 
 /**
@@ -161,8 +171,9 @@ export function connect(options: ConnectOptions = {}): Client {
         yield* page.records;
       }
     },
-    async *plan(filter) {
-      const request = { pageSize, filter: nodeFilter(filter) };
+    async *plan(filter, options = {}) {
+      checkOptions('plan', options);
+      const request = { ...options, pageSize, filter: nodeFilter(filter) };
       const pages = pagesOf<PlanNodesResponse>((pageToken) =>
         call(plans.planNodes, { ...request, pageToken }, slow),
       );

@@ -96,11 +96,15 @@ export function defineShutdown(command: Command, terminal: Terminal, args: reado
 export function defineUpdate(command: Command, terminal: Terminal, args: readonly string[]): void {
   command
     .option('--force', 'send the configuration and new credentials even if nothing has changed')
+    .option(
+      '--allow-removal',
+      'pass nodes that have lost their profile to the helper, and remove certificates that the plan does not list',
+    )
     .option('--json', 'print JSON')
     .addHelpText(
       'after',
       '\nWith an ID, waits for the result. With filters or --all, leaves out the nodes that would\n' +
-        'not change, asks for confirmation, updates a single node, and then works in batches.',
+        'not change, asks for confirmation, updates a single node, and then --batch nodes at a time.',
     );
   addConnectionOptions(addRolloutOptions(command), 'provisioner', timeout).action(
     (identity: string | undefined, flags: RolloutFlags) => {
@@ -128,7 +132,7 @@ function defineOperation(
     .option('--json', 'print JSON')
     .addHelpText(
       'after',
-      '\nWith filters or --all, lists the nodes, asks for confirmation and works in batches.',
+      '\nWith filters or --all, lists the nodes, asks for confirmation and takes --batch at a time.',
     );
   addConnectionOptions(addRolloutOptions(command), 'provisioner', timeout).action(
     (identity: string | undefined, flags: RolloutFlags) => {

@@ -67,6 +67,8 @@ digest_key_file: ${sitePaths.digestKey}
 # Binds each name to the key of the first machine that enrols with it: off, optional or required.
 # "optional" also serves older agents, which have no key. Set "required" once every agent has one.
 node_keys: ${nodeKeys}
+# A node that was absent from a rollout receives the update if it returns within this time. 0s turns this off.
+update_catch_up: 30d
 # Changes the CAs that enrolled nodes trust. "slipway ca trust" writes it.
 ca_statements: ${caStatementsFile}
 # With features.pki, a node may request only its own name. List patterns here to allow more.

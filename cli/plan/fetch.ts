@@ -16,8 +16,14 @@ export interface Plan extends PlanNodesResponse {
  * @param connection a connection to any service of the provisioner
  * @throws CommandError
  */
-export function fetchPlan({ call }: Pick<Connection<unknown>, 'call'>, filter: NodeFilter): Promise<Plan> {
-  return joinPlan((pageToken) => call(PlanServiceService.planNodes, { filter, pageSize, pageToken }));
+export function fetchPlan(
+  { call }: Pick<Connection<unknown>, 'call'>,
+  filter: NodeFilter,
+  allowRemoval?: boolean,
+): Promise<Plan> {
+  return joinPlan((pageToken) =>
+    call(PlanServiceService.planNodes, { filter, pageSize, pageToken, allowRemoval }),
+  );
 }
 
 /** Joins the pages that `fetch` returns. */

@@ -89,7 +89,7 @@ it('succeeds without a rollout if no node would change', async () => {
   expect([code, started, JSON.parse(out).leftOut]).toEqual([
     0,
     [],
-    { unchanged: 1, modified: 0, refused: 0, unconfirmed: 0 },
+    { unchanged: 1, modified: 0, refused: 0, unconfirmed: 0, profileLost: 0 },
   ]);
 });
 
@@ -154,6 +154,39 @@ it('says that the rollout may have started if the reply is lost', async () => {
     err: expect.stringContaining('slipway rollout list'),
   });
 });
+
+it.each([
+  ['7', 7],
+  ['25%', 2],
+  ['0.5%', 1],
+  ['100%', 10],
+  ['0%', undefined],
+  ['101%', undefined],
+  ['1.5', undefined],
+  ['1001', undefined],
+])('--batch %s of ten nodes is %s', async (batch, size) => {
+  const { run, started } = await setUp(Array(10).fill(CHANGED));
+  const { code } = await run('update', '--all', '--yes', '--batch', batch);
+  expect([code, started[0]?.batchSize]).toEqual([size ? 0 : 2, size]);
+});
+
+it.each([[[]], [['--force']]])(
+  'update %j passes the fingerprints on, and leaves out a node that has lost its profile',
+  async (flags) => {
+    const nodes = [
+      { identity: 'n0', result: FAILED, reason: 'PROFILE_LOST' },
+      { identity: 'n1', result: CHANGED, removed: ['(TLS certificate)'], fingerprint: 'f1' },
+    ];
+    const planNodes = answering(() => PlanNodesResponse.create({ nodes, updatesEnabled: true })).handler;
+    const { run, started } = await setUp([FAILED, CHANGED], '', { plan: { planNodes } });
+    expect((await run('update', '--all', '--yes', ...flags)).err).toMatch(
+      /removes a certificate from n1\n.*lost their profile.* n0\n/,
+    );
+    expect(started).toMatchObject([
+      { identities: ['n1'], fingerprints: ['f1'], followFacts: flags.length > 0 },
+    ]);
+  },
+);
 
 it('quotes the command that continues, and replaces its starting point', () => {
   expect(commandFrom(['restart', '--from', 'a', '--match', 'web *', '--from=b', '-y'], 'c')).toBe(

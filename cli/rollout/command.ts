@@ -26,6 +26,7 @@ import { warnAboutObstacle } from '../status/obstacle.js';
 import type { Terminal } from '../terminal.js';
 import { parseTimeout, wholeNumberParser } from '../text/option-parsers.js';
 import type { View } from '../text/view.js';
+import { type BatchSize, nodesAtOnce, parseBatchSize } from './batch-size.js';
 import { checkEnd, follow, interruptOf, printDetached, textOutput, withRollouts } from './follow.js';
 import { type OperationName, operations } from './names.js';
 import { selectUpdates } from './select-updates.js';
@@ -35,7 +36,7 @@ type Provisioner = Connection<ProvisionerServiceService>;
 export interface RolloutFlags extends ConnectionOptions, FilterOptions {
   readonly all?: true;
   readonly from?: string;
-  readonly batch?: number;
+  readonly batch?: BatchSize;
   readonly maxFailures?: number;
   /** Milliseconds. */
   readonly wait?: number;
@@ -45,6 +46,7 @@ export interface RolloutFlags extends ConnectionOptions, FilterOptions {
   readonly json?: true;
   readonly address?: string;
   readonly force?: true;
+  readonly allowRemoval?: true;
 }
 
 export interface Invocation {
@@ -76,10 +78,14 @@ export function addRolloutOptions(command: Command): Command {
       'leave out the nodes that sort before ID, to continue an earlier command',
       parseFrom,
     )
-    .option('--batch <N>', `nodes per batch (default: ${defaults.batch})`, wholeNumberParser(1, 1_000))
+    .option(
+      '--batch <N>',
+      `nodes that change at once, or a share of the selection such as 5% (default: ${defaults.batch})`,
+      parseBatchSize,
+    )
     .option(
       '--max-failures <N>',
-      `start no further batch once N nodes have failed (default: ${defaults.maxFailures})`,
+      `begin no further node once N nodes have failed (default: ${defaults.maxFailures})`,
       wholeNumberParser(0, 1_000_000),
     )
     .option(
@@ -122,7 +128,7 @@ async function selectAndRoll(
   terminal: Terminal,
 ): Promise<void> {
   const { name, identity, flags, args } = invocation;
-  const { batch: batchSize = defaults.batch, from = '', force = false, json } = flags;
+  const { from = '', force = false, allowRemoval, json } = flags;
   const { client, call } = provisioner;
   const filter = filterOf(flags, identity === undefined ? [] : [identity]);
   const found = await allRecords({ ...provisioner, client: FleetServiceService }, filter);
@@ -135,10 +141,10 @@ async function selectAndRoll(
     throw new CommandError(`no nodes match${advice}`, { exitCode: exitCodes.notFound });
   }
   const isOneUpdate = name === 'update' && identity !== undefined && !hasFilter(flags);
-  const { selected, revision, ...extra } =
+  const { selected, revision, fingerprints, ...extra } =
     name === 'update'
-      ? await selectUpdates(provisioner, isOneUpdate ? undefined : filter, matching, force, terminal)
-      : { selected: matching, revision: '' };
+      ? await selectUpdates(provisioner, { filter, matching, isOneUpdate, force, allowRemoval }, terminal)
+      : { selected: matching, revision: '', fingerprints: [] };
   const identities = selected.map((record) => record.identity);
   const { write, view } = textOutput(terminal, (json ?? flags.detach) === true);
   const printUnstarted = () => {
@@ -147,23 +153,24 @@ async function selectAndRoll(
   };
   if (selected.length === 0) {
     const hasEdits = 'leftOut' in extra && extra.leftOut.modified > 0;
-    write(hasEdits ? 'No node would change without --force.\n' : 'No node needs an update.\n');
+    const other = 'leftOut' in extra && extra.leftOut.profileLost > 0 ? 'other ' : '';
+    write(hasEdits ? 'No node would change without --force.\n' : `No ${other}node needs an update.\n`);
     return printUnstarted();
   }
   if (!isOneUpdate || flags.dryRun)
     write(selectionText(selected, flags.dryRun ? selected.length : previewRows, view));
-  const singles = name === 'update' ? 1 : 0;
-  const batches = singles + Math.ceil((selected.length - singles) / batchSize);
-  const plan = `${name === 'shutdown' ? 'shut down' : name} ${count(selected.length, 'node')} in ${count(batches, 'batch', 'batches')}`;
+  const batchSize = nodesAtOnce(flags.batch ?? { nodes: defaults.batch }, selected.length);
+  const pace = selected.length > batchSize ? `, ${batchSize} at a time` : '';
+  const plan = `${name === 'shutdown' ? 'shut down' : name} ${count(selected.length, 'node')}`;
   if (flags.dryRun) {
-    write(`Dry run: the command would ${plan}.\n`);
-    if (operations[name].needsRuns) await warnAboutObstacle(provisioner, terminal);
+    write(`Dry run: the command would ${plan}${pace}.\n`);
+    if (operations[name].needsRuns) await warnAboutObstacle(provisioner, terminal, name === 'update');
     return printUnstarted();
   }
   if (flags.yes === undefined && !isOneUpdate) {
     // Name the site, because the current context may not be the intended one.
     const { site } = await call(client.getStatus, {});
-    await confirm(`${plan} at site ${printable(site)}`, terminal);
+    await confirm(`${plan} at site ${printable(site)}${pace}`, terminal);
   }
 
   const interrupt = interruptOf(terminal);
@@ -175,6 +182,10 @@ async function selectAndRoll(
     wait: toDuration(flags.wait ?? durationMs(defaults.wait)),
     force,
     revision,
+    fingerprints,
+    allowRemoval,
+    // These do not select nodes by the plan, so they need not wait for it to see new facts.
+    followFacts: isOneUpdate || force,
   };
   const { rollout = Rollout.create() } = await call(RolloutServiceService.startRollout, request).catch(
     warnIfUnanswered,

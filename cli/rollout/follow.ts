@@ -119,14 +119,20 @@ export async function follow(
   const stopped = isInterrupted && rollout.stopReason === 'OPERATOR' ? 'interrupted' : rollout.stopMessage;
   const mayContinue = rollout.state === RolloutState.STOPPED && rollout.stopReason !== 'PROFILES_CHANGED';
   const [next] = mayContinue ? untouched : [];
+  // With --from, the command would repeat its operation on each node that has overtaken the first untouched one.
+  const isInOrder = results.every(({ identity }) => identity < (next ?? ''));
   const commands =
     next === undefined
       ? []
-      : [...(options.args ? [commandFrom(options.args, next)] : []), `slipway rollout resume ${id}`];
+      : [
+          ...(options.args && isInOrder ? [commandFrom(options.args, next)] : []),
+          `slipway rollout resume ${id}`,
+        ];
   report.end(stopped, commands);
   if (options.json) {
     const document = { operation: operationOf(rollout), dryRun: false, results, untouched, stopped };
-    const added = { id, state: stateOf(rollout).toUpperCase(), ...options.extra };
+    const absent = results.filter(({ reason }) => reason === 'ABSENT').map(({ identity }) => identity);
+    const added = { id, absent, state: stateOf(rollout).toUpperCase(), ...options.extra };
     terminal.out(jsonDocument({ ...document, continueCommand: commands[0] ?? '', ...added }));
   }
   return report;
@@ -138,7 +144,7 @@ export async function follow(
  */
 export function checkEnd(rollout: Rollout, before = Rollout.create()): void {
   if (unreachableReasons.includes(rollout.stopReason)) throw new SilentExitError(exitCodes.unreachable);
-  const hasFailures = rollout.failed + rollout.unfinished > before.failed + before.unfinished;
+  const hasFailures = rollout.failed > before.failed || rollout.unfinished > before.unfinished;
   if (hasFailures || rollout.state === RolloutState.STOPPED) throw new SilentExitError(exitCodes.failed);
 }
 

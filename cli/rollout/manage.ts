@@ -51,7 +51,7 @@ export function defineRollout(command: Command, terminal: Terminal): void {
     '-f, --follow',
     'wait until the rollout ends; Ctrl-C leaves it running',
   );
-  define('stop <ID>', 'Stop a rollout', stop);
+  define('stop <ID>', 'Stop a rollout, or cancel the updates that its absent nodes have missed', stop);
   define('resume <ID>', 'Continue a stopped rollout with its untouched nodes', resume).option(
     '--detach',
     'return at once',

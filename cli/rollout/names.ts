@@ -2,7 +2,9 @@
 
 import {
   type Rollout,
+  type RolloutNode,
   RolloutOperation,
+  RolloutResult,
   RolloutState,
 } from '../../shared/gen/slipway/provisioner/v1/rollouts.js';
 import { enumName } from '../text/enum-name.js';
@@ -26,13 +28,23 @@ export function stateOf({ state }: Rollout): string {
   return enumName(RolloutState, state).toLowerCase();
 }
 
+/** Returns, for example, `failed`. An absent node is unfinished in the API. */
+export function resultOf({ result, reason }: RolloutNode): string {
+  return reason === 'ABSENT' ? 'absent' : enumName(RolloutResult, result).toLowerCase();
+}
+
 /** Returns, for example, `3 restarted, 1 failed, 6 untouched`. */
 export function totalsOf(rollout: Rollout): string {
-  const { succeeded, failed, skipped, unfinished, untouched } = rollout;
+  const { succeeded, failed, skipped, unfinished, untouched, absent = 0 } = rollout;
   const done = Object.values(operations).find(({ wire }) => wire === rollout.operation)?.done ?? 'succeeded';
   const open = rollout.nodes - succeeded - failed - skipped - unfinished - untouched;
-  const others = Object.entries({ failed, skipped, unfinished, 'in progress': open, untouched }).filter(
-    ([, nodes]) => nodes > 0,
-  );
+  const others = Object.entries({
+    failed,
+    skipped,
+    absent,
+    unfinished: unfinished - absent,
+    'in progress': open,
+    untouched,
+  }).filter(([, nodes]) => nodes > 0);
   return [`${succeeded} ${done}`, ...others.map(([word, nodes]) => `${nodes} ${word}`)].join(', ');
 }

@@ -5,6 +5,7 @@ import {
   type RolloutBatch,
   type RolloutEntry,
   type RolloutNode,
+  RolloutOperation,
   RolloutResult,
 } from '../../shared/gen/slipway/provisioner/v1/rollouts.js';
 import { printable } from '../../shared/telemetry/printable.js';
@@ -12,14 +13,18 @@ import { count } from '../../shared/text.js';
 import { quoteWord } from '../launch/quote.js';
 import { enumName } from '../text/enum-name.js';
 import { colourise } from '../text/style.js';
+import { formatClock } from '../text/time.js';
 import type { View } from '../text/view.js';
-import { totalsOf } from './names.js';
+import { resultOf, totalsOf } from './names.js';
 
 const barWidth = 24;
 const clearLine = '\r\u001b[K';
 
+type NodeResult = Omit<RolloutNode, 'result'> & { readonly result: string };
+
 export class RolloutReport {
-  readonly results: (Omit<RolloutNode, 'result'> & { readonly result: string })[] = [];
+  /** By identity, because an absent node that returns gets another result. */
+  readonly #results = new Map<string, NodeResult>();
   /** The latest state. */
   rollout: Rollout;
   readonly #write: (text: string) => void;
@@ -34,6 +39,10 @@ export class RolloutReport {
     this.#view = view;
     this.rollout = rollout;
     this.#pastBatches = rollout.batch;
+  }
+
+  get results(): NodeResult[] {
+    return [...this.#results.values()];
   }
 
   add(rollout: Rollout, entries: readonly RolloutEntry[]): void {
@@ -55,14 +64,16 @@ export class RolloutReport {
   #nodeFinished(node: RolloutNode): void {
     const { identity, reason, message } = node;
     const result = enumName(RolloutResult, node.result);
-    this.results.push({ identity, result, reason, message });
+    const wasAbsent = this.#results.has(identity);
+    this.#results.set(identity, { identity, result, reason, message });
     if (result === 'FAILED') this.#failures += 1;
     const word = colourise(
-      { text: result.toLowerCase(), style: result === 'FAILED' ? 'bad' : 'quiet' },
+      { text: resultOf(node), style: result === 'FAILED' ? 'bad' : 'quiet' },
       this.#view,
     );
-    const detail = printable([reason, message].filter((text) => text !== '').join(': '));
-    this.#draw(result === 'SUCCEEDED' ? [] : [`${printable(identity)} ${word}: ${detail}`]);
+    const detail = printable([reason, message].filter((text) => text !== '' && text !== 'ABSENT').join(': '));
+    if (result !== 'SUCCEEDED') this.#draw([`${printable(identity)} ${word}: ${detail}`]);
+    else this.#draw(wasAbsent ? [`${printable(identity)} has returned, and was updated`] : []);
   }
 
   /** @param commands each continues with the untouched nodes */
@@ -71,6 +82,7 @@ export class RolloutReport {
     const lines = [
       ...(stopped === '' ? [] : [`Stopped: ${printable(stopped)}`]),
       `${count(nodes, 'node')}: ${totalsOf(this.rollout)}`,
+      ...this.#notes(),
       ...(failed + unfinished > 0 ? ['To see the state of a node, run: slipway why ID'] : []),
       ...commands.flatMap((command, index) => [
         index === 0 ? 'To continue with the untouched nodes, run:' : 'Or resume this rollout:',
@@ -78,6 +90,16 @@ export class RolloutReport {
       ]),
     ];
     this.#write(`${this.#view.columns === undefined ? '' : `${this.#bar()}\n`}${lines.join('\n')}\n`);
+  }
+
+  #notes(): string[] {
+    const { id, operation, absent, catchUpUntil, endedAt } = this.rollout;
+    if (operation !== RolloutOperation.UPDATE || !absent || endedAt === undefined) return [];
+    if (catchUpUntil === undefined) return ['Update the absent nodes when they are back.'];
+    return [
+      `An absent node that returns by ${formatClock(catchUpUntil, this.#view)} receives this update, if a plan shows the same content.`,
+      `To cancel that, run: slipway rollout stop ${id}`,
+    ];
   }
 
   #draw(lines: readonly string[]): void {
@@ -92,7 +114,7 @@ export class RolloutReport {
   }
 
   #progress(): string {
-    const finished = this.results.length;
+    const finished = this.#results.size;
     const { nodes } = this.rollout;
     const filled = Math.floor((barWidth * finished) / nodes);
     const failures = this.#failures > 0 ? `, ${this.#failures} failed` : '';

@@ -5,21 +5,32 @@ import {
   type NodeRecord,
   NodeState,
 } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
-import { PlanResult } from '../../shared/gen/slipway/provisioner/v1/plan.js';
+import { type NodePlan, PlanResult } from '../../shared/gen/slipway/provisioner/v1/plan.js';
 import { printable } from '../../shared/telemetry/printable.js';
 import { count } from '../../shared/text.js';
 import { CommandError } from '../command-error.js';
 import type { Connection } from '../connection/connect.js';
 import { filterOf } from '../fleet/filter.js';
 import { fetchPlan } from '../plan/fetch.js';
-import { restoreAdvice, type Section, sectionOf } from '../plan/groups.js';
+import { restoreAdvice, sectionOf } from '../plan/groups.js';
 import type { Terminal } from '../terminal.js';
 
 export interface UpdateSelection {
   readonly selected: readonly NodeRecord[];
   readonly revision: string;
+  /** In the order of `selected`. */
+  readonly fingerprints: string[];
   /** `unchanged` includes the `modified` nodes, as their result in a plan does. */
   readonly leftOut: Readonly<Record<keyof typeof reasons, number>>;
+}
+
+export interface UpdateOptions {
+  readonly filter: NodeFilter;
+  readonly matching: readonly NodeRecord[];
+  /** True if the command names one node, which is never left out. */
+  readonly isOneUpdate: boolean;
+  readonly force: boolean;
+  readonly allowRemoval: boolean | undefined;
 }
 
 const reasons = {
@@ -27,6 +38,7 @@ const reasons = {
   modified: 'whose only difference is a local edit',
   refused: 'that would be refused',
   unconfirmed: 'without a confirmed configuration',
+  profileLost: 'that no profile matches any more',
 } as const;
 
 const shownNames = 10;
@@ -37,17 +49,14 @@ export const noPlannedNodes: NodeFilter = filterOf({ state: [NodeState.SHUT_DOWN
 /**
  * Checks that the site can update nodes, and leaves out those that an update would not change.
  *
- * @param filter undefined if the command names one node, which is never left out
  * @throws CommandError
  */
 export async function selectUpdates(
   provisioner: Connection<unknown>,
-  filter: NodeFilter | undefined,
-  matching: readonly NodeRecord[],
-  force: boolean,
+  { filter, matching, isOneUpdate, force, allowRemoval }: UpdateOptions,
   terminal: Terminal,
 ): Promise<UpdateSelection> {
-  const plan = await fetchPlan(provisioner, filter === undefined || force ? noPlannedNodes : filter);
+  const plan = await fetchPlan(provisioner, filter, allowRemoval);
   if (!plan.updatesEnabled)
     throw new CommandError('updates need node_keys, which is off; use slipway reprovision');
   if (plan.revisionChanged)
@@ -58,21 +67,22 @@ export async function selectUpdates(
       throw new CommandError(`${problem}\nCorrect the profiles, or pass --force to send the previous ones.`);
     terminal.err(`warning: ${problem}\n`);
   }
-  const results = new Map(plan.nodes.map((node) => [node.identity, sectionOf(node)]));
-  const leftOut = { unchanged: 0, modified: 0, refused: 0, unconfirmed: 0 };
+  const plans = new Map(plan.nodes.map((node) => [node.identity, node]));
+  const leftOut = { unchanged: 0, modified: 0, refused: 0, unconfirmed: 0, profileLost: 0 };
   const selected: NodeRecord[] = [];
   for (const record of matching) {
-    const reason = filter && reasonToLeaveOut(record, results.get(record.identity));
+    const reason = isOneUpdate ? undefined : reasonToLeaveOut(record, plans.get(record.identity), force);
     if (reason === undefined) selected.push(record);
     else leftOut[reason] += 1;
   }
-  for (const reason of ['unchanged', 'refused', 'unconfirmed', 'modified'] as const)
+  for (const reason of ['unchanged', 'refused', 'unconfirmed', 'profileLost', 'modified'] as const)
     if (leftOut[reason] > 0) terminal.err(`Left out ${count(leftOut[reason], 'node')} ${reasons[reason]}.\n`);
   if (leftOut.modified > 0) terminal.err(`slipway plan lists the edits. ${restoreAdvice}\n`);
-  warnAboutNodes(selected, matching, terminal);
+  warnAboutNodes(selected, matching, plans, terminal);
   return {
     selected,
     revision: plan.revision,
+    fingerprints: selected.map(({ identity }) => plans.get(identity)?.fingerprint ?? ''),
     leftOut: { ...leftOut, unchanged: leftOut.unchanged + leftOut.modified },
   };
 }
@@ -80,6 +90,7 @@ export async function selectUpdates(
 function warnAboutNodes(
   selected: readonly NodeRecord[],
   matching: readonly NodeRecord[],
+  plans: ReadonlyMap<string, NodePlan>,
   terminal: Terminal,
 ): void {
   const warn = (text: string, nodes: readonly NodeRecord[]) => {
@@ -92,6 +103,16 @@ function warnAboutNodes(
     selected.filter(({ installation }) => installation?.modifiedCount),
   );
   warn(
+    'the update removes a certificate from',
+    selected.filter(({ identity }) =>
+      plans.get(identity)?.removed.some((path) => /^\(.*certificate/.test(path)),
+    ),
+  );
+  warn(
+    'these nodes have lost their profile, and keep their files; see slipway plan:',
+    matching.filter(({ identity }) => plans.get(identity)?.reason === 'PROFILE_LOST'),
+  );
+  warn(
     'an update reaches only one machine for each of these cloned nodes:',
     matching.filter(({ clone }) => clone),
   );
@@ -99,9 +120,12 @@ function warnAboutNodes(
 
 function reasonToLeaveOut(
   { state }: NodeRecord,
-  result: Section | undefined,
+  plan: NodePlan | undefined,
+  force: boolean,
 ): keyof typeof reasons | undefined {
   if (state !== NodeState.CONFIRMED) return 'unconfirmed';
+  if (plan?.reason === 'PROFILE_LOST') return 'profileLost';
+  const result = plan && !force ? sectionOf(plan) : undefined;
   if (result === PlanResult.UNCHANGED) return 'unchanged';
   if (result === 'MODIFIED') return 'modified';
   return result === PlanResult.REFUSED ? 'refused' : undefined;

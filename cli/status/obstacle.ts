@@ -11,9 +11,12 @@ import type { Connection } from '../connection/connect.js';
 import type { Terminal } from '../terminal.js';
 
 /** Returns a warning for a request that has succeeded but needs a run. A failed status call gives none. */
-export async function obstacleWarning(status: Promise<GetStatusResponse>): Promise<string | undefined> {
+export async function obstacleWarning(
+  status: Promise<GetStatusResponse>,
+  forUpdates = false,
+): Promise<string | undefined> {
   try {
-    const obstacle = obstacleOf(await status);
+    const obstacle = obstacleOf(await status, forUpdates);
     return obstacle && `no node is configured while ${printable(obstacle.message)}`;
   } catch (error) {
     if (error instanceof CommandError) return undefined;
@@ -25,7 +28,8 @@ export async function obstacleWarning(status: Promise<GetStatusResponse>): Promi
 export async function warnAboutObstacle(
   { client, call }: Connection<ProvisionerServiceService>,
   terminal: Pick<Terminal, 'err'>,
+  forUpdates = false,
 ): Promise<void> {
-  const warning = await obstacleWarning(call(client.getStatus, {}));
+  const warning = await obstacleWarning(call(client.getStatus, {}), forUpdates);
   if (warning !== undefined) terminal.err(`warning: ${warning}\n`);
 }

@@ -173,7 +173,7 @@ export async function createApp(
           log,
         }),
         inspectionService({ records: provisioner.records, deliveries: provisioner.deliveries, clock, log }),
-        planService(provisioner.planner, log),
+        planService(provisioner.planner, cluster.peerSettings, log),
         identityService({
           ...provisioner.nodeKeys,
           commands: provisioner.bindingCommands,
@@ -187,16 +187,7 @@ export async function createApp(
       ],
       provisioner.pause,
     );
-    const { records } = provisioner;
-    const rolloutApi = rolloutService({
-      services,
-      records,
-      profiles,
-      keyed: stores.keyed,
-      membership,
-      clock,
-      log,
-    });
+    const rolloutApi = rolloutService({ site: provisioner.rolloutSite, services, profiles, membership, log });
     rollouts = rolloutApi.rollouts;
     server = await startServer({
       listen: config.listen,

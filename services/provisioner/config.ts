@@ -97,6 +97,8 @@ const fields = {
   helper_breaker: wholeNumber(1, 1_000_000).default(20),
   /** The helper has no side effects if its input has `dry_run`, so plans may call it. */
   helper_dry_run: flag().default(false),
+  /** How long after the start of a rollout an absent node still receives its update; 0s turns this off. */
+  update_catch_up: duration({ max: '365d' }).prefault('0s'),
   /** The file with the secret key of the digests of delivered files; default: a key in the store. */
   digest_key_file: path().optional(),
   /** The provisioning secret. During rotation, a list with the newest first. */

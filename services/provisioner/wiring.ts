@@ -25,12 +25,14 @@ import { createNetwork } from './startup/wiring/transport.js';
 import {
   createCaDistribution,
   createPlanner,
+  createRolloutSite,
   createTracking,
   createUpdater,
 } from './startup/wiring/updates.js';
 import type { SiteRefusals } from './transport/sightings/site-refusals.js';
 import type { StoredDeliveries } from './updates/deliveries/deliveries.js';
 import type { Planner } from './updates/plan/planner.js';
+import type { RolloutSite } from './updates/rollouts/context.js';
 import type { Updater } from './updates/updater.js';
 
 export type { Dependencies, Overrides };
@@ -42,6 +44,7 @@ export interface Provisioner {
   readonly updater: Updater;
   readonly deliveries: StoredDeliveries;
   readonly planner: Planner;
+  readonly rolloutSite: RolloutSite;
   readonly refusals: SiteRefusals;
   readonly nodeKeys: NodeKeys;
   readonly bindingCommands: BindingCommands;
@@ -80,7 +83,7 @@ export function createProvisioner(
   const isPaused = () => pause.record !== undefined;
   const planner = createPlanner(base, runs);
   const { tracker, inspector, assessor } = createTracking(base, network, runs, planner);
-  const updater = createUpdater(base, network, runs, tracker, isPaused);
+  const updater = createUpdater(base, network, runs, { tracker, planner }, isPaused);
   const pause: OperatorPause = createPause(base, network, fleet, updater);
   const { nodeKeys } = network;
   const { adoption, bindingCommands } = createBindingWork(base, network, runs, fleet, isPaused);
@@ -116,6 +119,7 @@ export function createProvisioner(
     control,
     deliveries: runs.deliveries,
     planner,
+    rolloutSite: createRolloutSite(base, network, planner),
     updater,
     refusals: network.refusals,
     nodeKeys,

@@ -8,13 +8,17 @@ export interface Obstacle {
   readonly isBrief: boolean;
 }
 
-/** Returns undefined if runs can start. */
-export function obstacleOf(status: GetStatusResponse): Obstacle | undefined {
+/**
+ * Returns undefined if runs can start.
+ *
+ * @param forUpdates ignores the helper's breaker, which updates bypass
+ */
+export function obstacleOf(status: GetStatusResponse, forUpdates = false): Obstacle | undefined {
   const { pause, breaker, ready, notReadyBecause, credentials, cluster } = status;
   // A member that cannot provision hands its partitions to the others.
   const owners = cluster?.members.filter(({ partitions }) => partitions > 0);
   if (pause?.paused) return { message: 'the provisioner is paused; run slipway resume', isBrief: false };
-  if (breaker?.open && (owners?.every((member) => member.status?.breakerOpen) ?? true)) {
+  if (!forUpdates && breaker?.open && (owners?.every((member) => member.status?.breakerOpen) ?? true)) {
     return {
       message: `the helper fails for every node (${breaker.reason}); see slipway status`,
       isBrief: false,

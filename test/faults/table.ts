@@ -276,5 +276,5 @@ export const updateFailures: Partial<Record<FaultStep, Partial<Record<FaultName,
   },
   CREDENTIALS: { ...paused, 'lost reply': 'SIGNING_FAILED' },
   PREPARE_CERTIFICATES: paused,
-  ISSUE_CERTIFICATES: { ...paused, 'lost request': 'DEFERRED', 'lost reply': 'DEFERRED', hang: 'DEFERRED' },
+  ISSUE_CERTIFICATES: paused,
 };

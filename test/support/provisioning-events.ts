@@ -105,6 +105,9 @@ export function sampleEvents(
     ENROLMENT_OPENED: { type: 'ENROLMENT_OPENED', by: 'operator' },
     UPDATE_STARTED: {
       type: 'UPDATE_STARTED',
+      fingerprint: 'helper...',
+      allowRemoval: true,
+      rollout: '01900000-0000-7000-8000-000000000001',
       ...run,
       renewal: true,
       by: 'operator',

@@ -5,6 +5,7 @@ import { invalidRequest } from '../../../shared/grpc/errors.js';
 import { decodePageToken, pageSizeOf, pageSizeProblem } from '../../../shared/grpc/pages.js';
 import { type Identity, parseIdentity } from '../../../shared/model/identity.js';
 import { snakeCase } from '../../../shared/text.js';
+import { parseFingerprint } from '../model/fingerprint.js';
 
 /**
  * Validates and parses a request.
@@ -71,3 +72,8 @@ export const pageSizeArgument = z.number().transform((requested, context): numbe
   context.addIssue({ code: 'custom', message: pageSizeProblem });
   return z.NEVER;
 });
+
+/** A NodePlan's fingerprint, or empty text. */
+export const fingerprintArgument: z.ZodType<string, string> = z
+  .string()
+  .refine((text) => text === '' || parseFingerprint(text) !== undefined, 'is not a fingerprint from a plan');

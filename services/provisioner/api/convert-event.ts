@@ -139,12 +139,23 @@ function detailsOf(event: ProvisioningEvent, at: number): Details {
       };
     }
     case 'UPDATE_STARTED': {
-      const { renewal, by, force, revision, cause } = event;
+      const { renewal, by, force, revision, cause, fingerprint, allowRemoval, rollout } = event;
       const credentials = [...(event.credentials ?? [])];
       const deadline = toTimestamp(event.deadline);
       return {
         $case: 'updateStarted',
-        value: { renewal, by: truncate(by), force, revision, deadline, credentials, cause },
+        value: {
+          renewal,
+          by: truncate(by),
+          force,
+          revision,
+          deadline,
+          credentials,
+          cause,
+          fingerprint,
+          allowRemoval,
+          rollout,
+        },
       };
     }
     case 'UPDATE_FINISHED': {

@@ -24,7 +24,7 @@ import { maxDeferralMs } from '../model/outcome.js';
 import type { OperatorControl } from '../operator/operator-control.js';
 import type { StopResult } from '../operator/stop-node.js';
 import { defaultUpdateWaitMs, type Updater } from '../updates/updater.js';
-import { identityArgument, parseRequest } from './arguments.js';
+import { fingerprintArgument, identityArgument, parseRequest } from './arguments.js';
 import { callerOf, withRpcErrors } from './control-status.js';
 import { toHost } from './convert-host.js';
 
@@ -38,6 +38,9 @@ const updateSchema = releaseSchema.extend({
   force: z.boolean(),
   revision: z.string().regex(/^[\w-]{0,64}$/, 'is not a revision of the profiles'),
   wait: z.number().min(0, 'must not be negative').max(maxDeferralMs, 'must be at most a day'),
+  fingerprint: fingerprintArgument.optional(),
+  allowRemoval: z.boolean().optional(),
+  rollout: z.guid().optional(),
 });
 
 const stopMessages: Readonly<Record<StopAction, string>> = {
@@ -88,10 +91,10 @@ export async function updateNode(
   context: CallContext,
 ): Promise<UpdateNodeResponse> {
   const waitMs = request.wait === undefined ? defaultUpdateWaitMs : fromDuration(request.wait);
-  const { identity, force, revision, wait } = parseRequest(updateSchema, { ...request, wait: waitMs });
+  const { identity, wait, ...options } = parseRequest(updateSchema, { ...request, wait: waitMs });
   // An update often follows an edit within a second, and each member reloads the profiles at its own moment.
   await profiles?.awaitReload();
-  const update = { by: callerOf(context), force, revision, deadline: Math.round(clock.now() + wait) };
+  const update = { by: callerOf(context), ...options, deadline: Math.round(clock.now() + wait) };
   return { runId: await withRpcErrors(() => updater.request(identity, update)) };
 }
 

@@ -16,6 +16,9 @@ import { encodePageToken } from '../../../shared/grpc/pages.js';
 import { unary } from '../../../shared/grpc/server/handler.js';
 import type { ServedService } from '../../../shared/grpc/server/server.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
+import type { PeerSettings } from '../cluster/peer-settings.js';
+import { maxReloadWaitMs } from '../configuration/profiles/profile-source.js';
+import { formatFingerprint } from '../model/fingerprint.js';
 import type { Planner } from '../updates/plan/planner.js';
 import { identityPageToken, pageSizeArgument, parseRequest } from './arguments.js';
 import { toWireClone } from './convert-installation.js';
@@ -32,18 +35,26 @@ const schema = z.object({
 const maxTimeoutMs = 600_000;
 
 /** Creates the plan service. */
-export function planService(planner: Pick<Planner, 'page'>, log: Logger): ServedService {
+export function planService(
+  planner: Pick<Planner, 'page'>,
+  peers: Pick<PeerSettings, 'differingMembers'>,
+  log: Logger,
+): ServedService {
   const planNodes: PlanServiceServer['planNodes'] = (call, callback) =>
     unary(log, async (request: PlanNodesRequest, { signal }): Promise<PlanNodesResponse> => {
       const { filter, pageSize: limit, pageToken: after } = parseRequest(schema, request);
-      const timeoutMs = Math.min(Number(call.getDeadline()) - Date.now(), maxTimeoutMs);
+      const leftMs = () => Math.min(Number(call.getDeadline()) - Date.now(), maxTimeoutMs);
+      const timeoutMs = leftMs();
       const { nodes, isLast, ...page } = await planner
-        .page({ filter, after, limit, timeoutMs }, signal)
+        .page({ filter, after, limit, timeoutMs, allowRemoval: request.allowRemoval }, signal)
         .catch((cause: unknown) => {
           signal.throwIfAborted();
           const message = `cannot compute the plan: ${messageOf(cause)}`;
           throw new RpcError(status.UNAVAILABLE, message, { reason: 'STORE_UNAVAILABLE', cause });
         });
+      // This member has now reloaded a recent edit, and the others get the same time for that.
+      if (after === '')
+        refuseIfAny(await peers.differingMembers('profiles', Math.min(maxReloadWaitMs, leftMs() / 2)));
       return {
         ...page,
         nodes: nodes.map(({ added = [], changed = [], removed = [], result, profile = '', ...rest }) =>
@@ -57,10 +68,18 @@ export function planService(planner: Pick<Planner, 'page'>, log: Logger): Served
             modifiedPaths: [...(rest.modifiedPaths ?? [])],
             modifiedCount: rest.modifiedCount || undefined,
             clone: toWireClone(rest.clone),
+            fingerprint: rest.fingerprint && formatFingerprint(rest.fingerprint),
           }),
         ),
         nextPageToken: isLast ? '' : encodePageToken(nodes.at(-1)?.identity ?? ''),
       };
     })(call, callback);
   return served(PlanServiceService, { planNodes });
+}
+
+/** Each node is updated by its owner, so one member's plan would be wrong for the nodes of the others. */
+function refuseIfAny(differing: readonly string[]): void {
+  if (differing.length === 0) return;
+  const message = `cannot plan: the cluster's members have different profiles (${differing.join(', ')} and the one that answered); give all members the same profiles, templates and data`;
+  throw new RpcError(status.FAILED_PRECONDITION, message, { reason: 'PROFILES_DIFFER' });
 }

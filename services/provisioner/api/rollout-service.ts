@@ -18,50 +18,62 @@ import { unary } from '../../../shared/grpc/server/handler.js';
 import type { ServedService } from '../../../shared/grpc/server/server.js';
 import { fromDuration, optionalTimestamp, toDuration, toTimestamp } from '../../../shared/grpc/time.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
-import type { KeyedStore } from '../store/keyed-store.js';
-import type { DriverContext } from '../updates/rollouts/driver.js';
+import type { ProfileSource } from '../configuration/profiles/profile-source.js';
+import { asEstimate } from '../model/fingerprint.js';
+import type { RolloutContext, RolloutSite } from '../updates/rollouts/context.js';
 import {
+  absentPositions,
+  catchUpDeadline,
   operationNames,
   type Rollout,
   untouchedCount,
   untouchedPositions,
 } from '../updates/rollouts/rollout.js';
-import { entriesPerPage, RolloutStore } from '../updates/rollouts/rollout-store.js';
+import { entriesPerPage } from '../updates/rollouts/rollout-store.js';
 import { Rollouts } from '../updates/rollouts/rollouts.js';
-import { choices, identityArgument, parseRequest } from './arguments.js';
+import { choices, fingerprintArgument, identityArgument, parseRequest } from './arguments.js';
 import { callerOf, withRpcErrors } from './control-status.js';
-import { type RolloutFleetOptions, rolloutFleet } from './rollout-fleet.js';
+import { rolloutFleet } from './rollout-fleet.js';
 import { served } from './rpcs.js';
 
-export interface RolloutServiceOptions
-  extends RolloutFleetOptions,
-    Pick<DriverContext, 'membership' | 'clock'> {
-  readonly keyed: KeyedStore;
+export interface RolloutServiceOptions extends Pick<RolloutContext, 'membership'> {
+  readonly site: RolloutSite;
+  /** The services with the cluster's routing. */
+  readonly services: readonly ServedService[];
+  readonly profiles: Pick<ProfileSource, 'awaitReload'> | undefined;
   readonly log: Logger;
 }
 
-const startSchema = z.object({
-  operation: z
-    .number()
-    .transform((number) => operationNames.find((name) => RolloutOperation[name] === number))
-    .pipe(z.enum(operationNames)),
-  identities: choices(identityArgument, 200_000).refine((list) => list.length > 0, 'is empty'),
-  batchSize: z
-    .number()
-    .min(0)
-    .max(1_000)
-    .transform((size) => size || 10),
-  maxFailures: z
-    .number()
-    .min(0)
-    .transform((failures) => failures || 1),
-  wait: z
-    .custom<Duration | undefined>()
-    .transform((wait) => (wait === undefined ? 600_000 : fromDuration(wait)))
-    .refine((ms) => ms > 0, 'must be greater than zero'),
-  force: z.boolean(),
-  revision: z.string(),
-});
+const startSchema = z
+  .object({
+    operation: z
+      .number()
+      .transform((number) => operationNames.find((name) => RolloutOperation[name] === number))
+      .pipe(z.enum(operationNames)),
+    identities: choices(identityArgument, 200_000).refine((list) => list.length > 0, 'is empty'),
+    batchSize: z
+      .number()
+      .min(0)
+      .max(1_000)
+      .transform((size) => size || 10),
+    maxFailures: z
+      .number()
+      .min(0)
+      .transform((failures) => failures || 1),
+    wait: z
+      .custom<Duration | undefined>()
+      .transform((wait) => (wait === undefined ? 600_000 : fromDuration(wait)))
+      .refine((ms) => ms > 0, 'must be greater than zero'),
+    force: z.boolean(),
+    revision: z.string(),
+    fingerprints: choices(fingerprintArgument, 200_000),
+    followFacts: z.boolean().optional(),
+    allowRemoval: z.boolean().optional(),
+  })
+  .refine(({ fingerprints, identities }) => [0, identities.length].includes(fingerprints.length), {
+    path: ['fingerprints'],
+    error: 'must be empty, or have one item for each identity',
+  });
 
 const idSchema = z.object({
   id: z.guid('is not the full ID of a rollout; "slipway rollout list" shows them').toLowerCase(),
@@ -72,8 +84,10 @@ const pageSchema = idSchema.extend({ offset: z.number().min(0) });
 export function rolloutService(
   options: RolloutServiceOptions,
 ): ServedService & { readonly rollouts: Rollouts } {
-  const store = new RolloutStore(options.keyed);
-  const rollouts = new Rollouts({ ...options, store, fleet: rolloutFleet(options) });
+  const { site, services, membership, log } = options;
+  const { store } = site;
+  const rollouts = new Rollouts({ ...site, membership, log, fleet: rolloutFleet(services) });
+  const toWire = (rollout: Rollout) => toWireRollout(rollout, site);
   const handler = <Args, Response>(
     schema: z.ZodType<Args>,
     handle: (args: Args, by: string) => Promise<Response>,
@@ -83,9 +97,10 @@ export function rolloutService(
       return withRpcErrors(() => handle(args, callerOf(context))).catch(throwUnavailable);
     });
   const implementation: RolloutServiceServer = {
-    startRollout: handler(startSchema, async ({ wait, ...request }, by) => {
+    startRollout: handler(startSchema, async ({ wait, followFacts, ...request }, by) => {
+      const fingerprints = followFacts ? request.fingerprints.map(asEstimate) : request.fingerprints;
       if (request.operation === 'UPDATE') await options.profiles?.awaitReload();
-      return { rollout: toWire(await rollouts.start({ ...request, waitMs: wait }, by)) };
+      return { rollout: toWire(await rollouts.start({ ...request, fingerprints, waitMs: wait }, by)) };
     }),
     getRollout: handler(pageSchema, async ({ id, offset }) => {
       const rollout = found(id, await store.get(id));
@@ -124,7 +139,7 @@ function throwUnavailable(cause: unknown): never {
   throw new RpcError(status.UNAVAILABLE, message, { reason: 'STORE_UNAVAILABLE', cause });
 }
 
-function toWire(rollout: Rollout): WireRollout {
+function toWireRollout(rollout: Rollout, site: RolloutSite): WireRollout {
   const { state, endedAt, stop, counts } = rollout;
   return {
     ...rollout,
@@ -139,6 +154,9 @@ function toWire(rollout: Rollout): WireRollout {
     failed: counts.FAILED,
     skipped: counts.SKIPPED,
     unfinished: counts.UNFINISHED,
+    absent: absentPositions(rollout).length || undefined,
+    catchUpUntil: optionalTimestamp(catchUpDeadline(rollout, site)),
+    batch: rollout.shownBatch?.number ?? rollout.batch,
     untouched: untouchedCount(rollout),
     entries: rollout.pages * entriesPerPage + rollout.recent.length,
   };

@@ -1,6 +1,6 @@
 // Compares the other members' settings with this member's, and logs the differences.
 
-import type { Clock } from '../../../shared/async/clock.js';
+import { type Clock, sleep, waitAtMost } from '../../../shared/async/clock.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
 import type { Member } from '../model/member.js';
 import type { Membership } from './membership.js';
@@ -31,6 +31,7 @@ interface Peer {
 /** Secrets and keys are reloaded, so a comparison does not last. */
 const refreshMs = 10_000;
 const retryMs = 2_000;
+const agreementPollMs = 250;
 
 export class PeerSettings {
   readonly #options: PeerSettingsOptions;
@@ -53,10 +54,31 @@ export class PeerSettings {
     return digests && webhookPrefix + name in digests;
   }
 
+  /** Compares a setting now. Returns the members whose value still differs after `waitMs`, without those that do not answer. */
+  async differingMembers(setting: string, waitMs: number): Promise<string[]> {
+    const { digest, fetch, clock } = this.#options;
+    const endsAt = clock.monotonic() + waitMs;
+    const differing = new Set<string>();
+    const awaitAgreement = async (member: Member) => {
+      while (differingSettings(await digest(member.peerToken), await fetch(member)).includes(setting)) {
+        differing.add(member.name);
+        if (clock.monotonic() >= endsAt) return;
+        await sleep(clock, agreementPollMs);
+      }
+      differing.delete(member.name);
+    };
+    await waitAtMost(clock, waitMs, Promise.allSettled(this.#livePeers().map(awaitAgreement)));
+    return [...differing].sort();
+  }
+
+  #livePeers(): Member[] {
+    const { view, self } = this.#options.membership;
+    return view.members.filter(({ state, instance }) => state !== 'DOWN' && instance !== self.instance);
+  }
+
   #update(): void {
-    const { membership, clock } = this.#options;
-    const { view, self } = membership;
-    const live = view.members.filter(({ state, instance }) => state !== 'DOWN' && instance !== self.instance);
+    const { clock } = this.#options;
+    const live = this.#livePeers();
     for (const known of this.#peers.keys()) {
       if (!live.some(({ instance }) => instance === known)) this.#peers.delete(known);
     }

@@ -27,6 +27,8 @@ export interface DeliveryMatch
   /** For an older agent whose configuration is unknown: the one that it has if the store lost only renewals. */
   readonly lastKnown: Delivery | undefined;
   readonly isRefused: boolean;
+  /** The profile that last configured the node. Empty if the helper did, and undefined if no delivery shows it. */
+  readonly profile: string | undefined;
 }
 
 /**
@@ -56,6 +58,8 @@ export function matchDeliveries(
       report.installation || (installed && hasKnownFiles(installed)) || lastDelivered !== configurationId
         ? undefined
         : stored.findLast(hasKnownFiles),
+    profile: [...stored, installed, newestOf(lastDelivered)].findLast((each) => each && hasKnownFiles(each))
+      ?.profile,
     isRefused: stored.some(({ refused }) => refused),
     ...credentialsOf(report, installed),
   };

@@ -72,6 +72,12 @@ export interface UpdateRequest {
   readonly revision: string;
   /** Until when the provisioner waits for the node to check in, in Unix milliseconds. */
   readonly deadline: number;
+  /** Identifies the planned content. If it is set, the revision may differ. */
+  readonly fingerprint?: string | undefined;
+  /** Lets the node pass to the helper, or lose a certificate that no plan has listed. */
+  readonly allowRemoval?: boolean | undefined;
+  /** The ID of the rollout that requested the update. */
+  readonly rollout?: string | undefined;
   /** For a renewal: the credentials to replace. Undefined means all. */
   readonly credentials?: readonly CredentialKind[] | undefined;
   /** For a renewal: why it started. */

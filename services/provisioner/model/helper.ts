@@ -92,8 +92,9 @@ export class HelperError extends Error {
   }
 }
 
-/** Progress callbacks for a helper call. */
 export interface AskOptions {
+  /** Defers a node that matches no profile, instead of calling the helper. */
+  readonly profilesOnly?: boolean;
   /** Called once, after a helper slot is acquired and just before the helper starts. */
   readonly onStart?: () => void;
   /** The parent of the helper's span, if tracing is on. */

@@ -53,6 +53,8 @@ export interface RecordedUpdate extends UpdateRequest {
   readonly runId: RunId;
   readonly state: UpdateState;
   readonly since: number;
+  /** Older releases did not store it. */
+  readonly requestedAt?: number | undefined;
   /** Empty unless the state is FAILED. */
   readonly reason: string;
   readonly message: string;

@@ -48,7 +48,13 @@ export type FailureReason =
   | HelperFailureReason;
 
 /** Why an update or a renewal failed, in addition to the reasons of other runs. */
-export type UpdateFailureReason = 'NOT_UPDATABLE' | 'PROFILES_CHANGED';
+export type UpdateFailureReason =
+  | 'NOT_UPDATABLE'
+  | 'PROFILES_CHANGED'
+  | 'PLAN_CHANGED'
+  | 'PROFILE_LOST'
+  | 'REMOVAL_NOT_PLANNED'
+  | 'CANCELLED';
 
 /** Why an upgrade that the helper requested did not happen. */
 export type UpgradeFailureReason = 'UPGRADE_REFUSED' | 'UPGRADE_RPC_FAILED' | 'UPGRADE_LOOP';

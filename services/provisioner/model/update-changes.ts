@@ -24,7 +24,7 @@ export interface UpdateContext {
 }
 
 /** How a plan lists a credential that is replaced although its terms are the same. */
-const replacedNames: Readonly<Record<CredentialKind, string>> = {
+export const replacedNames: Readonly<Record<CredentialKind, string>> = {
   ...partNames,
   SERVER_TOKEN: '(server token)',
   HELPER_CERTIFICATE: '(certificate from the helper)',

@@ -14,10 +14,12 @@ import type { IssuedCertificates } from '../model/certificate-request.js';
 import type { Deliveries, Delivery } from '../model/delivery.js';
 import type { DeliveryMatch, NodeReport } from '../model/delivery-match.js';
 import type { EventSink, FailedAttempt, StepName } from '../model/event.js';
+import type { Fingerprint } from '../model/fingerprint.js';
 import type { Helper, HelperReply } from '../model/helper.js';
 import type { IncompleteState } from '../model/incomplete-run.js';
 import type { Inventory } from '../model/inventory.js';
 import type { CertificateKeys, NodeAgent, NodeCsr, NodeDescription, NodeKey } from '../model/node-agent.js';
+import type { NodeRecord } from '../model/node-record.js';
 import type { Outcome } from '../model/outcome.js';
 import type { RunBindings } from '../model/run-bindings.js';
 import type { VerifiedTpm } from '../model/tpm.js';
@@ -90,6 +92,14 @@ export interface Enrolment {
   readonly serverJwtValidityMs: number;
 }
 
+/** The questions that only an update asks. Both reject if the store fails. */
+export interface UpdateChecks {
+  /** Returns true if the rollout still runs, and still wants the node to change. */
+  mayBegin(rollout: string, identity: Identity): Promise<boolean>;
+  /** Returns true if the helper's dry runs now give other content than the fingerprint has. */
+  hasHelperChanged(record: NodeRecord, fingerprint: Fingerprint): Promise<boolean>;
+}
+
 /** The services that a run uses. */
 export interface RunDependencies {
   readonly settings: RunSettings;
@@ -112,6 +122,7 @@ export interface RunDependencies {
   readonly lastDeliveredTo?: (identity: Identity) => RunId | undefined;
   /** Returns undefined if the site has no profiles. */
   readonly profilesRevision?: () => string | undefined;
+  readonly updateChecks?: UpdateChecks;
   readonly bindings?: RunBindings;
   /** In a cluster, returns false if this member's lease may have expired. */
   readonly hasLease?: () => boolean;

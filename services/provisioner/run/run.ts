@@ -1,7 +1,6 @@
 // Defines the interface between the fleet, which schedules runs, and a run, which executes the steps.
 
 import type { BootId, RunId } from '../../../shared/model/identity.js';
-import type { Credential } from '../../../shared/model/installation.js';
 import type { Secret } from '../../../shared/trust/secret.js';
 import type { NodeReport } from '../model/delivery-match.js';
 import type { StepName, UpdateRequest } from '../model/event.js';
@@ -10,7 +9,7 @@ import type { IncompleteState } from '../model/incomplete-run.js';
 import type { Inventory } from '../model/inventory.js';
 import type { NodeKey } from '../model/node-agent.js';
 import type { SightedNode } from '../model/node-event.js';
-import type { RenewalFailure } from '../model/node-record.js';
+import type { NodeRecord, RenewalFailure } from '../model/node-record.js';
 import type { Interruption, Outcome, UpdateFailureReason } from '../model/outcome.js';
 import type { RunProgress } from './progress.js';
 
@@ -61,12 +60,12 @@ export interface RunTask {
   readonly update?: UpdateTask;
 }
 
-export interface UpdateTask extends Pick<UpdateRequest, 'force' | 'revision' | 'credentials' | 'cause'> {
+export interface UpdateTask extends Omit<UpdateRequest, 'by' | 'deadline'> {
+  /** The node's record when the attempt began. */
+  readonly record: NodeRecord;
   /** Every attempt of an update has the same ID. */
   readonly runId: RunId;
   readonly kind: 'update' | 'renewal';
-  /** The credentials in the node's check-in. */
-  readonly reported?: readonly Credential[] | undefined;
   /** Set if the run retries one credential. */
   readonly lastFailure?: RenewalFailure | undefined;
 }

@@ -21,6 +21,7 @@ import { restart } from './steps/restart.js';
 import { shutDown } from './steps/shut-down.js';
 import { storeDelivery } from './steps/store-delivery.js';
 import { updateRelease } from './steps/update-release.js';
+import { checkRollout } from './steps/update-verdict.js';
 
 export interface Step {
   readonly name: StepName;
@@ -94,7 +95,7 @@ export const sequence: readonly Step[] = [
     gate: always,
     maxAttempts: 5,
     execute: configure,
-    prepare: storeDelivery,
+    prepare: async (run) => (await storeDelivery(run)) ?? (await checkRollout(run)),
     delivers: true,
   },
   { name: 'RESTART', gate: always, maxAttempts: 3, execute: restart },

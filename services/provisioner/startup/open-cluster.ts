@@ -35,6 +35,7 @@ export interface ClusterContext {
 export interface OpenCluster {
   readonly membership: Membership;
   readonly webhooks: WebhookOwners;
+  readonly peerSettings: PeerSettings;
   /** Returns the services to serve, so that they answer for the whole cluster. */
   serve(services: readonly ServedService[], pause: OperatorPause): ServedService[];
   /**
@@ -74,6 +75,7 @@ export function openCluster(config: ProvisionerConfig, context: ClusterContext):
   return {
     membership,
     webhooks,
+    peerSettings,
     serve: (services, pause) =>
       membership.isShared
         ? clusterApi(services, cluster, pause, log)

@@ -12,6 +12,7 @@ import type { Trust } from './trust.js';
 const plainSettings = [
   'helper',
   'helper_dry_run',
+  'update_catch_up',
   'interval',
   'hold',
   'backoff_max',

@@ -44,6 +44,8 @@ test('1,000 nodes keep valid credentials through restarts and a week of outage, 
 
   const startProvisioner = () => {
     const started = new Updater({
+      profilesLoadedAt: () => 0,
+      receivesReports: () => true,
       records: {
         get: records.get,
         update: records.update.bind(records),

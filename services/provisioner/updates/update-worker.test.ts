@@ -26,7 +26,12 @@ test.each([
     records.publish({ type: 'UPDATE_STARTED', identity, runId: newRunId(), renewal: false, ...request });
     const worker = new UpdateWorker(identity, {
       ...{ recordOf: records.get, events: records, startRun: runs.start, clock, random: () => 0.5 },
-      ...{ owns: () => true, isPaused: () => false, confirmTimeoutMs: () => 60_000 },
+      ...{
+        owns: () => true,
+        receivesReports: () => true,
+        isPaused: () => false,
+        confirmTimeoutMs: () => 60_000,
+      },
       tracker: { follow: async () => true },
       slots: { update: new Semaphore(1), renewal: new Semaphore(1) },
     });

@@ -1,4 +1,5 @@
-// Runs the open update and renewal in one node's record, and awaits their results.
+// Runs the open update and renewal in one node's record, and awaits their results. It alone enforces an update's
+// deadline and cancellation.
 
 import { backoffMs } from '../../../shared/async/backoff.js';
 import type { Clock, Timer } from '../../../shared/async/clock.js';
@@ -6,11 +7,13 @@ import type { Random } from '../../../shared/async/random.js';
 import type { Semaphore } from '../../../shared/async/semaphore.js';
 import type { BootId, Identity, RunId } from '../../../shared/model/identity.js';
 import { isCallHome } from '../../../shared/model/route.js';
-import type { EventOf, EventSink } from '../model/event.js';
+import type { EventSink } from '../model/event.js';
 import type { RecordedUpdate, RecordOf } from '../model/node-record.js';
 import { isOpen } from '../model/node-record.js';
-import type { CancelCause, Outcome } from '../model/outcome.js';
+import type { CancelCause } from '../model/outcome.js';
+import type { RunProgress } from '../run/progress.js';
 import type { RunInProgress, StartRun, UpdateTask } from '../run/run.js';
+import { type Attempt, attemptOf, expiryOf, type Finish, failed } from './attempt.js';
 import type { InstallationTracker } from './installations/tracker.js';
 
 export interface UpdateWorkerOptions {
@@ -22,19 +25,23 @@ export interface UpdateWorkerOptions {
   /** Returns false while this member must not act on the node. */
   readonly owns: (identity: Identity) => boolean;
   readonly isPaused: () => boolean;
+  /** Returns false while no discovery service is watched. */
+  readonly receivesReports: () => boolean;
   readonly confirmTimeoutMs: () => number;
   readonly events: EventSink;
   readonly clock: Clock;
   readonly random: Random;
 }
 
-type Finish = Pick<EventOf<'UPDATE_FINISHED'>, 'state'> &
-  Partial<Pick<EventOf<'UPDATE_FINISHED'>, 'reason' | 'message' | 'profile' | 'revision'>>;
-
-interface Attempt {
-  readonly finish: Finish;
-  readonly isTransient?: boolean;
-  readonly reachedRestart?: boolean;
+/** The progress of a pending run in this process. */
+interface Sending {
+  /** Aborted when the run may start no further attempt. */
+  readonly withdrawn: AbortController;
+  /** True once an attempt has got as far as Restart, so that the run may be on the node. */
+  mayBeSent: boolean;
+  isFinished: boolean;
+  last?: Attempt;
+  deadline?: Timer;
 }
 
 const backoff = { initialMs: 1_000, maxMs: 15_000 };
@@ -42,9 +49,11 @@ const backoff = { initialMs: 1_000, maxMs: 15_000 };
 /** About half a minute. A node that calls home is awaited until the deadline, because it may only check in. */
 const maxDialledAttempts = 6;
 
-/** The node would give the same answer again, and each attempt calls the helper and the signer. */
-const finalRefusals = ['ARGUMENT_INVALID', 'STORAGE_FAILED'];
-const finalCodes = ['INVALID_ARGUMENT', 'OUT_OF_RANGE', 'UNIMPLEMENTED'];
+/** A rollout calls its nodes in beforehand, and gives the place of one that has gone to the next. */
+const maxRolloutAttempts = 3;
+
+/** Outside a rollout, the wait only limits retries, so even a wait of zero leaves this time for an attempt. */
+const minAttemptMs = 60_000;
 
 export class UpdateWorker {
   readonly #options: UpdateWorkerOptions;
@@ -53,11 +62,7 @@ export class UpdateWorker {
   #wake = () => {};
   #wasWoken = false;
   #run: RunInProgress | undefined;
-  /** The last run that got as far as Restart, and so may be on the node. */
-  #mayBeSent: RunId | undefined;
-  #cancelled: RunId | undefined;
-  /** An update that another process began, until its first attempt here. */
-  #inherited: RunId | undefined;
+  readonly #sending = new Map<RunId, Sending>();
 
   constructor(identity: Identity, options: UpdateWorkerOptions) {
     this.#identity = identity;
@@ -76,21 +81,26 @@ export class UpdateWorker {
 
   /** Ends a pending update and returns true, unless the node may have it. It is then only not attempted again. */
   cancel(runId: RunId, by: string): boolean {
-    this.#cancelled = runId;
-    if (this.#run?.runId === runId) return false;
-    const isUnsent = this.#mayBeSent !== runId;
-    this.#finish(
-      runId,
-      false,
-      isUnsent ? failed('CANCELLED', `${by} cancelled the update`) : { state: 'SENT' },
-    );
-    this.wake();
-    return isUnsent;
+    return this.#withdraw(runId, failed('CANCELLED', `${by} cancelled the update`));
+  }
+
+  /** Withdraws the record's pending update at its deadline, also if it is still queued then. */
+  watchDeadline(): void {
+    const { recordOf, clock } = this.#options;
+    const update = recordOf(this.#identity)?.update;
+    if (update?.state !== 'PENDING' || this.#stopped.signal.aborted) return;
+    const { runId, deadline, since, rollout } = update;
+    const sending = this.#sendingOf(runId);
+    const expire = () => this.#withdraw(runId, expiryOf(this.#progressOf(runId), sending.last));
+    const leftMs = (rollout ? deadline : Math.max(deadline, since) + minAttemptMs) - clock.now();
+    if (leftMs <= 0) expire();
+    else sending.deadline ??= clock.setTimer(leftMs, expire);
   }
 
   /** Leaves the open runs to the node's next owner. A run that is past its point of no return still ends. */
   stop(cause: CancelCause): void {
     this.#stopped.abort();
+    for (const { withdrawn } of this.#sending.values()) withdrawn.abort();
     this.#run?.interrupt(cause);
     this.wake();
   }
@@ -101,14 +111,43 @@ export class UpdateWorker {
    * @param isResumed true if another process began the work, so that the node's report may already hold the result
    */
   async work(isResumed: boolean): Promise<void> {
-    if (isResumed) {
-      this.#inherited = this.#options.recordOf(this.#identity)?.update?.runId;
-      await this.#wait(backoff.maxMs);
+    if (isResumed) await this.#wait(backoff.maxMs);
+    try {
+      this.watchDeadline();
+      for (let next = this.#next(); next !== undefined; next = this.#next()) {
+        if (next.state === 'SENT') await this.#awaitResult(next);
+        else await this.#send(next);
+      }
+    } finally {
+      for (const { deadline } of this.#sending.values()) deadline?.cancel();
     }
-    for (let next = this.#next(); next !== undefined; next = this.#next()) {
-      if (next.state === 'SENT') await this.#awaitResult(next);
-      else await this.#send(next);
-    }
+  }
+
+  #sendingOf(runId: RunId): Sending {
+    const sending = this.#sending.get(runId) ?? {
+      withdrawn: new AbortController(),
+      mayBeSent: false,
+      isFinished: false,
+    };
+    this.#sending.set(runId, sending);
+    return sending;
+  }
+
+  #progressOf(runId: RunId): RunProgress | undefined {
+    return this.#run?.runId === runId ? this.#run.progress : undefined;
+  }
+
+  /** Returns true if the update has ended without reaching the node. */
+  #withdraw(runId: RunId, finish: Finish): boolean {
+    const update = this.#options.recordOf(this.#identity)?.update;
+    if (update?.runId !== runId || update.state !== 'PENDING' || this.#stopped.signal.aborted) return false;
+    const [sending, progress] = [this.#sendingOf(runId), this.#progressOf(runId)];
+    sending.withdrawn.abort();
+    if (progress !== undefined) this.#run?.interrupt('RELEASED');
+    if (progress?.step === 'CONFIGURE' || progress?.step === 'RESTART') return false;
+    this.#finish(runId, false, sending.mayBeSent ? { state: 'SENT' } : finish);
+    this.wake();
+    return !sending.mayBeSent;
   }
 
   /** The older run comes first, so that the node's runs stay in the order of their IDs. */
@@ -127,28 +166,46 @@ export class UpdateWorker {
     const identity = this.#identity;
     const renewal = recordOf(identity)?.renewal?.runId === update.runId;
     const kind = renewal ? 'renewal' : 'update';
+    const sending = this.#sendingOf(update.runId);
+    const { signal } = sending.withdrawn;
     for (let attempt = 1; this.#isStill(update); attempt++) {
       const result = await slots[kind]
-        .use(() => this.#attempt(update, kind), this.#stopped.signal)
-        .catch((error: unknown) => (this.#stopped.signal.aborted ? undefined : Promise.reject(error)));
-      if (result?.reachedRestart) this.#mayBeSent = update.runId;
-      const mayWait = isCallHome(recordOf(identity)?.address ?? '') || attempt < maxDialledAttempts;
-      const mayRetry =
-        this.#cancelled !== update.runId &&
-        (this.#stopped.signal.aborted || (mayWait && clock.now() < update.deadline));
-      if (result !== undefined && !(result.isTransient && mayRetry)) {
+        .use(() => this.#attempt(update, kind), signal)
+        .catch((error: unknown) => (signal.aborted ? undefined : Promise.reject(error)));
+      if (result?.reachedRestart) sending.mayBeSent = true;
+      if (result !== undefined) sending.last = result;
+      if (result !== undefined && !this.#mayRetry(update, result, attempt)) {
         // Only the node's report can show the result of a Restart whose reply was lost.
-        const isUnsettled = this.#mayBeSent === update.runId && result.isTransient;
+        const isUnsettled = sending.mayBeSent && (result.passing || result.finish.reason === 'CANCELLED');
         this.#finish(update.runId, renewal, isUnsettled ? { state: 'SENT' } : result.finish);
       } else if (this.#isStill(update)) {
-        // The last attempt is at the deadline, so that a rollout gets its result instead of a timeout.
         const leftMs = Math.max(update.deadline - clock.now(), backoff.initialMs);
         await this.#wait(Math.min(backoffMs(attempt, backoff, random), leftMs));
       }
     }
+    sending.deadline?.cancel();
+    this.#sending.delete(update.runId);
+  }
+
+  #mayRetry(
+    { runId, deadline, rollout }: RecordedUpdate,
+    { passing, finish }: Attempt,
+    attempts: number,
+  ): boolean {
+    const { recordOf, clock } = this.#options;
+    if (passing === undefined) return false;
+    // The next owner makes the next attempt.
+    if (this.#stopped.signal.aborted) return true;
+    if (this.#sendingOf(runId).withdrawn.signal.aborted || clock.now() >= deadline) return false;
+    if (passing === 'SITE') return true;
+    if (rollout && finish.reason === 'UNREACHABLE') return attempts < maxRolloutAttempts;
+    return isCallHome(recordOf(this.#identity)?.address ?? '') || attempts < maxDialledAttempts;
   }
 
   #finish(runId: RunId, renewal: boolean, finish: Finish): void {
+    const sending = this.#sendingOf(runId);
+    if (sending.isFinished) return;
+    sending.isFinished = true;
     const blank = { reason: '', message: '', profile: '', revision: '' };
     const identity = this.#identity;
     this.#options.events.publish({ type: 'UPDATE_FINISHED', identity, runId, renewal, ...blank, ...finish });
@@ -156,21 +213,15 @@ export class UpdateWorker {
 
   /** Returns undefined if there is nothing to publish. */
   async #attempt(update: RecordedUpdate, kind: UpdateTask['kind']): Promise<Attempt | undefined> {
-    const { recordOf, owns, isPaused, startRun, tracker, clock } = this.#options;
+    const { recordOf, owns, isPaused, startRun, tracker } = this.#options;
     const record = recordOf(this.#identity);
     if (record === undefined || !this.#isStill(update) || !owns(this.#identity)) return undefined;
     if (isPaused()) return { finish: failed('CANCELLED', 'the provisioner is paused') };
     if (record.state !== 'CONFIRMED' || record.confirmed === undefined)
       return { finish: failed('NOT_UPDATABLE', 'the node is no longer confirmed') };
 
-    if (this.#inherited === update.runId) {
-      this.#inherited = undefined;
-      // An update from a restored backup would deliver today's files, which nobody has asked for.
-      if (clock.now() > update.deadline)
-        return { finish: failed('CANCELLED', 'its wait ended while no provisioner was working on the node') };
-    }
     const { identity, address, certificateSha256, discovery = '' } = record;
-    const { runId, force, revision, credentials, cause } = update;
+    const { runId, credentials } = update;
     const bootId = record.bootId as BootId;
     this.#wasWoken = false;
     this.#run = startRun({
@@ -178,19 +229,15 @@ export class UpdateWorker {
       fetched: undefined,
       previous: { ...record.confirmed, requested: true },
       update: {
-        runId,
+        ...update,
         kind,
-        force,
-        revision,
-        credentials,
-        cause,
-        reported: record.installation?.credentials,
+        record,
         lastFailure: record.renewalFailures?.find((each) => credentials?.includes(each.kind)),
       },
     });
-    const { outcome, verdict, profile, lastStep, report } = await this.#run.finished;
-    const { reason = '', code = '' } = this.#run.progress.lastError ?? {};
-    const isFinal = finalRefusals.includes(reason) || finalCodes.includes(code);
+    const result = await this.#run.finished;
+    const { outcome, verdict, profile, report } = result;
+    const { lastError } = this.#run.progress;
     this.#run = undefined;
     // No new check-in follows these results, although they can change the node's condition.
     if (report && (verdict?.state === 'UNCHANGED' || outcome.kind === 'REFUSED'))
@@ -207,23 +254,20 @@ export class UpdateWorker {
       case 'FAILED':
         return { finish: verdict };
       case undefined:
-        return {
-          finish: finishOf(outcome, isCallHome(address)),
-          isTransient: isTransient(outcome) && !isFinal,
-          reachedRestart: lastStep === 'RESTART',
-        };
+        return attemptOf(result, lastError, kind, isCallHome(address) && !update.rollout);
     }
   }
 
-  /** The timeout restarts after a takeover, because no process may have been listening. */
+  /** The timeout restarts after a takeover or an outage of discovery, because no report could arrive. */
   async #awaitResult(update: RecordedUpdate): Promise<void> {
-    const { confirmTimeoutMs, recordOf, owns, events, clock } = this.#options;
+    const { confirmTimeoutMs, recordOf, owns, receivesReports, events, clock } = this.#options;
     const identity = this.#identity;
-    const until = clock.monotonic() + confirmTimeoutMs();
+    let until = clock.monotonic() + confirmTimeoutMs();
     while (this.#isStill(update)) {
+      if (!receivesReports()) until = clock.monotonic() + confirmTimeoutMs() + backoff.maxMs;
       const leftMs = until - clock.monotonic();
       if (leftMs > 0 || !owns(identity)) {
-        await this.#wait(Math.max(leftMs, backoff.initialMs));
+        await this.#wait(Math.min(Math.max(leftMs, backoff.initialMs), backoff.maxMs));
         continue;
       }
       const { runId } = update;
@@ -251,37 +295,4 @@ export class UpdateWorker {
     }
     this.#wasWoken = false;
   }
-}
-
-function failed(reason: string, message: string): Finish {
-  return { state: 'FAILED', reason, message };
-}
-
-function finishOf(outcome: Outcome, callsHome: boolean): Finish {
-  if (callsHome && outcome.kind === 'FAILED' && outcome.reason === 'UNREACHABLE')
-    return failed(outcome.reason, `the node did not check in during the wait: ${outcome.message}`);
-  switch (outcome.kind) {
-    case 'PROVISIONED':
-      return { state: 'SENT' };
-    case 'FAILED':
-    case 'REFUSED':
-      return failed(outcome.reason, outcome.message);
-    case 'DEFERRED':
-      return failed('DEFERRED', outcome.message);
-    case 'CANCELLED':
-      return failed('CANCELLED', `the run was cancelled: ${outcome.cause}`);
-    case 'SKIPPED_STALE':
-    case 'SUPERSEDED':
-      return failed('UNREACHABLE', outcome.message);
-    default:
-      throw new Error(`an update cannot end as ${outcome.kind}`);
-  }
-}
-
-/** Returns true if the node was not reached, or if the run gave way to something that will pass. */
-function isTransient(outcome: Outcome): boolean {
-  if (outcome.kind === 'PROVISIONED') return outcome.unsettled;
-  if (outcome.kind === 'FAILED') return outcome.reason === 'UNREACHABLE' || outcome.reason === 'RPC_FAILED';
-  if (outcome.kind === 'DEFERRED') return outcome.by === 'NODE' || outcome.by === 'ENROLMENT';
-  return outcome.kind === 'SKIPPED_STALE' || outcome.kind === 'SUPERSEDED' || outcome.kind === 'CANCELLED';
 }

@@ -14,7 +14,7 @@ import type { NodeRecords } from '../history/records/node-records.js';
 import type { Binding } from '../model/binding.js';
 import type { UpdateRequest } from '../model/event.js';
 import type { HostEvent, SightedNode } from '../model/node-event.js';
-import type { NodeRecord } from '../model/node-record.js';
+import type { NodeRecord, RecordedUpdate } from '../model/node-record.js';
 import { installedRun, isOpen } from '../model/node-record.js';
 import type { CancelCause } from '../model/outcome.js';
 import { ControlError, refuseIfRetired } from '../operator/control-error.js';
@@ -28,6 +28,8 @@ export interface UpdaterOptions extends Omit<UpdateWorkerOptions, 'recordOf' | '
   readonly records: Pick<NodeRecords, 'get' | 'update' | 'flushBriefly' | 'size'>;
   readonly bindingOf: (identity: Identity) => Binding | undefined;
   readonly tracker: Pick<InstallationTracker, 'follow' | 'checkedIn'>;
+  /** Returns when the profiles last changed, in Unix milliseconds. */
+  readonly profilesLoadedAt: () => number;
   /** The limit for updates, and separately for renewals. */
   readonly concurrency: number;
   readonly log: Pick<Logger, 'warn' | 'error'>;
@@ -60,7 +62,7 @@ export class Updater {
   }
 
   /**
-   * Starts an update, unless the node has one without a result.
+   * Starts an update, or joins the open one if the request repeats it.
    *
    * @returns the update's run ID
    * @throws ControlError
@@ -78,7 +80,10 @@ export class Updater {
         'HOST_NOT_FOUND',
         `cannot update ${identity}: the node has no record`,
       );
-    if (isOpen(record.update)) return record.update.runId;
+    if (isOpen(record.update)) {
+      if (this.#isRepeat(request, record.update)) return record.update.runId;
+      throw refuse('NODE_BUSY', 'an earlier update of the node has no result yet');
+    }
     if (isPaused()) throw refuse('PAUSED', 'the provisioner is paused');
     if (record.state !== 'CONFIRMED')
       throw refuse('PROVISIONING', `the node is not confirmed; see "slipway why ${identity}"`);
@@ -91,7 +96,7 @@ export class Updater {
     return runId;
   }
 
-  /** Returns true if it has ended an operator's update that was still waiting for its node. */
+  /** Returns true if it has ended an operator's update before it could reach its node. */
   async cancel(identity: Identity, runId: string, by: string): Promise<boolean> {
     const { records } = this.#options;
     const { update } = records.get(identity) ?? {};
@@ -168,6 +173,14 @@ export class Updater {
     await Promise.all(this.#leaving.keys());
   }
 
+  /** An open update may already hold its content, so after an edit it cannot stand for a new request. */
+  #isRepeat(request: UpdateRequest, open: RecordedUpdate): boolean {
+    if (request.rollout || open.rollout) return request.rollout === open.rollout;
+    const options = ['force', 'revision', 'fingerprint', 'allowRemoval'] as const;
+    if (options.some((name) => (request[name] || '') !== (open[name] || ''))) return false;
+    return request.revision !== '' || this.#options.profilesLoadedAt() <= (open.requestedAt ?? 0);
+  }
+
   #renew(record: NodeRecord, checkIn: CheckIn): void {
     const { records, isPaused, clock } = this.#options;
     const { identity } = record;
@@ -189,6 +202,7 @@ export class Updater {
   #start(identity: Identity, renewal: boolean, request: UpdateRequest): RunId {
     const runId = newRunId();
     this.#options.events.publish({ type: 'UPDATE_STARTED', identity, runId, renewal, ...request });
+    this.#workers.get(identity)?.watchDeadline();
     this.#ensureWorker(identity, false);
     return runId;
   }

@@ -76,6 +76,8 @@ export class SimulatedProvisioner {
   readonly proc = new ProcessInstance();
   readonly clock: Clock;
   readonly planner: Provisioner['planner'];
+  readonly rolloutSite: Provisioner['rolloutSite'];
+  readonly readiness: Provisioner['readiness'];
   readonly pause: OperatorPause;
   readonly overview: Overview;
   readonly control: Provisioner['control'];
@@ -152,6 +154,8 @@ export class SimulatedProvisioner {
       },
     );
     this.clock = clock;
+    this.rolloutSite = this.#provisioner.rolloutSite;
+    this.readiness = this.#provisioner.readiness;
     this.planner = this.#provisioner.planner;
     this.pause = this.#provisioner.pause;
     this.overview = this.#provisioner.overview;

@@ -3,12 +3,18 @@
 import type { Member } from '../../../services/provisioner/model/member.js';
 import type { NodeRecord, RecordedUpdate } from '../../../services/provisioner/model/node-record.js';
 import { MemoryKeyedStore } from '../../../services/provisioner/store/local/memory-keyed-store.js';
-import type { Refusal, RolloutFleet } from '../../../services/provisioner/updates/rollouts/batch.js';
+import type { PresenceProbe } from '../../../services/provisioner/transport/presence.js';
+import type {
+  NodeRequest,
+  Refusal,
+  RolloutFleet,
+} from '../../../services/provisioner/updates/rollouts/context.js';
 import { type Rollout, untouchedPositions } from '../../../services/provisioner/updates/rollouts/rollout.js';
 import { RolloutStore } from '../../../services/provisioner/updates/rollouts/rollout-store.js';
 import { type RolloutRequest, Rollouts } from '../../../services/provisioner/updates/rollouts/rollouts.js';
 import type { Obstacle } from '../../../shared/grpc/obstacle.js';
 import { newBootId, newRunId } from '../../../shared/model/identity.js';
+import type { Presence } from '../../../shared/tunnel/protocol.js';
 import { FakeClock } from '../fakes/fake-clock.js';
 import { nodeRecord } from '../node-records.js';
 
@@ -29,6 +35,13 @@ export class RolloutSite {
   readonly answers: Record<string, (execute: () => void) => Refusal | undefined> = {};
   /** By node: the end of its work, instead of success. */
   readonly ends: Record<string, Partial<NodeRecord> | Partial<RecordedUpdate> | 'NEVER'> = {};
+  /** By node. The others are connected. */
+  readonly presence: Record<string, Presence> = {};
+  probe: Pick<PresenceProbe, 'probe'> = {
+    probe: async (records, listener) => {
+      for (const record of records) listener(record, this.presence[record.identity] ?? 'CONNECTED');
+    },
+  };
   obstacle: Obstacle | undefined;
   revision = 'r1';
   workMs = 2_000;
@@ -49,11 +62,9 @@ export class RolloutSite {
     const members = this.#members.add(self);
     const write = (fields: object) => void this.logged.push(fields);
     const fleet: RolloutFleet = {
-      records: async (identities) => identities.flatMap((identity) => this.records.get(identity) ?? []),
       send: (...args) => intercept(async () => this.#receive(...args), true),
       cancelUpdate: async (_rollout, identity) => this.ends[identity] === 'NEVER',
       obstacle: async () => this.obstacle,
-      revision: () => this.revision,
     };
     const rollouts = new Rollouts({
       store: new RolloutStore({
@@ -63,6 +74,13 @@ export class RolloutSite {
         delete: (...args) => intercept(() => keyed.delete(...args)),
       }),
       fleet,
+      records: async (identities) => identities.flatMap((identity) => this.records.get(identity) ?? []),
+      ownRecord: (identity) => this.records.get(identity),
+      presence: this.probe,
+      planner: { fingerprint: async () => undefined },
+      revision: () => this.revision,
+      logId: () => 'log',
+      catchUpMs: 0,
       membership: {
         self,
         hasLease: true,
@@ -110,7 +128,7 @@ export class RolloutSite {
     this.records.set(identity, { ...(this.records.get(identity) as NodeRecord), ...change });
   }
 
-  #receive(rollout: Rollout, identity: string, ifBootId: string | undefined): string | Refusal {
+  #receive(rollout: Rollout, { identity, ifBootId }: NodeRequest): string | Refusal {
     const { bootId, update, state } = this.records.get(identity) as NodeRecord;
     const answer = this.answers[identity]?.(() => this.#execute(rollout, identity));
     if (answer !== undefined) return answer;

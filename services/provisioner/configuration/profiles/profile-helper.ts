@@ -34,7 +34,8 @@ export class ProfileHelper implements Helper, HelperDryRunner {
   async ask(input: HelperInput, signal: AbortSignal, options?: AskOptions): Promise<HelperReply> {
     const { helper, profiles } = this.#options;
     const reply = profiles && (await this.askProfiles(input, signal));
-    return reply ?? helper?.ask(input, signal, options) ?? this.#unmatched().reply;
+    const fallback = options?.profilesOnly ? undefined : helper;
+    return reply ?? fallback?.ask(input, signal, options) ?? this.#unmatched().reply;
   }
 
   /**

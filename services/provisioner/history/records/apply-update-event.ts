@@ -30,13 +30,17 @@ export function updated(
   };
   switch (event.type) {
     case 'UPDATE_STARTED': {
-      const { force, revision, deadline, credentials, cause } = event;
+      const { force, revision, deadline, credentials, cause, fingerprint, allowRemoval, rollout } = event;
       const request = { by: storableText(event.by, 255), force, revision, deadline, credentials, cause };
       const pending: RecordedUpdate = {
         runId,
         ...request,
+        fingerprint,
+        allowRemoval,
+        rollout,
         state: 'PENDING',
         since: at,
+        ...(!event.renewal && { requestedAt: at }),
         reason: '',
         message: '',
       };

@@ -41,7 +41,7 @@ export async function askForRenewal(run: RunContext): Promise<StepResult> {
   const {
     runId,
     credentials: requested = credentialKinds,
-    reported,
+    record,
     cause,
     lastFailure,
   } = required(run.task.update, 'the update');
@@ -53,7 +53,9 @@ export async function askForRenewal(run: RunContext): Promise<StepResult> {
   const isRequested =
     cause === 'REQUESTED' && (failedOnNode(lastFailure) || run.inventory?.renewalDue !== false);
   const due = selected.filter(
-    (each) => (isRequested || isRenewable(each, run.clock.now())) && wasReported(each, reported),
+    (each) =>
+      (isRequested || isRenewable(each, run.clock.now())) &&
+      wasReported(each, record.installation?.credentials),
   );
   if (due.length === 0) return endUpdate(run, { state: 'UNCHANGED' });
   run.due = due;

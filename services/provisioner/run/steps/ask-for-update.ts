@@ -1,51 +1,55 @@
-// HELPER step of an update: compares the reply with the node's installation, and selects the certificates to keep.
+// HELPER step of an update: checks the reply against the plan and the node's installation, and selects the certificates
+// to keep.
 
-import { credentialKinds } from '../../../../shared/model/installation.js';
-import { configurationIdOf } from '../../model/delivery.js';
+import { credentialKinds, credentialNames } from '../../../../shared/model/installation.js';
+import { configurationIdOf, type Delivery, hasKnownFiles } from '../../model/delivery.js';
+import type { DeliveryMatch } from '../../model/delivery-match.js';
+import { fingerprintOf, isPlanned, parseFingerprint } from '../../model/fingerprint.js';
 import type { HelperReply } from '../../model/helper.js';
+import type { UpdateFailureReason } from '../../model/outcome.js';
+import { profileLoss, removedCertificates } from '../../model/removals.js';
 import { isUnchanged, keptCertificates } from '../../model/update-changes.js';
 import { whyNotUpdatable } from '../decision.js';
+import type { UpdateVerdict } from '../run.js';
 import type { RunContext, StepResult } from '../run-context.js';
 import { outcomeOf, required } from '../run-context.js';
-import { inputOf } from './ask-helper.js';
-import { askAndNoteRefusal, matchInstalled } from './installed.js';
+import { askHelper, inputOf } from './ask-helper.js';
+import { matchInstalled, noteRefusal } from './installed.js';
 import { orDeferral } from './store-delivery.js';
 import { endUpdate, notUpdatable } from './update-verdict.js';
 
-/** Ends the run if the node already has the reply's configuration. */
+/** Ends the run if the node already has the reply's configuration, or must not receive it. */
 export async function askForUpdate(run: RunContext): Promise<StepResult> {
-  const asked = await askAndNoteRefusal(run);
-  if (outcomeOf(asked) !== undefined) return asked;
-  const { revision } = required(run.task.update, 'the update');
+  const { record, allowRemoval } = required(run.task.update, 'the update');
+  const match = await orDeferral(matchInstalled(run));
+  if ('outcome' in match) return match;
+  const loss = allowRemoval ? undefined : profileLoss(match, record, run.profilesRevision?.() !== undefined);
+  if (run.cancellation.end !== undefined) return { kind: 'ENDED', outcome: run.cancellation.end };
+  const asked = await askHelper(run, loss !== undefined);
+  if (asked.kind !== 'COMPLETED') return asked;
   const reply = required(run.reply, "the helper's reply");
-  // An edit can also pass a node from its profile to the helper.
-  const used = reply.profile?.revision ?? run.profilesRevision?.() ?? 'none';
-  if (revision !== '' && used !== revision) {
-    const message = `the profiles have changed from revision ${revision} to ${used}`;
-    return endUpdate(run, { state: 'FAILED', reason: 'PROFILES_CHANGED', message });
+  if (loss && !reply.profile?.name) {
+    const message = `${loss.message}; correct the profiles, or pass --allow-removal to let the helper configure it`;
+    return endUpdate(run, checkRevision(run, reply) ?? failed(loss.reason, message));
   }
-  const { features, upgrades } = run.settings;
-  const obstacle = whyNotUpdatable(
-    reply,
-    run.inventory?.version ?? '',
-    features.upgrades && !upgrades.optional,
-  );
-  if (obstacle !== undefined) return endUpdate(run, notUpdatable(obstacle));
-
-  return await orDeferral(compare(run, reply));
+  const noted = await noteRefusal(run, asked);
+  if (outcomeOf(noted) !== undefined) return noted;
+  return await orDeferral(compare(run, match, reply));
 }
 
 /** @throws the store's error */
-async function compare(run: RunContext, reply: HelperReply): Promise<StepResult> {
-  const { force, runId } = required(run.task.update, 'the update');
+async function compare(run: RunContext, match: DeliveryMatch, reply: HelperReply): Promise<StepResult> {
+  const { force, runId, fingerprint } = required(run.task.update, 'the update');
   const deliveries = required(run.deliveries, 'the deliveries');
-  const match = await matchInstalled(run);
   const next = await deliveries.describe(runId, inputOf(run), reply);
-  const context = {
-    next,
-    authorities: (await run.enrolment.issuer?.authorities()) ?? {},
-    now: run.clock.now(),
-  };
+  const verdict =
+    (await checkPlan(run, reply, next)) ?? checkUpgrade(run, reply) ?? checkRemovals(run, match, next);
+  if (verdict !== undefined) return endUpdate(run, verdict);
+
+  const authorities = { ...(await run.enrolment.issuer?.authorities()) };
+  // A CA that has changed since the plan needs a plan of its own.
+  for (const kind of parseFingerprint(fingerprint)?.kept ?? []) authorities[kind] = undefined;
+  const context = { next, authorities, now: run.clock.now() };
   if (!force && isUnchanged(match, context)) {
     // Later plans must use the input and the revision that gave this result.
     await deliveries.amend(run.task.node.identity, (each) => ({
@@ -62,4 +66,65 @@ async function compare(run: RunContext, reply: HelperReply): Promise<StepResult>
     staying,
   };
   return { kind: 'COMPLETED', tries: 1 };
+}
+
+/** @throws the store's error */
+async function checkPlan(
+  run: RunContext,
+  reply: HelperReply,
+  next: Delivery,
+): Promise<UpdateVerdict | undefined> {
+  const { record, fingerprint } = required(run.task.update, 'the update');
+  const [planned, actual] = [parseFingerprint(fingerprint), fingerprintOf(reply, next.digests)];
+  if (planned && isPlanned(planned, actual)) return undefined;
+  if (planned?.source === 'helper' && actual.source === 'helper') {
+    const hasChanged = await run.updateChecks?.hasHelperChanged(record, planned);
+    return hasChanged
+      ? failed('PROFILES_CHANGED', "the helper's reply has changed since the plan")
+      : undefined;
+  }
+  const edited = checkRevision(run, reply);
+  if (edited !== undefined || planned === undefined || planned.source === 'estimate') return edited;
+  // An older agent does not announce new facts, so the next plan would be wrong again.
+  const { input, factsDigest } = next;
+  await run.deliveries?.amend(record.identity, (each) => ({ ...each, input, factsDigest }));
+  return failed(
+    'PLAN_CHANGED',
+    "the node's facts or labels have changed its content since the plan; plan again, or update it by its ID",
+  );
+}
+
+function checkRevision(run: RunContext, reply: HelperReply): UpdateVerdict | undefined {
+  const { revision } = required(run.task.update, 'the update');
+  const used = reply.profile?.revision || run.profilesRevision?.() || 'none';
+  if (revision === '' || used === revision) return undefined;
+  return failed('PROFILES_CHANGED', `the profiles have changed from revision ${revision} to ${used}`);
+}
+
+function checkUpgrade({ settings, inventory }: RunContext, reply: HelperReply): UpdateVerdict | undefined {
+  const mustUpgrade = settings.features.upgrades && !settings.upgrades.optional;
+  const obstacle = whyNotUpdatable(reply, inventory?.version ?? '', mustUpgrade);
+  return obstacle === undefined ? undefined : notUpdatable(obstacle);
+}
+
+/** A certificate may go if the plan says so. Without a fingerprint, it is enough that a plan would. */
+function checkRemovals(run: RunContext, match: DeliveryMatch, next: Delivery): UpdateVerdict | undefined {
+  const { allowRemoval, fingerprint } = required(run.task.update, 'the update');
+  const { installed } = match;
+  const isKnown = installed !== undefined && hasKnownFiles(installed);
+  // No plan is certain of a helper's certificates. An unknown configuration may have come from a profile.
+  if (allowRemoval || (next.profile === '' && (isKnown || run.profilesRevision?.() === undefined)))
+    return undefined;
+  const planned = parseFingerprint(fingerprint)?.removed;
+  const unplanned = removedCertificates(match, next).filter((kind) => !(planned?.includes(kind) ?? isKnown));
+  if (unplanned.length === 0) return undefined;
+  const names = unplanned.map((kind) => credentialNames[kind]).join(' and ');
+  return failed(
+    'REMOVAL_NOT_PLANNED',
+    `the update would remove the node's ${names}, which the plan does not list; if that is intended, pass --allow-removal`,
+  );
+}
+
+function failed(reason: UpdateFailureReason, message: string): UpdateVerdict {
+  return { state: 'FAILED', reason, message };
 }

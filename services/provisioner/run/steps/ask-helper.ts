@@ -7,7 +7,7 @@ import { cancelledByBreaker } from '../helper-breaker.js';
 import { failStep, type RunContext, required, type StepResult } from '../run-context.js';
 import { usesNodeKey } from './enrol.js';
 
-export async function askHelper(run: RunContext): Promise<StepResult> {
+export async function askHelper(run: RunContext, profilesOnly = false): Promise<StepResult> {
   const { cancellation, clock, progress, breaker } = run;
   const { runId } = run.session;
   if (!breaker.allowsCall(runId)) return { kind: 'ENDED', outcome: cancelledByBreaker };
@@ -23,6 +23,7 @@ export async function askHelper(run: RunContext): Promise<StepResult> {
   try {
     run.reply = await run.helper.ask(inputOf(run), aborter.signal, {
       span: run.span,
+      profilesOnly,
       onStart: () => {
         cancellation.resumeTimeout();
         progress.waitForHelper();

@@ -17,9 +17,13 @@ export async function matchInstalled(run: RunContext): Promise<DeliveryMatch> {
   return run.match;
 }
 
-/** Stores the refusal of an enrolled node, so that neither a failing helper nor an old snapshot lets it renew. */
+/** Calls the profiles or the helper, and then {@link noteRefusal}. */
 export async function askAndNoteRefusal(run: RunContext): Promise<StepResult> {
-  const asked = await askHelper(run);
+  return await noteRefusal(run, await askHelper(run));
+}
+
+/** Stores the refusal of an enrolled node, so that neither a failing helper nor an old snapshot lets it renew. */
+export async function noteRefusal(run: RunContext, asked: StepResult): Promise<StepResult> {
   if (run.node?.enrolment !== 'bound' || (!run.reply?.refuse && !run.reply?.shutdown)) return asked;
   const noted = required(run.deliveries, 'the deliveries').amend(run.task.node.identity, (each) =>
     each.refused ? each : { ...each, refused: true },

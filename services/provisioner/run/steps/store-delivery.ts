@@ -68,7 +68,7 @@ export function orDeferral<T>(work: Promise<T>): Promise<T | Extract<StepResult,
   return work.catch((error: unknown) => ({ kind: 'ENDED', outcome: storeUnavailable(error) }));
 }
 
-function storeUnavailable(error: unknown): Rejection {
-  const message = `cannot use the store of deliveries: ${messageOf(error)}`;
+export function storeUnavailable(error: unknown): Rejection {
+  const message = `cannot use the store: ${messageOf(error)}`;
   return { kind: 'DEFERRED', by: 'ENROLMENT', message, retryAfterMs: storeRetryMs };
 }

@@ -2,10 +2,12 @@
 
 import type { RunId } from '../../../../shared/model/identity.js';
 import { earliestExpiry, isBroken } from '../../../../shared/model/installation.js';
+import type { Rejection } from '../../model/binding.js';
 import type { NodeDescription } from '../../model/node-agent.js';
 import type { UpdateVerdict } from '../run.js';
 import type { RunContext, StepResult } from '../run-context.js';
 import { sentCredentials } from '../sent-credentials.js';
+import { storeUnavailable } from './store-delivery.js';
 
 /** Ends the run without a change to the node. */
 export function endUpdate(run: RunContext, verdict: UpdateVerdict): StepResult {
@@ -38,4 +40,18 @@ export function checkExtends(run: RunContext): UpdateVerdict | undefined {
   return notUpdatable(
     `the new credentials would still expire at ${new Date(expiresAt).toISOString()}; check the helper's certificate, a fixed server_claims.exp, and the expiry of the CA and of the signing token`,
   );
+}
+
+/** Cancels the run if its rollout has stopped. The rollout's own call to cancel it can be late or lost. */
+export async function checkRollout(run: RunContext): Promise<Rejection | undefined> {
+  const { node, update } = run.task;
+  try {
+    if (!update?.rollout || (await run.updateChecks?.mayBegin(update.rollout, node.identity)))
+      return undefined;
+  } catch (error) {
+    return storeUnavailable(error);
+  }
+  run.verdict = { state: 'FAILED', reason: 'CANCELLED', message: 'its rollout has stopped' };
+  run.cancellation.interrupt('RELEASED');
+  return undefined;
 }

@@ -1,10 +1,16 @@
 // Builds the updater, the planner, the tracking of installations and the delivery of CA statements.
 
+import type { Identity } from '../../../../shared/model/identity.js';
+import type { UpdateChecks } from '../../run/run-context.js';
 import { createUpdateRunner } from '../../run/runner.js';
+import { PresenceProbe } from '../../transport/presence.js';
 import { Assessor } from '../../updates/installations/assessor.js';
 import { Inspector } from '../../updates/installations/inspector.js';
 import { InstallationTracker } from '../../updates/installations/tracker.js';
+import { hasHelperChanged } from '../../updates/plan/helper-change.js';
 import { Planner } from '../../updates/plan/planner.js';
+import type { RolloutSite } from '../../updates/rollouts/context.js';
+import { RolloutStore } from '../../updates/rollouts/rollout-store.js';
 import { CaDistribution } from '../../updates/site-ca/distribution.js';
 import { Updater } from '../../updates/updater.js';
 import type { Base } from './base.js';
@@ -13,16 +19,23 @@ import type { Network } from './transport.js';
 
 export function createUpdater(
   base: Base,
-  { nodeKeys }: Network,
+  { nodeKeys, sightings }: Network,
   runs: Runs,
-  tracker: InstallationTracker,
+  { tracker, planner }: { readonly tracker: InstallationTracker; readonly planner: Planner },
   isPaused: () => boolean,
 ): Updater {
+  const rollouts = new RolloutStore(base.keyedStore);
+  const updateChecks: UpdateChecks = {
+    mayBegin: (id, identity) => rollouts.mayBegin(id, identity, base.recordedEvents.position().logId),
+    hasHelperChanged: (record, fingerprint) => hasHelperChanged(planner, base.clock, record, fingerprint),
+  };
   return new Updater({
     records: base.records,
     tracker,
     owns: runs.owns,
-    startRun: createUpdateRunner(runs.runner),
+    startRun: createUpdateRunner({ ...runs.runner, updateChecks }),
+    profilesLoadedAt: () => base.profiles?.status.loadedAt ?? 0,
+    receivesReports: () => sightings.connected > 0,
     bindingOf: (identity) => nodeKeys.bindings.get(identity),
     confirmTimeoutMs: runs.resultTimeoutMs,
     concurrency: Math.ceil(base.config.workers / 2),
@@ -32,6 +45,25 @@ export function createUpdater(
     random: base.random,
     log: base.log,
   });
+}
+
+export function createRolloutSite(
+  base: Base,
+  { dial, tunnels, timeouts }: Network,
+  planner: Planner,
+): RolloutSite {
+  const { config, records, profiles, recordedEvents, clock } = base;
+  return {
+    store: new RolloutStore(base.keyedStore),
+    records: (identities) => records.list({ identities }, '', identities.length),
+    ownRecord: (identity) => records.get(identity as Identity),
+    presence: new PresenceProbe({ ...timeouts, dial, tunnels, clock }),
+    planner,
+    revision: () => profiles?.current.revision ?? '',
+    logId: () => recordedEvents.position().logId,
+    catchUpMs: config.update_catch_up,
+    clock,
+  };
 }
 
 export function createTracking(

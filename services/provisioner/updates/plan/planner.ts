@@ -3,6 +3,7 @@
 import { setImmediate } from 'node:timers/promises';
 import type { Clock } from '../../../../shared/async/clock.js';
 import type { Identity } from '../../../../shared/model/identity.js';
+import type { CredentialKind } from '../../../../shared/model/installation.js';
 import type { HelperDryRunner } from '../../configuration/helper/dry-run.js';
 import { encodeInput } from '../../configuration/helper/input.js';
 import type { ProfileHelper } from '../../configuration/profiles/profile-helper.js';
@@ -12,11 +13,13 @@ import { readBinding } from '../../identity/bindings/bindings.js';
 import type { NodeKeysMode } from '../../model/binding.js';
 import { hasKnownFiles } from '../../model/delivery.js';
 import { type DeliveryMatch, matchRecord, reportedFiles } from '../../model/delivery-match.js';
+import { type Fingerprint, fingerprintOf, noContent, unknownHelperContent } from '../../model/fingerprint.js';
 import type { HelperInput, HelperReply } from '../../model/helper.js';
 import { runningClone } from '../../model/node-condition.js';
 import type { Assessment } from '../../model/node-record.js';
 import { installedRun, type NodeFilter, type NodeRecord } from '../../model/node-record.js';
 import { ProfileError } from '../../model/profile.js';
+import { profileLoss, removedCertificates } from '../../model/removals.js';
 import type { TpmPolicy } from '../../model/tpm.js';
 import {
   type Authorities,
@@ -24,6 +27,7 @@ import {
   changesOf,
   hasOtherAuthority,
   type PathChanges,
+  replacedNames,
   type UpdateContext,
 } from '../../model/update-changes.js';
 import type { Enrolment } from '../../run/run-context.js';
@@ -58,6 +62,7 @@ type Verdict = Partial<PathChanges> & {
   readonly reason?: string;
   readonly message?: string;
   readonly profile?: string | undefined;
+  readonly fingerprint?: Fingerprint;
 };
 
 export type NodePlan = Verdict & {
@@ -67,7 +72,22 @@ export type NodePlan = Verdict & {
   readonly clone?: NodeRecord['conflict'];
 };
 
-type Purpose = 'PLAN' | 'ASSESSMENT';
+interface Evaluation {
+  /** An assessment never calls the helper, and ignores the credentials' faults. */
+  readonly purpose: 'PLAN' | 'ASSESSMENT';
+  readonly authorities: Authorities;
+  readonly allowRemoval?: boolean | undefined;
+  readonly signal: AbortSignal;
+}
+
+/** A node with the reply to its input. */
+interface Evaluated {
+  readonly record: NodeRecord;
+  readonly match: DeliveryMatch;
+  readonly input: HelperInput;
+  readonly reply: HelperReply;
+  readonly next: UpdateContext['next'];
+}
 
 export interface PlanRequest {
   readonly filter: NodeFilter;
@@ -76,6 +96,7 @@ export interface PlanRequest {
   readonly limit: number;
   /** The time until the caller's deadline. */
   readonly timeoutMs: number;
+  readonly allowRemoval?: boolean | undefined;
 }
 
 export interface PlanPage {
@@ -114,7 +135,10 @@ export class Planner {
    *
    * @throws the store's error; the signal's reason if it is aborted
    */
-  async page({ filter, after, limit, timeoutMs }: PlanRequest, signal: AbortSignal): Promise<PlanPage> {
+  async page(
+    { filter, after, limit, timeoutMs, allowRemoval }: PlanRequest,
+    signal: AbortSignal,
+  ): Promise<PlanPage> {
     const { config, trust, records, profiles, clock } = this.#options;
     const late = new AbortController();
     const timer = clock.setTimer(timeoutMs * 0.8, () => late.abort());
@@ -134,7 +158,8 @@ export class Planner {
       let status = profiles?.status;
       let bytes = 0;
       for (const record of found.slice(0, limit)) {
-        const verdict = await this.#plan(record, 'PLAN', authorities, stop).catch((error: unknown) => {
+        const evaluation = { purpose: 'PLAN', authorities, allowRemoval, signal: stop } as const;
+        const verdict = await this.#plan(record, evaluation).catch((error: unknown) => {
           if (!late.signal.aborted) throw error;
           return unknown('PLAN_TIMEOUT');
         });
@@ -181,7 +206,7 @@ export class Planner {
    */
   async assess(record: NodeRecord, signal: AbortSignal): Promise<Assessment> {
     const authorities = (await this.#options.trust.enrolment.issuer?.authorities(authorityTtlMs)) ?? {};
-    const verdict = await this.#plan(record, 'ASSESSMENT', authorities, signal);
+    const verdict = await this.#plan(record, { purpose: 'ASSESSMENT', authorities, signal });
     const { result, reason, message = '' } = verdict;
     switch (result) {
       case 'UNCHANGED':
@@ -198,43 +223,59 @@ export class Planner {
       case 'UNKNOWN':
         return { condition: 'UNKNOWN', message };
       default:
+        if (reason === 'PROFILE_LOST') return { condition: 'UNKNOWN', message };
         // Viewers can read records, but only operators may see a plan's messages.
         return { condition: 'UNKNOWN', message: `an update would end with ${reason}` };
     }
   }
 
-  async #plan(
-    record: NodeRecord,
-    purpose: Purpose,
-    authorities: Authorities,
-    signal: AbortSignal,
-  ): Promise<Verdict> {
-    const { config, trust, deliveries, keyedStore, clock } = this.#options;
+  /**
+   * Returns the fingerprint that a node's content has now, or undefined if no input is stored.
+   *
+   * @throws the store's error
+   */
+  async fingerprint(record: NodeRecord, mayCallHelper: boolean): Promise<Fingerprint | undefined> {
+    const purpose = mayCallHelper ? 'PLAN' : 'ASSESSMENT';
+    const { signal } = new AbortController();
+    return (await this.#plan(record, { purpose, authorities: {}, allowRemoval: true, signal })).fingerprint;
+  }
+
+  async #plan(record: NodeRecord, evaluation: Evaluation): Promise<Verdict> {
+    const { trust, deliveries, keyedStore, profiles } = this.#options;
+    const { purpose, allowRemoval, signal } = evaluation;
     // The embedded store answers without yielding to the event loop.
     await setImmediate();
     signal.throwIfAborted();
     if (!deliveries.isEnabled) return unknown('HELPER_NOT_CALLED');
-    const match = matchRecord(await deliveries.list(record.identity), record);
-    if (match?.installed === undefined) return unknown('NO_DELIVERY');
-    if (record.installation?.awaitsInspection) return unknown('INSPECTION_PENDING');
-    const { installed, granted } = match;
-    if (installed.input === undefined) return unknown('INPUT_TOO_LARGE');
-    const stored = unpackInput(installed.input, record);
-    if (stored === undefined) return unknown('NO_DELIVERY');
+    const all = await deliveries.list(record.identity);
+    const match = matchRecord(all, record);
+    if (match === undefined) return unknown('NO_DELIVERY');
+    const obstacle = whyIncomparable(match, record);
+    // Another delivery's input cannot show the changes, but still shows the node's profile.
+    const packed = (match.installed ?? all.at(-1))?.input;
+    const stored = packed === undefined ? undefined : unpackInput(packed, record);
+    if (stored === undefined) return obstacle ?? unknown('NO_DELIVERY');
     // A configured node can be adopted with a TPM after its delivery.
     const tpm = trust.tpms && ((await readBinding(keyedStore, record.identity))?.tpm ?? null);
     const input = { ...stored, tpm };
+    const loss = allowRemoval ? undefined : profileLoss(match, record, profiles !== undefined);
+    const reply = await this.#ask(input, record, purpose === 'PLAN' && !obstacle && !loss, signal);
+    if (reply !== undefined && 'result' in reply) return reply;
+    if (loss && !reply?.profile?.name)
+      return { result: 'FAILED', ...loss, fingerprint: unknownHelperContent };
+    if (reply === undefined)
+      return { ...(obstacle ?? withoutReply(match, evaluation)), fingerprint: unknownHelperContent };
+
+    const next = await deliveries.digest(record.identity, reply);
+    const verdict = obstacle ?? this.#predict({ record, match, input, reply, next }, evaluation);
+    const changes = verdict.result === 'UNKNOWN' ? undefined : verdict;
+    return { ...verdict, fingerprint: fingerprintOf(reply, next.digests, changes) };
+  }
+
+  #predict({ record, match, input, reply, next }: Evaluated, { purpose, authorities }: Evaluation): Verdict {
+    const { config, trust, clock } = this.#options;
+    const { granted } = match;
     const site = { authorities, now: purpose === 'PLAN' ? clock.now() : undefined };
-    const reply = await this.#ask(input, record, purpose, signal);
-    if (reply === undefined) {
-      if (purpose === 'PLAN') return unknown('HELPER_NOT_CALLED');
-      if (match.isRefused) return { result: 'REFUSED', reason: 'NODE_REFUSED' };
-      if (granted === undefined) return unknown('NO_DELIVERY');
-      if (granted.profile !== '')
-        return { result: 'UNKNOWN', message: 'the node no longer matches a profile' };
-      return { message: "it has the helper's last delivery", ...compare(match, { ...site, next: granted }) };
-    }
-    if ('result' in reply) return reply;
     const profile = reply.profile?.name;
     const failure = predictFailure(input, reply, {
       ...trust.enrolment,
@@ -244,7 +285,11 @@ export class Planner {
       now: Math.floor(clock.now() / 1_000),
     });
     if (failure !== undefined) return { ...failure, profile };
-    const verdict = compare(match, { ...site, next: await deliveries.digest(record.identity, reply) });
+    // A dry run returns no certificate from the helper.
+    const dropped = removedCertificates(match, next).filter(
+      (kind) => profile || kind !== 'HELPER_CERTIFICATE',
+    );
+    const verdict = compare(match, { ...site, next }, dropped);
     // The condition of a helper's node rests on its last delivery, which only an update can correct.
     const isReverted =
       profile === undefined &&
@@ -257,7 +302,7 @@ export class Planner {
   async #ask(
     input: HelperInput,
     { labels }: NodeRecord,
-    purpose: Purpose,
+    mayCallHelper: boolean,
     signal: AbortSignal,
   ): Promise<HelperReply | Verdict | undefined> {
     const { config, helper, siteHelper } = this.#options;
@@ -267,24 +312,56 @@ export class Planner {
     } catch (error) {
       if (!(error instanceof ProfileError)) throw error;
       const profile = error instanceof RenderError ? error.profile : undefined;
-      return { result: 'FAILED', reason: error.reason, message: error.message, profile };
+      return {
+        result: 'FAILED',
+        reason: error.reason,
+        message: error.message,
+        profile,
+        fingerprint: noContent,
+      };
     }
-    if (purpose !== 'PLAN' || !config.helper_dry_run || siteHelper === undefined) return undefined;
+    if (!mayCallHelper || !config.helper_dry_run || siteHelper === undefined) return undefined;
     const json = encodeInput(input, undefined, { dryRun: true });
     const { verdict } = await siteHelper.dryRun(Buffer.from(json), signal, input.identity);
     if (verdict.kind === 'FAILED')
-      return { result: 'FAILED', reason: verdict.reason, message: verdict.message };
+      return {
+        result: 'FAILED',
+        reason: verdict.reason,
+        message: verdict.message,
+        fingerprint: unknownHelperContent,
+      };
     // The helper signs nothing in a dry run, so these are at best placeholders.
     return { ...verdict.reply, certificate: '', key: undefined };
   }
 }
 
-function compare(match: DeliveryMatch, context: UpdateContext): Verdict {
+function whyIncomparable({ installed }: DeliveryMatch, { installation }: NodeRecord): Verdict | undefined {
+  if (installed === undefined) return unknown('NO_DELIVERY');
+  if (installation?.awaitsInspection) return unknown('INSPECTION_PENDING');
+  return installed.input === undefined ? unknown('INPUT_TOO_LARGE') : undefined;
+}
+
+function withoutReply(match: DeliveryMatch, { purpose, authorities }: Evaluation): Verdict {
+  if (purpose === 'PLAN') return unknown('HELPER_NOT_CALLED');
+  if (match.isRefused) return { result: 'REFUSED', reason: 'NODE_REFUSED' };
+  if (match.granted === undefined) return unknown('NO_DELIVERY');
+  const verdict = compare(match, { authorities, now: undefined, next: match.granted });
+  return { message: "it has the helper's last delivery", ...verdict };
+}
+
+/** @param dropped the certificates that the update removes, which the digests do not always show */
+function compare(
+  match: DeliveryMatch,
+  context: UpdateContext,
+  dropped: readonly CredentialKind[] = [],
+): Verdict {
   const { installed } = match;
   if (installed === undefined || !hasKnownFiles(installed) || !hasKnownFiles(context.next))
     return unknown('NO_DELIVERY');
   if (context.next.digestKey !== installed.digestKey) return unknown('DIGEST_KEY_CHANGED');
-  const changes = changesOf(match, context);
+  const found = changesOf(match, context);
+  const removed = [...new Set([...found.removed, ...dropped.map((kind) => replacedNames[kind])])].sort();
+  const changes = { ...found, removed };
   return { result: changedPaths(changes).length > 0 ? 'CHANGED' : 'UNCHANGED', ...changes };
 }
 

@@ -1,48 +1,51 @@
-// Drives one rollout: starts a batch when the previous one has finished, stores the results, and decides when to stop.
+// Drives one rollout: begins a node whenever another has finished, stores the results, and decides when to stop.
 
 import { sleep } from '../../../../shared/async/clock.js';
 import { messageOf } from '../../../../shared/errors.js';
 import type { Obstacle } from '../../../../shared/grpc/obstacle.js';
-import type { Logger } from '../../../../shared/telemetry/logger.js';
-import { printable } from '../../../../shared/telemetry/printable.js';
 import { clip } from '../../../../shared/text.js';
-import type { Membership } from '../../cluster/membership.js';
-import { Batch, type BatchContext, type Task } from './batch.js';
+import type { RolloutContext } from './context.js';
+import { Lookahead } from './lookahead.js';
 import { operations } from './operations.js';
-import {
-  isActive,
-  profilesChanged,
-  type Rollout,
-  type Stop,
-  untouchedCount,
-  untouchedPositions,
-} from './rollout.js';
+import { absentPositions, isActive, isRestored, type Rollout, type Stop, untouchedCount } from './rollout.js';
 import { entriesPerPage } from './rollout-store.js';
-
-export interface DriverContext extends BatchContext {
-  readonly membership: Pick<Membership, 'self' | 'view' | 'hasLease'>;
-  /** Aborted when the process stops. */
-  readonly signal: AbortSignal;
-  readonly log: Pick<Logger, 'info' | 'warn'>;
-}
+import {
+  draining,
+  type End,
+  ended,
+  failureStop,
+  maxMessageBytes,
+  stopping,
+  widthOf,
+  withAbsent,
+  withEnd,
+  withOpened,
+} from './transitions.js';
+import { Window } from './window.js';
 
 const pollIntervalMs = 500;
-const maxMessageBytes = 1_024;
+
+const restored: Stop = {
+  reason: 'RESTORED',
+  message: 'the store was restored or has failed over, so the rollout may lack later results or a stop',
+};
 
 /** Another process drives the rollout, or has ended it. */
 class FencedError extends Error {}
 
 export class Driver {
-  readonly #context: DriverContext;
+  readonly #context: RolloutContext;
   readonly #id: string;
-  #batch: Batch | undefined;
+  readonly #lookahead: Lookahead;
+  #window: Window | undefined;
   /** Since when no run can start, in monotonic milliseconds. */
   #blockedSince: number | undefined;
 
   /** @param isRequested true if an operator has just asked for the rollout, and should see an obstacle at once */
-  constructor(context: DriverContext, id: string, isRequested: boolean) {
+  constructor(context: RolloutContext, id: string, isRequested: boolean) {
     this.#context = context;
     this.#id = id;
+    this.#lookahead = new Lookahead(context);
     if (isRequested) this.#blockedSince = Number.NEGATIVE_INFINITY;
   }
 
@@ -52,13 +55,15 @@ export class Driver {
     let isFailing = false;
     while (!signal.aborted) {
       try {
-        const hasWork = await this.#step();
+        const progress = await this.#step();
         isFailing = false;
-        if (hasWork) continue;
+        if (progress === 'ENDED') return;
+        if (progress === 'BUSY') continue;
       } catch (error) {
         if (error instanceof FencedError) return;
-        // A rejected write may have taken effect, so the batch is loaded again, as after a takeover.
-        this.#batch = undefined;
+        // A rejected write may have taken effect, so the nodes are loaded again, as after a takeover.
+        this.#window = undefined;
+        this.#lookahead.reset();
         const fields = { event: 'rollout_delayed', rollout: this.#id, error: messageOf(error) };
         if (!isFailing && !signal.aborted) log.warn(fields, 'a rollout cannot continue now, and will retry');
         isFailing = true;
@@ -67,30 +72,62 @@ export class Driver {
     }
   }
 
-  /** Returns true if the next step need not wait. */
-  async #step(): Promise<boolean> {
-    let rollout = await this.#save();
-    const needsRuns = rollout.state === 'RUNNING' && operations[rollout.operation].needsRuns;
-    const obstacle = needsRuns ? await this.#context.fleet.obstacle() : undefined;
-    const notReady = this.#stopFor(obstacle, rollout);
-    if (rollout.open.length === 0) {
-      const stop = rollout.stop ?? this.#reasonToStop(rollout, notReady);
-      if (stop !== undefined || untouchedCount(rollout) === 0) return this.#end(stop);
-      // A reprovisioned node has no configuration until its run, so no request is sent unless runs can start.
-      if (obstacle !== undefined) return false;
-      rollout = await this.#open(rollout);
+  async #step(): Promise<'BUSY' | 'WAITING' | 'ENDED'> {
+    let rollout = await this.#save((it) => draining(it, failureStop(it)));
+    if (isRestored(rollout, this.#context.logId())) {
+      this.#window = undefined;
+      rollout = await this.#save((it) => stopping(it, restored));
     }
-    this.#batch ??= await Batch.load(this.#context, rollout);
-    const batch = this.#batch;
-    await batch.poll();
-    if (rollout.state === 'STOPPING') await batch.abandon();
-    else if (obstacle === undefined) await batch.send(() => this.#save());
-    const ended = batch.takeEnded();
-    for (let first = 0; first < ended.length; first += entriesPerPage)
-      rollout = await this.#finish(ended.slice(first, first + entriesPerPage));
-    if (rollout.open.length === 0) return true;
-    if (notReady !== undefined) await this.#save((it) => stopping(it, notReady));
-    return obstacle === undefined && batch.due.length > 0;
+    const { operation, state } = rollout;
+    const needsRuns = state === 'RUNNING' && operations[operation].needsRuns;
+    const obstacle = needsRuns ? await this.#context.fleet.obstacle(operation) : undefined;
+    this.#window ??= new Window(this.#context, rollout);
+    const window = this.#window;
+    await window.load(rollout);
+    if (obstacle?.isBrief) window.postpone();
+    await window.poll();
+    rollout = await this.#close(window, rollout);
+
+    const notReady = this.#stopFor(obstacle, rollout);
+    if (notReady && rollout.open.length + untouchedCount(rollout) > 0) {
+      // An update that has begun finishes during a pause. A reprovisioned node cannot.
+      const stop = operation === 'UPDATE' && !obstacle?.isBrief ? draining : stopping;
+      rollout = await this.#save((it) => stop(it, it.stop ?? notReady));
+    }
+    if (rollout.state === 'STOPPING') await window.abandon();
+    else if (rollout.stop) await window.withdraw();
+    // A reprovisioned node has no configuration until its run, so no request is sent unless runs can start.
+    else if (obstacle) this.#lookahead.reset();
+    else rollout = await this.#advance(window, rollout);
+
+    const closed = await this.#close(window, rollout);
+    if (closed.open.length === 0 && (await this.#end())) return 'ENDED';
+    const hasRequests = !obstacle && !closed.stop && window.due.length > 0;
+    return closed !== rollout || hasRequests ? 'BUSY' : 'WAITING';
+  }
+
+  /** Sets the absent nodes aside, fills the free places with nodes that are ready, and sends the requests. */
+  async #advance(window: Window, before: Rollout): Promise<Rollout> {
+    let rollout = before;
+    await this.#lookahead.refresh(rollout);
+    for (;;) {
+      const absent = this.#lookahead.takeAbsent(rollout, entriesPerPage);
+      if (absent.length === 0) break;
+      rollout = await this.#save((it) =>
+        absent.reduce((next, node) => withAbsent(next, node, node.message), it),
+      );
+    }
+    const abandoned = await window.countAbandoned();
+    if (abandoned === 0 && before.abandoned)
+      rollout = await this.#save((it) => ({ ...it, abandoned: undefined }));
+    const { ready, others } = this.#lookahead.take(widthOf(rollout) - rollout.open.length - abandoned);
+    if (ready.length > 0)
+      rollout = await this.#save((it) =>
+        it.stop ? it : withOpened(it, [...ready, ...others], ready.length),
+      );
+    await window.load(rollout);
+    await window.send(() => this.#save());
+    return rollout;
   }
 
   /** Waits out a brief obstacle, such as the start of a provisioner. */
@@ -102,48 +139,39 @@ export class Driver {
     return { reason: 'NOT_READY', message: clip(obstacle.message, maxMessageBytes) };
   }
 
-  #reasonToStop(rollout: Rollout, notReady: Stop | undefined): Stop | undefined {
-    const { failures, maxFailures } = rollout;
-    if (untouchedCount(rollout) === 0) return undefined;
-    if (failures > 0 && needsFirstNode(rollout))
-      return { reason: 'FIRST_NODE_FAILED', message: 'the update failed on its first node' };
-    if (failures >= maxFailures) {
-      const message = `${failures} node${failures === 1 ? '' : 's'} failed (--max-failures ${maxFailures})`;
-      return { reason: 'MAX_FAILURES', message };
+  /** Stores the endings of the window's tasks, and releases their claims. Returns `before` if there are none. */
+  async #close(window: Window, before: Rollout): Promise<Rollout> {
+    let rollout = before;
+    const endings = window.takeEnded().map(([task, ending]) => {
+      const isRetried = ending.retries !== undefined && this.#lookahead.retry(task.position, ending.retries);
+      const end: End = isRetried ? { kind: 'UNTOUCHED' } : ending;
+      return { task, end };
+    });
+    while (endings.length > 0) {
+      const page = endings.splice(0, entriesPerPage);
+      rollout = await this.#save((it) => page.reduce((next, { task, end }) => withEnd(next, task, end), it));
+      const released = page.filter(
+        ({ end }) => end.kind === 'UNTOUCHED' || end.result.result !== 'UNFINISHED',
+      );
+      await Promise.all(
+        released.map(({ task }) => task.held && this.#context.store.release(task.identity, task.held)),
+      );
     }
-    const hasChanged = rollout.operation === 'UPDATE' && rollout.revision !== this.#context.fleet.revision();
-    return hasChanged ? profilesChanged : notReady;
-  }
-
-  async #open(rollout: Rollout): Promise<Rollout> {
-    const { id, batchSize, returned, next } = rollout;
-    const open = untouchedPositions(rollout, 0, needsFirstNode(rollout) ? 1 : batchSize);
-    const identities = await this.#context.store.identities(id, open);
-    const number = rollout.batch + 1;
-    const total = number + Math.ceil((untouchedCount(rollout) - open.length) / batchSize);
-    const batch = { number, total, first: identities[0] ?? '', last: identities.at(-1) ?? '' };
-    const rest = { returned: returned.slice(open.length), next: Math.max(next, (open.at(-1) ?? 0) + 1) };
-    this.#batch = undefined;
-    return this.#save((it) =>
-      it.stop ? it : { ...it, ...rest, open, batch: number, recent: [...it.recent, { batch }] },
-    );
-  }
-
-  async #finish(tasks: readonly Task[]): Promise<Rollout> {
-    const rollout = await this.#save((current) => tasks.reduce(withEnd, current));
-    const released = tasks.filter(({ end }) => end?.result?.result !== 'UNFINISHED');
-    await Promise.all(
-      released.map(({ identity, held }) => held && this.#context.store.release(identity, held)),
-    );
     return rollout;
   }
 
-  async #end(stop: Stop | undefined): Promise<boolean> {
+  /** Returns false if the rollout still has work. */
+  async #end(): Promise<boolean> {
     const { clock, log } = this.#context;
-    const state = stop ? 'STOPPED' : 'FINISHED';
-    const rollout = await this.#save((it) => ({ ...it, state, stop, endedAt: clock.now() }));
-    const { id, operation, counts } = rollout;
-    const totals = { succeeded: counts.SUCCEEDED, failed: counts.FAILED, untouched: untouchedCount(rollout) };
+    const rollout = await this.#save((it) => ended(it, clock.now()));
+    if (isActive(rollout)) return false;
+    const { id, operation, state, stop, counts } = rollout;
+    const totals = {
+      succeeded: counts.SUCCEEDED,
+      failed: counts.FAILED,
+      absent: absentPositions(rollout).length,
+      untouched: untouchedCount(rollout),
+    };
     const by = rollout.resumedBy || rollout.startedBy;
     log.info(
       { event: 'rollout_ended', rollout: id, operation, by, state, reason: stop?.reason, ...totals },
@@ -165,30 +193,4 @@ export class Driver {
     if (rollout === undefined) throw new FencedError();
     return rollout;
   }
-}
-
-/** Makes a running rollout stop without waiting for its batch. */
-export function stopping(rollout: Rollout, stop: Stop): Rollout {
-  return rollout.state === 'RUNNING' ? { ...rollout, state: 'STOPPING', stop } : rollout;
-}
-
-function needsFirstNode({ operation, counts }: Rollout): boolean {
-  return operation === 'UPDATE' && counts.SUCCEEDED === 0;
-}
-
-function withEnd(rollout: Rollout, { position, identity, end }: Task): Rollout {
-  const open = rollout.open.filter((each) => each !== position);
-  if (end?.result === undefined) {
-    const returned = [...rollout.returned, position].sort((a, b) => a - b);
-    return { ...rollout, open, returned, stop: rollout.stop ?? end?.stop };
-  }
-  const { result, reason, message } = end.result;
-  const node = { identity, result, reason, message: clip(printable(message), maxMessageBytes) };
-  return {
-    ...rollout,
-    open,
-    counts: { ...rollout.counts, [result]: rollout.counts[result] + 1 },
-    failures: rollout.failures + (result === 'FAILED' ? 1 : 0),
-    recent: [...rollout.recent, { node }],
-  };
 }

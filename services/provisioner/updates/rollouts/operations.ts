@@ -12,10 +12,8 @@ interface Operation {
   readonly skippedState?: NodeState;
   /** Refusals that mean that the operation does not apply to the node. */
   readonly skippedReasons: readonly string[];
-  /** True if the request needs a connection that a node which only checks in offers at its next check-in. */
-  readonly awaitsCheckIn?: true;
-  /** Returns true if the record shows that the work has begun, although no request is known to be accepted. */
-  isUnderway?(before: Baseline, record: NodeRecord): boolean;
+  /** Returns a receipt if the record shows that the work has begun, although no request is known to be accepted. */
+  readonly receiptIn?: (claim: Claim, record: NodeRecord) => string | undefined;
   /** Returns undefined if the node is not finished. */
   resultOf(claim: Claim, record: NodeRecord): NodeResult | undefined;
 }
@@ -28,22 +26,20 @@ export const operations: Readonly<Record<Rollout['operation'], Operation>> = {
     skippedState: 'CONFIRMED',
     skippedReasons: ['NOT_PROVISIONING'],
     // The provisioner's own retry may have come first, and a node that is restarting does not answer.
-    isUnderway: (before, record) =>
-      isNewlyConfirmed(before, record) || record.state === 'AWAITING_CONFIRMATION',
+    receiptIn: ({ before }, record) =>
+      isNewlyConfirmed(before, record) || record.state === 'AWAITING_CONFIRMATION' ? '' : undefined,
     resultOf: provisioningResult,
   },
   REPROVISION: {
     needsRuns: true,
     skippedState: 'SHUT_DOWN',
     skippedReasons: ['PROVISIONING'],
-    awaitsCheckIn: true,
     resultOf: provisioningResult,
   },
   RESTART: {
     needsRuns: false,
     skippedState: 'SHUT_DOWN',
     skippedReasons: ['PROVISIONING', 'PROVISIONING_ENABLED'],
-    awaitsCheckIn: true,
     resultOf({ before, receipt }, record) {
       if (record.bootId === receipt || record.bootId === before.bootId) return undefined;
       const isUnconfigured = record.state !== 'CONFIRMED' || isNewlyConfirmed(before, record);
@@ -55,17 +51,17 @@ export const operations: Readonly<Record<Rollout['operation'], Operation>> = {
     needsRuns: false,
     skippedState: 'SHUT_DOWN',
     skippedReasons: [],
-    awaitsCheckIn: true,
     resultOf: ({ receipt }, { state }) =>
       receipt !== undefined || state === 'SHUT_DOWN' ? succeeded : undefined,
   },
   UPDATE: {
     needsRuns: true,
     skippedReasons: ['PROVISIONING', 'NOT_ENROLLED', 'NODE_RETIRED'],
-    isUnderway: (before, { update }) => update !== undefined && update.runId !== before.updateRunId,
-    resultOf({ before, receipt }, { update, installation }) {
-      const isRequested = receipt ? update?.runId === receipt : update?.runId !== before.updateRunId;
-      if (update === undefined || !isRequested) return undefined;
+    receiptIn: ownUpdate,
+    resultOf(claim, record) {
+      const { update, installation } = record;
+      if (update === undefined || update.runId !== (claim.receipt || ownUpdate(claim, record)))
+        return undefined;
       if (update.state === 'UNCHANGED' && installation?.modifiedCount)
         return skipped('UNCHANGED', 'the only differences are local edits; pass --force to overwrite them');
       if (update.state === 'UNCHANGED')
@@ -75,6 +71,18 @@ export const operations: Readonly<Record<Rollout['operation'], Operation>> = {
     },
   },
 };
+
+/** Returns true if the node checks in, so that its silence means that it is switched off or cut off. */
+export function canBeAbsent(operation: Rollout['operation'], { state, checkIn }: NodeRecord): boolean {
+  return operation !== 'PROVISION' && state === 'CONFIRMED' && checkIn !== undefined;
+}
+
+/** Returns the run of the update that the claim's request has started. */
+function ownUpdate({ before, rollout }: Claim, { update }: NodeRecord): string | undefined {
+  if (update === undefined || update.runId === before.updateRunId) return undefined;
+  // The previous release recorded neither property.
+  return update.rollout === rollout || update.requestedAt === undefined ? update.runId : undefined;
+}
 
 export function baselineOf(record: NodeRecord): Baseline {
   const { state, stateSince, bootId, confirmed, update } = record;

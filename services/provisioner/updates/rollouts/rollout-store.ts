@@ -8,6 +8,7 @@ import {
   type Entry,
   entriesSchema,
   isActive,
+  isRestored,
   type Rollout,
   rolloutSchema,
 } from './rollout.js';
@@ -39,13 +40,17 @@ export class RolloutStore {
   }
 
   /** Writes the head first, so that `prune` finds the pages after a crash. */
-  async create(rollout: Rollout, identities: readonly string[]): Promise<void> {
+  async create(
+    rollout: Rollout,
+    identities: readonly string[],
+    fingerprints: readonly string[] = [],
+  ): Promise<void> {
     await this.#store.put(heads, rollout.id, { ...rollout, state: 'HIDDEN' }, { ifVersion: null });
-    for (let first = 0; first < identities.length; first += identitiesPerPage) {
-      const key = `${rollout.id}/nodes/${first / identitiesPerPage}`;
-      await this.#store.put(pages, key, identities.slice(first, first + identitiesPerPage), {
-        ifVersion: null,
-      });
+    for (const [kind, list] of Object.entries({ nodes: identities, fingerprints })) {
+      for (let first = 0; first < list.length; first += identitiesPerPage) {
+        const key = `${rollout.id}/${kind}/${first / identitiesPerPage}`;
+        await this.#store.put(pages, key, list.slice(first, first + identitiesPerPage), { ifVersion: null });
+      }
     }
     await this.change(rollout.id, () => rollout);
   }
@@ -93,11 +98,28 @@ export class RolloutStore {
   }
 
   /** Returns the identities at these positions of the selection. */
-  async identities(id: string, positions: readonly number[]): Promise<string[]> {
+  identities(id: string, positions: readonly number[]): Promise<string[]> {
+    return this.#itemsAt(`${id}/nodes`, positions);
+  }
+
+  /** Like {@link identities}, but returns an empty list if the rollout has no fingerprints. */
+  fingerprints({ id, hasFingerprints }: Rollout, positions: readonly number[]): Promise<string[]> {
+    return this.#itemsAt(`${id}/fingerprints`, hasFingerprints ? positions : []);
+  }
+
+  /** Returns true if the node is open in a rollout that is neither stopping nor restored. */
+  async mayBegin(id: string, identity: string, logId: string): Promise<boolean> {
+    const { claim } = (await this.claimOf(identity)) ?? {};
+    const rollout = await this.get(id);
+    if (rollout?.state !== 'RUNNING' || rollout.stop || isRestored(rollout, logId)) return false;
+    return claim?.rollout === id && rollout.open.includes(claim.position);
+  }
+
+  async #itemsAt(prefix: string, positions: readonly number[]): Promise<string[]> {
     const pageOf = (position: number) => Math.floor(position / identitiesPerPage);
     const loaded = new Map<number, string[]>();
     for (const page of new Set(positions.map(pageOf)))
-      loaded.set(page, await this.#page(`${id}/nodes/${page}`, z.array(z.string())));
+      loaded.set(page, await this.#page(`${prefix}/${page}`, z.array(z.string())));
     return positions.map((position) => loaded.get(pageOf(position))?.[position % identitiesPerPage] ?? '');
   }
 
@@ -120,8 +142,12 @@ export class RolloutStore {
     await this.#store.delete(claims, identity, version);
   }
 
-  /** Deletes the ended rollouts beyond the limits, oldest first, and the expired claims of ended rollouts. */
-  async prune(now: number): Promise<void> {
+  /**
+   * Deletes the ended rollouts beyond the limits, oldest first, and the expired claims of ended rollouts.
+   *
+   * @param isWaiting selects the rollouts with missed updates, to which the limits apply separately
+   */
+  async prune(now: number, isWaiting: (rollout: Rollout) => boolean): Promise<void> {
     const held = await this.#store.list(claims, '', maxListed);
     const all = await this.list();
     const active = new Set(all.filter(isActive).map(({ id }) => id));
@@ -131,8 +157,14 @@ export class RolloutStore {
     }
     const endOf = ({ endedAt, startedAt }: Rollout) => endedAt ?? startedAt + creationMs;
     const ended = all.filter((rollout) => !isActive(rollout) && endOf(rollout) <= now);
+    ended.sort((a, b) => endOf(b) - endOf(a));
+    await this.#deleteExcess(ended.filter(isWaiting));
+    await this.#deleteExcess(ended.filter((rollout) => !isWaiting(rollout)));
+  }
+
+  async #deleteExcess(ended: readonly Rollout[]): Promise<void> {
     let nodes = 0;
-    for (const [index, rollout] of ended.sort((a, b) => endOf(b) - endOf(a)).entries()) {
+    for (const [index, rollout] of ended.entries()) {
       nodes += rollout.nodes;
       if (rollout.state === 'HIDDEN' || index >= maxEnded.rollouts || nodes > maxEnded.nodes)
         await this.#delete(rollout.id);

@@ -1,12 +1,13 @@
 // Defines a rollout and its claim on a node. The keyed store keeps both whole, so property names are a stored format.
 
 import { z } from 'zod';
+import type { Clock } from '../../../../shared/async/clock.js';
 
 export const operationNames = ['PROVISION', 'REPROVISION', 'RESTART', 'SHUTDOWN', 'UPDATE'] as const;
 
 const [text, number] = [z.string(), z.number()];
 
-/** UNFINISHED means that the request may have been sent, and its result is unknown. */
+/** UNFINISHED means that the request may have been sent, and its result is unknown, or that the node was absent. */
 const result = z.enum(['SUCCEEDED', 'FAILED', 'SKIPPED', 'UNFINISHED']);
 
 export const entriesSchema = z.array(
@@ -27,21 +28,35 @@ export const rolloutSchema = z.object({
   startedAt: number,
   resumedBy: text,
   endedAt: number.optional(),
-  /** If this is set in the state RUNNING, the rollout stops after the current batch. */
+  /** If this is set in the state RUNNING, the rollout stops when the nodes that have begun are finished. */
   stop: z.object({ reason: text, message: text }).optional(),
   batchSize: number,
   maxFailures: number,
   waitMs: number,
   force: z.boolean(),
   revision: text,
+  allowRemoval: z.boolean().optional(),
+  /** True if each page of the selection has a page of fingerprints. */
+  hasFingerprints: z.boolean().optional(),
+  /** The event log's ID at the start or the last resume. Another one shows that the store has gone back in time. */
+  logId: text.optional(),
+  /** Until when an absent node receives the update. */
+  catchUpUntil: number.optional(),
   nodes: number,
   counts: z.record(result, number),
   /** The failures since the start or the last resume. */
   failures: number,
+  /** Marks the claims on the open nodes. It rises only while none is open. */
   batch: number,
-  /** The positions in the selection of the current batch's nodes that have no result. */
+  /** The batch of the latest entry, and how many of its nodes are still to begin. */
+  shownBatch: z.object({ number, left: number }).optional(),
+  /** A bitmap of the absent nodes' positions, lowest bit first, in base64. */
+  absent: text.optional(),
+  /** The positions of unfinished nodes that may still be changing. */
+  abandoned: z.array(number).optional(),
+  /** The positions in the selection of the nodes that are in progress. */
   open: z.array(number),
-  /** The untouched nodes are those that a batch has `returned`, and those from the position `next` on. */
+  /** The untouched nodes are those that were passed over or `returned`, and those from the position `next` on. */
   returned: z.array(number),
   next: number,
   /** The entries are those of the stored `pages`, followed by the `recent` ones. */
@@ -79,11 +94,34 @@ export type Claim = Readonly<z.infer<typeof claimSchema>>;
 export const profilesChanged: Stop = {
   reason: 'PROFILES_CHANGED',
   message:
-    'the profiles have changed, or differ between cluster members; check them with "slipway plan", and start a new update',
+    'an edit has changed what the remaining nodes would receive, or cluster members have different profiles; run "slipway plan", and start a new update',
 };
 
 export function isActive({ state }: Rollout): boolean {
   return state === 'RUNNING' || state === 'STOPPING';
+}
+
+/** Returns true if the rollout comes from a backup, and so may lack later results or a stop. */
+export function isRestored({ logId }: Rollout, currentLogId: string): boolean {
+  return logId !== undefined && logId !== currentLogId;
+}
+
+export function absentPositions({ absent = '' }: Rollout): number[] {
+  const positions: number[] = [];
+  for (const [index, byte] of Buffer.from(absent, 'base64').entries())
+    for (let bit = 0; byte >> bit > 0; bit++) if ((byte >> bit) & 1) positions.push(index * 8 + bit);
+  return positions;
+}
+
+/** Returns until when a returning node receives the rollout's update, or undefined if none would. */
+export function catchUpDeadline(
+  rollout: Rollout,
+  site: { logId(): string; readonly catchUpMs: number; readonly clock: Clock },
+): number | undefined {
+  const { state, stop, startedAt, catchUpUntil = 0 } = rollout;
+  if (state === 'HIDDEN' || stop || isRestored(rollout, site.logId())) return undefined;
+  const deadline = Math.min(catchUpUntil, startedAt + site.catchUpMs);
+  return site.clock.now() < deadline && absentPositions(rollout).length > 0 ? deadline : undefined;
 }
 
 export function untouchedCount({ returned, nodes, next }: Rollout): number {

@@ -7,7 +7,7 @@ import {
 import type { Rollout } from './rollout.js';
 import type { RolloutRequest } from './rollouts.js';
 
-/** Rolls over the nodes a to e in batches of two. */
+/** Rolls over the nodes a to e two at a time. */
 async function run(prepare: (site: RolloutSite) => unknown = () => {}, over: Partial<RolloutRequest> = {}) {
   const site = new RolloutSite();
   prepare(site);
@@ -26,12 +26,12 @@ function refuse(
 
 const helperExit = { state: 'FAILED', stateSince: 1, reason: 'HELPER_EXIT' } as const;
 
-describe('batches', () => {
-  it('starts a batch when the previous one has finished', async () => {
+describe('the window', () => {
+  it('takes the nodes in order, and no more at once than the batch size', async () => {
     expect(await run()).toMatchObject({ order: '+a+b-a-b+c+d-c-d+e-e', untouched: '', state: 'FINISHED' });
   });
 
-  it('finishes the batch in which the failures reach the limit, and starts no other', async () => {
+  it('lets the open nodes finish when the failures reach the limit, and begins no other', async () => {
     const prepare = (site: RolloutSite) => {
       site.ends.a = helperExit;
       refuse(site, 'c', 'UNREACHABLE');
@@ -55,9 +55,9 @@ describe('batches', () => {
     expect(end).toMatchObject({ results: { a: 'SKIPPED PROVISIONING', b: 'SKIPPED' }, state: 'FINISHED' });
   });
 
-  it('fails a node that takes too long', async () => {
+  it('fails a node that takes too long, and goes on with the others meanwhile', async () => {
     const end = await run((site) => Object.assign(site.ends, { b: 'NEVER' }));
-    expect(end).toMatchObject({ results: { b: 'FAILED TIMEOUT' }, untouched: 'cde' });
+    expect(end).toMatchObject({ results: { b: 'FAILED TIMEOUT' }, order: '+a+b-a+c-c+d-d+e-e' });
   });
 
   it('waits for a node that the provisioner has just configured, although it does not answer', async () => {
@@ -75,22 +75,60 @@ describe('batches', () => {
     );
     expect(end.results).toEqual({ a: 'SUCCEEDED', b: 'FAILED UNREACHABLE' });
   });
-
-  it.each(['RESTART', 'SHUTDOWN', 'REPROVISION'] as const)(
-    'retries %s until the wait ends for a call-home node that only checks in',
-    async (operation) => {
-      const prepare = (site: RolloutSite) => {
-        const checkIn = { at: 0, trustedCas: [], caStatement: 0 };
-        for (const identity of 'ab') site.change(identity, { address: '10.0.0.1:0', checkIn });
-        site.change('c', { address: '10.0.0.1:7430', checkIn });
-        for (const identity of 'ac') refuse(site, identity, 'UNREACHABLE', 12_000);
-        refuse(site, 'b', 'UNREACHABLE');
-      };
-      const { results } = await run(prepare, { operation, batchSize: 3 });
-      expect(results).toEqual({ a: 'SUCCEEDED', b: 'FAILED UNREACHABLE', c: 'FAILED UNREACHABLE' });
-    },
-  );
 });
+
+describe.each(['RESTART', 'SHUTDOWN', 'REPROVISION', 'UPDATE'] as const)(
+  '%s of nodes that check in',
+  (operation) => {
+    const roll = (prepare: (site: RolloutSite) => unknown, waitMs = 20_000) =>
+      run(
+        (site) => {
+          for (const identity of 'abcde')
+            site.change(identity, {
+              address: '10.0.0.1:0',
+              checkIn: { at: 0, trustedCas: [], caStatement: 0 },
+            });
+          prepare(site);
+        },
+        { operation, waitMs },
+      );
+
+    it('lets the others go first until a node has checked in, and marks it absent if it does not', async () => {
+      const { results, order, state } = await roll((site) => {
+        Object.assign(site.presence, { a: 'EXPECTED', b: 'EXPECTED' });
+        site.clock.setTimer(15_000, () => delete site.presence.a);
+      });
+      expect([order.replaceAll(/-./g, ''), results.a, results.b, state]).toEqual([
+        '+c+d+e+a',
+        'SUCCEEDED',
+        'UNFINISHED ABSENT',
+        'FINISHED',
+      ]);
+    });
+
+    it('does not spend the wait on an overdue node, also if it went away just before its request', async () => {
+      const end = await roll((site) => {
+        site.presence.a = 'OVERDUE';
+        site.answers.b = () => {
+          site.presence.b = 'OVERDUE';
+          return refusal('UNREACHABLE');
+        };
+      }, 86_400_000);
+      expect(end).toMatchObject({
+        state: 'FINISHED',
+        results: { a: 'UNFINISHED ABSENT', b: 'UNFINISHED ABSENT', e: 'SUCCEEDED' },
+      });
+    });
+
+    it('fails a node that stays connected and never answers', async () => {
+      const { results } = await roll((site) => {
+        refuse(site, 'a', 'UNREACHABLE', 12_000);
+        refuse(site, 'b', 'UNREACHABLE');
+      });
+      expect(results).toMatchObject({ a: 'SUCCEEDED', b: 'FAILED UNREACHABLE' });
+    });
+  },
+);
 
 describe('trouble in the provisioner', () => {
   it('sends no request while the provisioner cannot run nodes', async () => {
@@ -102,7 +140,7 @@ describe('trouble in the provisioner', () => {
 
   it('waits while the provisioner is briefly not ready, and stops if its breaker opens', async () => {
     const end = await run((site) => {
-      site.ends.d = 'NEVER';
+      Object.assign(site.ends, { c: 'NEVER', d: 'NEVER' });
       const obstacles = [
         { message: 'not ready', isBrief: true },
         undefined,
@@ -112,7 +150,7 @@ describe('trouble in the provisioner', () => {
         site.clock.setTimer(1_000 + index * 5_000, () => Object.assign(site, { obstacle }));
     });
     expect(end).toMatchObject({
-      results: { c: 'SUCCEEDED', d: 'UNFINISHED' },
+      results: { b: 'SUCCEEDED', c: 'UNFINISHED', d: 'UNFINISHED' },
       untouched: 'e',
       reason: 'NOT_READY',
     });
@@ -125,7 +163,7 @@ describe('trouble in the provisioner', () => {
         state: 'FINISHED',
         results: { a: 'SUCCEEDED' },
       });
-      expect(await run((site) => refuse(site, 'a', reason))).toMatchObject({ untouched: 'acde', reason });
+      expect(await run((site) => refuse(site, 'a', reason))).toMatchObject({ untouched: 'a', reason });
     },
   );
 
@@ -298,7 +336,7 @@ describe('an update', () => {
     });
   });
 
-  it("finishes the batch and stops if a node's owner has other profiles, and counts that node as untouched", async () => {
+  it("stops if a node's owner has other profiles, and counts that node as untouched", async () => {
     const end = await run(
       (site) => Object.assign(site.ends, { b: { state: 'FAILED', reason: 'PROFILES_CHANGED' } }),
       update,

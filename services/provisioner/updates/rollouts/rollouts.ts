@@ -3,36 +3,60 @@
 import { v7 } from 'uuid';
 import { sleep, waitAtMost } from '../../../../shared/async/clock.js';
 import { messageOf } from '../../../../shared/errors.js';
+import { ThrottledWarning } from '../../../../shared/telemetry/throttled-warning.js';
 import { ControlError } from '../../operator/control-error.js';
-import { Driver, type DriverContext, stopping } from './driver.js';
-import { isActive, profilesChanged, type Rollout } from './rollout.js';
+import { CatchUp } from './catch-up.js';
+import type { RolloutContext } from './context.js';
+import { Driver } from './driver.js';
+import { isEdited } from './planned.js';
+import {
+  catchUpDeadline,
+  isActive,
+  isRestored,
+  profilesChanged,
+  type Rollout,
+  untouchedPositions,
+} from './rollout.js';
+import { stopping } from './transitions.js';
 
 export interface RolloutRequest
-  extends Pick<Rollout, 'operation' | 'batchSize' | 'maxFailures' | 'waitMs' | 'force' | 'revision'> {
+  extends Pick<
+    Rollout,
+    'operation' | 'batchSize' | 'maxFailures' | 'waitMs' | 'force' | 'revision' | 'allowRemoval'
+  > {
   readonly identities: readonly string[];
+  /** In the order of `identities`. */
+  readonly fingerprints?: readonly string[];
 }
 
 const maxActive = 100;
 const membersCheckMs = 1_000;
 /** The store is also scanned whenever the members change. */
 const scanIntervalMs = 30_000;
+const catchUpIntervalMs = 5_000;
 const closeWaitMs = 1_000;
 
 /** Methods reject with a ControlError or the store's error, and return undefined for an unknown ID. */
 export class Rollouts {
-  readonly #context: DriverContext;
+  readonly #context: RolloutContext;
   readonly #closed = new AbortController();
   readonly #drivers = new Map<string, Promise<void>>();
 
-  constructor(context: Omit<DriverContext, 'signal'>) {
+  constructor(context: Omit<RolloutContext, 'signal'>) {
     this.#context = { ...context, signal: this.#closed.signal };
   }
 
-  async start({ identities: given, ...request }: RolloutRequest, by: string): Promise<Rollout> {
-    const { store, fleet, membership, clock } = this.#context;
-    const revision = request.operation === 'UPDATE' ? request.revision || fleet.revision() : '';
-    await this.#checkMayRun({ ...request, revision });
-    const identities = [...new Set(given)].sort();
+  async start(
+    { identities: given, fingerprints: planned = [], ...request }: RolloutRequest,
+    by: string,
+  ): Promise<Rollout> {
+    const { store, membership, catchUpMs, clock } = this.#context;
+    const isUpdate = request.operation === 'UPDATE';
+    const revision = isUpdate ? request.revision || this.#context.revision() : '';
+    const selection = new Map(given.map((identity, index) => [identity, planned[index]]));
+    const identities = [...selection.keys()].sort();
+    const fingerprints = identities.flatMap((identity) => selection.get(identity) ?? []);
+    await this.#checkMayRun({ ...request, revision }, identities[0], fingerprints[0]);
     const rollout: Rollout = {
       ...request,
       id: v7(),
@@ -42,6 +66,9 @@ export class Rollouts {
       startedAt: clock.now(),
       resumedBy: '',
       revision,
+      hasFingerprints: fingerprints.length > 0,
+      logId: this.#context.logId(),
+      catchUpUntil: isUpdate && catchUpMs > 0 ? clock.now() + catchUpMs : undefined,
       nodes: identities.length,
       counts: { SUCCEEDED: 0, FAILED: 0, SKIPPED: 0, UNFINISHED: 0 },
       failures: 0,
@@ -52,7 +79,7 @@ export class Rollouts {
       pages: 0,
       recent: [],
     };
-    await store.create(rollout, identities);
+    await store.create(rollout, identities, fingerprints);
     this.#log('started', rollout, by);
     this.#drive(rollout.id, true);
     return rollout;
@@ -61,9 +88,10 @@ export class Rollouts {
   async stop(id: string, by: string): Promise<Rollout | undefined> {
     const { store } = this.#context;
     const found = await store.get(id);
-    if (found?.state !== 'RUNNING') return found;
+    if (found === undefined || (found.state !== 'RUNNING' && !this.#isWaiting(found))) return found;
+    const stop = { reason: 'OPERATOR', message: `requested by ${by}` };
     const rollout = await store.change(id, (it) =>
-      stopping(it, { reason: 'OPERATOR', message: `requested by ${by}` }),
+      it.state === 'FINISHED' ? { ...it, catchUpUntil: undefined } : stopping(it, stop),
     );
     this.#log('stopped', found, by);
     return rollout;
@@ -77,8 +105,16 @@ export class Rollouts {
       const problem = found.state === 'FINISHED' ? 'has finished' : 'is still stopping; try again';
       throw new ControlError('NOT_NOW', 'ROLLOUT_NOT_STOPPED', `rollout ${id} ${problem}`);
     }
-    await this.#checkMayRun(found);
+    const next = untouchedPositions(found, 0, 1);
+    const [[identity], [fingerprint]] = [
+      await store.identities(id, next),
+      await store.fingerprints(found, next),
+    ];
+    await this.#checkMayRun(found, identity, fingerprint);
+    const logId = this.#context.logId();
     const fresh = {
+      logId,
+      catchUpUntil: isRestored(found, logId) ? undefined : found.catchUpUntil,
       driver: membership.self.instance,
       resumedBy: by,
       failures: 0,
@@ -91,8 +127,29 @@ export class Rollouts {
     return { ...found, ...fresh, state: 'RUNNING' };
   }
 
-  /** Takes over rollouts until `close`. Call it once this member has joined its cluster. Never rejects. */
+  /** Takes over rollouts and delivers missed updates until `close`. Call it once this member has joined. Never rejects. */
   async watch(): Promise<void> {
+    await Promise.all([this.#watchMembers(), this.#watchAbsentNodes()]);
+  }
+
+  async #watchAbsentNodes(): Promise<void> {
+    const { store, membership, catchUpMs, clock, signal, log } = this.#context;
+    const catchUp = new CatchUp(this.#context);
+    const warning = new ThrottledWarning(clock, (message) =>
+      log.warn({ event: 'catch_up_delayed' }, message),
+    );
+    while (catchUpMs > 0 && !signal.aborted) {
+      try {
+        await sleep(clock, catchUpIntervalMs, signal);
+        if (membership.hasLease) await catchUp.scan(await store.list(), (id) => this.#drive(id, false));
+      } catch (error) {
+        if (!signal.aborted)
+          warning.record(() => `cannot check for missed updates; retrying: ${messageOf(error)}`);
+      }
+    }
+  }
+
+  async #watchMembers(): Promise<void> {
     const { membership, clock, signal } = this.#context;
     let scanned = { members: '', at: Number.NEGATIVE_INFINITY };
     while (!signal.aborted) {
@@ -139,7 +196,7 @@ export class Rollouts {
       await previous;
       await new Driver(this.#context, id, isRequested).run();
       if (this.#drivers.get(id) === running) this.#drivers.delete(id);
-      if (!signal.aborted) await store.prune(clock.now()).catch(logFailure);
+      if (!signal.aborted) await store.prune(clock.now(), (it) => this.#isWaiting(it)).catch(logFailure);
     };
     const logFailure = (error: unknown) =>
       log.warn({ event: 'rollouts_not_pruned', error: messageOf(error) }, 'cannot delete old rollouts');
@@ -147,9 +204,19 @@ export class Rollouts {
     this.#drivers.set(id, running);
   }
 
-  async #checkMayRun({ operation, revision }: Pick<Rollout, 'operation' | 'revision'>): Promise<void> {
-    const { store, fleet } = this.#context;
-    if (operation === 'UPDATE' && revision !== fleet.revision())
+  #isWaiting(rollout: Rollout): boolean {
+    return catchUpDeadline(rollout, this.#context) !== undefined;
+  }
+
+  /** @param identity the next node, if there is one */
+  async #checkMayRun(
+    rollout: Pick<Rollout, 'operation' | 'revision'>,
+    identity: string | undefined,
+    fingerprint: string | undefined,
+  ): Promise<void> {
+    const { store } = this.#context;
+    const [record] = identity && fingerprint ? await this.#context.records([identity]) : [];
+    if (identity && (await isEdited(this.#context, rollout, fingerprint, record)))
       throw new ControlError('NOT_NOW', profilesChanged.reason, profilesChanged.message);
     if ((await store.list()).filter(isActive).length < maxActive) return;
     const message = `${maxActive} rollouts are running; wait for one, or stop one with "slipway rollout stop ID"`;

@@ -1,17 +1,14 @@
 // An operator's commands to one provisioner process, with the real planner and rollout engine.
 
 import { randomUUID } from 'node:crypto';
+import type { UpdateRequest } from '../../../../services/provisioner/model/event.js';
 import type { Member } from '../../../../services/provisioner/model/member.js';
 import { ControlError } from '../../../../services/provisioner/operator/control-error.js';
 import type { PlanPage } from '../../../../services/provisioner/updates/plan/planner.js';
-import type { RolloutFleet } from '../../../../services/provisioner/updates/rollouts/batch.js';
-import { RolloutStore } from '../../../../services/provisioner/updates/rollouts/rollout-store.js';
+import type { RolloutFleet } from '../../../../services/provisioner/updates/rollouts/context.js';
 import { Rollouts } from '../../../../services/provisioner/updates/rollouts/rollouts.js';
 import type { Identity } from '../../../../shared/model/identity.js';
-import { simulatedKeyedStore } from '../../simulation/keyed-store.js';
 import type { SimulatedProvisioner } from '../../simulation/provisioner.js';
-import type { Simulation } from '../../simulation/simulation.js';
-import type { SiteConfiguration } from './site-configuration.js';
 
 const by = 'operator';
 const waitMs = 600_000;
@@ -23,24 +20,30 @@ export class Operator {
   readonly provisioner: SimulatedProvisioner;
   readonly #rollouts: Rollouts;
 
-  constructor(simulation: Simulation, provisioner: SimulatedProvisioner, site: SiteConfiguration) {
-    const { clock, proc, records, updater, pause } = provisioner;
+  constructor(provisioner: SimulatedProvisioner) {
+    const { clock, updater, pause, readiness, rolloutSite } = provisioner;
     const fleet: RolloutFleet = {
-      records: (identities) => records.list({ identities }, '', identities.length),
-      send: ({ force, revision }, identity) =>
-        this.update(identity as Identity, force, revision).catch((error: unknown) => {
+      send: ({ id: rollout, force, allowRemoval, waitMs }, { identity, fingerprint, revision }) =>
+        this.update(identity as Identity, force, {
+          rollout,
+          fingerprint,
+          revision,
+          allowRemoval,
+          deadline: Math.round(clock.now() + waitMs),
+        }).catch((error: unknown) => {
           if (error instanceof ControlError) return { reason: error.reason, message: error.message };
           throw error;
         }),
       cancelUpdate: (_rollout, identity, runId) => updater.cancel(identity as Identity, runId, by),
-      obstacle: async () => pause.record && { isBrief: false, message: 'the provisioner is paused' },
-      revision: () => site.profiles?.current.revision ?? '',
+      obstacle: async () => {
+        if (pause.record) return { isBrief: false, message: 'the provisioner is paused' };
+        return readiness().ready ? undefined : { isBrief: true, message: 'the provisioner is not ready' };
+      },
     };
     const self = { instance: randomUUID(), state: 'ACTIVE' } as Member;
     this.provisioner = provisioner;
-    const store = new RolloutStore(simulatedKeyedStore(simulation.keyedStore, proc, simulation.faults));
     this.#rollouts = new Rollouts({
-      store,
+      ...rolloutSite,
       fleet,
       membership: { self, hasLease: true, view: { members: [self], owners: new Map() } },
       clock: { ...clock, setTimer: (ms, callback) => clock.setTimer(Math.max(ms, minPollMs), callback) },
@@ -49,9 +52,15 @@ export class Operator {
     void this.#rollouts.watch();
   }
 
-  update(identity: Identity, force: boolean, revision = ''): Promise<string> {
+  update(identity: Identity, force: boolean, options: Partial<UpdateRequest> = {}): Promise<string> {
     const { updater, clock } = this.provisioner;
-    return updater.request(identity, { by, force, revision, deadline: Math.round(clock.now() + waitMs) });
+    return updater.request(identity, {
+      by,
+      force,
+      revision: '',
+      deadline: Math.round(clock.now() + waitMs),
+      ...options,
+    });
   }
 
   async plan(after = ''): Promise<PlanPage> {

@@ -74,8 +74,8 @@ export async function openScene(site: SiteConfiguration): Promise<Scene> {
     decide: ({ identity }) => site.helperReply(identity),
     wrapAgent,
     mapReport,
-    onServing: (provisioner, owner) => {
-      operator = new Operator(owner, provisioner, site);
+    onServing: (provisioner) => {
+      operator = new Operator(provisioner);
     },
   });
   simulation.history.onEvent = (event) => {

@@ -856,7 +856,19 @@ export interface UpdateStarted {
   /** For a renewal: the kinds of credential to replace, as in DeliveredCredential. Empty means all. */
   credentials: string[];
   /** For a renewal: DUE, EXPIRED, MISSING, KEY_MISMATCH, NOT_YET_VALID, or REQUESTED if only the node finds it due. */
-  cause?: string | undefined;
+  cause?:
+    | string
+    | undefined;
+  /** As in UpdateNodeRequest. */
+  fingerprint?:
+    | string
+    | undefined;
+  /** As in UpdateNodeRequest. */
+  allowRemoval?:
+    | boolean
+    | undefined;
+  /** The ID of the rollout that requested the update. */
+  rollout?: string | undefined;
 }
 
 /** The provisioner's part of an update or a renewal has ended. The node is untouched unless the state is SENT. */
@@ -4203,7 +4215,18 @@ export const EnrolmentOpened: MessageFns<EnrolmentOpened> = {
 };
 
 function createBaseUpdateStarted(): UpdateStarted {
-  return { renewal: false, by: "", force: false, revision: "", deadline: undefined, credentials: [], cause: undefined };
+  return {
+    renewal: false,
+    by: "",
+    force: false,
+    revision: "",
+    deadline: undefined,
+    credentials: [],
+    cause: undefined,
+    fingerprint: undefined,
+    allowRemoval: undefined,
+    rollout: undefined,
+  };
 }
 
 export const UpdateStarted: MessageFns<UpdateStarted> = {
@@ -4228,6 +4251,15 @@ export const UpdateStarted: MessageFns<UpdateStarted> = {
     }
     if (message.cause !== undefined) {
       writer.uint32(58).string(message.cause);
+    }
+    if (message.fingerprint !== undefined) {
+      writer.uint32(66).string(message.fingerprint);
+    }
+    if (message.allowRemoval !== undefined) {
+      writer.uint32(72).bool(message.allowRemoval);
+    }
+    if (message.rollout !== undefined) {
+      writer.uint32(82).string(message.rollout);
     }
     return writer;
   },
@@ -4301,6 +4333,30 @@ export const UpdateStarted: MessageFns<UpdateStarted> = {
             message.cause = reader.string();
             continue;
           }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.fingerprint = reader.string();
+            continue;
+          }
+          case 9: {
+            if (tag !== 72) {
+              break;
+            }
+
+            message.allowRemoval = reader.bool();
+            continue;
+          }
+          case 10: {
+            if (tag !== 82) {
+              break;
+            }
+
+            message.rollout = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -4325,6 +4381,9 @@ export const UpdateStarted: MessageFns<UpdateStarted> = {
     message.deadline = object.deadline ?? undefined;
     message.credentials = object.credentials?.map((e) => e) || [];
     message.cause = object.cause ?? undefined;
+    message.fingerprint = object.fingerprint ?? undefined;
+    message.allowRemoval = object.allowRemoval ?? undefined;
+    message.rollout = object.rollout ?? undefined;
     return message;
   },
 };

@@ -338,8 +338,9 @@ export interface UpdateStatus {
     | Date
     | undefined;
   /**
-   * For FAILED: a failure reason from host.proto, DEFERRED, NODE_REFUSED, NOT_UPDATABLE, PROFILES_CHANGED,
-   * CANCELLED, ACTIVATION_FAILED, ROLLBACK_FAILED or CONFIRMATION_MISSED.
+   * For FAILED: a failure reason from host.proto, DEFERRED, NODE_REFUSED, NOT_UPDATABLE, PROFILES_CHANGED, PLAN_CHANGED,
+   * PROFILE_LOST, REMOVAL_NOT_PLANNED, SITE_UNAVAILABLE, TIMEOUT, CANCELLED, ACTIVATION_FAILED, ROLLBACK_FAILED or
+   * CONFIRMATION_MISSED.
    */
   reason: string;
   /** A human-readable message, like the record's. */
@@ -477,7 +478,19 @@ export interface UpdateNodeRequest {
   /** If set, the update fails with PROFILES_CHANGED unless the profiles have this revision. */
   revision: string;
   /** How long to wait for a node that is reachable only when it checks in. Not set means 15 minutes. At most a day. */
-  wait: Duration | undefined;
+  wait:
+    | Duration
+    | undefined;
+  /** The node's NodePlan.fingerprint. If set, the node must receive that content, and `revision` may differ. */
+  fingerprint?:
+    | string
+    | undefined;
+  /** Lets the update pass the node from a profile to the helper, and remove certificates that no plan has listed. */
+  allowRemoval?:
+    | boolean
+    | undefined;
+  /** Set by a rollout, to its ID. The update then begins only while that rollout runs, and awaits no check-in. */
+  rollout?: string | undefined;
 }
 
 /** Acknowledges that the update is requested. */
@@ -2490,7 +2503,15 @@ export const ShutdownNodeResponse: MessageFns<ShutdownNodeResponse> = {
 };
 
 function createBaseUpdateNodeRequest(): UpdateNodeRequest {
-  return { identity: "", force: false, revision: "", wait: undefined };
+  return {
+    identity: "",
+    force: false,
+    revision: "",
+    wait: undefined,
+    fingerprint: undefined,
+    allowRemoval: undefined,
+    rollout: undefined,
+  };
 }
 
 export const UpdateNodeRequest: MessageFns<UpdateNodeRequest> = {
@@ -2506,6 +2527,15 @@ export const UpdateNodeRequest: MessageFns<UpdateNodeRequest> = {
     }
     if (message.wait !== undefined) {
       Duration.encode(message.wait, writer.uint32(34).fork()).join();
+    }
+    if (message.fingerprint !== undefined) {
+      writer.uint32(42).string(message.fingerprint);
+    }
+    if (message.allowRemoval !== undefined) {
+      writer.uint32(48).bool(message.allowRemoval);
+    }
+    if (message.rollout !== undefined) {
+      writer.uint32(58).string(message.rollout);
     }
     return writer;
   },
@@ -2555,6 +2585,30 @@ export const UpdateNodeRequest: MessageFns<UpdateNodeRequest> = {
             message.wait = Duration.decode(reader, reader.uint32());
             continue;
           }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.fingerprint = reader.string();
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.allowRemoval = reader.bool();
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.rollout = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2576,6 +2630,9 @@ export const UpdateNodeRequest: MessageFns<UpdateNodeRequest> = {
     message.force = object.force ?? false;
     message.revision = object.revision ?? "";
     message.wait = (object.wait !== undefined && object.wait !== null) ? Duration.fromPartial(object.wait) : undefined;
+    message.fingerprint = object.fingerprint ?? undefined;
+    message.allowRemoval = object.allowRemoval ?? undefined;
+    message.rollout = object.rollout ?? undefined;
     return message;
   },
 };
@@ -2816,10 +2873,10 @@ export const FleetServiceService = {
   },
   /**
    * Starts to send an enrolled, configured node its current configuration, and returns at once. The record's `update`
-   * shows the result. If an operator's update of the node has no result yet, returns that one.
+   * shows the result. If the same update has no result yet, returns that one.
    *
    * Fails with NOT_FOUND if the node has no record, and with FAILED_PRECONDITION and one of the reasons PAUSED,
-   * PROVISIONING (the node is not confirmed), NODE_RETIRED and NOT_ENROLLED.
+   * PROVISIONING (the node is not confirmed), NODE_RETIRED, NOT_ENROLLED and NODE_BUSY (another update has no result).
    */
   updateNode: {
     path: "/slipway.provisioner.v1.FleetService/UpdateNode" as const,
@@ -2830,7 +2887,7 @@ export const FleetServiceService = {
     responseSerialize: (value: UpdateNodeResponse): Buffer => Buffer.from(UpdateNodeResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): UpdateNodeResponse => UpdateNodeResponse.decode(value),
   },
-  /** Fails an update with CANCELLED if it still waits for its node. An attempt in progress goes on, but is not repeated. */
+  /** Fails an update with CANCELLED unless it has begun to configure the node. That attempt goes on, but is not repeated. */
   cancelUpdate: {
     path: "/slipway.provisioner.v1.FleetService/CancelUpdate" as const,
     requestStream: false as const,
@@ -2860,13 +2917,13 @@ export interface FleetServiceServer extends UntypedServiceImplementation {
   shutdownNode: handleUnaryCall<ShutdownNodeRequest, ShutdownNodeResponse>;
   /**
    * Starts to send an enrolled, configured node its current configuration, and returns at once. The record's `update`
-   * shows the result. If an operator's update of the node has no result yet, returns that one.
+   * shows the result. If the same update has no result yet, returns that one.
    *
    * Fails with NOT_FOUND if the node has no record, and with FAILED_PRECONDITION and one of the reasons PAUSED,
-   * PROVISIONING (the node is not confirmed), NODE_RETIRED and NOT_ENROLLED.
+   * PROVISIONING (the node is not confirmed), NODE_RETIRED, NOT_ENROLLED and NODE_BUSY (another update has no result).
    */
   updateNode: handleUnaryCall<UpdateNodeRequest, UpdateNodeResponse>;
-  /** Fails an update with CANCELLED if it still waits for its node. An attempt in progress goes on, but is not repeated. */
+  /** Fails an update with CANCELLED unless it has begun to configure the node. That attempt goes on, but is not repeated. */
   cancelUpdate: handleUnaryCall<CancelUpdateRequest, CancelUpdateResponse>;
 }
 
@@ -2943,10 +3000,10 @@ export interface FleetServiceClient extends Client {
   ): ClientUnaryCall;
   /**
    * Starts to send an enrolled, configured node its current configuration, and returns at once. The record's `update`
-   * shows the result. If an operator's update of the node has no result yet, returns that one.
+   * shows the result. If the same update has no result yet, returns that one.
    *
    * Fails with NOT_FOUND if the node has no record, and with FAILED_PRECONDITION and one of the reasons PAUSED,
-   * PROVISIONING (the node is not confirmed), NODE_RETIRED and NOT_ENROLLED.
+   * PROVISIONING (the node is not confirmed), NODE_RETIRED, NOT_ENROLLED and NODE_BUSY (another update has no result).
    */
   updateNode(
     request: UpdateNodeRequest,
@@ -2963,7 +3020,7 @@ export interface FleetServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: UpdateNodeResponse) => void,
   ): ClientUnaryCall;
-  /** Fails an update with CANCELLED if it still waits for its node. An attempt in progress goes on, but is not repeated. */
+  /** Fails an update with CANCELLED unless it has begun to configure the node. That attempt goes on, but is not repeated. */
   cancelUpdate(
     request: CancelUpdateRequest,
     callback: (error: ServiceError | null, response: CancelUpdateResponse) => void,

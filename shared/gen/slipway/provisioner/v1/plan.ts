@@ -71,7 +71,8 @@ export interface NodePlan {
   /** For CHANGED: the paths that the configuration no longer has, sorted. */
   removed: string[];
   /**
-   * For FAILED: a failure reason from host.proto, or NOT_UPDATABLE. For REFUSED: NODE_REFUSED. For DEFERRED: DEFERRED.
+   * For FAILED: a failure reason from host.proto, NOT_UPDATABLE or PROFILE_LOST. For REFUSED: NODE_REFUSED.
+   * For DEFERRED: DEFERRED.
    * For UNKNOWN: NO_DELIVERY, INPUT_TOO_LARGE, DIGEST_KEY_CHANGED, HELPER_NOT_CALLED, INSPECTION_PENDING,
    * NODE_REVERTED or PLAN_TIMEOUT.
    */
@@ -90,7 +91,11 @@ export interface NodePlan {
     | number
     | undefined;
   /** As in NodeRecord. */
-  clone?: RunningClone | undefined;
+  clone?:
+    | RunningClone
+    | undefined;
+  /** Identifies the planned content, for StartRollout and UpdateNode. It is opaque. Not set if no input is stored. */
+  fingerprint?: string | undefined;
 }
 
 /** The request for PlanNodes. */
@@ -106,6 +111,8 @@ export interface PlanNodesRequest {
   pageSize: number;
   /** The next_page_token of the previous page. Empty for the first page. */
   pageToken: string;
+  /** Plans an update with UpdateNodeRequest.allow_removal. */
+  allowRemoval?: boolean | undefined;
 }
 
 /** One page of a plan. */
@@ -135,6 +142,7 @@ function createBaseNodePlan(): NodePlan {
     modifiedPaths: [],
     modifiedCount: undefined,
     clone: undefined,
+    fingerprint: undefined,
   };
 }
 
@@ -172,6 +180,9 @@ export const NodePlan: MessageFns<NodePlan> = {
     }
     if (message.clone !== undefined) {
       RunningClone.encode(message.clone, writer.uint32(90).fork()).join();
+    }
+    if (message.fingerprint !== undefined) {
+      writer.uint32(98).string(message.fingerprint);
     }
     return writer;
   },
@@ -277,6 +288,14 @@ export const NodePlan: MessageFns<NodePlan> = {
             message.clone = RunningClone.decode(reader, reader.uint32());
             continue;
           }
+          case 12: {
+            if (tag !== 98) {
+              break;
+            }
+
+            message.fingerprint = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -307,12 +326,13 @@ export const NodePlan: MessageFns<NodePlan> = {
     message.clone = (object.clone !== undefined && object.clone !== null)
       ? RunningClone.fromPartial(object.clone)
       : undefined;
+    message.fingerprint = object.fingerprint ?? undefined;
     return message;
   },
 };
 
 function createBasePlanNodesRequest(): PlanNodesRequest {
-  return { filter: undefined, pageSize: 0, pageToken: "" };
+  return { filter: undefined, pageSize: 0, pageToken: "", allowRemoval: undefined };
 }
 
 export const PlanNodesRequest: MessageFns<PlanNodesRequest> = {
@@ -325,6 +345,9 @@ export const PlanNodesRequest: MessageFns<PlanNodesRequest> = {
     }
     if (message.pageToken !== undefined && message.pageToken !== "") {
       writer.uint32(26).string(message.pageToken);
+    }
+    if (message.allowRemoval !== undefined) {
+      writer.uint32(32).bool(message.allowRemoval);
     }
     return writer;
   },
@@ -366,6 +389,14 @@ export const PlanNodesRequest: MessageFns<PlanNodesRequest> = {
             message.pageToken = reader.string();
             continue;
           }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.allowRemoval = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -388,6 +419,7 @@ export const PlanNodesRequest: MessageFns<PlanNodesRequest> = {
       : undefined;
     message.pageSize = object.pageSize ?? 0;
     message.pageToken = object.pageToken ?? "";
+    message.allowRemoval = object.allowRemoval ?? undefined;
     return message;
   },
 };
@@ -501,7 +533,8 @@ export const PlanServiceService = {
   /**
    * Evaluates the last input of each confirmed node that matches a filter against the current profiles or helper.
    *
-   * Fails with UNAVAILABLE if the store cannot be read.
+   * Fails with UNAVAILABLE if the store cannot be read, and with FAILED_PRECONDITION and the reason PROFILES_DIFFER if
+   * the members of a cluster have different profiles.
    */
   planNodes: {
     path: "/slipway.provisioner.v1.PlanService/PlanNodes" as const,
@@ -518,7 +551,8 @@ export interface PlanServiceServer extends UntypedServiceImplementation {
   /**
    * Evaluates the last input of each confirmed node that matches a filter against the current profiles or helper.
    *
-   * Fails with UNAVAILABLE if the store cannot be read.
+   * Fails with UNAVAILABLE if the store cannot be read, and with FAILED_PRECONDITION and the reason PROFILES_DIFFER if
+   * the members of a cluster have different profiles.
    */
   planNodes: handleUnaryCall<PlanNodesRequest, PlanNodesResponse>;
 }
@@ -527,7 +561,8 @@ export interface PlanServiceClient extends Client {
   /**
    * Evaluates the last input of each confirmed node that matches a filter against the current profiles or helper.
    *
-   * Fails with UNAVAILABLE if the store cannot be read.
+   * Fails with UNAVAILABLE if the store cannot be read, and with FAILED_PRECONDITION and the reason PROFILES_DIFFER if
+   * the members of a cluster have different profiles.
    */
   planNodes(
     request: PlanNodesRequest,

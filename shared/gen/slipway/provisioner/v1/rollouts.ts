@@ -22,7 +22,7 @@ export const protobufPackage = "slipway.provisioner.v1";
 
 export const protobufFileName = "slipway/provisioner/v1/rollouts.proto";
 
-/** The API that applies an operation to many nodes, in batches. */
+/** The API that applies an operation to many nodes, a few at a time. */
 
 /** The request that a rollout sends for each node. */
 export const RolloutOperation = {
@@ -37,7 +37,7 @@ export const RolloutOperation = {
   /** SHUTDOWN - ShutdownNode. A node succeeds when its agent has accepted the call. */
   SHUTDOWN: 4,
   /**
-   * UPDATE - UpdateNode. A node succeeds when its update is confirmed. Until one has, each batch has a single node, and any
+   * UPDATE - UpdateNode. A node succeeds when its update is confirmed. Until one has, the nodes go one at a time, and any
    * failure stops the rollout.
    */
   UPDATE: 5,
@@ -66,7 +66,7 @@ export const RolloutState = {
   STOPPING: 2,
   /** STOPPED - The rollout ended early, and can be resumed. */
   STOPPED: 3,
-  /** FINISHED - Every node has a result. */
+  /** FINISHED - Every node has a result. An update runs again if an absent node returns before `catch_up_until`. */
   FINISHED: 4,
   UNRECOGNIZED: -1,
 } as const;
@@ -92,7 +92,7 @@ export const RolloutResult = {
   FAILED: 2,
   /** SKIPPED - The operation does not apply to the node, or an update would not change it. */
   SKIPPED: 3,
-  /** UNFINISHED - The request may have been sent, and its result is unknown. */
+  /** UNFINISHED - The request may have been sent, and its result is unknown. With the reason ABSENT, the node could not be reached. */
   UNFINISHED: 4,
   UNRECOGNIZED: -1,
 } as const;
@@ -130,7 +130,7 @@ export interface Rollout {
     | undefined;
   /**
    * Why the rollout stopped or is about to: OPERATOR, MAX_FAILURES, FIRST_NODE_FAILED, PROFILES_CHANGED, NOT_READY,
-   * PAUSED, QUEUE_FULL, STOPPING, NO_OWNER or CALLS_LIMIT. Otherwise empty.
+   * PAUSED, QUEUE_FULL, STOPPING, NO_OWNER, CALLS_LIMIT, CANCELLED, SITE_UNAVAILABLE or RESTORED. Otherwise empty.
    */
   stopReason: string;
   /** A human-readable message. Set together with `stop_reason`. */
@@ -159,10 +159,20 @@ export interface Rollout {
   skipped: number;
   /** The number of nodes with the result UNFINISHED. */
   unfinished: number;
-  /** The number of nodes that have no result and are not in the current batch. */
+  /** The number of nodes that have no result and are not in progress. */
   untouched: number;
   /** The number of entries so far. */
   entries: number;
+  /** The number of unfinished nodes that were absent, and so received no request. Not set if there is none. */
+  absent?:
+    | number
+    | undefined;
+  /** Until when an absent node receives the update if it returns. Not set if no node would. */
+  catchUpUntil?:
+    | Date
+    | undefined;
+  /** As in the request. */
+  allowRemoval?: boolean | undefined;
 }
 
 /** A step of a rollout. Exactly one field is set. Entries never change. */
@@ -171,11 +181,11 @@ export interface RolloutEntry {
   batch:
     | RolloutBatch
     | undefined;
-  /** A node has its result. */
+  /** A node has its result. A later entry can replace that of an absent node. */
   node: RolloutNode | undefined;
 }
 
-/** The start of a batch. */
+/** The start of the next `batch_size` nodes. They begin as earlier ones finish. */
 export interface RolloutBatch {
   /** The batch's number, from 1. */
   number: number;
@@ -183,7 +193,7 @@ export interface RolloutBatch {
   total: number;
   /** The identity of its first node. */
   first: string;
-  /** The identity of its last node. */
+  /** The identity of its last node, if the nodes begin in their order. */
   last: string;
 }
 
@@ -195,7 +205,7 @@ export interface RolloutNode {
   result: RolloutResult;
   /**
    * The reason of the request's error, of the record or of the update, or else TIMEOUT, NODE_BUSY, UNCHANGED,
-   * RESTARTED_UNCONFIGURED, DEFERRED or SHUT_DOWN. It can be empty.
+   * RESTARTED_UNCONFIGURED, DEFERRED, SHUT_DOWN, ABSENT or SUPERSEDED. It can be empty.
    */
   reason: string;
   /** A human-readable message of at most 1,024 bytes. */
@@ -206,11 +216,11 @@ export interface RolloutNode {
 export interface StartRolloutRequest {
   /** The operation. */
   operation: RolloutOperation;
-  /** From 1 to 200,000 nodes. The rollout takes each once, in the order of their identities. */
+  /** From 1 to 200,000 nodes. The rollout takes each once, and the reachable ones in the order of their identities. */
   identities: string[];
-  /** The nodes per batch, at most 1,000. 0 means 10. */
+  /** The number of nodes that change at once, at most 1,000. 0 means 10. */
   batchSize: number;
-  /** No further batch starts once this many nodes have failed. 0 means 1. */
+  /** No further node begins once this many nodes have failed. 0 means 1. */
   maxFailures: number;
   /** A node fails if it takes longer. Not set means 10 minutes. */
   wait:
@@ -218,8 +228,22 @@ export interface StartRolloutRequest {
     | undefined;
   /** Passed to ProvisionHost or UpdateNode. */
   force: boolean;
-  /** For UPDATE: if set, the call fails with PROFILES_CHANGED unless the profiles have this revision. */
+  /**
+   * For UPDATE: the plan's revision. If the profiles have another, the call fails with PROFILES_CHANGED unless the first
+   * node still has its fingerprint.
+   */
   revision: string;
+  /**
+   * For UPDATE: the NodePlan.fingerprint of each node, in the order of `identities`. An edit stops the rollout only if
+   * it changes a remaining node's content, or if that node's fingerprint is empty. The list may be empty.
+   */
+  fingerprints: string[];
+  /** For UPDATE: accepts content that differs from its fingerprint only because the node's facts or labels have changed. */
+  followFacts?:
+    | boolean
+    | undefined;
+  /** Passed to UpdateNode. */
+  allowRemoval?: boolean | undefined;
 }
 
 /** The response of StartRollout. */
@@ -318,6 +342,9 @@ function createBaseRollout(): Rollout {
     unfinished: 0,
     untouched: 0,
     entries: 0,
+    absent: undefined,
+    catchUpUntil: undefined,
+    allowRemoval: undefined,
   };
 }
 
@@ -388,6 +415,15 @@ export const Rollout: MessageFns<Rollout> = {
     }
     if (message.entries !== undefined && message.entries !== 0) {
       writer.uint32(176).int32(message.entries);
+    }
+    if (message.absent !== undefined) {
+      writer.uint32(184).int32(message.absent);
+    }
+    if (message.catchUpUntil !== undefined) {
+      Timestamp.encode(toTimestamp(message.catchUpUntil), writer.uint32(194).fork()).join();
+    }
+    if (message.allowRemoval !== undefined) {
+      writer.uint32(200).bool(message.allowRemoval);
     }
     return writer;
   },
@@ -581,6 +617,30 @@ export const Rollout: MessageFns<Rollout> = {
             message.entries = reader.int32();
             continue;
           }
+          case 23: {
+            if (tag !== 184) {
+              break;
+            }
+
+            message.absent = reader.int32();
+            continue;
+          }
+          case 24: {
+            if (tag !== 194) {
+              break;
+            }
+
+            message.catchUpUntil = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 25: {
+            if (tag !== 200) {
+              break;
+            }
+
+            message.allowRemoval = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -620,6 +680,9 @@ export const Rollout: MessageFns<Rollout> = {
     message.unfinished = object.unfinished ?? 0;
     message.untouched = object.untouched ?? 0;
     message.entries = object.entries ?? 0;
+    message.absent = object.absent ?? undefined;
+    message.catchUpUntil = object.catchUpUntil ?? undefined;
+    message.allowRemoval = object.allowRemoval ?? undefined;
     return message;
   },
 };
@@ -878,7 +941,18 @@ export const RolloutNode: MessageFns<RolloutNode> = {
 };
 
 function createBaseStartRolloutRequest(): StartRolloutRequest {
-  return { operation: 0, identities: [], batchSize: 0, maxFailures: 0, wait: undefined, force: false, revision: "" };
+  return {
+    operation: 0,
+    identities: [],
+    batchSize: 0,
+    maxFailures: 0,
+    wait: undefined,
+    force: false,
+    revision: "",
+    fingerprints: [],
+    followFacts: undefined,
+    allowRemoval: undefined,
+  };
 }
 
 export const StartRolloutRequest: MessageFns<StartRolloutRequest> = {
@@ -903,6 +977,15 @@ export const StartRolloutRequest: MessageFns<StartRolloutRequest> = {
     }
     if (message.revision !== undefined && message.revision !== "") {
       writer.uint32(58).string(message.revision);
+    }
+    for (const v of message.fingerprints ?? []) {
+      writer.uint32(66).string(v!);
+    }
+    if (message.followFacts !== undefined) {
+      writer.uint32(72).bool(message.followFacts);
+    }
+    if (message.allowRemoval !== undefined) {
+      writer.uint32(80).bool(message.allowRemoval);
     }
     return writer;
   },
@@ -976,6 +1059,30 @@ export const StartRolloutRequest: MessageFns<StartRolloutRequest> = {
             message.revision = reader.string();
             continue;
           }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.fingerprints.push(reader.string());
+            continue;
+          }
+          case 9: {
+            if (tag !== 72) {
+              break;
+            }
+
+            message.followFacts = reader.bool();
+            continue;
+          }
+          case 10: {
+            if (tag !== 80) {
+              break;
+            }
+
+            message.allowRemoval = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1000,6 +1107,9 @@ export const StartRolloutRequest: MessageFns<StartRolloutRequest> = {
     message.wait = (object.wait !== undefined && object.wait !== null) ? Duration.fromPartial(object.wait) : undefined;
     message.force = object.force ?? false;
     message.revision = object.revision ?? "";
+    message.fingerprints = object.fingerprints?.map((e) => e) || [];
+    message.followFacts = object.followFacts ?? undefined;
+    message.allowRemoval = object.allowRemoval ?? undefined;
     return message;
   },
 };
@@ -1679,7 +1789,7 @@ export const RolloutServiceService = {
       Buffer.from(ListRolloutsResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ListRolloutsResponse => ListRolloutsResponse.decode(value),
   },
-  /** Lists the nodes that have no result and are not in the current batch. */
+  /** Lists the nodes that have no result and are not in progress. */
   listUntouchedNodes: {
     path: "/slipway.provisioner.v1.RolloutService/ListUntouchedNodes" as const,
     requestStream: false as const,
@@ -1691,7 +1801,7 @@ export const RolloutServiceService = {
       Buffer.from(ListUntouchedNodesResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ListUntouchedNodesResponse => ListUntouchedNodesResponse.decode(value),
   },
-  /** Makes a running rollout send no more requests, and returns at once. Leaves any other rollout as it is. */
+  /** Makes a running rollout send no more requests, and returns at once. Cancels the missed updates of a finished one. */
   stopRollout: {
     path: "/slipway.provisioner.v1.RolloutService/StopRollout" as const,
     requestStream: false as const,
@@ -1725,9 +1835,9 @@ export interface RolloutServiceServer extends UntypedServiceImplementation {
   getRollout: handleUnaryCall<GetRolloutRequest, GetRolloutResponse>;
   /** Lists the stored rollouts. */
   listRollouts: handleUnaryCall<ListRolloutsRequest, ListRolloutsResponse>;
-  /** Lists the nodes that have no result and are not in the current batch. */
+  /** Lists the nodes that have no result and are not in progress. */
   listUntouchedNodes: handleUnaryCall<ListUntouchedNodesRequest, ListUntouchedNodesResponse>;
-  /** Makes a running rollout send no more requests, and returns at once. Leaves any other rollout as it is. */
+  /** Makes a running rollout send no more requests, and returns at once. Cancels the missed updates of a finished one. */
   stopRollout: handleUnaryCall<StopRolloutRequest, StopRolloutResponse>;
   /**
    * Continues a stopped rollout with its untouched nodes and a fresh failure count. Leaves a running one as it is.
@@ -1786,7 +1896,7 @@ export interface RolloutServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ListRolloutsResponse) => void,
   ): ClientUnaryCall;
-  /** Lists the nodes that have no result and are not in the current batch. */
+  /** Lists the nodes that have no result and are not in progress. */
   listUntouchedNodes(
     request: ListUntouchedNodesRequest,
     callback: (error: ServiceError | null, response: ListUntouchedNodesResponse) => void,
@@ -1802,7 +1912,7 @@ export interface RolloutServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ListUntouchedNodesResponse) => void,
   ): ClientUnaryCall;
-  /** Makes a running rollout send no more requests, and returns at once. Leaves any other rollout as it is. */
+  /** Makes a running rollout send no more requests, and returns at once. Cancels the missed updates of a finished one. */
   stopRollout(
     request: StopRolloutRequest,
     callback: (error: ServiceError | null, response: StopRolloutResponse) => void,

@@ -856,7 +856,19 @@ export interface UpdateStarted {
   /** For a renewal: the kinds of credential to replace, as in DeliveredCredential. Empty means all. */
   credentials: string[];
   /** For a renewal: DUE, EXPIRED, MISSING, KEY_MISMATCH, NOT_YET_VALID, or REQUESTED if only the node finds it due. */
-  cause?: string | undefined;
+  cause?:
+    | string
+    | undefined;
+  /** As in UpdateNodeRequest. */
+  fingerprint?:
+    | string
+    | undefined;
+  /** As in UpdateNodeRequest. */
+  allowRemoval?:
+    | boolean
+    | undefined;
+  /** The ID of the rollout that requested the update. */
+  rollout?: string | undefined;
 }
 
 /** The provisioner's part of an update or a renewal has ended. The node is untouched unless the state is SENT. */

@@ -320,8 +320,9 @@ export interface UpdateStatus {
     | Date
     | undefined;
   /**
-   * For FAILED: a failure reason from host.proto, DEFERRED, NODE_REFUSED, NOT_UPDATABLE, PROFILES_CHANGED,
-   * CANCELLED, ACTIVATION_FAILED, ROLLBACK_FAILED or CONFIRMATION_MISSED.
+   * For FAILED: a failure reason from host.proto, DEFERRED, NODE_REFUSED, NOT_UPDATABLE, PROFILES_CHANGED, PLAN_CHANGED,
+   * PROFILE_LOST, REMOVAL_NOT_PLANNED, SITE_UNAVAILABLE, TIMEOUT, CANCELLED, ACTIVATION_FAILED, ROLLBACK_FAILED or
+   * CONFIRMATION_MISSED.
    */
   reason: string;
   /** A human-readable message, like the record's. */
@@ -459,7 +460,19 @@ export interface UpdateNodeRequest {
   /** If set, the update fails with PROFILES_CHANGED unless the profiles have this revision. */
   revision: string;
   /** How long to wait for a node that is reachable only when it checks in. Not set means 15 minutes. At most a day. */
-  wait?: Duration | undefined;
+  wait?:
+    | Duration
+    | undefined;
+  /** The node's NodePlan.fingerprint. If set, the node must receive that content, and `revision` may differ. */
+  fingerprint?:
+    | string
+    | undefined;
+  /** Lets the update pass the node from a profile to the helper, and remove certificates that no plan has listed. */
+  allowRemoval?:
+    | boolean
+    | undefined;
+  /** Set by a rollout, to its ID. The update then begins only while that rollout runs, and awaits no check-in. */
+  rollout?: string | undefined;
 }
 
 /** Acknowledges that the update is requested. */

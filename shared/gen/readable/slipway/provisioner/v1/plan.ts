@@ -54,7 +54,8 @@ export interface NodePlan {
   /** For CHANGED: the paths that the configuration no longer has, sorted. */
   removed: string[];
   /**
-   * For FAILED: a failure reason from host.proto, or NOT_UPDATABLE. For REFUSED: NODE_REFUSED. For DEFERRED: DEFERRED.
+   * For FAILED: a failure reason from host.proto, NOT_UPDATABLE or PROFILE_LOST. For REFUSED: NODE_REFUSED.
+   * For DEFERRED: DEFERRED.
    * For UNKNOWN: NO_DELIVERY, INPUT_TOO_LARGE, DIGEST_KEY_CHANGED, HELPER_NOT_CALLED, INSPECTION_PENDING,
    * NODE_REVERTED or PLAN_TIMEOUT.
    */
@@ -73,7 +74,11 @@ export interface NodePlan {
     | number
     | undefined;
   /** As in NodeRecord. */
-  clone?: RunningClone | undefined;
+  clone?:
+    | RunningClone
+    | undefined;
+  /** Identifies the planned content, for StartRollout and UpdateNode. It is opaque. Not set if no input is stored. */
+  fingerprint?: string | undefined;
 }
 
 /** The request for PlanNodes. */
@@ -89,6 +94,8 @@ export interface PlanNodesRequest {
   pageSize: number;
   /** The next_page_token of the previous page. Empty for the first page. */
   pageToken: string;
+  /** Plans an update with UpdateNodeRequest.allow_removal. */
+  allowRemoval?: boolean | undefined;
 }
 
 /** One page of a plan. */

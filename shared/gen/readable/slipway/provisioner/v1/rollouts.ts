@@ -4,7 +4,7 @@
 /* eslint-disable */
 import type { Duration } from "../../../../../grpc/duration-ms.js";
 
-/** The API that applies an operation to many nodes, in batches. */
+/** The API that applies an operation to many nodes, a few at a time. */
 
 /** The request that a rollout sends for each node. */
 export const RolloutOperation = {
@@ -19,7 +19,7 @@ export const RolloutOperation = {
   /** SHUTDOWN - ShutdownNode. A node succeeds when its agent has accepted the call. */
   SHUTDOWN: "SHUTDOWN",
   /**
-   * UPDATE - UpdateNode. A node succeeds when its update is confirmed. Until one has, each batch has a single node, and any
+   * UPDATE - UpdateNode. A node succeeds when its update is confirmed. Until one has, the nodes go one at a time, and any
    * failure stops the rollout.
    */
   UPDATE: "UPDATE",
@@ -48,7 +48,7 @@ export const RolloutState = {
   STOPPING: "STOPPING",
   /** STOPPED - The rollout ended early, and can be resumed. */
   STOPPED: "STOPPED",
-  /** FINISHED - Every node has a result. */
+  /** FINISHED - Every node has a result. An update runs again if an absent node returns before `catch_up_until`. */
   FINISHED: "FINISHED",
   UNRECOGNIZED: "UNRECOGNIZED",
 } as const;
@@ -74,7 +74,7 @@ export const RolloutResult = {
   FAILED: "FAILED",
   /** SKIPPED - The operation does not apply to the node, or an update would not change it. */
   SKIPPED: "SKIPPED",
-  /** UNFINISHED - The request may have been sent, and its result is unknown. */
+  /** UNFINISHED - The request may have been sent, and its result is unknown. With the reason ABSENT, the node could not be reached. */
   UNFINISHED: "UNFINISHED",
   UNRECOGNIZED: "UNRECOGNIZED",
 } as const;
@@ -112,7 +112,7 @@ export interface Rollout {
     | undefined;
   /**
    * Why the rollout stopped or is about to: OPERATOR, MAX_FAILURES, FIRST_NODE_FAILED, PROFILES_CHANGED, NOT_READY,
-   * PAUSED, QUEUE_FULL, STOPPING, NO_OWNER or CALLS_LIMIT. Otherwise empty.
+   * PAUSED, QUEUE_FULL, STOPPING, NO_OWNER, CALLS_LIMIT, CANCELLED, SITE_UNAVAILABLE or RESTORED. Otherwise empty.
    */
   stopReason: string;
   /** A human-readable message. Set together with `stop_reason`. */
@@ -141,10 +141,20 @@ export interface Rollout {
   skipped: number;
   /** The number of nodes with the result UNFINISHED. */
   unfinished: number;
-  /** The number of nodes that have no result and are not in the current batch. */
+  /** The number of nodes that have no result and are not in progress. */
   untouched: number;
   /** The number of entries so far. */
   entries: number;
+  /** The number of unfinished nodes that were absent, and so received no request. Not set if there is none. */
+  absent?:
+    | number
+    | undefined;
+  /** Until when an absent node receives the update if it returns. Not set if no node would. */
+  catchUpUntil?:
+    | Date
+    | undefined;
+  /** As in the request. */
+  allowRemoval?: boolean | undefined;
 }
 
 /** A step of a rollout. Exactly one field is set. Entries never change. */
@@ -153,11 +163,11 @@ export interface RolloutEntry {
   batch?:
     | RolloutBatch
     | undefined;
-  /** A node has its result. */
+  /** A node has its result. A later entry can replace that of an absent node. */
   node?: RolloutNode | undefined;
 }
 
-/** The start of a batch. */
+/** The start of the next `batch_size` nodes. They begin as earlier ones finish. */
 export interface RolloutBatch {
   /** The batch's number, from 1. */
   number: number;
@@ -165,7 +175,7 @@ export interface RolloutBatch {
   total: number;
   /** The identity of its first node. */
   first: string;
-  /** The identity of its last node. */
+  /** The identity of its last node, if the nodes begin in their order. */
   last: string;
 }
 
@@ -177,7 +187,7 @@ export interface RolloutNode {
   result: RolloutResult;
   /**
    * The reason of the request's error, of the record or of the update, or else TIMEOUT, NODE_BUSY, UNCHANGED,
-   * RESTARTED_UNCONFIGURED, DEFERRED or SHUT_DOWN. It can be empty.
+   * RESTARTED_UNCONFIGURED, DEFERRED, SHUT_DOWN, ABSENT or SUPERSEDED. It can be empty.
    */
   reason: string;
   /** A human-readable message of at most 1,024 bytes. */
@@ -188,11 +198,11 @@ export interface RolloutNode {
 export interface StartRolloutRequest {
   /** The operation. */
   operation: RolloutOperation;
-  /** From 1 to 200,000 nodes. The rollout takes each once, in the order of their identities. */
+  /** From 1 to 200,000 nodes. The rollout takes each once, and the reachable ones in the order of their identities. */
   identities: string[];
-  /** The nodes per batch, at most 1,000. 0 means 10. */
+  /** The number of nodes that change at once, at most 1,000. 0 means 10. */
   batchSize: number;
-  /** No further batch starts once this many nodes have failed. 0 means 1. */
+  /** No further node begins once this many nodes have failed. 0 means 1. */
   maxFailures: number;
   /** A node fails if it takes longer. Not set means 10 minutes. */
   wait?:
@@ -200,8 +210,22 @@ export interface StartRolloutRequest {
     | undefined;
   /** Passed to ProvisionHost or UpdateNode. */
   force: boolean;
-  /** For UPDATE: if set, the call fails with PROFILES_CHANGED unless the profiles have this revision. */
+  /**
+   * For UPDATE: the plan's revision. If the profiles have another, the call fails with PROFILES_CHANGED unless the first
+   * node still has its fingerprint.
+   */
   revision: string;
+  /**
+   * For UPDATE: the NodePlan.fingerprint of each node, in the order of `identities`. An edit stops the rollout only if
+   * it changes a remaining node's content, or if that node's fingerprint is empty. The list may be empty.
+   */
+  fingerprints: string[];
+  /** For UPDATE: accepts content that differs from its fingerprint only because the node's facts or labels have changed. */
+  followFacts?:
+    | boolean
+    | undefined;
+  /** Passed to UpdateNode. */
+  allowRemoval?: boolean | undefined;
 }
 
 /** The response of StartRollout. */

@@ -1,0 +1,73 @@
+// Defines the fingerprint that ties a node's update to its plan. Its text is a stored format.
+
+import { hash } from 'node:crypto';
+import type { CredentialKind } from '../../../shared/model/installation.js';
+import type { Delivery } from './delivery.js';
+import type { HelperReply } from './helper.js';
+import { changedPaths, type PathChanges, replacedNames } from './update-changes.js';
+
+export interface Fingerprint {
+  /** An estimate is a profile's content that may still follow the node's facts. */
+  readonly source: 'profile' | 'estimate' | 'helper';
+  /** A digest of keyed digests. Empty if there was no reply. */
+  readonly digest: string;
+  /** The certificates that the plan leaves alone, and those that it removes. */
+  readonly kept: readonly CredentialKind[];
+  readonly removed: readonly CredentialKind[];
+}
+
+/** For a node whose profile fails. */
+export const noContent: Fingerprint = { source: 'profile', digest: '', kept: [], removed: [] };
+export const unknownHelperContent: Fingerprint = { ...noContent, source: 'helper' };
+
+/** The text lists each by its index. */
+const certificates: readonly CredentialKind[] = [
+  'TLS_CERTIFICATE',
+  'SSH_HOST_CERTIFICATE',
+  'HELPER_CERTIFICATE',
+];
+const pattern = /^(profile|estimate|helper)\.([\w-]{0,16})\.([0-2]{0,3})\.([0-2]{0,3})$/;
+
+/** @param changes undefined if they are unknown */
+export function fingerprintOf(
+  reply: HelperReply,
+  digests: Delivery['digests'],
+  changes?: Partial<PathChanges>,
+): Fingerprint {
+  const { profile, refuse, defer, shutdown, upgrade } = reply;
+  const content = JSON.stringify([Object.values(digests).sort(), refuse, defer, shutdown, upgrade]);
+  const ofProfile = changes === undefined ? 'estimate' : 'profile';
+  return {
+    source: profile === undefined ? 'helper' : ofProfile,
+    digest: hash('sha256', content, 'base64url').slice(0, 16),
+    kept: certificates.filter((kind) => changes && !changedPaths(changes).includes(replacedNames[kind])),
+    removed: certificates.filter((kind) => changes?.removed?.includes(replacedNames[kind])),
+  };
+}
+
+/** Returns true if `actual` is what was planned. A helper's unknown content matches any other from the helper. */
+export function isPlanned(planned: Fingerprint, actual: Fingerprint): boolean {
+  if ((planned.source === 'helper') !== (actual.source === 'helper')) return false;
+  return (
+    planned.digest === actual.digest || (planned.source === 'helper' && !(planned.digest && actual.digest))
+  );
+}
+
+/** Changes a fingerprint's text, so that a profile's content may follow the node's facts. */
+export function asEstimate(text: string): string {
+  return text.replace(/^profile\./, 'estimate.');
+}
+
+export function formatFingerprint({ source, digest, kept, removed }: Fingerprint): string {
+  const indexes = (kinds: readonly CredentialKind[]) =>
+    kinds.map((kind) => certificates.indexOf(kind)).join('');
+  return [source, digest, indexes(kept), indexes(removed)].join('.');
+}
+
+/** Returns undefined if the text is empty or invalid. */
+export function parseFingerprint(text = ''): Fingerprint | undefined {
+  const [, source, digest = '', kept = '', removed = ''] = pattern.exec(text) ?? [];
+  if (source !== 'profile' && source !== 'estimate' && source !== 'helper') return undefined;
+  const kinds = (indexes: string) => certificates.filter((_, index) => indexes.includes(String(index)));
+  return { source, digest, kept: kinds(kept), removed: kinds(removed) };
+}

@@ -1,0 +1,33 @@
+// Finds the losses that an update may cause only on purpose: that of a node's profile, and those of its certificates.
+
+import type { CredentialKind } from '../../../shared/model/installation.js';
+import { type Delivery, kindsOf } from './delivery.js';
+import type { DeliveryMatch } from './delivery-match.js';
+import type { NodeRecord } from './node-record.js';
+
+/** Returns the failure that applies if no profile matches the node, or undefined if the helper already configures it. */
+export function profileLoss(
+  match: DeliveryMatch,
+  record: NodeRecord,
+  hasProfiles: boolean,
+): { readonly reason: 'PROFILE_LOST'; readonly message: string } | undefined {
+  const reason = 'PROFILE_LOST';
+  const profile = match.profile ?? record.profile;
+  if (profile) return { reason, message: `the node no longer matches a profile; it had ${profile}` };
+  // A record without a run was built from a report, after the loss of the store.
+  if (profile === '' || record.run !== undefined || !hasProfiles) return undefined;
+  return {
+    reason,
+    message: 'the node matches no profile, and the store does not show that the helper configured it',
+  };
+}
+
+/** Returns the certificates that the node has and that the next configuration lacks. */
+export function removedCertificates(
+  { source, credentials, installed, lastKnown, granted }: DeliveryMatch,
+  next: Pick<Delivery, 'credentials'>,
+): CredentialKind[] {
+  const terms = (installed ?? lastKnown ?? granted)?.credentials;
+  const present = source === 'ESTIMATE' ? terms && kindsOf(terms) : credentials.map(({ kind }) => kind);
+  return present?.filter((kind) => !kindsOf(next.credentials).includes(kind)) ?? [];
+}

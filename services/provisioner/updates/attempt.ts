@@ -1,0 +1,106 @@
+// Turns the end of one attempt at an update or a renewal into its result, and names whose fault a failure is.
+
+import type { EventOf } from '../model/event.js';
+import type { Outcome } from '../model/outcome.js';
+import type { LastAttemptError, RunProgress } from '../run/progress.js';
+import type { RunResult, UpdateTask } from '../run/run.js';
+
+export type Finish = Pick<EventOf<'UPDATE_FINISHED'>, 'state'> &
+  Partial<Pick<EventOf<'UPDATE_FINISHED'>, 'reason' | 'message' | 'profile' | 'revision'>>;
+
+export interface Attempt {
+  /** The result if no other attempt follows. */
+  readonly finish: Finish;
+  /** Set if another attempt may succeed. Names the side that has the fault. */
+  readonly passing?: 'NODE' | 'SITE' | undefined;
+  readonly reachedRestart?: boolean;
+}
+
+/** The node would give the same answer again, and each attempt calls the helper and the signer. */
+const finalRefusals = ['ARGUMENT_INVALID', 'STORAGE_FAILED'];
+const finalCodes = ['INVALID_ARGUMENT', 'OUT_OF_RANGE', 'UNIMPLEMENTED'];
+
+const siteWaits: Readonly<Record<string, string>> = {
+  HELPER_SLOT: 'the helper was busy with other nodes until the wait ended',
+  SIGNER: 'the signer did not reply before the wait ended',
+  CREDENTIALS: 'the signing credentials were unusable until the wait ended',
+};
+
+/** Describes a run that ended without a verdict. */
+export function attemptOf(
+  { outcome, lastStep }: RunResult,
+  error: LastAttemptError | undefined,
+  kind: UpdateTask['kind'],
+  awaitsCheckIn: boolean,
+): Attempt {
+  // A renewal fails instead, so that the node's other credentials are renewed alone.
+  const fault = kind === 'update' ? siteFaultOf(outcome, lastStep) : undefined;
+  if (fault !== undefined) return { finish: failed('SITE_UNAVAILABLE', fault), passing: 'SITE' };
+  const isFinal = finalRefusals.includes(error?.reason ?? '') || finalCodes.includes(error?.code ?? '');
+  return {
+    finish: finishOf(outcome, awaitsCheckIn),
+    passing: isTransient(outcome) && !isFinal ? 'NODE' : undefined,
+    reachedRestart: lastStep === 'RESTART',
+  };
+}
+
+/**
+ * Returns the result of an update that has not reached its node by its deadline.
+ *
+ * @param progress undefined unless an attempt is running
+ */
+export function expiryOf(progress: RunProgress | undefined, last: Attempt | undefined): Finish {
+  if (last?.finish.state === 'FAILED') return last.finish;
+  if (progress === undefined)
+    return failed(
+      'SITE_UNAVAILABLE',
+      'no worker was free before the wait ended; lower --batch, or raise --wait',
+    );
+  const { step = 'IDENTIFY', wait } = progress;
+  const fault = wait && siteWaits[wait.kind];
+  if (fault !== undefined) return failed('SITE_UNAVAILABLE', fault);
+  if (step === 'IDENTIFY') return failed('UNREACHABLE', 'the node did not answer before the wait ended');
+  return failed('TIMEOUT', `the wait ended during the step ${step}, so nothing was sent`);
+}
+
+function siteFaultOf(outcome: Outcome, step: RunResult['lastStep']): string | undefined {
+  if (outcome.kind === 'DEFERRED' && (outcome.by === 'SIGNER' || outcome.by === 'ENROLMENT'))
+    return outcome.message;
+  if (outcome.kind === 'CANCELLED' && outcome.cause === 'NO_LEASE')
+    return "the node's owner has no cluster lease";
+  const hasTimedOut = outcome.kind === 'FAILED' && outcome.reason === 'RUN_TIMEOUT';
+  return hasTimedOut && step === 'CREDENTIALS' ? siteWaits.CREDENTIALS : undefined;
+}
+
+export function failed(reason: string, message: string): Finish {
+  return { state: 'FAILED', reason, message };
+}
+
+function finishOf(outcome: Outcome, awaitsCheckIn: boolean): Finish {
+  if (awaitsCheckIn && outcome.kind === 'FAILED' && outcome.reason === 'UNREACHABLE')
+    return failed(outcome.reason, `the node did not check in during the wait: ${outcome.message}`);
+  switch (outcome.kind) {
+    case 'PROVISIONED':
+      return { state: 'SENT' };
+    case 'FAILED':
+    case 'REFUSED':
+      return failed(outcome.reason, outcome.message);
+    case 'DEFERRED':
+      return failed('DEFERRED', outcome.message);
+    case 'CANCELLED':
+      return failed('CANCELLED', `the run was cancelled: ${outcome.cause}`);
+    case 'SKIPPED_STALE':
+    case 'SUPERSEDED':
+      return failed('UNREACHABLE', outcome.message);
+    default:
+      throw new Error(`an update cannot end as ${outcome.kind}`);
+  }
+}
+
+/** Returns true if the node was not reached, or if the run gave way to something that will pass. */
+function isTransient(outcome: Outcome): boolean {
+  if (outcome.kind === 'PROVISIONED') return outcome.unsettled;
+  if (outcome.kind === 'FAILED') return outcome.reason === 'UNREACHABLE' || outcome.reason === 'RPC_FAILED';
+  if (outcome.kind === 'DEFERRED') return outcome.by === 'NODE' || outcome.by === 'ENROLMENT';
+  return outcome.kind === 'SKIPPED_STALE' || outcome.kind === 'SUPERSEDED' || outcome.kind === 'CANCELLED';
+}

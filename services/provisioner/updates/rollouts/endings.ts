@@ -1,0 +1,58 @@
+// Decides what a refused request or a failed update means for its node and its rollout.
+
+import type { NodeRecord } from '../../model/node-record.js';
+import type { Refusal } from './context.js';
+import { canBeAbsent, failed, operations, skipped } from './operations.js';
+import { type NodeResult, profilesChanged, type Rollout } from './rollout.js';
+import type { End } from './transitions.js';
+
+/** With `retries`, the node first returns to the untouched ones that often. */
+export type Ending = End & { readonly retries?: number };
+
+/** Returns the node's ending, or else why the request is repeated. */
+export function meaningOf(
+  refusal: Refusal,
+  operation: Rollout['operation'],
+  record: NodeRecord | undefined,
+): Ending | 'BUSY' | 'UNAVAILABLE' | 'UNANSWERED' {
+  const { reason, message } = refusal;
+  switch (reason) {
+    case '':
+    case 'OWNER_LOST':
+      return 'UNANSWERED';
+    case 'STOPPING':
+    case 'NO_OWNER':
+    case 'CALLS_LIMIT':
+      return 'UNAVAILABLE';
+    case 'NODE_BUSY':
+      return 'BUSY';
+    case 'PAUSED':
+    case 'QUEUE_FULL':
+      return { kind: 'UNTOUCHED', stop: refusal };
+  }
+  const result = (operations[operation].skippedReasons.includes(reason) ? skipped : failed)(reason, message);
+  const mayBeAbsent = reason === 'UNREACHABLE' && record !== undefined && canBeAbsent(operation, record);
+  return mayBeAbsent ? endingOf(result) : { kind: 'RESULT', result };
+}
+
+/** Returns the ending for the result of an update. */
+export function endingOf(result: NodeResult): Ending {
+  const { reason, message } = result;
+  switch (reason) {
+    // The next probe shows whether the node is absent. It fails only if it stays connected and never answers.
+    case 'UNREACHABLE':
+      return { kind: 'RESULT', result, retries: 2 };
+    case 'SITE_UNAVAILABLE':
+      return { kind: 'UNTOUCHED', stop: { reason, message }, retries: 1 };
+    case 'CANCELLED':
+      return { kind: 'UNTOUCHED', stop: { reason, message } };
+    case 'PROFILES_CHANGED':
+      return { kind: 'UNTOUCHED', stop: profilesChanged };
+    case 'PLAN_CHANGED':
+    case 'PROFILE_LOST':
+    case 'REMOVAL_NOT_PLANNED':
+      return { kind: 'RESULT', result, isHarmless: true };
+    default:
+      return { kind: 'RESULT', result };
+  }
+}

@@ -1,0 +1,319 @@
+// Works on a rollout's open nodes: claims each node, sends its request, and follows its record to the result.
+
+import { formatDuration } from '../../../../shared/config/durations.js';
+import { messageOf } from '../../../../shared/errors.js';
+import type { NodeRecord } from '../../model/node-record.js';
+import type { Refusal, RolloutContext } from './context.js';
+import { type Ending, endingOf, meaningOf } from './endings.js';
+import { baselineOf, failed, operations, skipped } from './operations.js';
+import { isEdited } from './planned.js';
+import { type Claim, isActive, profilesChanged, type Rollout } from './rollout.js';
+import type { StoredClaim } from './rollout-store.js';
+import type { SelectedNode } from './transitions.js';
+
+type TaskState =
+  /** No request has had an effect. */
+  | 'UNSENT'
+  /** A request may have been executed, so only the record or an accepted repeat can decide. */
+  | 'UNANSWERED'
+  | 'ACCEPTED'
+  /** The rollout is stopping, and the request can no longer be withdrawn. */
+  | 'IRREVOCABLE';
+
+/** An open node. Times are monotonic. */
+export interface Task extends SelectedNode {
+  readonly fingerprint: string;
+  state: TaskState;
+  held?: StoredClaim | undefined;
+  dueAt: number;
+  deadline: number;
+  /** Why the last attempt did not start the work. */
+  refusal?: Refusal | undefined;
+}
+
+interface Lock {
+  readonly task: Task;
+  readonly found: StoredClaim | undefined;
+  /** True if the node is open in the claim's rollout. */
+  readonly isInUse: boolean;
+}
+
+/** Stays below the provisioner's limit on concurrent calls that dial a node. */
+const maxConcurrentRequests = 50;
+/** Long enough for the effect of an unanswered request, or an update's own timeout, to reach the stored record. */
+const recordLagMs = 5_000;
+const claimRetryMs = 1_000;
+
+const untouched: Ending = { kind: 'UNTOUCHED' };
+const unfinished: Ending = {
+  kind: 'RESULT',
+  result: {
+    result: 'UNFINISHED',
+    reason: '',
+    message: 'the request was sent, and the rollout stopped before it had a result',
+  },
+};
+
+export class Window {
+  readonly #context: RolloutContext;
+  #rollout: Rollout;
+  /** By position. */
+  readonly #tasks = new Map<number, Task>();
+  readonly #ended: (readonly [Task, Ending])[] = [];
+
+  constructor(context: RolloutContext, rollout: Rollout) {
+    this.#context = context;
+    this.#rollout = rollout;
+  }
+
+  /** The nodes whose request is to be sent now. */
+  get due(): Task[] {
+    const now = this.#context.clock.monotonic();
+    const due = this.#inState('UNSENT', 'UNANSWERED').filter(({ dueAt }) => dueAt <= now);
+    return due.sort((a, b) => a.dueAt - b.dueAt).slice(0, maxConcurrentRequests);
+  }
+
+  /** Adds the open nodes that it lacks, with the claims of an earlier driver. Each node gets the whole wait. */
+  async load(rollout: Rollout): Promise<void> {
+    const { store, clock } = this.#context;
+    this.#rollout = rollout;
+    const positions = rollout.open.filter((position) => !this.#tasks.has(position));
+    const identities = await store.identities(rollout.id, positions);
+    const fingerprints = await store.fingerprints(rollout, positions);
+    for (const [index, position] of positions.entries()) {
+      const [identity = '', fingerprint = ''] = [identities[index], fingerprints[index]];
+      const found = await store.claimOf(identity);
+      const held =
+        found?.claim.rollout === rollout.id && found.claim.batch === rollout.batch ? found : undefined;
+      const dueAt = clock.monotonic() + (held ? recordLagMs : 0);
+      const deadline = dueAt + rollout.waitMs;
+      this.#tasks.set(position, {
+        position,
+        identity,
+        fingerprint,
+        held,
+        state: stateOf(held),
+        dueAt,
+        deadline,
+      });
+    }
+  }
+
+  /** Removes and returns the tasks that have ended. */
+  takeEnded(): (readonly [Task, Ending])[] {
+    return this.#ended.splice(0);
+  }
+
+  /** Counts the nodes that an earlier stop left unfinished and that are still changing. */
+  async countAbandoned(): Promise<number> {
+    const { store, clock } = this.#context;
+    const { id, abandoned = [] } = this.#rollout;
+    let changing = 0;
+    for (const record of (await this.#records(await store.identities(id, abandoned))).values()) {
+      const { claim } = (await store.claimOf(record.identity)) ?? {};
+      if (claim?.rollout === id && isInProgress(claim, record, clock.now())) changing += 1;
+    }
+    return changing;
+  }
+
+  /** Gives each node the whole wait again. Call it while the site itself holds up the work. */
+  postpone(): void {
+    const deadline = this.#context.clock.monotonic() + this.#rollout.waitMs + recordLagMs;
+    for (const task of this.#tasks.values()) task.deadline = deadline;
+  }
+
+  /** Ends the tasks whose nodes have not begun to change. */
+  async withdraw(): Promise<void> {
+    const now = this.#context.clock.monotonic();
+    for (const task of this.#inState('UNSENT')) this.#end(task, untouched);
+    for (const task of this.#inState('UNANSWERED')) if (task.dueAt <= now) this.#end(task, unfinished);
+    const accepted = this.#inState('ACCEPTED');
+    while (accepted.length > 0)
+      await all(accepted.splice(0, maxConcurrentRequests).map((task) => this.#cancel(task)));
+  }
+
+  /** Ends every task. */
+  async abandon(): Promise<void> {
+    await this.withdraw();
+    // An update can have ended by itself, because it found its rollout stopped.
+    await this.poll();
+    for (const task of this.#tasks.values()) this.#end(task, unfinished);
+  }
+
+  /** Ends the tasks whose record shows a result, and those that are late. */
+  async poll(): Promise<void> {
+    const { operation } = this.#rollout;
+    const now = this.#context.clock.monotonic();
+    const sent = this.#inState('UNANSWERED', 'ACCEPTED', 'IRREVOCABLE');
+    const records = await this.#records(sent.map(({ identity }) => identity));
+    for (const task of this.#tasks.values()) {
+      const [record, claim] = [records.get(task.identity), task.held?.claim];
+      const result = record && claim && operations[operation].resultOf(claim, record);
+      const receipt = record && claim && operations[operation].receiptIn?.(claim, record);
+      if (result) this.#end(task, operation === 'UPDATE' ? endingOf(result) : { kind: 'RESULT', result });
+      else if (claim && task.state === 'UNANSWERED' && receipt !== undefined)
+        await this.#accept(task, claim, receipt);
+      else if (now >= task.deadline) this.#expire(task);
+    }
+  }
+
+  /**
+   * Claims the nodes that are due and sends their requests.
+   *
+   * @param fence reads the rollout, and rejects unless this process still drives it
+   */
+  async send(fence: () => Promise<Rollout>): Promise<void> {
+    const { due } = this;
+    if (due.length === 0) return;
+    const locks = await all(due.filter(({ held }) => !held).map((task) => this.#lockOf(task)));
+    // The records are read after the locks, so that they include the work of the previous holders.
+    const records = await this.#records(due.map(({ identity }) => identity));
+    await all(locks.map((lock) => this.#claim(lock, records.get(lock.task.identity))));
+    if ((await fence()).stop) return;
+    await all(
+      due.map(async (task) => task.held && this.#request(task, task.held.claim, records.get(task.identity))),
+    );
+  }
+
+  async #lockOf(task: Task): Promise<Lock> {
+    const { store } = this.#context;
+    const found = await store.claimOf(task.identity);
+    if (found === undefined) return { task, found, isInUse: false };
+    const { rollout, batch, position } = found.claim;
+    if (rollout === this.#rollout.id && batch >= this.#rollout.batch) throw lostClaimError(task);
+    const holder = await store.get(rollout);
+    const isInUse = holder?.batch === batch && isActive(holder) && holder.open.includes(position);
+    return { task, found, isInUse };
+  }
+
+  async #claim({ task, found, isInUse }: Lock, record: NodeRecord | undefined): Promise<void> {
+    const { store, clock } = this.#context;
+    const { id, operation, batch, waitMs } = this.#rollout;
+    task.dueAt = clock.monotonic() + claimRetryMs;
+    if (
+      found &&
+      (isInUse || (found.claim.rollout !== id && isInProgress(found.claim, record, clock.now())))
+    ) {
+      task.refusal = {
+        reason: 'NODE_BUSY',
+        message: `rollout ${found.claim.rollout} is working on the node`,
+      };
+    } else if (record === undefined || record.state === operations[operation].skippedState) {
+      const state = record?.state.toLowerCase().replaceAll('_', ' ');
+      const result = skipped('', state ? `the node is ${state}` : 'the node has no record any more');
+      this.#end(task, { kind: 'RESULT', result });
+    } else {
+      const claim = { rollout: id, operation, batch, position: task.position, before: baselineOf(record) };
+      task.held = await store.claim(task.identity, { ...claim, deadline: clock.now() + waitMs }, found);
+      if (task.held) task.deadline = clock.monotonic() + waitMs;
+    }
+  }
+
+  async #request(task: Task, claim: Claim, record: NodeRecord | undefined): Promise<void> {
+    const [context, rollout] = [this.#context, this.#rollout];
+    const { identity, fingerprint, state } = task;
+    const revision = context.revision();
+    if (await isEdited(context, rollout, fingerprint, record))
+      return this.#end(task, { kind: 'UNTOUCHED', stop: profilesChanged });
+    // If an earlier request has ended the boot, the owner refuses this one, so the node never restarts twice.
+    const ifBootId = (state === 'UNANSWERED' && claim.before.bootId) || undefined;
+    const answer = await context.fleet.send(rollout, { identity, ifBootId, fingerprint, revision });
+    // An owner of the previous release answers with any open update.
+    if (answer === claim.before.updateRunId)
+      return this.#refused(task, { reason: 'NODE_BUSY', message: 'the node has an earlier update' }, record);
+    if (typeof answer === 'string') return this.#accept(task, claim, answer);
+    const { receiptIn } = operations[claim.operation];
+    const [current] = receiptIn ? await context.records([identity]) : [];
+    const receipt = current && receiptIn?.(claim, current);
+    return receipt === undefined ? this.#refused(task, answer, record) : this.#accept(task, claim, receipt);
+  }
+
+  #refused(task: Task, refusal: Refusal, record: NodeRecord | undefined): void {
+    const { operation } = this.#rollout;
+    const meaning = meaningOf(refusal, operation, record);
+    task.refusal = refusal;
+    task.dueAt = this.#context.clock.monotonic() + (meaning === 'BUSY' ? claimRetryMs : recordLagMs);
+    if (meaning === 'UNANSWERED') task.state = 'UNANSWERED';
+    if (typeof meaning === 'string') return;
+    // A refusal can be the effect of an earlier request, so the record then decides. An update's refusals never are.
+    if (task.state === 'UNSENT' || operation === 'UPDATE') this.#end(task, meaning);
+  }
+
+  async #accept(task: Task, claim: Claim, receipt: string): Promise<void> {
+    const { store, clock } = this.#context;
+    task.held = await store.claim(task.identity, { ...claim, receipt }, task.held);
+    if (task.held === undefined) throw lostClaimError(task);
+    task.state = 'ACCEPTED';
+    task.refusal = undefined;
+    // The owner ends an update that has not begun by its deadline, so this only limits the wait for a result.
+    if (claim.operation === 'UPDATE') task.deadline = clock.monotonic() + this.#rollout.waitMs + recordLagMs;
+  }
+
+  async #cancel(task: Task): Promise<void> {
+    const { fleet, log } = this.#context;
+    const { identity, held } = task;
+    const runId = this.#rollout.operation === 'UPDATE' && held?.claim.receipt;
+    task.state = 'IRREVOCABLE';
+    try {
+      if (runId && (await fleet.cancelUpdate(this.#rollout, identity, runId))) this.#end(task, untouched);
+    } catch (error) {
+      const fields = {
+        event: 'update_not_cancelled',
+        rollout: this.#rollout.id,
+        identity,
+        error: messageOf(error),
+      };
+      log.warn(fields, 'cannot cancel an update; its owner checks the rollout before it configures the node');
+    }
+  }
+
+  #expire(task: Task): void {
+    const { operation, waitMs } = this.#rollout;
+    const { state, refusal } = task;
+    const late = `the node did not finish within ${formatDuration(waitMs)} (--wait)`;
+    const fail = (reason: string, message: string) =>
+      this.#end(task, { kind: 'RESULT', result: failed(reason, message) });
+    if (state === 'ACCEPTED' || state === 'IRREVOCABLE') fail('TIMEOUT', late);
+    else if (refusal === undefined) return;
+    else if (state === 'UNSENT' && refusal.reason === 'NODE_BUSY') fail(refusal.reason, refusal.message);
+    else if (state === 'UNSENT') this.#end(task, { kind: 'UNTOUCHED', stop: refusal });
+    // A node that was shut down is indistinguishable from an unreachable one.
+    else if (operation === 'SHUTDOWN')
+      this.#end(task, { kind: 'RESULT', result: { result: 'UNFINISHED', ...refusal } });
+    else fail('TIMEOUT', `${late}: ${refusal.message}`);
+  }
+
+  #end(task: Task, ending: Ending): void {
+    this.#tasks.delete(task.position);
+    this.#ended.push([task, ending]);
+  }
+
+  #inState(...states: TaskState[]): Task[] {
+    return [...this.#tasks.values()].filter(({ state }) => states.includes(state));
+  }
+
+  async #records(identities: readonly string[]): Promise<Map<string, NodeRecord>> {
+    const records = identities.length === 0 ? [] : await this.#context.records(identities);
+    return new Map(records.map((record) => [record.identity, record]));
+  }
+}
+
+function stateOf(held: StoredClaim | undefined): TaskState {
+  if (held === undefined) return 'UNSENT';
+  return held.claim.receipt === undefined ? 'UNANSWERED' : 'ACCEPTED';
+}
+
+/** A stopped rollout keeps its claim on an unfinished node until the node has a result or its wait has ended. */
+function isInProgress(claim: Claim, record: NodeRecord | undefined, now: number): boolean {
+  return record !== undefined && now < claim.deadline && !operations[claim.operation].resultOf(claim, record);
+}
+
+function lostClaimError({ identity }: Task): Error {
+  return new Error(`another process has changed the claim on ${identity}`);
+}
+
+/** Like Promise.all, but rejects only when all have settled, so that a retry overlaps no request. */
+async function all<T>(work: readonly Promise<T>[]): Promise<T[]> {
+  await Promise.allSettled(work);
+  return Promise.all(work);
+}
