@@ -119,6 +119,8 @@ export interface Client {
   problems(): Promise<inspection.ListNodeProblemsResponse>;
   /** Returns the paths, credential terms and facts of the last configuration that a node confirmed. */
   delivery(identity: string): Promise<inspection.GetDeliveryResponse>;
+  /** Lists the stored facts, labels, token extensions and TPM of each node, ordered by identity. */
+  profileInputs(filter?: NodeFilter): AsyncGenerator<inspection.NodeProfileInput, void, undefined>;
   /** Lists the bound and the retired names, ordered by identity. */
   identities(filter?: IdentityFilter): AsyncGenerator<identity.Binding, void, undefined>;
   /** Returns up to 1,000 machines that an approval would admit. */

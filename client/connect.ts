@@ -4,6 +4,7 @@ import { maxTimerMs } from '../shared/async/clock.js';
 import { suggestion } from '../shared/config/nearest.js';
 import type { ListNodeRecordsResponse } from '../shared/gen/readable/slipway/provisioner/v1/fleet.js';
 import type { ListIdentitiesResponse } from '../shared/gen/readable/slipway/provisioner/v1/identity.js';
+import type { ListProfileInputsResponse } from '../shared/gen/readable/slipway/provisioner/v1/inspection.js';
 import type { PlanNodesResponse } from '../shared/gen/readable/slipway/provisioner/v1/plan.js';
 import type { ListHostsResponse } from '../shared/gen/readable/slipway/provisioner/v1/provisioner.js';
 import { RefusalServiceService } from '../shared/gen/slipway/discovery/v1/refusals.js';
@@ -178,6 +179,13 @@ export function connect(options: ConnectOptions = {}): Client {
         call(plans.planNodes, { ...request, pageToken }, slow),
       );
       for await (const { nodes, revision } of pages) yield* nodes.map((node) => ({ ...node, revision }));
+    },
+    async *profileInputs(filter) {
+      const request = { pageSize, filter: nodeFilter(filter) };
+      const pages = pagesOf<ListProfileInputsResponse>((pageToken) =>
+        call(inspection.listProfileInputs, { ...request, pageToken }),
+      );
+      for await (const { nodes } of pages) yield* nodes;
     },
     async *hosts(filter = {}) {
       const request = {

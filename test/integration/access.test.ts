@@ -81,6 +81,7 @@ const table: Readonly<Record<string, Requirement>> = {
   [`${events}/ListEvents`]: readers,
   [`${inspection}/ListNodeProblems`]: readers,
   [`${inspection}/GetDelivery`]: readers,
+  [`${inspection}/ListProfileInputs`]: operators,
   [`${plans}/PlanNodes`]: operators,
   [`${fleet}/ListNodeRecords`]: readers,
   [`${fleet}/GetFleetTotals`]: readers,

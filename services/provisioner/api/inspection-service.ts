@@ -2,7 +2,6 @@
 
 import { status } from '@grpc/grpc-js';
 import { z } from 'zod';
-import type { Clock } from '../../../shared/async/clock.js';
 import { messageOf } from '../../../shared/errors.js';
 import {
   DeliveredCredential,
@@ -11,6 +10,7 @@ import {
   InspectionServiceService,
   type ListNodeProblemsRequest,
   type ListNodeProblemsResponse,
+  type ListProfileInputsRequest,
   type ProblemGroup,
   type Delivery as WireDelivery,
 } from '../../../shared/gen/slipway/provisioner/v1/inspection.js';
@@ -20,7 +20,7 @@ import type { ServedService } from '../../../shared/grpc/server/server.js';
 import { toDuration } from '../../../shared/grpc/time.js';
 import type { Identity } from '../../../shared/model/identity.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
-import type { Deliveries, Delivery } from '../model/delivery.js';
+import type { Delivery } from '../model/delivery.js';
 import { matchRecord } from '../model/delivery-match.js';
 import { installedRun, type NodeRecord } from '../model/node-record.js';
 import { problemReasons } from '../monitoring/status/node-problems.js';
@@ -28,12 +28,11 @@ import { includesServerToken, pathsOf } from '../updates/deliveries/digests.js';
 import { unpackInput } from '../updates/deliveries/stored-input.js';
 import { identityArgument, pageSizeArgument, parseRequest } from './arguments.js';
 import type { RecordReader } from './node-records.js';
+import { listProfileInputs, type ProfileInputSources } from './profile-inputs.js';
 import { served } from './rpcs.js';
 
-export interface InspectionServiceOptions {
+export interface InspectionServiceOptions extends ProfileInputSources {
   readonly records: Pick<RecordReader, 'list'> & { all(): Iterable<NodeRecord> };
-  readonly deliveries: Pick<Deliveries, 'list'>;
-  readonly clock: Clock;
   readonly log: Logger;
 }
 
@@ -60,6 +59,7 @@ export function inspectionService(options: InspectionServiceOptions): ServedServ
       });
       return { delivery };
     }),
+    listProfileInputs: unary(log, (request: ListProfileInputsRequest) => listProfileInputs(options, request)),
   };
   return served(InspectionServiceService, implementation);
 }

@@ -103,6 +103,7 @@ export const rpcs: ReadonlyMap<string, Rpc> = new Map([
   ...declare(InspectionServiceService, {
     listNodeProblems: { access: readers, limits: paged, route: { to: 'ALL', merge: 'PROBLEMS' } },
     getDelivery: { access: readers, limits: paged, route: any },
+    listProfileInputs: { access: operators, limits: { maxCalls: 16 }, route: any },
   }),
   ...declare(PlanServiceService, { planNodes: { access: operators, limits: { maxCalls: 16 }, route: any } }),
   ...declare(RolloutServiceService, {

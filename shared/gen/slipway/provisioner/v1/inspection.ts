@@ -16,6 +16,7 @@ import {
   type UntypedServiceImplementation,
 } from "@grpc/grpc-js";
 import { Duration } from "../../../google/protobuf/duration.js";
+import { NodeFilter } from "./fleet.js";
 
 export const protobufPackage = "slipway.provisioner.v1";
 
@@ -88,6 +89,49 @@ export interface DeliveredCredential {
   names: string[];
   /** The requested lifetime. Not set if it is unknown. */
   lifetime: Duration | undefined;
+}
+
+/** The request for ListProfileInputs. */
+export interface ListProfileInputsRequest {
+  /** Selects the nodes. If it is not set, every node that has a record is listed. */
+  filter:
+    | NodeFilter
+    | undefined;
+  /** The maximum number of nodes. 0 means 100, and values above 1000 mean 1000. A page also ends after 1 MiB or 2 s. */
+  pageSize: number;
+  /** The previous response's next_page_token, or empty for the first page. */
+  pageToken: string;
+}
+
+/** The response of ListProfileInputs. */
+export interface ListProfileInputsResponse {
+  /** One entry for each node, including those without a stored input. */
+  nodes: NodeProfileInput[];
+  /** Empty on the last page. */
+  nextPageToken: string;
+}
+
+/** The values that profiles read for one node. They may contain control characters. */
+export interface NodeProfileInput {
+  /** The node's identity. */
+  identity: string;
+  /** NO_DELIVERY or INPUT_TOO_LARGE if no input is stored. The fields below are then empty. */
+  missingReason: string;
+  /** The facts that the node reported, as JSON text that is not validated. */
+  factsJson: string;
+  /** The labels that the node last reported. */
+  labels: { [key: string]: string };
+  /** The extensions of the node's provisioning token, as JSON text. No other claim is returned. */
+  extensionsJson: string;
+  /** The SHA-256 hash of the endorsement key of the node's TPM. Empty if it has none. */
+  tpmEkSha256: string;
+  /** True if that TPM's certificate was verified. */
+  tpmCertified: boolean;
+}
+
+export interface NodeProfileInput_LabelsEntry {
+  key: string;
+  value: string;
 }
 
 function createBaseListNodeProblemsRequest(): ListNodeProblemsRequest {
@@ -587,6 +631,367 @@ export const DeliveredCredential: MessageFns<DeliveredCredential> = {
   },
 };
 
+function createBaseListProfileInputsRequest(): ListProfileInputsRequest {
+  return { filter: undefined, pageSize: 0, pageToken: "" };
+}
+
+export const ListProfileInputsRequest: MessageFns<ListProfileInputsRequest> = {
+  encode(message: ListProfileInputsRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.filter !== undefined) {
+      NodeFilter.encode(message.filter, writer.uint32(10).fork()).join();
+    }
+    if (message.pageSize !== undefined && message.pageSize !== 0) {
+      writer.uint32(16).int32(message.pageSize);
+    }
+    if (message.pageToken !== undefined && message.pageToken !== "") {
+      writer.uint32(26).string(message.pageToken);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListProfileInputsRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListProfileInputsRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.filter = NodeFilter.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.pageSize = reader.int32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.pageToken = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<ListProfileInputsRequest>): ListProfileInputsRequest {
+    return ListProfileInputsRequest.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<ListProfileInputsRequest>): ListProfileInputsRequest {
+    const message = createBaseListProfileInputsRequest();
+    message.filter = (object.filter !== undefined && object.filter !== null)
+      ? NodeFilter.fromPartial(object.filter)
+      : undefined;
+    message.pageSize = object.pageSize ?? 0;
+    message.pageToken = object.pageToken ?? "";
+    return message;
+  },
+};
+
+function createBaseListProfileInputsResponse(): ListProfileInputsResponse {
+  return { nodes: [], nextPageToken: "" };
+}
+
+export const ListProfileInputsResponse: MessageFns<ListProfileInputsResponse> = {
+  encode(message: ListProfileInputsResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.nodes ?? []) {
+      NodeProfileInput.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message.nextPageToken !== undefined && message.nextPageToken !== "") {
+      writer.uint32(18).string(message.nextPageToken);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListProfileInputsResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListProfileInputsResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.nodes.push(NodeProfileInput.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.nextPageToken = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<ListProfileInputsResponse>): ListProfileInputsResponse {
+    return ListProfileInputsResponse.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<ListProfileInputsResponse>): ListProfileInputsResponse {
+    const message = createBaseListProfileInputsResponse();
+    message.nodes = object.nodes?.map((e) => NodeProfileInput.fromPartial(e)) || [];
+    message.nextPageToken = object.nextPageToken ?? "";
+    return message;
+  },
+};
+
+function createBaseNodeProfileInput(): NodeProfileInput {
+  return {
+    identity: "",
+    missingReason: "",
+    factsJson: "",
+    labels: {},
+    extensionsJson: "",
+    tpmEkSha256: "",
+    tpmCertified: false,
+  };
+}
+
+export const NodeProfileInput: MessageFns<NodeProfileInput> = {
+  encode(message: NodeProfileInput, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.identity !== undefined && message.identity !== "") {
+      writer.uint32(10).string(message.identity);
+    }
+    if (message.missingReason !== undefined && message.missingReason !== "") {
+      writer.uint32(18).string(message.missingReason);
+    }
+    if (message.factsJson !== undefined && message.factsJson !== "") {
+      writer.uint32(26).string(message.factsJson);
+    }
+    globalThis.Object.entries(message.labels ?? {}).forEach(([key, value]: [string, string]) => {
+      NodeProfileInput_LabelsEntry.encode({ key: key as any, value }, writer.uint32(34).fork()).join();
+    });
+    if (message.extensionsJson !== undefined && message.extensionsJson !== "") {
+      writer.uint32(42).string(message.extensionsJson);
+    }
+    if (message.tpmEkSha256 !== undefined && message.tpmEkSha256 !== "") {
+      writer.uint32(50).string(message.tpmEkSha256);
+    }
+    if (message.tpmCertified !== undefined && message.tpmCertified !== false) {
+      writer.uint32(56).bool(message.tpmCertified);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): NodeProfileInput {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseNodeProfileInput();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.identity = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.missingReason = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.factsJson = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            const entry4 = NodeProfileInput_LabelsEntry.decode(reader, reader.uint32());
+            if (entry4.value !== undefined) {
+              message.labels[entry4.key] = entry4.value;
+            }
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.extensionsJson = reader.string();
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.tpmEkSha256 = reader.string();
+            continue;
+          }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.tpmCertified = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<NodeProfileInput>): NodeProfileInput {
+    return NodeProfileInput.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<NodeProfileInput>): NodeProfileInput {
+    const message = createBaseNodeProfileInput();
+    message.identity = object.identity ?? "";
+    message.missingReason = object.missingReason ?? "";
+    message.factsJson = object.factsJson ?? "";
+    message.labels = (globalThis.Object.entries(object.labels ?? {}) as [string, string][]).reduce(
+      (acc: { [key: string]: string }, [key, value]: [string, string]) => {
+        if (value !== undefined) {
+          acc[key] = globalThis.String(value);
+        }
+        return acc;
+      },
+      {},
+    );
+    message.extensionsJson = object.extensionsJson ?? "";
+    message.tpmEkSha256 = object.tpmEkSha256 ?? "";
+    message.tpmCertified = object.tpmCertified ?? false;
+    return message;
+  },
+};
+
+function createBaseNodeProfileInput_LabelsEntry(): NodeProfileInput_LabelsEntry {
+  return { key: "", value: "" };
+}
+
+export const NodeProfileInput_LabelsEntry: MessageFns<NodeProfileInput_LabelsEntry> = {
+  encode(message: NodeProfileInput_LabelsEntry, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.key !== undefined && message.key !== "") {
+      writer.uint32(10).string(message.key);
+    }
+    if (message.value !== undefined && message.value !== "") {
+      writer.uint32(18).string(message.value);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): NodeProfileInput_LabelsEntry {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseNodeProfileInput_LabelsEntry();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.key = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.value = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<NodeProfileInput_LabelsEntry>): NodeProfileInput_LabelsEntry {
+    return NodeProfileInput_LabelsEntry.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<NodeProfileInput_LabelsEntry>): NodeProfileInput_LabelsEntry {
+    const message = createBaseNodeProfileInput_LabelsEntry();
+    message.key = object.key ?? "";
+    message.value = object.value ?? "";
+    return message;
+  },
+};
+
 /** Requires the viewer or operator role. No response contains file content or a secret. */
 export type InspectionServiceService = typeof InspectionServiceService;
 export const InspectionServiceService = {
@@ -612,6 +1017,21 @@ export const InspectionServiceService = {
     responseSerialize: (value: GetDeliveryResponse): Buffer => Buffer.from(GetDeliveryResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): GetDeliveryResponse => GetDeliveryResponse.decode(value),
   },
+  /**
+   * Lists the stored values that profiles read for each node, ordered by identity. Requires the operator role. Fails
+   * with UNAVAILABLE if the store cannot be read.
+   */
+  listProfileInputs: {
+    path: "/slipway.provisioner.v1.InspectionService/ListProfileInputs" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ListProfileInputsRequest): Buffer =>
+      Buffer.from(ListProfileInputsRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ListProfileInputsRequest => ListProfileInputsRequest.decode(value),
+    responseSerialize: (value: ListProfileInputsResponse): Buffer =>
+      Buffer.from(ListProfileInputsResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ListProfileInputsResponse => ListProfileInputsResponse.decode(value),
+  },
 } as const;
 
 export interface InspectionServiceServer extends UntypedServiceImplementation {
@@ -619,6 +1039,11 @@ export interface InspectionServiceServer extends UntypedServiceImplementation {
   listNodeProblems: handleUnaryCall<ListNodeProblemsRequest, ListNodeProblemsResponse>;
   /** Describes the last configuration that a node confirmed. Fails with UNAVAILABLE if the store cannot be read. */
   getDelivery: handleUnaryCall<GetDeliveryRequest, GetDeliveryResponse>;
+  /**
+   * Lists the stored values that profiles read for each node, ordered by identity. Requires the operator role. Fails
+   * with UNAVAILABLE if the store cannot be read.
+   */
+  listProfileInputs: handleUnaryCall<ListProfileInputsRequest, ListProfileInputsResponse>;
 }
 
 export interface InspectionServiceClient extends Client {
@@ -653,6 +1078,25 @@ export interface InspectionServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: GetDeliveryResponse) => void,
+  ): ClientUnaryCall;
+  /**
+   * Lists the stored values that profiles read for each node, ordered by identity. Requires the operator role. Fails
+   * with UNAVAILABLE if the store cannot be read.
+   */
+  listProfileInputs(
+    request: ListProfileInputsRequest,
+    callback: (error: ServiceError | null, response: ListProfileInputsResponse) => void,
+  ): ClientUnaryCall;
+  listProfileInputs(
+    request: ListProfileInputsRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: ListProfileInputsResponse) => void,
+  ): ClientUnaryCall;
+  listProfileInputs(
+    request: ListProfileInputsRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: ListProfileInputsResponse) => void,
   ): ClientUnaryCall;
 }
 

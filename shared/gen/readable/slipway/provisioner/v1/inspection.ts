@@ -3,6 +3,7 @@
 
 /* eslint-disable */
 import type { Duration } from "../../../../../grpc/duration-ms.js";
+import type { NodeFilter } from "./fleet.js";
 
 /** The API for the problems of configured nodes, and for their last confirmed configurations. */
 
@@ -71,4 +72,47 @@ export interface DeliveredCredential {
   names: string[];
   /** The requested lifetime. Not set if it is unknown. */
   lifetime?: Duration | undefined;
+}
+
+/** The request for ListProfileInputs. */
+export interface ListProfileInputsRequest {
+  /** Selects the nodes. If it is not set, every node that has a record is listed. */
+  filter?:
+    | NodeFilter
+    | undefined;
+  /** The maximum number of nodes. 0 means 100, and values above 1000 mean 1000. A page also ends after 1 MiB or 2 s. */
+  pageSize: number;
+  /** The previous response's next_page_token, or empty for the first page. */
+  pageToken: string;
+}
+
+/** The response of ListProfileInputs. */
+export interface ListProfileInputsResponse {
+  /** One entry for each node, including those without a stored input. */
+  nodes: NodeProfileInput[];
+  /** Empty on the last page. */
+  nextPageToken: string;
+}
+
+/** The values that profiles read for one node. They may contain control characters. */
+export interface NodeProfileInput {
+  /** The node's identity. */
+  identity: string;
+  /** NO_DELIVERY or INPUT_TOO_LARGE if no input is stored. The fields below are then empty. */
+  missingReason: string;
+  /** The facts that the node reported, as JSON text that is not validated. */
+  factsJson: string;
+  /** The labels that the node last reported. */
+  labels: { [key: string]: string };
+  /** The extensions of the node's provisioning token, as JSON text. No other claim is returned. */
+  extensionsJson: string;
+  /** The SHA-256 hash of the endorsement key of the node's TPM. Empty if it has none. */
+  tpmEkSha256: string;
+  /** True if that TPM's certificate was verified. */
+  tpmCertified: boolean;
+}
+
+export interface NodeProfileInput_LabelsEntry {
+  key: string;
+  value: string;
 }

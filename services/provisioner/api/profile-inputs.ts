@@ -1,0 +1,94 @@
+// ListProfileInputs handler: returns the part of each node's stored input that profiles read.
+
+import { setImmediate } from 'node:timers/promises';
+import { status } from '@grpc/grpc-js';
+import { z } from 'zod';
+import type { Clock } from '../../../shared/async/clock.js';
+import { isMap } from '../../../shared/config/freeze.js';
+import { messageOf } from '../../../shared/errors.js';
+import {
+  type ListProfileInputsRequest,
+  type ListProfileInputsResponse,
+  NodeProfileInput,
+} from '../../../shared/gen/slipway/provisioner/v1/inspection.js';
+import { RpcError } from '../../../shared/grpc/errors.js';
+import { encodePageToken } from '../../../shared/grpc/pages.js';
+import { readJson } from '../configuration/profiles/profile-set.js';
+import { readBinding } from '../identity/bindings/bindings.js';
+import type { Deliveries } from '../model/delivery.js';
+import { matchRecord } from '../model/delivery-match.js';
+import type { NodeRecord } from '../model/node-record.js';
+import type { KeyedStore } from '../store/keyed-store.js';
+import { unpackInput } from '../updates/deliveries/stored-input.js';
+import { identityPageToken, pageSizeArgument, parseRequest } from './arguments.js';
+import { nodeFilterArgument } from './node-filter-argument.js';
+import type { RecordReader } from './node-records.js';
+
+export interface ProfileInputSources {
+  readonly records: Pick<RecordReader, 'list'>;
+  readonly deliveries: Pick<Deliveries, 'list'>;
+  /** If set, a node's TPM comes from its binding, because a node can be adopted with a TPM after its delivery. */
+  readonly tpmBindings?: KeyedStore | undefined;
+  readonly clock: Clock;
+}
+
+const schema = z.object({
+  filter: nodeFilterArgument,
+  pageSize: pageSizeArgument,
+  pageToken: identityPageToken('ListProfileInputs'),
+});
+
+/** A page ends with the node that exceeds one of these. A stored input has at most 512 KiB. */
+const maxPageMs = 2_000;
+const maxPageBytes = 1 << 20;
+
+/** @throws RpcError INVALID_ARGUMENT, UNAVAILABLE */
+export async function listProfileInputs(
+  sources: ProfileInputSources,
+  request: ListProfileInputsRequest,
+): Promise<ListProfileInputsResponse> {
+  const { filter, pageSize, pageToken } = parseRequest(schema, request);
+  const endsAt = sources.clock.monotonic() + maxPageMs;
+  try {
+    const found = await sources.records.list(filter, pageToken, pageSize + 1);
+    const nodes: NodeProfileInput[] = [];
+    let bytes = 0;
+    for (const record of found.slice(0, pageSize)) {
+      // The embedded store answers without yielding to the event loop.
+      await setImmediate();
+      const node = await readInput(sources, record);
+      nodes.push(node);
+      bytes += NodeProfileInput.encode(node).finish().length;
+      if (bytes > maxPageBytes || sources.clock.monotonic() >= endsAt) break;
+    }
+    const isLast = nodes.length === found.length;
+    return { nodes, nextPageToken: isLast ? '' : encodePageToken(nodes.at(-1)?.identity ?? '') };
+  } catch (cause) {
+    const message = `cannot read the stored inputs: ${messageOf(cause)}`;
+    throw new RpcError(status.UNAVAILABLE, message, { reason: 'STORE_UNAVAILABLE', cause });
+  }
+}
+
+async function readInput(
+  { deliveries, tpmBindings }: ProfileInputSources,
+  record: NodeRecord,
+): Promise<NodeProfileInput> {
+  const { identity, labels } = record;
+  const missing = (missingReason: string) => NodeProfileInput.create({ identity, missingReason });
+  const delivery = matchRecord(await deliveries.list(identity), record)?.installed;
+  if (delivery === undefined) return missing('NO_DELIVERY');
+  if (delivery.input === undefined) return missing('INPUT_TOO_LARGE');
+  const input = unpackInput(delivery.input, record);
+  if (input === undefined) return missing('NO_DELIVERY');
+  const claims = readJson(input.claimsJson ?? '', "the token's claims");
+  const tpm = tpmBindings ? (await readBinding(tpmBindings, identity))?.tpm : input.tpm;
+  return {
+    identity,
+    missingReason: '',
+    factsJson: input.inventory.factsJson,
+    labels,
+    extensionsJson: JSON.stringify((isMap(claims) && claims.extensions) || {}),
+    tpmEkSha256: tpm?.ekSha256 ?? '',
+    tpmCertified: tpm?.certified ?? false,
+  };
+}
