@@ -18,6 +18,9 @@ const readProblems: Readonly<Record<string, string>> = {
   EACCES: 'is not readable by this user',
 };
 
+/** Returns the content at an absolute path. Rejects if it has more than `limit` bytes. */
+export type FileReader = (path: string, limit: number) => Promise<Buffer>;
+
 /** Use one instance for one attempt to load a set. */
 export class ProfileFiles {
   /** The absolute path of the profiles file. */
@@ -26,9 +29,11 @@ export class ProfileFiles {
   readonly #versions = new Map<string, string>();
   readonly #contents = new Map<string, Buffer>();
   readonly #hash = createHash('sha256');
+  readonly #reader: FileReader;
   #totalBytes = 0;
 
-  constructor(path: string) {
+  constructor(path: string, reader: FileReader = readBounded) {
+    this.#reader = reader;
     this.path = resolve(path);
   }
 
@@ -43,7 +48,7 @@ export class ProfileFiles {
     const known = this.#contents.get(`${kind} ${path}`);
     if (known !== undefined) return known;
     if (!this.#versions.has(path)) this.#versions.set(path, await versionOf(path));
-    const content = await readBounded(path, maxBytes[kind]).catch((cause: unknown) => {
+    const content = await this.#reader(path, maxBytes[kind]).catch((cause: unknown) => {
       const why = readProblems[errorCode(cause) ?? ''] ?? `cannot be used: ${messageOf(cause)}`;
       const hint = /\{[{%]/.test(name) ? `; the path in ${kind} is never rendered` : '';
       throw new ProfileError(`${path} ${why}${hint}`, { cause });
@@ -77,7 +82,8 @@ export class ProfileFiles {
   }
 }
 
-async function readBounded(path: string, limit: number): Promise<Buffer> {
+/** The {@link FileReader} for the file system. */
+export async function readBounded(path: string, limit: number): Promise<Buffer> {
   const stats = await stat(path);
   // Opening a named pipe would block.
   if (!stats.isFile()) throw new Error('it is not a regular file');
