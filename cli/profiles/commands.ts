@@ -1,45 +1,30 @@
-// The `slipway profiles` commands, which read a profiles file without any service.
+// The `slipway profiles` commands.
 
 import type { Command } from 'commander';
 import { ProfileFiles } from '../../services/provisioner/configuration/profiles/files.js';
 import { type LoadedProfiles, loadProfiles } from '../../services/provisioner/configuration/profiles/load.js';
-import { evaluateProfiles, readJson } from '../../services/provisioner/configuration/profiles/profile-set.js';
+import { evaluateProfiles } from '../../services/provisioner/configuration/profiles/profile-set.js';
 import { ProfileError } from '../../services/provisioner/model/profile.js';
-import { isMap } from '../../shared/config/freeze.js';
 import { ConfigError } from '../../shared/config-error.js';
 import { expandHome } from '../../shared/files/home.js';
-import { parseIdentity } from '../../shared/model/identity.js';
 import { printable } from '../../shared/telemetry/printable.js';
 import { count } from '../../shared/text.js';
-import { CommandError, exitCodes, SilentExitError, UsageError } from '../command-error.js';
-import { readText } from '../files/read.js';
+import { CommandError, exitCodes, SilentExitError } from '../command-error.js';
 import { jsonDocument } from '../json/print.js';
 import type { Terminal } from '../terminal.js';
-import { collectLabel } from '../text/option-parsers.js';
+import { defineDiff } from './diff-command.js';
 import { renderedDocument, renderedLines } from './lines.js';
+import { addNodeOptions, identityOf, type NodeOptions, readNodeValues } from './node-options.js';
 
 const defaultFile = 'profiles.yaml';
-
-/** In characters, as for the default `max_inventory`. */
-const maxJsonLength = 4 * 2 ** 20;
 
 interface CheckOptions {
   readonly strict?: true;
   readonly json?: true;
 }
 
-type Pairs = Readonly<Record<string, string>>;
-
-interface RenderOptions {
+interface RenderOptions extends NodeOptions {
   readonly profiles: string;
-  readonly fact?: Pairs;
-  readonly facts?: string;
-  readonly label?: Pairs;
-  readonly labels?: string;
-  readonly extension?: Pairs;
-  readonly extensions?: string;
-  readonly tpm?: string;
-  readonly tpmCertified?: boolean;
   readonly json?: true;
 }
 
@@ -57,23 +42,14 @@ export function defineProfiles(profiles: Command, terminal: Terminal): void {
     .description('Show what the profiles give a node')
     .argument('<NAME>', "the node's identity")
     .option('--profiles <FILE>', 'profiles file', defaultFile);
-  for (const [name, what] of Object.entries({ fact: 'fact', label: 'label', extension: 'token extension' })) {
-    render
-      .option(`--${name} <NAME=VALUE>`, `set a ${what} (repeatable)`, collectLabel)
-      .option(
-        `--${name}s <FILE>`,
-        `read ${what}s from a JSON object, or from its file ("-" for standard input)`,
-      );
-  }
-  render
-    .option('--tpm <HASH>', 'give the node a TPM with this endorsement key')
-    .option('--tpm-certified', "treat that TPM's certificate as verified")
+  addNodeOptions(render)
     .option('--json', 'print JSON')
     .addHelpText(
       'after',
       '\nExit codes: 0 rendered, 1 the profile fails for this node, 2 invalid, 3 no profile matches.',
     )
     .action((name: string, options: RenderOptions) => renderNode(name, options, terminal));
+  defineDiff(profiles.command('diff'), defaultFile, terminal);
 }
 
 /** Returns the error instead of throwing it. */
@@ -114,30 +90,12 @@ async function check(file: string, options: CheckOptions, terminal: Terminal): P
 }
 
 async function renderNode(name: string, options: RenderOptions, terminal: Terminal): Promise<void> {
-  const identity = parseIdentity(name);
-  if (identity === undefined) throw new UsageError(`"${printable(name)}" is not a valid identity`);
-  const facts = nest(await readObject(options.facts, 'the facts', terminal), options.fact);
-  const extensions = nest(
-    await readObject(options.extensions, 'the extensions', terminal),
-    options.extension,
-  );
-  const labels = Object.entries({
-    ...(await readObject(options.labels, 'the labels', terminal)),
-    ...options.label,
-  });
+  const identity = identityOf(name);
+  const values = await readNodeValues(options, terminal);
   const loaded = await load(options.profiles, terminal);
   if (loaded instanceof ConfigError) throw reportInvalid(loaded, terminal);
   try {
-    const evaluation = evaluateProfiles(loaded.set, {
-      identity,
-      inventory: { factsJson: JSON.stringify(facts) },
-      claimsJson: JSON.stringify({ extensions }),
-      tpm:
-        options.tpm === undefined
-          ? null
-          : { ekSha256: options.tpm, certified: options.tpmCertified === true },
-      labels: Object.fromEntries(labels.map(([key, value]) => [key, String(value)])),
-    });
+    const evaluation = evaluateProfiles(loaded.set, { identity, ...values });
     if (evaluation === undefined) {
       const message = `no profile matches ${identity}; a run would call the helper, or defer the node if none is set`;
       throw new CommandError(message, { exitCode: exitCodes.notFound });
@@ -147,36 +105,4 @@ async function renderNode(name: string, options: RenderOptions, terminal: Termin
   } catch (cause) {
     throw cause instanceof ProfileError ? new CommandError(printable(cause.message), { cause }) : cause;
   }
-}
-
-/** @param given a JSON object, or the file that contains one */
-async function readObject(
-  given: string | undefined,
-  description: string,
-  terminal: Terminal,
-): Promise<object> {
-  if (given === undefined) return {};
-  const text = given.startsWith('{')
-    ? given
-    : await readText(given, description, terminal, { maxLength: maxJsonLength });
-  try {
-    const value = readJson(text, description);
-    if (isMap(value)) return value;
-  } catch (cause) {
-    throw cause instanceof ProfileError ? new UsageError(cause.message, { cause }) : cause;
-  }
-  throw new UsageError(`expected a JSON object for ${description}`);
-}
-
-/** Sets each value at its dotted path, such as `os.name`. */
-function nest(base: object, pairs: Pairs = {}): unknown {
-  const set = (target: unknown, [key, ...rest]: readonly string[], value: string): unknown => {
-    if (key === undefined) return value;
-    const map = isMap(target) ? target : {};
-    return { ...map, [key]: set(map[key], rest, value) };
-  };
-  return Object.entries(pairs).reduce<unknown>(
-    (target, [path, value]) => set(target, path.split('.'), value),
-    base,
-  );
 }
