@@ -172,7 +172,13 @@ export async function createApp(
           clock,
           log,
         }),
-        inspectionService({ records: provisioner.records, deliveries: provisioner.deliveries, clock, log }),
+        inspectionService({
+          records: provisioner.records,
+          deliveries: provisioner.deliveries,
+          tpmBindings: trust.tpms && stores.keyed,
+          clock,
+          log,
+        }),
         planService(provisioner.planner, cluster.peerSettings, log),
         identityService({
           ...provisioner.nodeKeys,

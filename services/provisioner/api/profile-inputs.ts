@@ -75,7 +75,8 @@ async function readInput(
 ): Promise<NodeProfileInput> {
   const { identity, labels } = record;
   const missing = (missingReason: string) => NodeProfileInput.create({ identity, missingReason });
-  const delivery = matchRecord(await deliveries.list(identity), record)?.installed;
+  const stored = await deliveries.list(identity);
+  const delivery = matchRecord(stored, record)?.installed ?? stored.at(-1);
   if (delivery === undefined) return missing('NO_DELIVERY');
   if (delivery.input === undefined) return missing('INPUT_TOO_LARGE');
   const input = unpackInput(delivery.input, record);
