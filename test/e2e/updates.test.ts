@@ -142,13 +142,11 @@ describe('a configured node', { concurrent: true }, () => {
     await node.machine.stop();
     reply('stopped.test', 'second');
     const id = (await site.cli('update', 'stopped.test', '--detach')).out.trim();
-    const state = async () => (await site.record('stopped.test'))?.update;
-    await eventually('the request', state);
-    expect((await site.cli('rollout', 'stop', id)).out).toMatch(/0 updated, 1 (untouched|unfinished)/);
-    await eventually('the withdrawal', async () => (await state())?.state === 'FAILED');
+    expect((await site.cli('rollout', 'stop', id)).out).toMatch(/0 updated, 1 (untouched|absent)/);
 
     const late = await site.cli('update', 'stopped.test', '--wait', '2s');
-    expect(late).toMatchObject({ code: 1, out: expect.stringContaining('did not check in') });
+    expect(late).toMatchObject({ code: 1, out: expect.stringContaining('stopped.test absent') });
+    expect((await site.record('stopped.test'))?.update).toBeUndefined();
     await node.machine.start();
     reply('stopped.test', 'third');
     expect((await site.cli('update', 'stopped.test')).code).toBe(0);

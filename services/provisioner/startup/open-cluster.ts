@@ -50,8 +50,11 @@ export function openCluster(config: ProvisionerConfig, context: ClusterContext):
   const { trust, metrics, clock, log } = context;
   const name = config.member?.name ?? hostname();
   const membership = new Membership({ ...context, name, leaseMs: config.cluster.lease });
-  const digest = (peerToken: string) =>
-    digestSettings(config, trust, peerToken, context.profiles?.current.revision);
+  const digest = async (peerToken: string) => {
+    // A plan at another member often follows an edit here within a second.
+    await context.profiles?.awaitReload();
+    return digestSettings(config, trust, peerToken, context.profiles?.current.revision);
+  };
   const peerSettings = new PeerSettings({
     membership,
     digest,

@@ -93,8 +93,10 @@ export class UpdateWorker {
     const sending = this.#sendingOf(runId);
     const expire = () => this.#withdraw(runId, expiryOf(this.#progressOf(runId), sending.last));
     const leftMs = (rollout ? deadline : Math.max(deadline, since) + minAttemptMs) - clock.now();
-    if (leftMs <= 0) expire();
-    else sending.deadline ??= clock.setTimer(leftMs, expire);
+    const missed = 'its wait ended while no provisioner was working on the node';
+    if (leftMs > 0) sending.deadline ??= clock.setTimer(leftMs, expire);
+    // A rollout sends its request again.
+    else this.#withdraw(runId, failed(rollout ? 'SITE_UNAVAILABLE' : 'CANCELLED', missed));
   }
 
   /** Leaves the open runs to the node's next owner. A run that is past its point of no return still ends. */

@@ -143,7 +143,7 @@ export class Driver {
   async #close(window: Window, before: Rollout): Promise<Rollout> {
     let rollout = before;
     const endings = window.takeEnded().map(([task, ending]) => {
-      const isRetried = ending.retries !== undefined && this.#lookahead.retry(task.position, ending.retries);
+      const isRetried = ending.retryDelaysMs && this.#lookahead.retry(task.position, ending.retryDelaysMs);
       const end: End = isRetried ? { kind: 'UNTOUCHED' } : ending;
       return { task, end };
     });

@@ -6,8 +6,8 @@ import { canBeAbsent, failed, operations, skipped } from './operations.js';
 import { type NodeResult, profilesChanged, type Rollout } from './rollout.js';
 import type { End } from './transitions.js';
 
-/** With `retries`, the node first returns to the untouched ones that often. */
-export type Ending = End & { readonly retries?: number };
+/** The node first returns to the untouched ones once for each of `retryDelaysMs`. */
+export type Ending = End & { readonly retryDelaysMs?: readonly number[] };
 
 /** Returns the node's ending, or else why the request is repeated. */
 export function meaningOf(
@@ -39,11 +39,11 @@ export function meaningOf(
 export function endingOf(result: NodeResult): Ending {
   const { reason, message } = result;
   switch (reason) {
-    // The next probe shows whether the node is absent. It fails only if it stays connected and never answers.
+    // The next probe shows whether the node is absent. The last delay outlasts the stream of a machine without power.
     case 'UNREACHABLE':
-      return { kind: 'RESULT', result, retries: 2 };
+      return { kind: 'RESULT', result, retryDelaysMs: [2_000, 60_000] };
     case 'SITE_UNAVAILABLE':
-      return { kind: 'UNTOUCHED', stop: { reason, message }, retries: 1 };
+      return { kind: 'UNTOUCHED', stop: { reason, message }, retryDelaysMs: [0] };
     case 'CANCELLED':
       return { kind: 'UNTOUCHED', stop: { reason, message } };
     case 'PROFILES_CHANGED':

@@ -31,8 +31,6 @@ const firstProbeMs = 3_000;
 const firstProbeWaitMs = 250;
 /** Covers the restart of an agent. */
 const overdueMs = 10_000;
-/** The delays before a node is taken again. The last outlasts the stream of a machine that has lost power. */
-const retryDelaysMs = [2_000, 60_000];
 
 export class Lookahead {
   readonly #site: RolloutSite;
@@ -102,12 +100,12 @@ export class Lookahead {
     });
   }
 
-  /** Lets a node whose request had no effect be taken again, unless it has had `limit` retries. */
-  retry(position: number, limit: number): boolean {
+  /** Lets a node whose request had no effect be taken again, unless it has used all the delays. */
+  retry(position: number, delaysMs: readonly number[]): boolean {
     const { count = 0 } = this.#retries.get(position) ?? {};
-    const at = this.#site.clock.monotonic() + (retryDelaysMs[count] ?? 0);
+    const at = this.#site.clock.monotonic() + (delaysMs[count] ?? 0);
     this.#retries.set(position, { count: count + 1, at });
-    return count < limit;
+    return count < delaysMs.length;
   }
 
   /** Starts every node's wait again. Call it while the site itself keeps nodes from being reached. */

@@ -77,7 +77,8 @@ export function withEnd(before: Rollout, node: SelectedNode, end: End): Rollout 
   const rollout = { ...before, open: before.open.filter((each) => each !== position) };
   if (end.kind === 'UNTOUCHED') return draining(withUntouched(rollout, position), end.stop);
   const next = withResult(rollout, node, end.result);
-  if (end.result.result === 'UNFINISHED')
+  // Only an update is sure to get a result soon. Other rollouts are often stopped because a node never returns.
+  if (end.result.result === 'UNFINISHED' && next.operation === 'UPDATE')
     return { ...next, abandoned: [...(next.abandoned ?? []), position].slice(-next.batchSize) };
   if (end.result.result !== 'FAILED' || end.isHarmless) return next;
   const failing = { ...next, failures: next.failures + 1 };
