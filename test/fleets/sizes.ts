@@ -1,7 +1,13 @@
 // Lets environment variables override the sizes of the fleet tests.
 
 export function size(
-  variable: 'CLUSTER_NODES' | 'RECORDS_NODES' | 'FLEET_NODES' | 'FLEET_KILLS' | 'FLEET_SUBSCRIBERS',
+  variable:
+    | 'CLUSTER_NODES'
+    | 'RECORDS_NODES'
+    | 'FLEET_NODES'
+    | 'FLEET_KILLS'
+    | 'FLEET_SUBSCRIBERS'
+    | 'ROLLOUT_NODES',
   fallback: number,
 ): number {
   const text = process.env[variable] ?? '';

@@ -1,102 +1,8 @@
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
 import type { CheckIn } from '../../../shared/model/check-in.js';
-import { newBootId, newRunId, parseIdentity } from '../../../shared/model/identity.js';
-import { silentLogger } from '../../../shared/telemetry/logger.js';
-import { Metrics } from '../../../shared/telemetry/metrics.js';
+import { newRunId } from '../../../shared/model/identity.js';
 import { keyFingerprint } from '../../../shared/trust/node-key.js';
-import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
-import { FakeProber } from '../../../test/support/fakes/fake-prober.js';
-import { discoverySchema } from '../config.js';
-import { Discovery } from '../discovery.js';
-import type { Report, ReportType } from '../model/announcement.js';
-import { NodeStream } from './node-stream.js';
-
-async function start(settings: Readonly<Record<string, unknown>>) {
-  const clock = new FakeClock();
-  const discovery = new Discovery(
-    discoverySchema.parse({ tls: { mode: 'insecure' }, ...settings }),
-    {
-      clock,
-      prober: new FakeProber(),
-      lookup: async () => [],
-      readText: async () => '',
-      busyMs: () => 0,
-      tokens: undefined,
-    },
-    new Metrics({ site: 'test', service: 'discovery', processMetrics: false }),
-    silentLogger(),
-  );
-  const events: string[] = [];
-  const append = discovery.events.append.bind(discovery.events);
-  discovery.events.append = (event) => {
-    events.push(`${event.type} ${event.node.identity}`);
-    return append(event);
-  };
-  await discovery.start();
-  onTestFinished(() => discovery.stop());
-  const { switchboard, intake, registry } = discovery;
-
-  /** Creates a boot that echoes heartbeats. */
-  const boot = (name: string) => {
-    const id = { identity: parseIdentity(name) ?? expect.fail(), bootId: newBootId(), certificateSha256: '' };
-    let sequence = 0n;
-    let last: Report | undefined;
-    let stream: NodeStream | undefined;
-    const newStream = () => {
-      const created: NodeStream = new NodeStream(
-        {
-          sendFrame: () => {},
-          sendHeartbeat: (number) => created.receiveEcho(number),
-          dismiss: () => (stream = undefined),
-          abort: () => expect.fail('the stream was aborted'),
-        },
-        clock,
-        15_000,
-      );
-      return created;
-    };
-    return {
-      ...id,
-      isHeld: () => stream !== undefined,
-      report: async (
-        type: ReportType = 'ALIVE',
-        { keepOpen = false, from = '192.0.2.1', onNewStream = false, extra = {} as Partial<Report> } = {},
-      ) => {
-        const texts = { component: '', version: '', host: '', digest: '', configurationDigest: '' };
-        const fields = { eventId: newBootId(), sequence: ++sequence, port: 0, labels: {}, runId: undefined };
-        const report: Report = { ...id, ...texts, ...fields, type, ...extra };
-        const outcome = await intake.submit(report, from);
-        if (outcome.kind !== 'ACCEPTED') throw new Error(outcome.message);
-        last = report;
-        if (onNewStream) return switchboard.admit(newStream(), report, outcome.reply, keepOpen);
-        const used = stream ?? newStream();
-        const admission = switchboard.admit(used, report, outcome.reply, keepOpen);
-        stream = admission.held ? used : undefined;
-        return admission;
-      },
-      /** Starts another stream with the last report, which the registry treats as a repeat. */
-      reconnect: () => {
-        const lease = registry.leaseOf(id.identity) ?? expect.fail();
-        stream = newStream();
-        return switchboard.admit(stream, last ?? expect.fail(), lease.reply, true);
-      },
-      lose: () => {
-        switchboard.streamEnded(id, stream ?? expect.fail(), 'LOST');
-        stream = undefined;
-      },
-      tunnel: () => switchboard.openTunnel(id, { send: () => {}, close: () => {} }),
-    };
-  };
-  /** Advances the clock while the given boots report every ten seconds. */
-  const pass = async (seconds: number, ...reporting: ReturnType<typeof boot>[]) => {
-    for (let passed = 0; passed < seconds; passed += 10) {
-      await clock.advance(10_000);
-      for (const node of reporting) await node.report();
-    }
-  };
-  const snapshot = () => [...switchboard.offered(registry.live())].map(({ identity }) => identity);
-  return { clock, events, switchboard, registry, boot, pass, snapshot };
-}
+import { startSwitchboard as start } from '../../../test/support/harnesses/switchboard-harness.js';
 
 test('offers a node only while it holds a stream, and tells a waiting node when to try again', async () => {
   const { events, switchboard, boot, pass, snapshot } = await start({ max_streams: 1 });
@@ -256,6 +162,33 @@ const enrolled = { updateRunId: undefined, renewalDue: false, routine: true, tru
 const nodeKey = keyFingerprint(Buffer.alloc(32));
 const checkingIn = (changes: Partial<CheckIn> = {}) => ({
   extra: { nodeKey, checkIn: { ...enrolled, ...changes } },
+});
+
+test('calling in tells a node that is due from one that is overdue, and its stream gives way to a new machine', async () => {
+  const { switchboard, boot, pass } = await start({ max_streams: 1 });
+  const [node, kept, fresh] = [boot('n1'), boot('n2'), boot('n3')];
+  const presence = () => [node, kept].map(({ identity }) => switchboard.callIn(identity, 0));
+  await node.report('PROVISIONED', checkingIn());
+  await kept.report('PROVISIONED', { ...checkingIn(), keepOpen: true });
+  expect(presence()).toEqual(['EXPECTED', 'CONNECTED']);
+  await node.report('PROVISIONED', checkingIn());
+  kept.lose();
+  await pass(10);
+  expect(presence()).toEqual(['CONNECTED', 'OVERDUE']);
+  await fresh.report();
+  expect([fresh.isHeld(), ...presence()]).toEqual([true, 'EXPECTED', 'OVERDUE']);
+  await pass(700);
+  expect(presence()).toEqual(['OVERDUE', 'OVERDUE']);
+});
+
+test('a new instance expects an unknown node that last checked in before its start, for two intervals', async () => {
+  const { switchboard, boot, pass } = await start({});
+  const presence = () =>
+    [10_000, 3_600_000].map((silentMs) => switchboard.callIn(boot('n1').identity, silentMs));
+  await pass(600);
+  expect(presence()).toEqual(['OVERDUE', 'EXPECTED']);
+  await pass(200);
+  expect(presence()).toEqual(['OVERDUE', 'OVERDUE']);
 });
 
 test('repeated reports become CHECKED_IN, and keep the retained event current', async () => {

@@ -36,6 +36,9 @@ const weights = {
   provisionerClock: 2,
   deleteCredential: 3,
   editLocally: 2,
+  rollOut: 0,
+  stopRollout: 0,
+  resumeRollout: 0,
 };
 type Kind = keyof typeof weights;
 
@@ -48,10 +51,13 @@ export async function playHistory(
   random: Random,
   skipped: readonly string[],
   hooksFail: boolean,
+  emphasis: Partial<typeof weights> = {},
 ): Promise<void> {
   const { simulation, monitors, note } = scene;
   const saved: Saved = new Map();
-  const kinds = Object.entries(weights).flatMap(([kind, weight]) => Array<Kind>(weight).fill(kind as Kind));
+  const kinds = Object.entries({ ...weights, ...emphasis }).flatMap(([kind, weight]) =>
+    Array<Kind>(weight).fill(kind as Kind),
+  );
   for (const monitor of monitors) actionsOf(scene, monitor, saved, random).snapshot();
   await actionsOf(scene, pick(random, monitors), saved, random).backup();
   for (let step = 0; step < steps; step++) {
@@ -158,6 +164,19 @@ function actionsOf(
     update: () => command(operator()?.update(identity, false)),
     forceUpdate: () => command(operator()?.update(identity, true)),
     updateAll: () => command(operator()?.updateAll()),
+    rollOut: async () => {
+      await edit(
+        oneOf(random, [
+          { motd: `motd ${site.versions.length}` },
+          { names: [`v${site.versions.length}.example.net`] },
+        ]),
+      );
+      const pace = { batchSize: oneOf(random, [1, 2]), maxFailures: oneOf(random, [1, 3]) };
+      command(operator()?.updateAll(pace));
+      return JSON.stringify(pace);
+    },
+    stopRollout: () => command(operator()?.steer('stop')),
+    resumeRollout: () => command(operator()?.steer('resume')),
     reprovision: () => {
       monitor.mayProvision = true;
       monitor.wasProvisioning = false;

@@ -67,6 +67,9 @@ export class NodeMonitor {
       return;
     }
     if (isRetired && run.grants.length === 0) this.violations.add('delivery after retirement');
+    // A slow update can arrive after a provisioning that started later.
+    if (run.isRequested && run.grants.length === 0)
+      this.deliveries = [...this.deliveries.filter((each) => each !== run), run];
     run.grants = this.#site.versions
       .slice(run.firstVersion)
       .map((each) => this.#site.grant(this.node.identity, each));

@@ -2,25 +2,28 @@
 
 import { randomUUID } from 'node:crypto';
 import type { UpdateRequest } from '../../../../services/provisioner/model/event.js';
+import { formatFingerprint } from '../../../../services/provisioner/model/fingerprint.js';
 import type { Member } from '../../../../services/provisioner/model/member.js';
 import { ControlError } from '../../../../services/provisioner/operator/control-error.js';
 import type { PlanPage } from '../../../../services/provisioner/updates/plan/planner.js';
 import type { RolloutFleet } from '../../../../services/provisioner/updates/rollouts/context.js';
-import { Rollouts } from '../../../../services/provisioner/updates/rollouts/rollouts.js';
+import { type RolloutRequest, Rollouts } from '../../../../services/provisioner/updates/rollouts/rollouts.js';
 import type { Identity } from '../../../../shared/model/identity.js';
 import type { SimulatedProvisioner } from '../../simulation/provisioner.js';
+import type { RolloutMonitor } from './rollout-monitor.js';
 
 const by = 'operator';
 const waitMs = 600_000;
 /** The rollout engine's polls would otherwise be most of the simulation's timers. */
-const minPollMs = 30_000;
+const defaultPollMs = 30_000;
 
 /** Commands reject with a ControlError if they are refused, and may never settle if the process exits. */
 export class Operator {
   readonly provisioner: SimulatedProvisioner;
-  readonly #rollouts: Rollouts;
+  readonly rollouts: Rollouts;
+  readonly #monitor: RolloutMonitor;
 
-  constructor(provisioner: SimulatedProvisioner) {
+  constructor(provisioner: SimulatedProvisioner, monitor: RolloutMonitor, minPollMs = defaultPollMs) {
     const { clock, updater, pause, readiness, rolloutSite } = provisioner;
     const fleet: RolloutFleet = {
       send: ({ id: rollout, force, allowRemoval, waitMs }, { identity, fingerprint, revision }) =>
@@ -42,14 +45,15 @@ export class Operator {
     };
     const self = { instance: randomUUID(), state: 'ACTIVE' } as Member;
     this.provisioner = provisioner;
-    this.#rollouts = new Rollouts({
+    this.#monitor = monitor;
+    this.rollouts = new Rollouts({
       ...rolloutSite,
       fleet,
       membership: { self, hasLease: true, view: { members: [self], owners: new Map() } },
       clock: { ...clock, setTimer: (ms, callback) => clock.setTimer(Math.max(ms, minPollMs), callback) },
       log: { info: () => {}, warn: () => {} },
     });
-    void this.#rollouts.watch();
+    void this.rollouts.watch();
   }
 
   update(identity: Identity, force: boolean, options: Partial<UpdateRequest> = {}): Promise<string> {
@@ -63,22 +67,42 @@ export class Operator {
     });
   }
 
-  async plan(after = ''): Promise<PlanPage> {
-    const request = { filter: {}, after, limit: 100, timeoutMs: 60_000 };
+  async plan(allowRemoval = false, after = ''): Promise<PlanPage> {
+    const request = { filter: {}, after, limit: 100, timeoutMs: 60_000, allowRemoval };
     const page = await this.provisioner.planner.page(request, new AbortController().signal);
     if (page.isLast) return page;
-    return { ...page, nodes: [...page.nodes, ...(await this.plan(page.nodes.at(-1)?.identity)).nodes] };
+    return {
+      ...page,
+      nodes: [...page.nodes, ...(await this.plan(allowRemoval, page.nodes.at(-1)?.identity)).nodes],
+    };
   }
 
-  /** Selects nodes as `slipway update --all` does, and starts their rollout. */
-  async updateAll(): Promise<void> {
-    const { nodes, revision } = await this.plan();
-    const identities = nodes
-      .filter(({ result }) => result !== 'UNCHANGED' && result !== 'REFUSED')
-      .map(({ identity }) => identity)
-      .filter((identity) => this.provisioner.records.get(identity)?.reason !== 'NODE_RETIRED');
-    const settings = { batchSize: 10, maxFailures: 1, waitMs, force: false };
-    if (identities.length > 0)
-      await this.#rollouts.start({ operation: 'UPDATE', identities, revision, ...settings }, by);
+  /** Selects nodes as `slipway update --all` does, and returns the ID of their rollout, or empty text if there is none. */
+  async updateAll(over: Partial<RolloutRequest> = {}): Promise<string> {
+    const watch = this.#monitor.beforePlan();
+    const { nodes, revision } = await this.plan(over.allowRemoval);
+    const selected = nodes
+      .filter(
+        ({ result, reason }) => result !== 'UNCHANGED' && result !== 'REFUSED' && reason !== 'PROFILE_LOST',
+      )
+      .filter(({ identity }) => this.provisioner.records.get(identity)?.reason !== 'NODE_RETIRED');
+    if (selected.length === 0) return '';
+    const identities = selected.map(({ identity }) => identity);
+    const fingerprints = selected.map(({ fingerprint }) =>
+      fingerprint ? formatFingerprint(fingerprint) : '',
+    );
+    const settings = { batchSize: 10, maxFailures: 1, waitMs, force: false, ...over };
+    const { id } = await this.rollouts.start(
+      { operation: 'UPDATE', identities, fingerprints, revision, ...settings },
+      by,
+    );
+    watch(id, selected);
+    return id;
+  }
+
+  /** Stops or resumes the newest rollout. */
+  async steer(command: 'stop' | 'resume'): Promise<void> {
+    const [newest] = await this.provisioner.rolloutSite.store.list();
+    if (newest !== undefined) await this.rollouts[command](newest.id, by);
   }
 }

@@ -1,4 +1,5 @@
 // Checks that every accepted node gets valid credentials after a random history, and that the views match its disk.
+// The monitors check the rules of deliveries and rollouts throughout.
 // RENEWAL_SEEDS and RENEWAL_FIRST_SEED select the histories. RENEWAL_SKIP omits actions, such as "revert,restore".
 
 import { generateKeyPairSync } from 'node:crypto';
@@ -6,12 +7,12 @@ import { expect, test } from 'vitest';
 import { conditionOf } from '../../../../services/provisioner/model/node-condition.js';
 import { isOpen, type NodeRecord } from '../../../../services/provisioner/model/node-record.js';
 import type { NodePlan } from '../../../../services/provisioner/updates/plan/planner.js';
-import { seededRandom } from '../../../fleets/personas/seeded-random.js';
+import { oneOf, seededRandom } from '../../../fleets/personas/seeded-random.js';
 import { newAuthority } from '../../simulation/issuer.js';
 import { type DiskTruth, readDisk } from './disk.js';
 import { playHistory } from './history.js';
 import type { NodeMonitor } from './node-monitor.js';
-import { openScene, type Scene } from './scene.js';
+import { complete, openScene, type Scene } from './scene.js';
 import { hourMs, identities, lifetimesMs, minuteMs, SiteConfiguration } from './site-configuration.js';
 
 const { RENEWAL_SEEDS = '6', RENEWAL_FIRST_SEED = '1', RENEWAL_SKIP = '' } = process.env;
@@ -44,6 +45,27 @@ test.each([...seeds, ...rareSeeds])('nodes recover from the history of seed %i',
     `seed ${seed}, ${site.profiles ? 'profiles' : 'helper'}, released agent: ${site.released ?? 'none'}`,
   );
   await playHistory(scene, random, RENEWAL_SKIP.split(','), seed % 4 === 0);
+  await expectRecovery(scene);
+});
+
+test.each(seeds)('rollouts keep their rules in the history of seed %i', async (seed) => {
+  const random = seededRandom(seed);
+  const site = await SiteConfiguration.open(random() < 0.75, random() < 0.3 ? identities[0] : undefined, 5);
+  // Slow calls make updates overlap with each other, and with the next action.
+  const delayMs = () => oneOf(random, [0, 10_000, 45_000]);
+  const scene = await openScene(site, { delayMs, settings: { update_catch_up: 3 * hourMs } });
+  const emphasis = { rollOut: 24, stopRollout: 8, resumeRollout: 6, absence: 6, pause: 2 };
+  await playHistory(scene, random, RENEWAL_SKIP.split(','), seed % 4 === 0, emphasis);
+  await expectRecovery(scene);
+  const compared = scene.rollouts.compared;
+  await site.edit({ motd: 'last' });
+  await complete(scene, scene.operator()?.updateAll({ batchSize: 2 }));
+  await scene.simulation.advance(reportingMs);
+  expectNoViolations(scene);
+  expect(scene.rollouts.compared).toBeGreaterThan(compared);
+});
+
+async function expectRecovery(scene: Scene): Promise<void> {
   // A run that the last fault affected may still install its result.
   await scene.simulation.advance(reportingMs);
   await eventually(scene, 'recovery', recoveryMs, healthProblems);
@@ -57,7 +79,7 @@ test.each([...seeds, ...rareSeeds])('nodes recover from the history of seed %i',
     ...(seen.disk.isOutdated ? [`still outdated: ${seen.disk.outdated}`] : []),
     ...healthProblems(seen),
   ]);
-});
+}
 
 // In a random history, another fault could always explain a renewal.
 test.each(['tls', 'ssh'] as const)('a new %s CA makes nodes outdated, and renews nothing', async (kind) => {
@@ -201,16 +223,6 @@ function expectNoViolations(scene: Scene): void {
 
 function accepted({ monitors, isRetired }: Scene): NodeMonitor[] {
   return monitors.filter(({ node }) => !isRetired(node.identity));
-}
-
-/** Advances time until an operator's command has settled. */
-async function complete<T>({ simulation }: Scene, command: Promise<T> | undefined): Promise<T> {
-  let isSettled = false;
-  void Promise.allSettled([command]).then(() => {
-    isSettled = true;
-  });
-  await simulation.until(() => isSettled, 2 * minuteMs, "the operator's command");
-  return await (command ?? expect.fail('the provisioner is down'));
 }
 
 function fail(scene: Scene, identity: string, problem: string): never {

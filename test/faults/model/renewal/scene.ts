@@ -1,19 +1,24 @@
 // Builds the simulated site of one history, and connects its nodes to their monitors.
 
-import type { NodeAgent } from '../../../../services/provisioner/model/node-agent.js';
+import { expect } from 'vitest';
+import type { ProvisionerConfig } from '../../../../services/provisioner/config.js';
+import type { Caller, CallLimits, NodeAgent } from '../../../../services/provisioner/model/node-agent.js';
 import { toConfigureRequest } from '../../../../services/provisioner/transport/node-client/convert.js';
 import type { Report } from '../../../../shared/agent/reports/report.js';
+import { sleep } from '../../../../shared/async/clock.js';
 import { Secret } from '../../../../shared/trust/secret.js';
 import { Simulation } from '../../simulation/simulation.js';
 import { SimulatedStorage } from '../../simulation/storage.js';
 import { NodeMonitor } from './node-monitor.js';
 import { Operator } from './operator.js';
-import { identities, lifetimesMs, minuteMs, type SiteConfiguration } from './site-configuration.js';
+import { RolloutMonitor } from './rollout-monitor.js';
+import { lifetimesMs, minuteMs, type SiteConfiguration } from './site-configuration.js';
 
 export interface Scene {
   readonly simulation: Simulation;
   readonly site: SiteConfiguration;
   readonly monitors: readonly NodeMonitor[];
+  readonly rollouts: RolloutMonitor;
   /** Returns undefined while the provisioner is down. */
   operator(): Operator | undefined;
   isRetired(identity: string): boolean;
@@ -23,9 +28,21 @@ export interface Scene {
   describe(identity: string): string;
 }
 
+export interface SceneOptions {
+  readonly settings?: Partial<ProvisionerConfig>;
+  /** The shortest interval of the rollout engine's polls. */
+  readonly pollMs?: number;
+  /** Returns how long an update waits before GetInventory, and again before Restart. */
+  readonly delayMs?: (identity: string) => number;
+  /** Returns facts that replace those of a node, without its agent announcing them. */
+  readonly factsJson?: (identity: string) => string;
+}
+
 /** Returns a site whose nodes are enrolled and confirmed. */
-export async function openScene(site: SiteConfiguration): Promise<Scene> {
+export async function openScene(site: SiteConfiguration, options: SceneOptions = {}): Promise<Scene> {
+  const { identities } = site;
   const monitors = new Map<string, NodeMonitor>();
+  const rollouts = new RolloutMonitor(site, monitors, () => simulation);
   const lines: { readonly identity: string; readonly text: string }[] = [];
   let operator: Operator | undefined;
 
@@ -39,14 +56,22 @@ export async function openScene(site: SiteConfiguration): Promise<Scene> {
       .rows.some(
         ({ space, key, value }) => space === 'bindings' && key === identity && JSON.parse(value).retired,
       );
+  const delay = ({ identity, update }: Caller, { signal }: CallLimits) =>
+    update === 'update' && options.delayMs && sleep(simulation.clock, options.delayMs(identity), signal);
   const wrapAgent = (agent: NodeAgent): NodeAgent => ({
     ...agent,
     identify: async (limits) => {
       const node = await agent.identify(limits);
       return node.identity === site.released ? { ...node, features: asReleased(node.features) } : node;
     },
-    getInventory: async (caller, ...rest) => {
-      const inventory = await agent.getInventory(caller, ...rest);
+    restart: async (caller, splay, limits) => {
+      await delay(caller, limits);
+      return agent.restart(caller, splay, limits);
+    },
+    getInventory: async (caller, limits) => {
+      await delay(caller, limits);
+      const found = await agent.getInventory(caller, limits);
+      const inventory = { ...found, factsJson: options.factsJson?.(caller.identity) ?? found.factsJson };
       return caller.identity === site.released
         ? { ...asReleased(inventory), renewalDue: undefined }
         : inventory;
@@ -54,12 +79,14 @@ export async function openScene(site: SiteConfiguration): Promise<Scene> {
     configure: (caller, configuration, limits) => {
       const { identity, runId } = caller;
       monitors.get(identity)?.onConfigure(runId, toConfigureRequest(configuration), isRetired(identity));
+      rollouts.onConfigure(identity, runId, toConfigureRequest(configuration));
       return agent.configure(caller, configuration, limits);
     },
   });
   const mapReport = (report: Report): Report => {
     const { identity, checkIn } = report;
     monitors.get(identity)?.inspect();
+    rollouts.onReport(report);
     return identity === site.released && checkIn ? { ...report, checkIn: asReleased(checkIn) } : report;
   };
 
@@ -68,19 +95,20 @@ export async function openScene(site: SiteConfiguration): Promise<Scene> {
     features: { files: true },
     isLongRunning: true,
     storage: new SimulatedStorage(),
-    settings: { server_jwt_validity: lifetimesMs.token, helper_dry_run: true },
+    settings: { server_jwt_validity: lifetimesMs.token, helper_dry_run: true, ...options.settings },
     profiles: site.profiles,
     authorities: site.authorities,
     decide: ({ identity }) => site.helperReply(identity),
     wrapAgent,
     mapReport,
     onServing: (provisioner) => {
-      operator = new Operator(provisioner);
+      operator = new Operator(provisioner, rollouts, options.pollMs);
     },
   });
   simulation.history.onEvent = (event) => {
     if (!('identity' in event) || event.type === 'STEP_COMPLETED') return;
     monitors.get(event.identity)?.onEvent(event);
+    rollouts.onEvent(event);
     const { type, runId, renewal, step, outcome, reason, message } = Object(event);
     const words = [type, runId?.slice(-6), renewal && 'renewal', step, outcome, reason, message];
     note(words.filter(Boolean).join(' '), event.identity);
@@ -98,6 +126,7 @@ export async function openScene(site: SiteConfiguration): Promise<Scene> {
     simulation,
     site,
     monitors: [...monitors.values()],
+    rollouts,
     operator: () => (operator?.provisioner.proc.hasExited ? undefined : operator),
     isRetired,
     note,
@@ -118,4 +147,14 @@ function asReleased<T extends object>(message: T): T {
   for (const field of ['installation', 'installationDigest', 'factsDigest', 'outsideValidity'])
     Reflect.deleteProperty(copy, field);
   return copy;
+}
+
+/** Advances time until an operator's command has settled. */
+export async function complete<T>({ simulation }: Scene, command: Promise<T> | undefined): Promise<T> {
+  let isSettled = false;
+  void Promise.allSettled([command]).then(() => {
+    isSettled = true;
+  });
+  await simulation.until(() => isSettled, 2 * minuteMs, "the operator's command");
+  return await (command ?? expect.fail('the provisioner is down'));
 }

@@ -37,19 +37,28 @@ export class SiteConfiguration {
   readonly authorities: Authorities;
   /** The node that behaves like a released agent. Its claims and directory never change. */
   readonly released: string | undefined;
+  readonly identities: readonly string[];
+  /** By node: keys that replace those of its profile from the next edit on. */
+  readonly overrides: Record<string, object> = {};
   readonly #folder = temporaryDirectory();
 
-  private constructor(authorities: Authorities, released: string | undefined) {
+  private constructor(authorities: Authorities, released: string | undefined, nodes: number) {
+    this.identities = Array.from({ length: nodes }, (_, index) => `n${index + 1}.example.net`);
     this.authorities = authorities;
     this.released = released;
   }
 
-  static async open(hasProfiles: boolean, released: string | undefined): Promise<SiteConfiguration> {
+  static async open(
+    hasProfiles: boolean,
+    released: string | undefined,
+    nodes: number = identities.length,
+  ): Promise<SiteConfiguration> {
     const clock = new FakeClock();
     const tls = { current: await newAuthority(clock.now()) };
     const site = new SiteConfiguration(
       { tls, ssh: { current: generateKeyPairSync('ed25519').privateKey } },
       released,
+      nodes,
     );
     if (!hasProfiles) return site;
     const log = loggerTo({ write: () => {} }, { service: 'provisioner', site: 'default', level: 'error' });
@@ -100,11 +109,16 @@ export class SiteConfiguration {
       server_claims: { collectives: [collective] },
       certificate: { directory, names, lifetime: `${lifetimesMs.tls / minuteMs}m` },
       ssh_host_certificate: { lifetime: `${lifetimesMs.ssh / minuteMs}m` },
+      ...this.overrides[identity],
     };
   }
 
   #write(): string {
-    const profiles = identities.map((name) => ({ name, match: { identity: name }, ...this.#profile(name) }));
+    const profiles = this.identities.map((name) => ({
+      name,
+      match: { identity: name },
+      ...this.#profile(name),
+    }));
     return writeProfiles(JSON.stringify({ profiles }), {}, this.#folder);
   }
 }

@@ -1,0 +1,330 @@
+// Tests rollouts together with the real planner, updater and agent core, on the fake clock.
+
+import { randomUUID } from 'node:crypto';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { isOpen } from '../../../../services/provisioner/model/node-record.js';
+import {
+  absentPositions,
+  isActive,
+  untouchedCount,
+} from '../../../../services/provisioner/updates/rollouts/rollout.js';
+import type { RolloutRequest } from '../../../../services/provisioner/updates/rollouts/rollouts.js';
+import { newAuthority } from '../../simulation/issuer.js';
+import { paths, readText } from './disk.js';
+import { complete, openScene, type SceneOptions } from './scene.js';
+import { hourMs, identities, minuteMs, SiteConfiguration } from './site-configuration.js';
+
+const [n1, n2, n3] = identities;
+const keyPath = 'helper-files/etc/tls/key.pem';
+
+/** Opens a site of four nodes whose motd has been edited. */
+async function open({
+  settings,
+  hasProfiles = true,
+  ...options
+}: SceneOptions & { hasProfiles?: boolean } = {}) {
+  const site = await SiteConfiguration.open(hasProfiles, undefined, 4);
+  const scene = await openScene(site, {
+    pollMs: 0,
+    delayMs: () => 2_000,
+    ...options,
+    settings: { update_catch_up: hourMs, ...settings },
+  });
+  const { simulation, monitors } = scene;
+  onTestFinished(() =>
+    expect([...monitors.flatMap(({ violations }) => [...violations]), ...simulation.errors]).toEqual([]),
+  );
+  await site.edit({ motd: 'new' });
+  const operator = () => scene.operator() ?? expect.fail();
+  const node = (identity: string) =>
+    simulation.nodes.find((each) => each.identity === identity) ?? expect.fail();
+  const record = (identity: string) => operator().provisioner.records.get(node(identity).identity);
+  /** One character for each node: + if it has the edit. */
+  const updated = () =>
+    simulation.nodes.map((each) => (readText(each, paths.motd) === 'motd 0' ? '-' : '+')).join('');
+  const start = (over: Partial<RolloutRequest> = {}) =>
+    complete(scene, operator().updateAll({ batchSize: 2, ...over }));
+  /** Waits for the end of the newest rollout. */
+  const end = async () => {
+    const { store } = operator().provisioner.rolloutSite;
+    for (let seconds = 0; seconds < 1_800; seconds++) {
+      const [rollout = expect.fail()] = await store.list();
+      if (!isActive(rollout)) {
+        const nodes = (await store.entries(rollout, 0)).flatMap((entry) => entry.node ?? []);
+        const counts = {
+          failed: rollout.counts.FAILED,
+          absent: absentPositions(rollout).length,
+          untouched: untouchedCount(rollout),
+        };
+        const reasons = Object.fromEntries(nodes.map(({ identity, reason }) => [identity, reason]));
+        return {
+          end: rollout.stop?.reason ?? rollout.state,
+          updated: updated(),
+          ...counts,
+          reasons,
+          seconds,
+        };
+      }
+      await simulation.advance(1_000);
+    }
+    return expect.fail('the rollout does not end');
+  };
+  const roll = (over: Partial<RolloutRequest> = {}) => start(over).then(end);
+  const update = async (identity: string, force = false) => {
+    await complete(scene, operator().update(node(identity).identity, force));
+    await simulation.until(() => !isOpen(record(identity)?.update), hourMs);
+    return record(identity)?.update;
+  };
+  const until = (condition: () => boolean) => simulation.until(condition, hourMs);
+  const backUp = async () => {
+    const backup = { keyedStore: simulation.keyedStore.copy(), storage: await simulation.storage?.copy() };
+    return async () => {
+      simulation.crashProvisioner();
+      Object.assign(simulation, backup);
+      Object.assign(simulation.storage ?? {}, { logId: randomUUID() });
+      await simulation.advance(minuteMs);
+    };
+  };
+  return { ...scene, operator, node, record, updated, start, end, roll, update, until, backUp };
+}
+
+describe('the plan', () => {
+  test.each([false, true])(
+    'a node that has lost its profile reaches the helper only on request (restore: %s)',
+    async (isRestored) => {
+      const { site, simulation, operator, roll, update, backUp, record } = await open();
+      const restore = await backUp();
+      await update(n1);
+      if (isRestored) await restore();
+      site.overrides[n1] = { match: { identity: 'typo' } };
+      await site.edit({ motd: 'newer' });
+      expect((await operator().plan()).nodes[0]).toMatchObject({ result: 'FAILED', reason: 'PROFILE_LOST' });
+      expect(await update(n1, true)).toMatchObject({ state: 'FAILED', reason: 'PROFILE_LOST' });
+      expect(simulation.faults.count(n1, 'Helper')).toBe(0);
+      expect(await roll({ allowRemoval: true })).toMatchObject({ end: 'FINISHED', failed: 0 });
+      expect([record(n1)?.profile, (await update(n1))?.state]).toEqual([undefined, 'UNCHANGED']);
+    },
+  );
+
+  test('a certificate is removed only if the plan says so, or on request', async () => {
+    const { site, node, roll, update, backUp } = await open();
+    const restore = await backUp();
+    await update(n1);
+    await restore();
+    for (const identity of [n1, n2]) site.overrides[identity] = { certificate: undefined };
+    await site.edit({});
+    const haveKeys = () => [n1, n2].map((identity) => readText(node(identity), keyPath) !== undefined);
+    expect(await roll()).toMatchObject({ end: 'FINISHED', reasons: { [n1]: 'REMOVAL_NOT_PLANNED' } });
+    expect([(await update(n1, true))?.reason, ...haveKeys()]).toEqual(['REMOVAL_NOT_PLANNED', true, false]);
+    await roll({ allowRemoval: true });
+    expect(haveKeys()).toEqual([false, false]);
+  });
+
+  test.each([true, false])(
+    'only an edit that concerns a remaining node stops a rollout (profiles: %s)',
+    async (hasProfiles) => {
+      const { site, operator, start, end, until, updated } = await open({ hasProfiles });
+      await start({ batchSize: 1 });
+      await until(() => updated() === '+---');
+      site.overrides[n1] = { files: [] };
+      await site.edit({});
+      await until(() => updated() === '++--');
+      await site.edit({ motd: 'unplanned' });
+      expect(await end()).toMatchObject({
+        end: 'PROFILES_CHANGED',
+        updated: '++--',
+        failed: 0,
+        untouched: 2,
+      });
+      await site.edit({ motd: 'new' });
+      await operator().steer('resume');
+      expect(await end()).toMatchObject({ end: 'FINISHED', updated: '++++' });
+    },
+  );
+
+  test('a helper that writes a timestamp can still be rolled out', async () => {
+    const { site, simulation, roll } = await open({ hasProfiles: false });
+    site.overrides[n2] = {
+      get action_policies() {
+        return { 'stamp.policy': String(Math.floor(simulation.clock.now() / 1_000)) };
+      },
+    };
+    expect(await roll()).toMatchObject({ end: 'FINISHED', updated: '++++' });
+  });
+
+  test('a node whose facts change after the plan waits for the next plan, and stops no other', async () => {
+    let factsJson = '{"rack":"a"}';
+    const { site, roll } = await open({ factsJson: () => factsJson });
+    site.overrides[n1] = { action_policies: { 'rack.policy': { content: '{{ facts.rack }}' } } };
+    await site.edit({});
+    factsJson = '{"rack":"b"}';
+    expect(await roll()).toMatchObject({
+      end: 'FINISHED',
+      updated: '-+++',
+      reasons: { [n1]: 'PLAN_CHANGED' },
+    });
+    expect(await roll()).toMatchObject({ updated: '++++' });
+  });
+
+  test('a CA that changes after the plan replaces no certificate', async () => {
+    const { site, simulation, rollouts, start, end } = await open();
+    await start();
+    site.authorities.tls.current = await newAuthority(simulation.clock.now());
+    expect([(await end()).updated, rollouts.compared, rollouts.widest]).toEqual(['++++', 4, 2]);
+  });
+});
+
+describe('deadlines and cancellation', () => {
+  test('no node begins after a stop, even if no call cancels its update', async () => {
+    const { simulation, operator, record, start, until, updated } = await open();
+    await start();
+    await until(() => isOpen(record(n3)?.update));
+    void operator().rollouts.close();
+    await operator().steer('stop');
+    await simulation.advance(10 * minuteMs);
+    expect([updated(), record(n3)?.update?.reason]).toEqual(['+---', 'CANCELLED']);
+  });
+
+  test('a resumed rollout leaves places for the nodes that are still changing', async () => {
+    const { simulation, operator, start, end, until } = await open({
+      delayMs: (identity) => (identity === n2 ? 20_000 : 0),
+    });
+    await start({ batchSize: 1 });
+    await until(() => simulation.faults.count(n2, 'Configure') === 2);
+    await operator().steer('stop');
+    await end();
+    await operator().steer('resume');
+    expect(await end()).toMatchObject({ end: 'FINISHED', updated: '++++' });
+  });
+
+  test('an update that times out is withdrawn', async () => {
+    const { simulation, roll, updated } = await open({ delayMs: () => 8_000 });
+    expect(await roll({ waitMs: 5_000 })).toMatchObject({ reasons: { [n1]: 'TIMEOUT' } });
+    await simulation.advance(10 * minuteMs);
+    expect(updated()).toBe('----');
+  });
+
+  test('the limit on failures withdraws the updates that have not begun', async () => {
+    const { site, node, roll } = await open({ delayMs: (identity) => (identity > n2 ? 30_000 : 0) });
+    await site.edit({ names: [] });
+    node(n2).hookFails = true;
+    expect(await roll({ batchSize: 10 })).toMatchObject({
+      end: 'MAX_FAILURES',
+      updated: '+---',
+      failed: 1,
+      untouched: 2,
+    });
+  });
+
+  test('a pause leaves the queued nodes untouched', async () => {
+    const { simulation, operator, record, start, end, until } = await open({ settings: { workers: 2 } });
+    await start({ batchSize: 10 });
+    await until(() => isOpen(record(n3)?.update));
+    simulation.pause();
+    expect(await end()).toMatchObject({ failed: 0, untouched: 3 });
+    simulation.resume();
+    await simulation.advance(0);
+    await operator().steer('resume');
+    expect(await end()).toMatchObject({ end: 'FINISHED', updated: '++++' });
+  });
+
+  test.each([
+    ['Signer', 5, { end: 'FINISHED', updated: '++++' }],
+    ['Signer', 60, { end: 'SITE_UNAVAILABLE', untouched: 4 }],
+    ['Signing', 60, { end: 'SITE_UNAVAILABLE', untouched: 4 }],
+    ['Store deliveries', 5, { end: 'FINISHED', updated: '++++' }],
+  ])('an outage of the %s for %i minutes fails no node', async (point, minutes, expected) => {
+    const { site, simulation, roll } = await open();
+    const until = simulation.clock.now() + minutes * minuteMs;
+    await site.edit({ names: [] });
+    simulation.faults.choose = (call) =>
+      call.point === point && simulation.clock.now() < until ? [{ kind: 'LOSE_REQUEST' }] : [];
+    expect(await roll()).toMatchObject({ ...expected, failed: 0 });
+  });
+
+  test.each([
+    ['crashDiscovery', 5],
+    ['crashProvisioner', 20],
+  ] as const)('%s for %i minutes fails no node', async (crash, minutes) => {
+    const { simulation, start, end } = await open();
+    await start();
+    simulation[crash](minutes * minuteMs);
+    await simulation.advance((minutes + 1) * minuteMs);
+    expect(await end()).toMatchObject({ end: 'FINISHED', updated: '++++', failed: 0 });
+  });
+
+  test('a request joins only the same update, and a rollout waits for another', async () => {
+    const { site, simulation, operator, node, roll, until } = await open();
+    const request = (force: boolean) => operator().update(node(n1).identity, force);
+    expect(await request(false)).toBe(await request(false));
+    await expect(request(true)).rejects.toMatchObject({ reason: 'NODE_BUSY' });
+    await until(() => simulation.faults.count(n1, 'Configure') === 2);
+    await site.edit({ motd: 'corrected' });
+    expect([(await roll()).failed, readText(node(n1), paths.motd)]).toEqual([0, 'corrected']);
+  });
+
+  test('a restore stops the restored rollout and its pending updates', async () => {
+    const { record, start, end, until, backUp } = await open();
+    await start();
+    await until(() => isOpen(record(n3)?.update));
+    await (await backUp())();
+    expect(await end()).toMatchObject({ end: 'RESTORED', updated: '+---', untouched: 3 });
+  });
+});
+
+describe('absent nodes', () => {
+  /** Rolls out while the first three nodes are off for ten minutes. */
+  async function miss(options: Parameters<typeof open>[0] = {}) {
+    const scene = await open(options);
+    await scene.site.edit({ names: [] });
+    for (const identity of identities) scene.node(identity).crash({ downMs: 10 * minuteMs });
+    const first = await scene.roll({ batchSize: 1 });
+    expect(first).toMatchObject({ end: 'FINISHED', updated: '---+', absent: 3, failed: 0 });
+    expect(first.seconds).toBeLessThan(20);
+    return { ...scene, later: () => scene.simulation.advance(20 * minuteMs).then(scene.end) };
+  }
+
+  test.each([true, false])(
+    'receive the update when they return, also after a restart (profiles: %s)',
+    async (hasProfiles) => {
+      const { site, simulation, later } = await miss({ hasProfiles });
+      site.overrides[n2] = { files: [] };
+      await site.edit({});
+      simulation.crashProvisioner();
+      expect(await later()).toMatchObject({
+        end: 'FINISHED',
+        updated: '+-++',
+        absent: 0,
+        reasons: { [n2]: 'PLAN_CHANGED' },
+      });
+    },
+  );
+
+  test('stop the rollout when they reach its limit on failures', async () => {
+    const { node, later } = await miss();
+    for (const identity of identities) node(identity).hookFails = true;
+    expect(await later()).toMatchObject({ end: 'MAX_FAILURES', failed: 1 });
+  });
+
+  test('wait for the end of a pause', async () => {
+    const { simulation, later } = await miss();
+    simulation.pause();
+    expect((await later()).updated).toBe('---+');
+    simulation.resume();
+    expect((await later()).updated).toBe('++++');
+  });
+
+  test.each([{ update_catch_up: 0 }, { update_catch_up: 5 * minuteMs }, { helper_dry_run: false }])(
+    'receive nothing with %j',
+    async (settings) => {
+      const { later } = await miss({ settings, hasProfiles: false });
+      expect((await later()).updated).toBe('---+');
+    },
+  );
+
+  test.each(['stop', 'restore'])('receive nothing after a %s', async (event) => {
+    const { operator, backUp, later } = await miss();
+    await (event === 'stop' ? operator().steer('stop') : (await backUp())());
+    expect((await later()).updated).toBe('---+');
+  });
+});
