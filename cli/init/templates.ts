@@ -69,6 +69,8 @@ digest_key_file: ${sitePaths.digestKey}
 node_keys: ${nodeKeys}
 # A node that was absent from a rollout receives the update if it returns within this time. 0s turns this off.
 update_catch_up: 30d
+# Nodes keep the original of each file that Slipway replaces, and restore it when their profile drops the file.
+keep_originals: true
 # Changes the CAs that enrolled nodes trust. "slipway ca trust" writes it.
 ca_statements: ${caStatementsFile}
 # With features.pki, a node may request only its own name. List patterns here to allow more.

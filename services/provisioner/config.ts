@@ -99,6 +99,8 @@ const fields = {
   helper_dry_run: flag().default(false),
   /** How long after the start of a rollout an absent node still receives its update; 0s turns this off. */
   update_catch_up: duration({ max: '365d' }).prefault('0s'),
+  /** Agents keep the original of each file that they replace, and restore it when a configuration drops the file. */
+  keep_originals: flag().default(false),
   /** The file with the secret key of the digests of delivered files; default: a key in the store. */
   digest_key_file: path().optional(),
   /** The provisioning secret. During rotation, a list with the newest first. */

@@ -9,6 +9,7 @@ const ownEntries = [
   /^service-[\w-]+\.(?:progress(?:\.new)?|(?:activate|check|rollback|deactivate)\.log)$/,
   /^(?:server\.seed|ssl|ssl\/(?:private|csr)\.pem)$/,
   /^state(?:\/manifest\.json(?:\.new)?|\/(?:staging-(?:\d+|server\.seed|private\.pem|csr\.pem)|backup(?:-[\da-f-]{36})?)(?:\/\d+)?)?$/,
+  /^state\/originals(?:\/[\da-f]{64})?$/,
 ];
 
 /** Each directory follows its entries. */

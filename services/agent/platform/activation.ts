@@ -32,6 +32,7 @@ import { HookRunner, type HookRunnerOptions } from './hook-runner.js';
 import type { Hooks } from './hooks.js';
 import { type Journal, readJournal, type Transaction, writeJournal } from './journal.js';
 import { readMachineId } from './machine-id.js';
+import { pruneOriginals, restorableOriginals, saveOriginals } from './originals.js';
 import { lstatIfExists } from './paths.js';
 import { ProgressFile } from './progress-file.js';
 import type { Service } from './service.js';
@@ -86,6 +87,7 @@ export class Activation {
     rmSync(this.#progress.path, { force: true });
     this.#clearServiceProgress();
     rmSync(backupDirectory(this.#stateDir), { recursive: true, force: true });
+    pruneOriginals(this.#journal, this.#stateDir);
   }
 
   /** The configuration or update that awaits activation. */
@@ -166,12 +168,17 @@ export class Activation {
     try {
       const policy = new WritePolicy(this.#options.directories);
       const isRenewal = this.#journal.run_kind === 'renewal';
-      const declared = (isRenewal ? this.#store.state.configuration : configuration)?.directories;
+      const { configuration: current } = this.#store.state;
+      if (current?.status === 'INSTALLED' && this.#journal.transaction === undefined)
+        this.#journal = withInstalled(this.#journal, current.files);
+      const restorable = isRenewal ? [] : restorableOriginals(this.#journal, this.#stateDir, policy);
+      const declared = (isRenewal ? current : configuration)?.directories;
       const targets = new Targets(policy, this.#journal, declared ?? []);
       this.#clearServiceProgress();
       this.#progress.begin();
       let transaction =
-        this.#journal.transaction ?? this.#save(planTransaction(configuration, targets, isRenewal));
+        this.#journal.transaction ??
+        this.#save(planTransaction(configuration, targets, isRenewal, restorable));
       if (transaction.phase === 'PREPARING') {
         prepareFiles(transaction, configuration, {
           stateDir: this.#stateDir,
@@ -181,7 +188,19 @@ export class Activation {
         const changed = this.#options.services.filter((each) =>
           changesAny(transaction, (path) => each.owns(path)),
         );
-        transaction = this.#save({ ...transaction, phase: 'INSTALLING', services: namesOf(changed) });
+        const originals =
+          configuration.keepOriginals &&
+          saveOriginals(transaction, this.#journal, {
+            stateDir: this.#stateDir,
+            targets,
+            warn: this.#warnOfNoOriginal,
+          });
+        transaction = this.#save({
+          ...transaction,
+          phase: 'INSTALLING',
+          originals,
+          services: namesOf(changed),
+        });
       }
       installFiles(transaction);
       this.#save({ ...transaction, phase: 'ACTIVATED' });
@@ -206,22 +225,39 @@ export class Activation {
       'a file could not keep all its permissions and attributes',
     );
 
+  readonly #warnOfNoOriginal = (path: string, why: string): void =>
+    this.#options.log.warn(
+      { event: 'original_not_kept', path, why },
+      'cannot keep the original of a replaced file; the file stays in place if a configuration drops it',
+    );
+
   #commit(transaction: Transaction): void {
-    const { changes, directories } = transaction;
+    const { directories } = transaction;
+    const isRenewal = this.#journal.run_kind === 'renewal';
+    // A restored file belongs to the machine again.
+    const restored = transaction.changes.flatMap(({ original }) => original?.path ?? []);
+    const changes = transaction.changes.filter(({ original }) => original === undefined);
+    const originals = [...(this.#journal.originals ?? []), ...(transaction.originals ?? [])].filter(
+      ({ path }) => isRenewal || changes.some((each) => each.path === path),
+    );
     discardDisplaced(transaction, this.#journal);
     const before = new Set(this.#journal.created);
     const created = changes
       .filter(({ path, action }) => action === 'CREATE' || (action === 'REPLACE' && before.has(path)))
+      .filter(({ path }) => !originals.some((each) => each.path === path))
       .map(({ path }) => path);
     const ownDirectories = new Set([...(this.#journal.created_directories ?? []), ...directories]);
     const journal = {
       ...this.#journal,
-      created: this.#journal.run_kind === 'renewal' ? [...new Set([...before, ...created])] : created,
+      originals,
+      replaced: this.#journal.replaced?.filter((path) => !restored.includes(path)),
+      created: isRenewal ? [...new Set([...before, ...created])] : created,
       created_directories: [...ownDirectories].filter((path) => lstatIfExists(path)?.isDirectory()),
       machine_id: readMachineId(),
       has_activated: true,
     };
-    this.#journal = withInstalled(journal, changes);
+    // A created file that the agent may no longer remove keeps Slipway's content.
+    this.#journal = withInstalled(journal, [...changes, ...[...before].map((path) => ({ path }))]);
     this.#save(undefined);
   }
 
@@ -233,6 +269,10 @@ export class Activation {
       failure = 'activation failed, and the cause could not be recorded',
     } = transaction;
     const unrestored = restoreFiles(transaction, this.#stateDir, this.#warnAbout);
+    pruneOriginals(this.#journal, this.#stateDir);
+    // These keep Slipway's content, which a later activation must not take for an original.
+    const stuck = transaction.changes.filter(({ path }) => unrestored.some((each) => each.path === path));
+    if (stuck.length > 0) this.#journal = withInstalled(this.#journal, stuck);
     const problems = unrestored.map(({ description }) => description);
     const configuration = this.#next;
     if (configuration?.runId === runId) {

@@ -22,7 +22,8 @@ import type { CommittedConfiguration, ManifestFile } from '../../../shared/agent
 import { errorCode, messageOf } from '../../../shared/errors.js';
 import { withoutGroupAccess } from '../../../shared/files/metadata.js';
 import { defaultDirectoryMode, defaultFileMode } from '../../../shared/model/node-files.js';
-import type { Journal, Transaction } from './journal.js';
+import type { Journal, Original, Transaction } from './journal.js';
+import { readOriginal } from './originals.js';
 import { isWithin, lstatIfExists, missingDirectories } from './paths.js';
 import {
   createFile,
@@ -43,28 +44,38 @@ export type WarnAbout = (path: string) => Warn;
  * Lists the changes that install a configuration. Changes nothing.
  *
  * @param keepsOthers true if the files that the configuration lacks are not obsolete
+ * @param originals each is restored if the configuration lacks its file
  * @throws Error if a target may no longer be written
  */
 export function planTransaction(
   { runId, files, directories = [] }: CommittedConfiguration,
   targets: Targets,
   keepsOthers = false,
+  originals: readonly Original[] = [],
 ): Transaction {
   for (const { path } of [...files, ...directories]) {
     if (targets.policy.resolve(path) !== path) throw new Error(`${path} now leads through a symbolic link`);
   }
+  const restored = originals.filter(
+    (original) =>
+      ![...files, ...directories].some(({ path }) => isWithin(path, original.path)) &&
+      !files.some(({ path }) => isWithin(original.path, path)),
+  );
   const obstacles = [
-    ...files.map((file) => targets.check(file, 'file')),
+    ...[...files, ...restored].map((file) => targets.check(file, 'file')),
     ...directories.map((directory) => targets.check(directory, 'directory')),
   ];
   const displaced = [...new Set(obstacles)].filter((path) => path !== undefined);
-  const writes = files.map(
-    ({ path }) => ({ path, action: lstatIfExists(path)?.isFile() ? 'REPLACE' : 'CREATE' }) as const,
-  );
+  const write = (path: string) =>
+    ({ path, action: lstatIfExists(path)?.isFile() ? 'REPLACE' : 'CREATE' }) as const;
+  const writes = [
+    ...files.map(({ path }) => write(path)),
+    ...restored.map((original) => ({ ...write(original.path), original })),
+  ];
   const removals = (keepsOthers ? [] : targets.obsoleteFiles(files))
     .filter((path) => !displaced.some((obstacle) => isWithin(path, obstacle)))
     .map((path) => ({ path, action: 'REMOVE' }) as const);
-  const needed = [...files.map(({ path }) => dirname(path)), ...directories.map(({ path }) => path)];
+  const needed = [...writes.map(({ path }) => dirname(path)), ...directories.map(({ path }) => path)];
   const replacingFiles = displaced.filter((path) => lstatSync(path).isFile());
   return {
     run_id: runId,
@@ -105,6 +116,8 @@ export function prepareFiles(
     }
     prepareFile(file, index, content, targets, warnAbout(file.path));
   }
+  for (const [index, { path, original }] of transaction.changes.entries())
+    if (original) prepareFile(original, index, readOriginal(stateDir, path), targets, warnAbout(path));
   syncParents(transaction);
 }
 
@@ -207,6 +220,7 @@ export function discardDisplaced(
 /** A path that a rollback could not restore. */
 export interface RestoreProblem {
   readonly description: string;
+  readonly path?: string;
   /** The backup that holds the previous version, if there is one. */
   readonly backup?: string | undefined;
 }
@@ -231,7 +245,7 @@ export function restoreFiles(
       withPinnedParent(path, action);
     } catch (error) {
       if (!ignored.includes(errorCode(error) ?? ''))
-        problems.push({ description: `${path}: ${messageOf(error)}`, backup });
+        problems.push({ path, description: `${path}: ${messageOf(error)}`, backup });
     }
   };
   const absent = ['ENOENT', 'ENOTDIR'];

@@ -7,6 +7,16 @@ import { errorCode, messageOf } from '../../../shared/errors.js';
 import { StartError } from '../../../shared/process/start-error.js';
 import { replaceFile } from './safe-fs.js';
 
+/** A file as it was before Slipway first replaced it. */
+const originalSchema = z.object({
+  path: z.string(),
+  sha256: z.string(),
+  size: z.int(),
+  mode: z.int(),
+  uid: z.int().optional(),
+  gid: z.int().optional(),
+});
+
 const transactionSchema = z.object({
   run_id: z.string(),
   /**
@@ -17,8 +27,17 @@ const transactionSchema = z.object({
   phase: z.enum(['PREPARING', 'INSTALLING', 'ACTIVATED']),
   /** Why the activation failed. It may be missing after a failure if the disk was full. */
   failure: z.string().optional(),
-  /** The configuration's files in order, then the files to remove. The index names the backup. */
-  changes: z.array(z.object({ path: z.string(), action: z.enum(['CREATE', 'REPLACE', 'REMOVE']) })),
+  /** The configuration's files in order, then the files to restore and to remove. The index names the backup. */
+  changes: z.array(
+    z.object({
+      path: z.string(),
+      action: z.enum(['CREATE', 'REPLACE', 'REMOVE']),
+      /** Set if the change restores this original. */
+      original: originalSchema.optional(),
+    }),
+  ),
+  /** The originals that the transaction has saved. Known from INSTALLING on. */
+  originals: z.array(originalSchema).optional(),
   /** The directories that the transaction creates, parents first. */
   directories: z.array(z.string()),
   /** The existing directories that the configuration declares, with their previous attributes. */
@@ -35,6 +54,8 @@ const journalSchema = z.object({
   created: z.array(z.string()),
   /** Installed files that existed before. One is removed only if it is a credential of another node. */
   replaced: z.array(z.string()).optional(),
+  /** The originals of installed files. Unset if an older version made the last activation. */
+  originals: z.array(originalSchema).optional(),
   /** Set from when the node's name changes until the former node's credentials are removed. */
   renamed: z.boolean().optional(),
   /** Directories that Slipway created. One is removed only if a file takes its place. */
@@ -56,6 +77,7 @@ const journalSchema = z.object({
   transaction: transactionSchema.optional(),
 });
 
+export type Original = z.output<typeof originalSchema>;
 export type Transaction = z.output<typeof transactionSchema>;
 export type Journal = Omit<z.output<typeof journalSchema>, 'format'>;
 

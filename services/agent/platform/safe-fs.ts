@@ -121,7 +121,7 @@ export function createSuccessor(
 }
 
 /** Returns the file's owner and group, each only if this process may give a file to it. */
-function assignableOwner({ uid, gid }: Stats): Attributes {
+export function assignableOwner({ uid, gid }: Stats): Attributes {
   if (process.geteuid?.() === 0) return { uid, gid };
   return process.getgroups?.().includes(gid) ? { gid } : {};
 }

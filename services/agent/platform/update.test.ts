@@ -86,6 +86,32 @@ test.each([
   },
 );
 
+test.each(['true', 'false'])(
+  'a kill at each step of an update with a check of %s loses no original',
+  wait,
+  async (check) => {
+    const node = await enrolled(hourMs);
+    const send = (name: string, kind: 'update' | 'renewal' = 'update') =>
+      deliver(node.agent, boundCall(node.newCall(), kind), { files: [node.file(name)], keepOriginals: true });
+    for (const name of ['a', 'b']) node.write(name, name);
+    for (const kind of ['update', 'renewal'] as const) {
+      await send('a', kind);
+      await node.boot();
+    }
+    await send('b');
+    node.hooks = { check: `test -e $APP/c || ${check}`, timeout: check === 'true' ? 30_000 : 1_000 };
+    for (const copy of await bootAndRecord(node)) {
+      rmSync(node.root, { recursive: true });
+      cpSync(copy, node.root, { recursive: true });
+      await node.boot();
+      expect([node.read('a'), node.read('b')]).toEqual(check === 'true' ? ['a', 'new'] : ['new', 'b']);
+      await send('c');
+      await node.boot();
+      expect([node.read('a'), node.read('b')]).toEqual(['a', 'b']);
+    }
+  },
+);
+
 describe.each(['update', 'renewal'] as const)('%s', (kind) => {
   test('that fails restores the service, and is reported until the next commit', wait, async () => {
     const node = await enrolled(hourMs);

@@ -27,4 +27,6 @@ export interface Configuration {
   readonly credentialsValidForMs?: number | undefined;
   /** The digest does not cover it. */
   readonly credentials?: CredentialList | undefined;
+  /** The digest does not cover it. */
+  readonly keepOriginals?: true | undefined;
 }

@@ -22,6 +22,7 @@ export interface NodeFeatures {
   readonly certificates?: boolean | undefined;
   readonly updates?: boolean | undefined;
   readonly installation?: boolean | undefined;
+  readonly originals?: boolean | undefined;
 }
 
 /** The result of Identify, which requires no proof. */

@@ -38,6 +38,7 @@ export interface ConfigurationInput {
   /** The time until the first credential expires. */
   readonly validForMs?: number | undefined;
   readonly credentialList?: CredentialList | undefined;
+  readonly keepOriginals?: boolean | undefined;
 }
 
 const nothing = Buffer.alloc(0);
@@ -59,6 +60,7 @@ export function configurationFrom(input: ConfigurationInput): Configuration {
     files: reply.files.concat(certificates?.files ?? []),
     directories: reply.directories,
     ...(certificates?.tlsKey && { tlsKey: certificates.tlsKey }),
+    ...(input.keepOriginals && { keepOriginals: true }),
     ...(input.credentialList && { credentials: input.credentialList }),
     ...(input.validForMs !== undefined && { credentialsValidForMs: input.validForMs }),
   };

@@ -54,6 +54,7 @@ export interface RunSettings {
   /** Timeout for the whole run, excluding waits for a helper slot or signing credentials. */
   readonly runTimeoutMs: number;
   readonly restartSplayMs: number;
+  readonly keepOriginals?: boolean;
   readonly upgrades: UpgradeSettings;
   readonly features: RunFeatures;
 }

@@ -13,6 +13,7 @@ const plainSettings = [
   'helper',
   'helper_dry_run',
   'update_catch_up',
+  'keep_originals',
   'interval',
   'hold',
   'backoff_max',

@@ -35,6 +35,7 @@ export function toConfiguration(request: ConfigureRequest): Configuration {
     tlsKey: request.tlsKey && { ...request.tlsKey, mode: request.tlsKey.mode },
     credentialsValidForMs: request.credentialsValidFor && fromDuration(request.credentialsValidFor),
     credentials: fromWireCredentialList(request.credentials),
+    keepOriginals: request.keepOriginals || undefined,
   };
 }
 
@@ -60,6 +61,7 @@ export function fromAgentInfo(info: AgentInfo): IdentifyResponse {
       files: true,
       directories: true,
       certificates: true,
+      originals: true,
       updates: info.nodeKey && true,
       installation: info.nodeKey && true,
     },

@@ -83,12 +83,15 @@ export class ConfigurationCommitter {
   ): Promise<void> {
     const { store, platform, admission, mutations, clock, provisioningByDefault, onCommitted } =
       this.#options;
-    const { digest, tlsKey } = configuration;
+    const { digest, tlsKey, keepOriginals } = configuration;
     const keyFile = tlsKey && this.#options.certificateKeys.resolve(tlsKey);
     const hasCredential = configuration.certificatePem !== '' || configuration.serverJwt !== '';
     const own = hasCredential ? await store.readOwnKeys() : noKeys;
     const validated = this.#checkAgainstKeys(configuration, ecdhKeyPair, own);
-    if (isAlreadyCommitted(store.state, digest)) {
+    if (
+      isAlreadyCommitted(store.state, digest) &&
+      store.state.configuration?.keepOriginals === keepOriginals
+    ) {
       await mutations.save((state) => adoptConfiguration(state, runId, clock.now()), guard);
       return;
     }
@@ -107,6 +110,7 @@ export class ConfigurationCommitter {
         digest,
         ...staged,
         ...(directories.length > 0 && { directories }),
+        keepOriginals,
         enablesProvisioning: enables || undefined,
         credentialFiles,
         credentials: this.#credentialTimes(configuration),
@@ -172,6 +176,7 @@ export class ConfigurationCommitter {
       const next: PendingUpdate = {
         ...{ runId, kind, digest, replaces, status: 'COMMITTED', staging: staged.staging },
         files: staged.files.slice(0, files.length),
+        keepOriginals: configuration.keepOriginals,
         keys: keys.map(({ path }) => path),
         directories: directories.length > 0 ? directories : undefined,
         credentials,

@@ -33,6 +33,7 @@ export interface Configuration {
   readonly credentialsValidForMs?: number | undefined;
   /** Undefined if the provisioner is older. */
   readonly credentials?: CredentialList | undefined;
+  readonly keepOriginals?: true | undefined;
 }
 
 /** The values that validation derives from a configuration. */

@@ -64,6 +64,8 @@ export interface CommittedConfiguration {
   readonly replaces: readonly string[];
   /** Set if the settings would keep the node in provisioning mode. */
   readonly enablesProvisioning?: true | undefined;
+  /** Set if the activation keeps the originals of the files that it replaces. */
+  readonly keepOriginals?: true | undefined;
   /** Null if no credential expires. Undefined if an older version committed the configuration. */
   readonly credentials?: CredentialTimes | null | undefined;
   /** The last update or renewal that was activated. `runId` and `digest` stay those of the provisioning run. */
@@ -165,7 +167,14 @@ export function commitConfiguration(
   runId: RunId,
   staged: Pick<
     CommittedConfiguration,
-    'digest' | 'staging' | 'files' | 'directories' | 'enablesProvisioning' | 'credentials' | 'credentialFiles'
+    | 'digest'
+    | 'staging'
+    | 'files'
+    | 'directories'
+    | 'enablesProvisioning'
+    | 'credentials'
+    | 'credentialFiles'
+    | 'keepOriginals'
   >,
   now: number,
 ): NodeState {

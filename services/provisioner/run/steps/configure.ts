@@ -30,6 +30,7 @@ export async function configure(run: RunContext, maxAttempts: number): Promise<S
     validForMs:
       run.node?.features.updates && expiresAt ? Math.max(0, expiresAt - run.clock.now()) : undefined,
     credentialList: run.node?.features.installation ? run.credentialList : undefined,
+    keepOriginals: run.node?.features.originals && run.settings.keepOriginals,
     reply,
     credentials: run.credentials,
     certificates: run.certificates,

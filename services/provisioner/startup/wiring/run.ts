@@ -71,6 +71,7 @@ export function createRuns(base: Base, { dial, timeouts, nodeKeys }: Network, la
       ...timeouts,
       runTimeoutMs: config.run_timeout,
       restartSplayMs: config.restart_splay,
+      keepOriginals: config.keep_originals,
       upgrades: {
         repository: config.upgrades_repository,
         optional: config.upgrades_optional,

@@ -68,8 +68,19 @@ export function toNodeDescription(reply: IdentifyResponse, certificateSha256 = '
   const version = checkVersion(reply.version);
   const { challenge, provisioning } = reply;
   const { jwt = false, ed25519 = false, pki = false, upgrades = false, files = false } = reply.features ?? {};
-  const { directories, certificates, updates, installation } = reply.features ?? {};
-  const features = { jwt, ed25519, pki, upgrades, files, directories, certificates, updates, installation };
+  const { directories, certificates, updates, installation, originals } = reply.features ?? {};
+  const features = {
+    jwt,
+    ed25519,
+    pki,
+    upgrades,
+    files,
+    directories,
+    certificates,
+    updates,
+    installation,
+    originals,
+  };
   const updateRunId = parseRunId(reply.updateRunId ?? '');
   const description = { identity, bootId, challenge, provisioning, version, features, updateRunId };
   try {
@@ -189,6 +200,7 @@ export function toConfigureRequest(configuration: Configuration): ConfigureReque
     ...(configuration.files.length > 0 && { files: { items: [...configuration.files] } }),
     ...(configuration.directories.length > 0 && { directories: { items: [...configuration.directories] } }),
     ...(configuration.credentials && { credentials: toWireCredentialList(configuration.credentials) }),
+    ...(configuration.keepOriginals && { keepOriginals: true }),
     ...(configuration.tlsKey && { tlsKey: configuration.tlsKey }),
     ...(configuration.credentialsValidForMs !== undefined && {
       credentialsValidFor: toDuration(configuration.credentialsValidForMs),

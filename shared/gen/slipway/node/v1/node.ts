@@ -197,7 +197,11 @@ export interface Features {
     | boolean
     | undefined;
   /** True if the agent describes its installation, and implements ConfigureRequest.credentials. Requires `updates`. */
-  installation?: boolean | undefined;
+  installation?:
+    | boolean
+    | undefined;
+  /** True if the agent implements ConfigureRequest.keep_originals. */
+  originals?: boolean | undefined;
 }
 
 /** The request for GetJwt. */
@@ -407,7 +411,14 @@ export interface ConfigureRequest {
    * Identifies the credentials among the fields above. Sent only with Features.installation. If it is set, a renewal
    * may change the token's claims, and a renewed file without an owner and a group keeps its mode, owner and group.
    */
-  credentials?: CredentialList | undefined;
+  credentials?:
+    | CredentialList
+    | undefined;
+  /**
+   * Keeps the original of each of the machine's own files that this configuration replaces. The agent restores it when
+   * a later configuration drops the file, whether or not that one sets this field. Sent only with Features.originals.
+   */
+  keepOriginals?: boolean | undefined;
 }
 
 export interface ConfigureRequest_ActionPoliciesEntry {
@@ -803,6 +814,7 @@ function createBaseFeatures(): Features {
     certificates: undefined,
     updates: undefined,
     installation: undefined,
+    originals: undefined,
   };
 }
 
@@ -834,6 +846,9 @@ export const Features: MessageFns<Features> = {
     }
     if (message.installation !== undefined) {
       writer.uint32(72).bool(message.installation);
+    }
+    if (message.originals !== undefined) {
+      writer.uint32(80).bool(message.originals);
     }
     return writer;
   },
@@ -923,6 +938,14 @@ export const Features: MessageFns<Features> = {
             message.installation = reader.bool();
             continue;
           }
+          case 10: {
+            if (tag !== 80) {
+              break;
+            }
+
+            message.originals = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -949,6 +972,7 @@ export const Features: MessageFns<Features> = {
     message.certificates = object.certificates ?? undefined;
     message.updates = object.updates ?? undefined;
     message.installation = object.installation ?? undefined;
+    message.originals = object.originals ?? undefined;
     return message;
   },
 };
@@ -1909,6 +1933,7 @@ function createBaseConfigureRequest(): ConfigureRequest {
     tlsKey: undefined,
     credentialsValidFor: undefined,
     credentials: undefined,
+    keepOriginals: undefined,
   };
 }
 
@@ -1958,6 +1983,9 @@ export const ConfigureRequest: MessageFns<ConfigureRequest> = {
     }
     if (message.credentials !== undefined) {
       CredentialList.encode(message.credentials, writer.uint32(122).fork()).join();
+    }
+    if (message.keepOriginals !== undefined) {
+      writer.uint32(128).bool(message.keepOriginals);
     }
     return writer;
   },
@@ -2101,6 +2129,14 @@ export const ConfigureRequest: MessageFns<ConfigureRequest> = {
             message.credentials = CredentialList.decode(reader, reader.uint32());
             continue;
           }
+          case 16: {
+            if (tag !== 128) {
+              break;
+            }
+
+            message.keepOriginals = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2159,6 +2195,7 @@ export const ConfigureRequest: MessageFns<ConfigureRequest> = {
     message.credentials = (object.credentials !== undefined && object.credentials !== null)
       ? CredentialList.fromPartial(object.credentials)
       : undefined;
+    message.keepOriginals = object.keepOriginals ?? undefined;
     return message;
   },
 };

@@ -1,0 +1,85 @@
+import { readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { LinuxAgentHarness } from '../../../test/support/harnesses/linux-agent-harness.js';
+import { stateEntries } from '../control/state-entries.js';
+import { readJournal, writeJournal } from './journal.js';
+
+function setUp() {
+  const node = new LinuxAgentHarness();
+  node.write('web/conf', 'original', 0o640);
+  const directory = join(node.stateDir, 'state/originals');
+  const replace = (content: string, keeps = true) =>
+    node.provision({
+      files: [node.file('web/conf', content, { mode: 0o644 })],
+      keepOriginals: keeps || undefined,
+    });
+  const drop = () => node.provision({ files: [node.file('other')] });
+  const copies = () => readdirSync(directory).map((name) => join(directory, name));
+  return { node, replace, drop, copies, path: join(node.allowed, 'web/conf') };
+}
+
+test('keeps a private original, and restores it with its hooks even if the setting is off by then', async () => {
+  const { node, replace, drop, copies, path } = setUp();
+  await replace('one');
+  await replace('two');
+  expect(copies().map((copy) => statSync(copy).mode & 0o777)).toEqual([0o600]);
+  expect(stateEntries(node.stateDir)).toEqual(expect.arrayContaining(copies()));
+  node.services = { web: { paths: [join(node.allowed, 'web')], activate: 'cp $APP/web/conf $APP/seen' } };
+  await drop();
+  expect([node.read('seen'), statSync(path).mode & 0o777, copies()]).toEqual(['original', 0o640, []]);
+  node.write('web/conf', 'later');
+  await replace('three');
+  await drop();
+  expect(node.read('web/conf')).toBe('later');
+});
+
+test('rolls back both the saving and the restoring of an original', async () => {
+  const { node, replace, drop, copies } = setUp();
+  node.hooks = { activate: 'grep -q good $APP/web/conf' };
+  expect([await replace('bad'), copies()]).toEqual([false, []]);
+  await replace('good');
+  expect([await drop(), node.read('web/conf')]).toEqual([false, 'good']);
+  node.hooks = {};
+  await drop();
+  expect(node.read('web/conf')).toBe('original');
+});
+
+test.each([true, false])(
+  'restores a file that was deleted on the node (delivered again: %s)',
+  async (again) => {
+    const { node, replace, drop } = setUp();
+    await replace('one');
+    rmSync(join(node.allowed, 'web'), { recursive: true });
+    if (again) await replace('two');
+    await drop();
+    await drop();
+    expect(node.read('web/conf')).toBe('original');
+  },
+);
+
+test.each([true, false])(
+  'does not take delivered content for an original (older journal: %s)',
+  async (isOld) => {
+    const { node, replace, drop } = setUp();
+    await replace('one', false);
+    if (isOld)
+      writeJournal(node.stateDir, {
+        ...readJournal(node.stateDir),
+        replaced: undefined,
+        originals: undefined,
+      });
+    await replace('two');
+    await replace('three');
+    await drop();
+    expect(node.read('web/conf')).toBe('three');
+  },
+);
+
+test.each(['too large', 'damaged'])('leaves a file in place if its original is %s', async (fault) => {
+  const { node, replace, drop, copies } = setUp();
+  if (fault === 'too large') node.write('web/conf', 'x'.repeat(2 ** 24 + 1));
+  await replace('one');
+  if (fault === 'damaged') for (const copy of copies()) writeFileSync(copy, 'noise');
+  expect([await drop(), node.read('web/conf')]).toEqual([true, 'one']);
+});

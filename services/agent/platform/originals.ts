@@ -1,0 +1,119 @@
+// Stores private copies of the machine's own files that Slipway replaces. A copy counts only while the journal lists it.
+
+import { hash } from 'node:crypto';
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { stateDirectory } from '../../../shared/agent/state/layout.js';
+import { errorCode } from '../../../shared/errors.js';
+import { withoutGroupAccess } from '../../../shared/files/metadata.js';
+import type { Journal, Original, Transaction } from './journal.js';
+import { lstatIfExists } from './paths.js';
+import { assignableOwner, createFile, syncDirectory, withPinnedParent, withRegularFile } from './safe-fs.js';
+import type { Targets } from './targets.js';
+import type { WritePolicy } from './write-policy.js';
+
+/** For all originals of a node together. */
+const maxMiB = 16;
+
+/**
+ * Durably copies the files that the transaction replaces for the first time. Call it before any of them is replaced.
+ *
+ * @param warn receives each file that gets no copy, with the reason
+ * @throws file system errors, as on a full disk
+ */
+export function saveOriginals(
+  { changes }: Transaction,
+  journal: Journal,
+  {
+    stateDir,
+    targets,
+    warn,
+  }: { stateDir: string; targets: Targets; warn: (path: string, why: string) => void },
+): Original[] {
+  const { created, replaced = [], originals = [] } = journal;
+  const delivered = new Set([...created, ...replaced, ...originals.map(({ path }) => path)]);
+  let freeBytes = originals.reduce((left, { size }) => left - size, maxMiB * 2 ** 20);
+  const saved: Original[] = [];
+  for (const { path, action } of changes) {
+    if (action !== 'REPLACE' || delivered.has(path)) continue;
+    const file = mayLackReplacedFiles(journal)
+      ? 'an older agent may have written it'
+      : readTarget(path, freeBytes, targets);
+    if (typeof file === 'string') {
+      warn(path, file);
+      continue;
+    }
+    const { content, ...attributes } = file;
+    const copy = copyPath(stateDir, path);
+    mkdirSync(dirname(copy), { recursive: true, mode: 0o700 });
+    rmSync(copy, { force: true });
+    // A hard link would share the file's permissions, and change with writes through its other names.
+    createFile(copy, content, { mode: 0o600 });
+    saved.push({ path, ...attributes, size: content.length, sha256: hash('sha256', content) });
+    freeBytes -= content.length;
+  }
+  if (saved.length > 0)
+    for (const each of [directoryOf(stateDir), stateDirectory(stateDir)]) syncDirectory(each);
+  return saved;
+}
+
+/** Early releases listed replaced files only in the manifest, which forgets them when the node is reprovisioned. */
+function mayLackReplacedFiles({ originals, replaced, run_kind, has_activated, created }: Journal): boolean {
+  return !originals && !replaced && !run_kind && (has_activated || created.length > 0);
+}
+
+/** Returns the content with the attributes that the agent can restore, or the reason why the file is not kept. */
+function readTarget(path: string, maxBytes: number, targets: Targets) {
+  try {
+    return withPinnedParent(path, (pinned) =>
+      withRegularFile(pinned, (descriptor, stats) => {
+        if (stats.size > maxBytes) return `the node's originals would exceed ${maxMiB} MiB`;
+        if (targets.isPlanted({ path }, stats))
+          return `it belongs to user ${stats.uid} in a shared directory`;
+        const { uid = process.geteuid?.(), gid } = assignableOwner(stats);
+        const bits = stats.mode & (uid === stats.uid && gid === stats.gid ? 0o7777 : 0o777);
+        const mode = gid === undefined ? withoutGroupAccess(bits) : bits;
+        return { content: readFileSync(descriptor), mode, uid, gid };
+      }),
+    );
+  } catch (error) {
+    if (errorCode(error) === 'EACCES') return "the agent's user may not read it";
+    throw error;
+  }
+}
+
+/** Returns the originals whose copy is intact, and whose path may be written and is a regular file or absent. */
+export function restorableOriginals(
+  { originals = [] }: Journal,
+  stateDir: string,
+  policy: WritePolicy,
+): Original[] {
+  return originals.filter(
+    ({ path, sha256 }) =>
+      policy.allows(path) &&
+      lstatIfExists(path)?.isFile() !== false &&
+      existsSync(copyPath(stateDir, path)) &&
+      hash('sha256', readOriginal(stateDir, path)) === sha256,
+  );
+}
+
+/** @throws file system errors */
+export function readOriginal(stateDir: string, path: string): Buffer {
+  return readFileSync(copyPath(stateDir, path));
+}
+
+/** Deletes the copies that the journal does not list. Call it only when no transaction can still be committed. */
+export function pruneOriginals({ originals = [] }: Journal, stateDir: string): void {
+  const directory = directoryOf(stateDir);
+  const listed = new Set(originals.map(({ path }) => copyPath(stateDir, path)));
+  for (const name of existsSync(directory) ? readdirSync(directory) : [])
+    if (!listed.has(join(directory, name))) rmSync(join(directory, name), { recursive: true });
+}
+
+function directoryOf(stateDir: string): string {
+  return join(stateDirectory(stateDir), 'originals');
+}
+
+function copyPath(stateDir: string, path: string): string {
+  return join(directoryOf(stateDir), hash('sha256', path));
+}
