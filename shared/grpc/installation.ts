@@ -4,6 +4,7 @@
 import type { CheckIn as WireCheckIn } from '../gen/slipway/discovery/v1/registry.js';
 import * as wire from '../gen/slipway/node/v1/installation.js';
 import type { CheckIn } from '../model/check-in.js';
+import { fileOriginsSchema } from '../model/file-rules.js';
 import { parseRunId } from '../model/identity.js';
 import {
   type Credential,
@@ -75,6 +76,7 @@ export function fromWireInstallation(message: wire.Installation | undefined): In
     })),
     modifiedPaths,
     modifiedCount: Math.max(message.modifiedCount, modifiedPaths.length),
+    origins: fileOriginsSchema.parse(message.origins),
   };
 }
 

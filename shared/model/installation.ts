@@ -1,5 +1,6 @@
 // Defines what a configured node has on its disk. installation.proto documents the properties.
 
+import type { FileOrigins } from './file-rules.js';
 import type { RunId } from './identity.js';
 
 export const credentialKinds = [
@@ -39,6 +40,7 @@ export interface Installation {
   /** At most {@link maxModifiedPaths}. */
   readonly modifiedPaths: readonly string[];
   readonly modifiedCount: number;
+  readonly origins?: FileOrigins | undefined;
 }
 
 export const maxModifiedPaths = 20;

@@ -10,7 +10,7 @@ import { messageOf } from '../../../shared/errors.js';
 import { findPathConflict, type NodeDirectory } from '../../../shared/model/node-files.js';
 import { Accounts } from './accounts.js';
 import { readJournal } from './journal.js';
-import { nearestExisting } from './paths.js';
+import { linksIn, nearestExisting } from './paths.js';
 import { Targets } from './targets.js';
 import { type Directories, WritePolicy } from './write-policy.js';
 
@@ -94,7 +94,9 @@ export async function planFiles(request: FilePlanRequest, directories: Directori
     throw new RefusedError({ reason: 'ARGUMENT_INVALID', violations: violations.slice(0, maxViolations) });
   }
   checkFreeSpace(files, directories.state_dir);
-  return { files, directories: planned };
+  const requested = [...request.standardFiles, ...request.helperFiles, ...request.helperDirectories];
+  const links = linksIn([request.sslFolder, ...requested.map(({ path }) => path)].map(absolute));
+  return { files, directories: planned, links: links.map(({ path }) => path) };
 }
 
 /** Returns the node's own keys, then the settings, credentials and policies, in Choria Server's layout. */

@@ -13,10 +13,21 @@ import {
   settingsFile,
   sslFolder,
 } from '../../../shared/agent/state/layout.js';
-import { initialState, withdrawConfiguration } from '../../../shared/agent/state/node-state.js';
+import {
+  type CommittedConfiguration,
+  initialState,
+  withdrawConfiguration,
+} from '../../../shared/agent/state/node-state.js';
 import type { NodeStore } from '../../../shared/agent/state/node-store.js';
 import { acceptedUpdate } from '../../../shared/agent/state/update.js';
 import type { Clock } from '../../../shared/async/clock.js';
+import {
+  type FileOrigins,
+  type FileRules,
+  fileId,
+  fileOriginsSchema,
+  fileRulesSchema,
+} from '../../../shared/model/file-rules.js';
 import type { Identity } from '../../../shared/model/identity.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
 import { productVersion } from '../../../shared/telemetry/version.js';
@@ -29,10 +40,12 @@ import { hookEnvironment } from './hook-environment.js';
 import { Hooks, type HooksOptions } from './hooks.js';
 import { FileHashes, readCredentialFile } from './installed-files.js';
 import { readJournal, writeJournal } from './journal.js';
+import { restorableOriginals } from './originals.js';
+import { linksIn } from './paths.js';
 import { findReasonToReprovision, isClockSet } from './self-check.js';
 import { Service, type ServiceSettings } from './service.js';
 import { readSshHostKey } from './ssh-host-key.js';
-import type { Directories } from './write-policy.js';
+import { allowedDirectories, type Directories, resolvableDirectories, WritePolicy } from './write-policy.js';
 
 export interface PlatformSettings extends Directories, FactsSettings {
   readonly hooks: HooksOptions['commands'] & { readonly timeout: number };
@@ -106,6 +119,39 @@ export class LinuxPlatform implements Platform {
 
   factsDigest(): string | undefined {
     return this.#facts.digest();
+  }
+
+  fileRules(): FileRules | undefined {
+    const { config } = this.#options;
+    const allowed = allowedDirectories(config);
+    const hasHooks = ({ activate, check }: HooksOptions['commands']) => (activate ?? check) !== undefined;
+    return fileRulesSchema.parse({
+      configDir: resolvableDirectories([config.config_dir])[0] ?? config.config_dir,
+      allowed: resolvableDirectories(allowed),
+      denied: resolvableDirectories([config.state_dir]),
+      services: Object.entries(config.services)
+        .filter(([, service]) => hasHooks(service))
+        .map(([name, { paths }]) => ({ name, paths: resolvableDirectories(paths) })),
+      nodeHooks: hasHooks(config.hooks),
+      links: linksIn([...allowed, config.state_dir]),
+    } satisfies FileRules);
+  }
+
+  fileOrigins({ files, links }: CommittedConfiguration): FileOrigins | undefined {
+    const { config } = this.#options;
+    if (links === undefined) return undefined;
+    try {
+      const [journal, policy] = [readJournal(config.state_dir), new WritePolicy(config)];
+      const restorable = restorableOriginals(journal, config.state_dir, policy).map(({ path }) => path);
+      const revertible = new Set([...restorable, ...journal.created.filter((path) => policy.allows(path))]);
+      return fileOriginsSchema.parse({
+        restorable: restorable.map(fileId),
+        permanent: files.flatMap(({ path }) => (revertible.has(path) ? [] : fileId(path))),
+        links: linksIn(links),
+      } satisfies FileOrigins);
+    } catch {
+      return undefined;
+    }
   }
 
   hashFile(path: string): Promise<string | undefined> {

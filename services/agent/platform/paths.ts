@@ -5,10 +5,7 @@ import { dirname, isAbsolute, join } from 'node:path';
 import { errorCode, messageOf } from '../../../shared/errors.js';
 import { assertWritableFolder } from '../../../shared/files/writable.js';
 
-/** Returns true if `path` is `directory` or is below it. Both must be absolute and normalised. */
-export function isWithin(path: string, directory: string): boolean {
-  return path === directory || path.startsWith(directory === '/' ? '/' : `${directory}/`);
-}
+export { isWithin } from '../../../shared/model/file-rules.js';
 
 /** The kernel's limit. */
 const maxLinks = 40;
@@ -19,7 +16,7 @@ const maxLinks = 40;
  * @throws Error if the path leads through a dangling link, a link loop, or a link that belongs to
  *   neither root nor the agent's user. Another user could redirect a write with such a link.
  */
-export function canonicalPath(path: string): string {
+export function canonicalPath(path: string, onLink?: (link: string, target: string) => void): string {
   let links = 0;
   const resolveIn = (start: string, text: string): string =>
     text.split('/').reduce(
@@ -36,11 +33,25 @@ export function canonicalPath(path: string): string {
         const target = resolveIn(parent, readlinkSync(next));
         if (lstatIfExists(target) === undefined)
           throw new Error(`${next} is a symbolic link whose target does not exist`);
+        onLink?.(next, target);
         return target;
       },
       isAbsolute(text) ? '/' : start,
     );
   return resolveIn('/', path);
+}
+
+/** Returns the symbolic links that the agent would follow in the absolute paths. */
+export function linksIn(paths: readonly string[]): { path: string; target: string }[] {
+  const links = new Map<string, string>();
+  for (const path of paths) {
+    try {
+      canonicalPath(path, (link, target) => links.set(link, target));
+    } catch {
+      // The agent does not write through this path.
+    }
+  }
+  return [...links].map(([path, target]) => ({ path, target }));
 }
 
 /** Returns undefined if the path does not exist, which includes a path below a regular file. */

@@ -9,6 +9,11 @@ export interface Directories {
   readonly services?: Readonly<Record<string, { readonly paths: readonly string[] }>>;
 }
 
+/** Returns the directories that the agent may write, as the settings name them. */
+export function allowedDirectories({ config_dir, allowed_paths, services = {} }: Directories): string[] {
+  return [config_dir, ...allowed_paths, ...Object.values(services).flatMap(({ paths }) => paths)];
+}
+
 /** Resolves symbolic links. An entry that cannot be resolved is left out, and does not affect the others. */
 export function resolvableDirectories(directories: readonly string[]): string[] {
   return directories.flatMap((directory) => {
@@ -27,12 +32,7 @@ export class WritePolicy {
 
   constructor(directories: Directories) {
     this.#stateDir = canonicalPath(directories.state_dir);
-    const ofServices = Object.values(directories.services ?? {}).flatMap(({ paths }) => paths);
-    this.#allowed = resolvableDirectories([
-      directories.config_dir,
-      ...directories.allowed_paths,
-      ...ofServices,
-    ]);
+    this.#allowed = resolvableDirectories(allowedDirectories(directories));
   }
 
   /**

@@ -19,6 +19,7 @@ import type { NodeStore } from '../../../shared/agent/state/node-store.js';
 import { enablesProvisioning, parseSettings } from '../../../shared/agent/state/settings.js';
 import { acceptedUpdate, promoteUpdate } from '../../../shared/agent/state/update.js';
 import { type Clock, sleep } from '../../../shared/async/clock.js';
+import type { FileOrigins, FileRules } from '../../../shared/model/file-rules.js';
 import type { Identity } from '../../../shared/model/identity.js';
 import { defaultFileMode } from '../../../shared/model/node-files.js';
 import { ed25519KeyFromSeed, rawPublicKey } from '../../../shared/trust/raw-keys.js';
@@ -78,6 +79,15 @@ export class MockPlatform implements Platform {
 
   factsDigest(): string {
     return digestOfFacts(factsOf(this.#options.identity).factsJson);
+  }
+
+  fileRules(): FileRules {
+    return { configDir: '/', allowed: ['/'], denied: [], services: [], nodeHooks: false, links: [] };
+  }
+
+  /** A mock node has no files of its own, so it removes every file that a configuration drops. */
+  fileOrigins(): FileOrigins {
+    return { restorable: [], permanent: [], links: [] };
   }
 
   hashFile(path: string): Promise<string | undefined> {

@@ -14,7 +14,7 @@ import {
   stagingDirectory,
 } from '../../../shared/agent/state/layout.js';
 import type { CommittedConfiguration, ManifestFile } from '../../../shared/agent/state/node-state.js';
-import { helperFilesFolder, isHelperFile } from './helper-files.js';
+import { isHelperFile } from './helper-files.js';
 
 export class Placement {
   readonly #directory: string;
@@ -30,14 +30,16 @@ export class Placement {
    * Moves a committed configuration's files into place. After a crash, the next start repeats this safely.
    */
   async install(
-    { staging, files, directories = [] }: CommittedConfiguration,
+    { staging, files, directories = [], replaces }: CommittedConfiguration,
     keepsOthers = false,
   ): Promise<void> {
     // A file that is no longer staged was already moved by an interrupted start.
     const staged = new Set(await this.#files.list(stagingDirectory(this.#directory, staging)));
     // A new file may take the name of an old folder. Clear the old files unless a new one has been moved in.
     if (!keepsOthers && staged.has(String(files.findIndex(isHelperFile)))) {
-      await this.#files.remove(join(this.#directory, helperFilesFolder));
+      // Other folders stay, as on a real node.
+      for (const path of new Set([...replaces, ...files.map((file) => file.path)]))
+        if (isHelperFile({ path })) await this.#files.remove(join(this.#directory, path));
     }
     const folders = new Set([this.#directory]);
     for (const [index, { path }] of files.entries()) {

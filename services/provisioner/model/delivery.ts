@@ -47,9 +47,14 @@ export const partNames = {
   TLS_CERTIFICATE: '(TLS certificate)',
   SSH_HOST_CERTIFICATE: '(SSH host certificate)',
   SERVER_TOKEN: '(server token claims)',
+  /** Only for a profile's `supplied_certificate`. */
+  HELPER_CERTIFICATE: '(certificate from the helper)',
   CA: '(CA certificate)',
   SSL_DIRECTORY: '(SSL directory)',
 } as const;
+
+/** The only key of `digests` if they are too large to store. */
+export const tooManyFiles = '(too many files to list)';
 
 /** Returns the digest of a credential's terms, if the configuration has one. */
 export function termsOf(digests: Delivery['digests'], kind: CredentialKind): string | undefined {

@@ -1,5 +1,6 @@
 // Defines the node inventory that GetInventory returns.
 
+import type { FileRules } from '../../../shared/model/file-rules.js';
 import type { Installation } from '../../../shared/model/installation.js';
 
 /** A cached inventory expires after this many discovery intervals. */
@@ -19,6 +20,7 @@ export interface Inventory {
   readonly factsJson: string;
   /** The helper receives none of the following. */
   readonly factsDigest?: string | undefined;
+  readonly fileRules?: FileRules | undefined;
   readonly installation?: Installation | undefined;
   readonly renewalDue?: boolean | undefined;
 }

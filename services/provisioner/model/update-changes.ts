@@ -27,7 +27,6 @@ export interface UpdateContext {
 export const replacedNames: Readonly<Record<CredentialKind, string>> = {
   ...partNames,
   SERVER_TOKEN: '(server token)',
-  HELPER_CERTIFICATE: '(certificate from the helper)',
 };
 
 /** Returns the paths that differ. Both sets must have the same key. */
@@ -47,6 +46,9 @@ export function changesOf({ installed, credentials }: DeliveryMatch, context: Up
   const digests = { ...installed?.digests };
   for (const { kind, terms } of credentials)
     if (kind !== 'HELPER_CERTIFICATE' && terms && termsOf(digests, kind)) digests[partNames[kind]] = terms;
+  // A certificate that was delivered without a digest can change, but cannot be added.
+  if (installed?.credentials.helperSigns && partNames.HELPER_CERTIFICATE in context.next.digests)
+    digests[partNames.HELPER_CERTIFICATE] ??= '';
   const changes = changesBetween(digests, context.next.digests);
   const replaced = credentials
     .filter((each) => isUnsound(each, context))

@@ -157,7 +157,7 @@ export function whyNotUpdatable(
 ): string | undefined {
   const upgrades = mustUpgrade && reply.upgrade !== '' && !isSameRelease(version, reply.upgrade);
   if (!reply.shutdown && !upgrades) return undefined;
-  return `an update cannot ${reply.shutdown ? 'shut down' : 'upgrade'} a node; use slipway reprovision`;
+  return `an update cannot ${reply.shutdown ? 'shut down' : 'upgrade'} a node`;
 }
 
 /** Returns the reason why the reply cannot be sent to the node, or undefined if it can. */

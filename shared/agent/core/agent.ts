@@ -23,7 +23,7 @@ import { CertificateKeys, type PublicKeys, type WantedKeys } from './certificate
 import type { Configuration } from './configuration.js';
 import { ConfigurationCommitter } from './configuration-committer.js';
 import type { Inventory } from './inventory.js';
-import { digestOfFacts } from './inventory.js';
+import { digestOfFacts, digestWithSettings } from './inventory.js';
 import { type CommitGuard, MutationLock } from './mutation-lock.js';
 import { type CsrSubject, newEd25519Key } from './own-keys.js';
 import { AgentStoppedError, UnsupportedError } from './refusal.js';
@@ -176,11 +176,13 @@ export class Agent {
     await this.#mutations.admitRead('GetInventory', call);
     const { platform, enrolment, installation, isRenewalDue } = this.#options;
     const facts = await platform.readFacts();
+    const [fileRules, upgradable] = [platform.fileRules(), platform.upgrade !== undefined];
     return {
       version: this.#version,
-      upgradable: platform.upgrade !== undefined,
+      upgradable,
+      fileRules,
       ...facts,
-      factsDigest: enrolment && digestOfFacts(facts.factsJson),
+      factsDigest: enrolment && digestWithSettings(digestOfFacts(facts.factsJson), fileRules, upgradable),
       installation: await installation?.read(),
       renewalDue: installation && isRenewalDue?.(),
     };

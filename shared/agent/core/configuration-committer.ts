@@ -95,7 +95,7 @@ export class ConfigurationCommitter {
       await mutations.save((state) => adoptConfiguration(state, runId, clock.now()), guard);
       return;
     }
-    const { files, directories } = await platform.planFiles({
+    const { files, directories, links } = await platform.planFiles({
       sslFolder: validated.sslFolder,
       standardFiles: filesOf(configuration, validated),
       helperFiles: configuration.files.concat(keyFile ?? []),
@@ -111,6 +111,7 @@ export class ConfigurationCommitter {
         ...staged,
         ...(directories.length > 0 && { directories }),
         keepOriginals,
+        links,
         enablesProvisioning: enables || undefined,
         credentialFiles,
         credentials: this.#credentialTimes(configuration),
@@ -155,7 +156,7 @@ export class ConfigurationCommitter {
     if (!isRenewal && enablesProvisioning(validated.settings, { provisioningByDefault, hasHelperFiles }))
       throw new RefusedError({ reason: 'PROVISIONING_ENABLED' });
     const standardFiles = filesOf(configuration, validated);
-    const { files, directories } = await platform.planFiles({
+    const { files, directories, links } = await platform.planFiles({
       sslFolder: validated.sslFolder,
       standardFiles,
       helperFiles: configuration.files.concat(tlsKey ? certificateKeys.resolve(tlsKey) : []),
@@ -177,6 +178,8 @@ export class ConfigurationCommitter {
         ...{ runId, kind, digest, replaces, status: 'COMMITTED', staging: staged.staging },
         files: staged.files.slice(0, files.length),
         keepOriginals: configuration.keepOriginals,
+        // The paths of kept certificates are already resolved.
+        links: links && [...new Set([...links, ...(keptFiles.length > 0 ? (installed.links ?? []) : [])])],
         keys: keys.map(({ path }) => path),
         directories: directories.length > 0 ? directories : undefined,
         credentials,

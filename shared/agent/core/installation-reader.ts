@@ -7,18 +7,20 @@ import { type CommittedConfiguration, type CredentialFile, configurationIdOf } f
 import { parseCredential } from '../state/parse-credential.js';
 import type { Platform } from './platform.js';
 
-type Disk = Pick<Platform, 'hashFile' | 'readCredentialFile' | 'readSshHostKey'>;
+type Disk = Pick<Platform, 'fileOrigins' | 'hashFile' | 'readCredentialFile' | 'readSshHostKey'>;
 type Hashes = ReadonlyMap<string, string | undefined>;
 
 export class InstallationReader {
   readonly #configuration: CommittedConfiguration;
   readonly #disk: Disk;
+  readonly #origins: Installation['origins'];
   /** Each credential by its path, with the state of its files when it was parsed. */
   readonly #cache = new Map<string, { readonly version: string; readonly credential: Credential }>();
 
   constructor(configuration: CommittedConfiguration, disk: Disk) {
     this.#configuration = configuration;
     this.#disk = disk;
+    this.#origins = disk.fileOrigins(configuration);
   }
 
   /** Never rejects. A file that the agent cannot read counts neither as edited nor as missing. */
@@ -41,6 +43,7 @@ export class InstallationReader {
       credentials,
       modifiedPaths: modified.slice(0, maxModifiedPaths),
       modifiedCount: modified.length,
+      origins: this.#origins,
     };
   }
 

@@ -8,6 +8,7 @@ import { credentialNames, type Installation, isBroken } from '../../model/instal
 import type { Logger } from '../../telemetry/logger.js';
 import type { CommittedConfiguration } from '../state/node-state.js';
 import { InstallationReader } from './installation-reader.js';
+import { digestWithSettings } from './inventory.js';
 import type { Platform } from './platform.js';
 
 export interface InstallationWatchOptions {
@@ -45,7 +46,9 @@ export class InstallationWatch {
       this.#timer?.cancel();
       this.#timer = clock.setTimer(platform.scanIntervalMs, () => void this.read());
       const installationDigest = hash('sha256', JSON.stringify(installation), 'base64url').slice(0, 16);
-      const factsDigest = platform.factsDigest();
+      const facts = platform.factsDigest();
+      const factsDigest =
+        facts && digestWithSettings(facts, platform.fileRules(), platform.upgrade !== undefined);
       const last = this.#current;
       if (installationDigest === last.installationDigest && factsDigest === last.factsDigest)
         return installation;

@@ -1,6 +1,7 @@
 // Defines the inventory that GetInventory returns.
 
 import { hash } from 'node:crypto';
+import type { FileRules } from '../../model/file-rules.js';
 import type { Installation } from '../../model/installation.js';
 
 /** The part of the inventory that the platform provides. */
@@ -18,6 +19,7 @@ export interface Facts {
 export interface Inventory extends Facts {
   readonly version: string;
   readonly upgradable: boolean;
+  readonly fileRules?: FileRules | undefined;
   /** Set by a configured node. */
   readonly installation?: Installation | undefined;
   readonly renewalDue?: boolean | undefined;
@@ -28,4 +30,13 @@ export interface Inventory extends Facts {
 export function digestOfFacts(factsJson: string): string {
   const facts = Object.entries(JSON.parse(factsJson)).sort(([a], [b]) => (a < b ? -1 : 1));
   return hash('sha256', JSON.stringify(facts), 'base64url').slice(0, 16);
+}
+
+/** Extends the digest of the facts to the agent's settings, so that the provisioner also fetches a change of those. */
+export function digestWithSettings(
+  factsDigest: string,
+  rules: FileRules | undefined,
+  upgradable: boolean,
+): string {
+  return hash('sha256', JSON.stringify([factsDigest, rules, upgradable]), 'base64url').slice(0, 16);
 }

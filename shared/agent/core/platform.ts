@@ -1,6 +1,7 @@
 // Defines what the agent core needs from the machine it runs on: facts, file placement, activation and
 // upgrades. The real agent and the mock node each implement it.
 
+import type { FileOrigins, FileRules } from '../../model/file-rules.js';
 import type { NodeDirectory, NodeFile } from '../../model/node-files.js';
 import type { DirectoryPlan, FileContent } from '../state/files.js';
 import type { OwnKeys } from '../state/key-files.js';
@@ -18,6 +19,12 @@ export interface Platform {
 
   /** Returns `digestOfFacts` of recent facts, or undefined while there are none. It is called at every scan. */
   factsDigest(): string | undefined;
+
+  /** Returns the settings that a plan needs, or undefined if they are too large. It is called at every scan. */
+  fileRules(): FileRules | undefined;
+
+  /** Describes the installed configuration, once for each boot. Returns undefined instead of throwing. */
+  fileOrigins(configuration: CommittedConfiguration): FileOrigins | undefined;
 
   /** How often an enrolled node checks its installed files. */
   readonly scanIntervalMs: number;
@@ -78,6 +85,8 @@ export type SslFolder =
 export interface FilePlan {
   readonly files: readonly FileContent[];
   readonly directories: readonly DirectoryPlan[];
+  /** The symbolic links in the requested paths. */
+  readonly links?: readonly string[];
 }
 
 export interface FilePlanRequest {

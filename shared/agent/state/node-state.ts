@@ -66,6 +66,8 @@ export interface CommittedConfiguration {
   readonly enablesProvisioning?: true | undefined;
   /** Set if the activation keeps the originals of the files that it replaces. */
   readonly keepOriginals?: true | undefined;
+  /** The symbolic links in the requested paths. Undefined if an older version committed the configuration. */
+  readonly links?: readonly string[] | undefined;
   /** Null if no credential expires. Undefined if an older version committed the configuration. */
   readonly credentials?: CredentialTimes | null | undefined;
   /** The last update or renewal that was activated. `runId` and `digest` stay those of the provisioning run. */
@@ -175,6 +177,7 @@ export function commitConfiguration(
     | 'credentials'
     | 'credentialFiles'
     | 'keepOriginals'
+    | 'links'
   >,
   now: number,
 ): NodeState {

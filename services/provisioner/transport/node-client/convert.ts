@@ -23,6 +23,7 @@ import {
   toWireCredentialList,
 } from '../../../../shared/grpc/installation.js';
 import { fromDuration, toDuration } from '../../../../shared/grpc/time.js';
+import { fileRulesSchema } from '../../../../shared/model/file-rules.js';
 import { parseBootId, parseIdentity, parseRunId } from '../../../../shared/model/identity.js';
 import { configurationDigest } from '../../../../shared/trust/digest.js';
 import { isLowOrder } from '../../../../shared/trust/low-order.js';
@@ -144,6 +145,7 @@ export function toInventory(reply: GetInventoryResponse): Inventory {
     dataPlugins: reply.dataPlugins,
     machinesJson: reply.machinesJson,
     factsJson: reply.factsJson,
+    fileRules: fileRulesSchema.parse(reply.fileRules),
     renewalDue: reply.renewalDue,
     factsDigest: fromWireDigest(reply.factsDigest),
     installation: fromWireInstallation(reply.installation),

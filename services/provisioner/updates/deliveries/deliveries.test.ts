@@ -201,3 +201,13 @@ test('is disabled only if nothing reads deliveries', () => {
   );
   expect(enabled).toEqual([false, true, true, true]);
 });
+
+test("a profile's supplied certificate is part of its content", async () => {
+  const { deliveries } = memoryDeliveries();
+  const reply = { ...parseReply('{}', { filesEnabled: true }), profile: { name: 'p', revision: '' } };
+  const digestsWith = async (certificate: string) =>
+    (await deliveries.digest(identity('n1'), { ...reply, certificate })).digests;
+  const part = ['(certificate from the helper)'];
+  expect(changesBetween(await digestsWith(''), await digestsWith('a')).added).toEqual(part);
+  expect(changesBetween(await digestsWith('a'), await digestsWith('b')).changed).toEqual(part);
+});

@@ -4,7 +4,7 @@ import { createHmac } from 'node:crypto';
 import type { Identity } from '../../../../shared/model/identity.js';
 import { collectivesOf, minAbsoluteExp } from '../../credentials/tokens/server-claims.js';
 import type { Delivery } from '../../model/delivery.js';
-import { partNames } from '../../model/delivery.js';
+import { partNames, tooManyFiles } from '../../model/delivery.js';
 import type { HelperReply } from '../../model/helper.js';
 
 /** A path, its attributes as JSON data, and its content. */
@@ -36,7 +36,7 @@ export function digestsOf(
     byPath.set(path, keyedDigest(key, [identity, path, attributes, byPath.get(path)], content));
   }
   if (Buffer.byteLength(JSON.stringify([...byPath])) <= maxDigestsBytes) return Object.fromEntries(byPath);
-  return { '(too many files to list)': keyedDigest(key, [...byPath.values()].sort()) };
+  return { [tooManyFiles]: keyedDigest(key, [...byPath.values()].sort()) };
 }
 
 function* partsOf(reply: HelperReply, hasServerToken: boolean): Generator<Part> {
@@ -51,6 +51,9 @@ function* partsOf(reply: HelperReply, hasServerToken: boolean): Generator<Part> 
   if (tls)
     yield [partNames.TLS_CERTIFICATE, [tls.directory, tls.names, tls.lifetimeMs, tls.owner, tls.group]];
   if (ssh) yield [partNames.SSH_HOST_CERTIFICATE, [ssh.directory, ssh.lifetimeMs]];
+  // A helper signs a new certificate for each call, but a profile's changes only with an edit.
+  if (reply.profile && (reply.certificate !== '' || reply.key))
+    yield [partNames.HELPER_CERTIFICATE, reply.certificate, reply.key?.reveal() ?? ''];
   if (reply.ca !== '') yield [partNames.CA, [], reply.ca];
   if (reply.ssldir !== '') yield [partNames.SSL_DIRECTORY, reply.ssldir];
   if (!hasServerToken) return;

@@ -2,6 +2,7 @@
 
 import { deflateRawSync, inflateRawSync } from 'node:zlib';
 import { z } from 'zod';
+import { fileRulesSchema } from '../../../../shared/model/file-rules.js';
 import type { HelperInput } from '../../model/helper.js';
 import type { NodeRecord } from '../../model/node-record.js';
 
@@ -29,6 +30,7 @@ const schema = z.object({
     dataPlugins: texts,
     machinesJson: text,
     factsJson: text,
+    fileRules: fileRulesSchema,
   }),
   claimsJson: text.optional(),
   nodeKey: text.nullish(),
@@ -39,7 +41,11 @@ const schema = z.object({
 });
 
 /** Returns undefined if the input is too large. `previous` is left out, so that more runs have an identical input. */
-export function packInput({ identity: _, previous: __, key, ...rest }: HelperInput): string | undefined {
+export function packInput(input: HelperInput): string | undefined {
+  return pack(input) ?? pack({ ...input, inventory: { ...input.inventory, fileRules: undefined } });
+}
+
+function pack({ identity: _, previous: __, key, ...rest }: HelperInput): string | undefined {
   const hex = (data: Uint8Array) => Buffer.from(data).toString('hex');
   const keyAsText = key && { ...key, publicKey: hex(key.publicKey), signature: hex(key.signature) };
   const inventory = {

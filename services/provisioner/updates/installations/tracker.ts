@@ -131,6 +131,7 @@ export class InstallationTracker {
       digest,
       modifiedPaths: installation?.modifiedPaths ?? [],
       modifiedCount: installation?.modifiedCount ?? 0,
+      ...(installation?.origins && { origins: installation.origins }),
       ...(superseded.length > 0 && { superseded }),
       ...(lacksDetails || lacksFacts ? { awaitsInspection: true } : { reportKey: report.key }),
     });

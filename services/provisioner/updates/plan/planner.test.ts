@@ -91,6 +91,7 @@ test.each<[string[], object]>([
   [['shutdown: bye'], { result: 'FAILED', reason: 'NOT_UPDATABLE' }],
   [[oneFile, 'upgrade: 1.0.0'], { result: 'FAILED', reason: 'NOT_UPDATABLE' }],
   [[oneFile, 'upgrade: 2.0.0'], { result: 'UNCHANGED' }],
+  [[oneFile], { result: 'UNCHANGED', previousProfile: '' }],
   [['defer: later'], { result: 'DEFERRED', message: 'later' }],
   [['refuse: sold'], { result: 'REFUSED', reason: 'NODE_REFUSED', message: 'sold' }],
   [['refuse: "{{ facts.none }}"'], { result: 'REFUSED' }],

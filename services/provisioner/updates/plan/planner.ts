@@ -35,6 +35,7 @@ import type { KeyedStore } from '../../store/keyed-store.js';
 import type { NodeRecordStore } from '../../store/node-record-store.js';
 import type { StoredDeliveries } from '../deliveries/deliveries.js';
 import { unpackInput } from '../deliveries/stored-input.js';
+import { type Effects, effectsOf, refusedPaths } from './effects.js';
 import { type PredictedFailure, type PredictionContext, predictFailure } from './predict-failure.js';
 
 export interface PlannerOptions {
@@ -42,6 +43,7 @@ export interface PlannerOptions {
     readonly node_keys: NodeKeysMode;
     readonly helper_dry_run: boolean;
     readonly upgrades_optional: boolean;
+    readonly upgrades_repository?: string | undefined;
   };
   readonly trust: {
     readonly enrolment: Pick<Enrolment, 'serverJwtValidityMs' | 'certificateGuard' | 'issuer'>;
@@ -63,6 +65,9 @@ type Verdict = Partial<PathChanges> & {
   readonly message?: string;
   readonly profile?: string | undefined;
   readonly fingerprint?: Fingerprint;
+  readonly effects?: Effects;
+  readonly refusedPaths?: string[];
+  readonly previousProfile?: string | undefined;
 };
 
 export type NodePlan = Verdict & {
@@ -117,7 +122,7 @@ const unknownMessages = {
   PLAN_TIMEOUT: "the node's evaluation did not finish before the call's deadline",
 } as const;
 
-/** A page ends with the node that exceeds one of these. One node's paths have at most 108 KiB. */
+/** A page ends with the node that exceeds one of these. One node's paths have about 160 KiB at most. */
 const maxPageMs = 2_000;
 const maxPageBytes = 1 << 20;
 /** How often assessments ask a remote signer for its CA. */
@@ -263,13 +268,16 @@ export class Planner {
     if (reply !== undefined && 'result' in reply) return reply;
     if (loss && !reply?.profile?.name)
       return { result: 'FAILED', ...loss, fingerprint: unknownHelperContent };
+    const [previousProfile, profile] = [match.profile ?? record.profile, reply?.profile?.name];
+    const move = previousProfile !== undefined &&
+      previousProfile !== (profile ?? '') && { previousProfile, profile };
     if (reply === undefined)
-      return { ...(obstacle ?? withoutReply(match, evaluation)), fingerprint: unknownHelperContent };
+      return { ...(obstacle ?? withoutReply(match, evaluation)), ...move, fingerprint: unknownHelperContent };
 
     const next = await deliveries.digest(record.identity, reply);
     const verdict = obstacle ?? this.#predict({ record, match, input, reply, next }, evaluation);
     const changes = verdict.result === 'UNKNOWN' ? undefined : verdict;
-    return { ...verdict, fingerprint: fingerprintOf(reply, next.digests, changes) };
+    return { ...verdict, ...move, fingerprint: fingerprintOf(reply, next.digests, changes) };
   }
 
   #predict({ record, match, input, reply, next }: Evaluated, { purpose, authorities }: Evaluation): Verdict {
@@ -277,19 +285,33 @@ export class Planner {
     const { granted } = match;
     const site = { authorities, now: purpose === 'PLAN' ? clock.now() : undefined };
     const profile = reply.profile?.name;
-    const failure = predictFailure(input, reply, {
-      ...trust.enrolment,
-      features: config.features,
-      upgradesOptional: config.upgrades_optional,
-      version: record.version || input.inventory.version,
-      now: Math.floor(clock.now() / 1_000),
-    });
-    if (failure !== undefined) return { ...failure, profile };
     // A dry run returns no certificate from the helper.
     const dropped = removedCertificates(match, next).filter(
       (kind) => profile || kind !== 'HELPER_CERTIFICATE',
     );
     const verdict = compare(match, { ...site, next }, dropped);
+    const helperSigns = (profile ? next : match.installed)?.credentials.helperSigns === true;
+    const installation = reportedFiles(record, installedRun(record));
+    const update = {
+      ...site,
+      match,
+      input,
+      installation,
+      next: { ...next, credentials: { ...next.credentials, helperSigns } },
+    };
+    const failure = predictFailure(input, reply, {
+      ...trust.enrolment,
+      features: config.features,
+      upgradesOptional: config.upgrades_optional,
+      upgradesRepository: config.upgrades_repository,
+      refusedPaths: purpose === 'PLAN' ? refusedPaths(update) : [],
+      version: record.version || input.inventory.version,
+      now: Math.floor(clock.now() / 1_000),
+    });
+    // The agent cannot refuse an update that is never sent.
+    if (failure && !(failure.refusedPaths && verdict.result === 'UNCHANGED')) return { ...failure, profile };
+    if (verdict.result === 'CHANGED' && purpose === 'PLAN')
+      return { ...verdict, profile, effects: effectsOf(update) };
     // The condition of a helper's node rests on its last delivery, which only an update can correct.
     const isReverted =
       profile === undefined &&

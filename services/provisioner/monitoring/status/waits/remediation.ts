@@ -79,7 +79,10 @@ export const adviceByReason: Readonly<Record<Reason, string>> = {
 export const updateAdvice: ReadonlyMap<string, string> = new Map([
   ['DEFERRED', 'Check why the helper, the signer or the node deferred the run'],
   ['NODE_REFUSED', 'If the node is yours, change the profiles or the helper. Otherwise, retire it'],
-  ['NOT_UPDATABLE', 'Check that the node is enrolled and that its agent is current, or reprovision it'],
+  [
+    'NOT_UPDATABLE',
+    'Check that the node is enrolled and that its agent is current. slipway plan shows what its profile needs',
+  ],
   ['PROFILES_CHANGED', 'Review the changed profiles with slipway plan'],
   ['PLAN_CHANGED', "Review the effect of the node's new facts with slipway plan"],
   ['PROFILE_LOST', "Correct the profile's match or the data file"],

@@ -76,6 +76,57 @@ export interface Installation {
   modifiedPaths: string[];
   /** The number of such files. */
   modifiedCount: number;
+  /** Not set if the agent does not know it. */
+  origins?: FileOrigins | undefined;
+}
+
+/**
+ * The installed files that the agent would not remove if a configuration dropped them. A file's ID is the first 8
+ * characters of the base64url SHA-256 of its absolute path without symbolic links. The message is ignored if it exceeds
+ * 2 KiB as JSON.
+ */
+export interface FileOrigins {
+  /** The IDs of the files whose original the agent would restore. */
+  restorable: string[];
+  /** The IDs of the files that it would leave in place. */
+  permanent: string[];
+  /** The symbolic links in the paths that the configuration named. */
+  links: SymbolicLink[];
+}
+
+/**
+ * The agent's settings that decide where it writes and which hooks it runs. Paths are absolute, without symbolic links.
+ * The message is ignored if it exceeds 16 KiB as JSON.
+ */
+export interface FileRules {
+  /** The directory at which relative paths start. */
+  configDir: string;
+  /** The directories that the agent may write, including `config_dir` and those of all services. */
+  allowed: string[];
+  /** The directories that it refuses even within those. */
+  denied: string[];
+  /** The services that have an activate or check hook, in the order in which they run. */
+  services: ServicePaths[];
+  /** True if the node has an activate or check hook of its own, which runs in every activation. */
+  nodeHooks: boolean;
+  /** The symbolic links in the paths that the settings name. */
+  links: SymbolicLink[];
+}
+
+/** A service whose hooks run if a file below its paths changes. */
+export interface ServicePaths {
+  /** The service's name. */
+  name: string;
+  /** Its directories. */
+  paths: string[];
+}
+
+/** A symbolic link on a node. */
+export interface SymbolicLink {
+  /** The link's absolute path, with the links in its parents resolved. */
+  path: string;
+  /** The absolute path that it finally resolves to. */
+  target: string;
 }
 
 /** One credential on a node. Its dates and issuer are not set if it cannot be read. */
@@ -133,7 +184,7 @@ export interface SentCredential {
 }
 
 function createBaseInstallation(): Installation {
-  return { configurationId: "", credentials: [], modifiedPaths: [], modifiedCount: 0 };
+  return { configurationId: "", credentials: [], modifiedPaths: [], modifiedCount: 0, origins: undefined };
 }
 
 export const Installation: MessageFns<Installation> = {
@@ -149,6 +200,9 @@ export const Installation: MessageFns<Installation> = {
     }
     if (message.modifiedCount !== undefined && message.modifiedCount !== 0) {
       writer.uint32(32).uint32(message.modifiedCount);
+    }
+    if (message.origins !== undefined) {
+      FileOrigins.encode(message.origins, writer.uint32(42).fork()).join();
     }
     return writer;
   },
@@ -198,6 +252,14 @@ export const Installation: MessageFns<Installation> = {
             message.modifiedCount = reader.uint32();
             continue;
           }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.origins = FileOrigins.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -219,6 +281,337 @@ export const Installation: MessageFns<Installation> = {
     message.credentials = object.credentials?.map((e) => Credential.fromPartial(e)) || [];
     message.modifiedPaths = object.modifiedPaths?.map((e) => e) || [];
     message.modifiedCount = object.modifiedCount ?? 0;
+    message.origins = (object.origins !== undefined && object.origins !== null)
+      ? FileOrigins.fromPartial(object.origins)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseFileOrigins(): FileOrigins {
+  return { restorable: [], permanent: [], links: [] };
+}
+
+export const FileOrigins: MessageFns<FileOrigins> = {
+  encode(message: FileOrigins, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.restorable ?? []) {
+      writer.uint32(10).string(v!);
+    }
+    for (const v of message.permanent ?? []) {
+      writer.uint32(18).string(v!);
+    }
+    for (const v of message.links ?? []) {
+      SymbolicLink.encode(v!, writer.uint32(26).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): FileOrigins {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseFileOrigins();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.restorable.push(reader.string());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.permanent.push(reader.string());
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.links.push(SymbolicLink.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<FileOrigins>): FileOrigins {
+    return FileOrigins.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<FileOrigins>): FileOrigins {
+    const message = createBaseFileOrigins();
+    message.restorable = object.restorable?.map((e) => e) || [];
+    message.permanent = object.permanent?.map((e) => e) || [];
+    message.links = object.links?.map((e) => SymbolicLink.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseFileRules(): FileRules {
+  return { configDir: "", allowed: [], denied: [], services: [], nodeHooks: false, links: [] };
+}
+
+export const FileRules: MessageFns<FileRules> = {
+  encode(message: FileRules, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.configDir !== undefined && message.configDir !== "") {
+      writer.uint32(10).string(message.configDir);
+    }
+    for (const v of message.allowed ?? []) {
+      writer.uint32(18).string(v!);
+    }
+    for (const v of message.denied ?? []) {
+      writer.uint32(26).string(v!);
+    }
+    for (const v of message.services ?? []) {
+      ServicePaths.encode(v!, writer.uint32(34).fork()).join();
+    }
+    if (message.nodeHooks !== undefined && message.nodeHooks !== false) {
+      writer.uint32(40).bool(message.nodeHooks);
+    }
+    for (const v of message.links ?? []) {
+      SymbolicLink.encode(v!, writer.uint32(50).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): FileRules {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseFileRules();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.configDir = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.allowed.push(reader.string());
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.denied.push(reader.string());
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.services.push(ServicePaths.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.nodeHooks = reader.bool();
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.links.push(SymbolicLink.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<FileRules>): FileRules {
+    return FileRules.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<FileRules>): FileRules {
+    const message = createBaseFileRules();
+    message.configDir = object.configDir ?? "";
+    message.allowed = object.allowed?.map((e) => e) || [];
+    message.denied = object.denied?.map((e) => e) || [];
+    message.services = object.services?.map((e) => ServicePaths.fromPartial(e)) || [];
+    message.nodeHooks = object.nodeHooks ?? false;
+    message.links = object.links?.map((e) => SymbolicLink.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseServicePaths(): ServicePaths {
+  return { name: "", paths: [] };
+}
+
+export const ServicePaths: MessageFns<ServicePaths> = {
+  encode(message: ServicePaths, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== undefined && message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    for (const v of message.paths ?? []) {
+      writer.uint32(18).string(v!);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ServicePaths {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseServicePaths();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.paths.push(reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<ServicePaths>): ServicePaths {
+    return ServicePaths.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<ServicePaths>): ServicePaths {
+    const message = createBaseServicePaths();
+    message.name = object.name ?? "";
+    message.paths = object.paths?.map((e) => e) || [];
+    return message;
+  },
+};
+
+function createBaseSymbolicLink(): SymbolicLink {
+  return { path: "", target: "" };
+}
+
+export const SymbolicLink: MessageFns<SymbolicLink> = {
+  encode(message: SymbolicLink, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.path !== undefined && message.path !== "") {
+      writer.uint32(10).string(message.path);
+    }
+    if (message.target !== undefined && message.target !== "") {
+      writer.uint32(18).string(message.target);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SymbolicLink {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSymbolicLink();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.path = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.target = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<SymbolicLink>): SymbolicLink {
+    return SymbolicLink.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<SymbolicLink>): SymbolicLink {
+    const message = createBaseSymbolicLink();
+    message.path = object.path ?? "";
+    message.target = object.target ?? "";
     return message;
   },
 };

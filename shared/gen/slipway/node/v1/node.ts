@@ -17,7 +17,7 @@ import {
 } from "@grpc/grpc-js";
 import { Duration } from "../../../google/protobuf/duration.js";
 import { Timestamp } from "../../../google/protobuf/timestamp.js";
-import { CredentialList, Installation } from "./installation.js";
+import { CredentialList, FileRules, Installation } from "./installation.js";
 
 export const protobufPackage = "slipway.node.v1";
 
@@ -271,7 +271,11 @@ export interface GetInventoryResponse {
     | string
     | undefined;
   /** Set with `installation`: true if the time that the node chose for its renewal has come. */
-  renewalDue?: boolean | undefined;
+  renewalDue?:
+    | boolean
+    | undefined;
+  /** For plans; the helper does not receive it. `facts_digest` must change with it, and with `upgradable`. */
+  fileRules?: FileRules | undefined;
 }
 
 /** The subject of the certificate signing request. Empty fields are omitted from the subject. */
@@ -1278,6 +1282,7 @@ function createBaseGetInventoryResponse(): GetInventoryResponse {
     installation: undefined,
     factsDigest: undefined,
     renewalDue: undefined,
+    fileRules: undefined,
   };
 }
 
@@ -1318,6 +1323,9 @@ export const GetInventoryResponse: MessageFns<GetInventoryResponse> = {
     }
     if (message.renewalDue !== undefined) {
       writer.uint32(96).bool(message.renewalDue);
+    }
+    if (message.fileRules !== undefined) {
+      FileRules.encode(message.fileRules, writer.uint32(106).fork()).join();
     }
     return writer;
   },
@@ -1431,6 +1439,14 @@ export const GetInventoryResponse: MessageFns<GetInventoryResponse> = {
             message.renewalDue = reader.bool();
             continue;
           }
+          case 13: {
+            if (tag !== 106) {
+              break;
+            }
+
+            message.fileRules = FileRules.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1462,6 +1478,9 @@ export const GetInventoryResponse: MessageFns<GetInventoryResponse> = {
       : undefined;
     message.factsDigest = object.factsDigest ?? undefined;
     message.renewalDue = object.renewalDue ?? undefined;
+    message.fileRules = (object.fileRules !== undefined && object.fileRules !== null)
+      ? FileRules.fromPartial(object.fileRules)
+      : undefined;
     return message;
   },
 };

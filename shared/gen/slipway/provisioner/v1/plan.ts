@@ -68,11 +68,11 @@ export interface NodePlan {
   added: string[];
   /** For CHANGED: the paths whose content, mode, owner or group would change, sorted. */
   changed: string[];
-  /** For CHANGED: the paths that the configuration no longer has, sorted. */
+  /** For CHANGED: the paths that the configuration no longer has, sorted. `effects` says what happens to them. */
   removed: string[];
   /**
-   * For FAILED: a failure reason from host.proto, NOT_UPDATABLE or PROFILE_LOST. For REFUSED: NODE_REFUSED.
-   * For DEFERRED: DEFERRED.
+   * For FAILED: a failure reason from host.proto, NOT_UPDATABLE, PROFILE_LOST or PATH_NOT_ALLOWED.
+   * For REFUSED: NODE_REFUSED. For DEFERRED: DEFERRED.
    * For UNKNOWN: NO_DELIVERY, INPUT_TOO_LARGE, DIGEST_KEY_CHANGED, HELPER_NOT_CALLED, INSPECTION_PENDING,
    * NODE_REVERTED or PLAN_TIMEOUT.
    */
@@ -95,7 +95,43 @@ export interface NodePlan {
     | RunningClone
     | undefined;
   /** Identifies the planned content, for StartRollout and UpdateNode. It is opaque. Not set if no input is stored. */
-  fingerprint?: string | undefined;
+  fingerprint?:
+    | string
+    | undefined;
+  /** For CHANGED: what the agent would do. */
+  effects?:
+    | PlanEffects
+    | undefined;
+  /** For PATH_NOT_ALLOWED: the paths that the agent would refuse, sorted. */
+  refusedPaths: string[];
+  /** Set if the node moves between profiles, or to or from the helper: its last profile, or empty for the helper. */
+  previousProfile?: string | undefined;
+}
+
+/**
+ * The effects of an update on a node. Each dropped file or directory is in one of the first four lists, which are
+ * sorted. They include the files of a certificate that is dropped or moved.
+ */
+export interface PlanEffects {
+  /** The paths that the agent would remove. */
+  deleted: string[];
+  /** The files that would get their original back. */
+  restored: string[];
+  /** The paths that would stay as they are. */
+  leftInPlace: string[];
+  /** The files for which the agent has not reported which of these applies. */
+  undetermined: string[];
+  /** The services whose hooks would run, in that order. */
+  services: string[];
+  /** True if the node's own hooks would run. */
+  nodeHooks: boolean;
+  /**
+   * False if the agent has not reported its settings, or the configuration has too many files to list. The hooks and
+   * the refused paths are then unknown.
+   */
+  rulesKnown: boolean;
+  /** Further services whose hooks may run, for undetermined files or for local edits that are not listed. */
+  possibleServices: string[];
 }
 
 /** The request for PlanNodes. */
@@ -143,6 +179,9 @@ function createBaseNodePlan(): NodePlan {
     modifiedCount: undefined,
     clone: undefined,
     fingerprint: undefined,
+    effects: undefined,
+    refusedPaths: [],
+    previousProfile: undefined,
   };
 }
 
@@ -183,6 +222,15 @@ export const NodePlan: MessageFns<NodePlan> = {
     }
     if (message.fingerprint !== undefined) {
       writer.uint32(98).string(message.fingerprint);
+    }
+    if (message.effects !== undefined) {
+      PlanEffects.encode(message.effects, writer.uint32(106).fork()).join();
+    }
+    for (const v of message.refusedPaths ?? []) {
+      writer.uint32(114).string(v!);
+    }
+    if (message.previousProfile !== undefined) {
+      writer.uint32(122).string(message.previousProfile);
     }
     return writer;
   },
@@ -296,6 +344,30 @@ export const NodePlan: MessageFns<NodePlan> = {
             message.fingerprint = reader.string();
             continue;
           }
+          case 13: {
+            if (tag !== 106) {
+              break;
+            }
+
+            message.effects = PlanEffects.decode(reader, reader.uint32());
+            continue;
+          }
+          case 14: {
+            if (tag !== 114) {
+              break;
+            }
+
+            message.refusedPaths.push(reader.string());
+            continue;
+          }
+          case 15: {
+            if (tag !== 122) {
+              break;
+            }
+
+            message.previousProfile = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -327,6 +399,159 @@ export const NodePlan: MessageFns<NodePlan> = {
       ? RunningClone.fromPartial(object.clone)
       : undefined;
     message.fingerprint = object.fingerprint ?? undefined;
+    message.effects = (object.effects !== undefined && object.effects !== null)
+      ? PlanEffects.fromPartial(object.effects)
+      : undefined;
+    message.refusedPaths = object.refusedPaths?.map((e) => e) || [];
+    message.previousProfile = object.previousProfile ?? undefined;
+    return message;
+  },
+};
+
+function createBasePlanEffects(): PlanEffects {
+  return {
+    deleted: [],
+    restored: [],
+    leftInPlace: [],
+    undetermined: [],
+    services: [],
+    nodeHooks: false,
+    rulesKnown: false,
+    possibleServices: [],
+  };
+}
+
+export const PlanEffects: MessageFns<PlanEffects> = {
+  encode(message: PlanEffects, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.deleted ?? []) {
+      writer.uint32(10).string(v!);
+    }
+    for (const v of message.restored ?? []) {
+      writer.uint32(18).string(v!);
+    }
+    for (const v of message.leftInPlace ?? []) {
+      writer.uint32(26).string(v!);
+    }
+    for (const v of message.undetermined ?? []) {
+      writer.uint32(34).string(v!);
+    }
+    for (const v of message.services ?? []) {
+      writer.uint32(42).string(v!);
+    }
+    if (message.nodeHooks !== undefined && message.nodeHooks !== false) {
+      writer.uint32(48).bool(message.nodeHooks);
+    }
+    if (message.rulesKnown !== undefined && message.rulesKnown !== false) {
+      writer.uint32(56).bool(message.rulesKnown);
+    }
+    for (const v of message.possibleServices ?? []) {
+      writer.uint32(66).string(v!);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): PlanEffects {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBasePlanEffects();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.deleted.push(reader.string());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.restored.push(reader.string());
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.leftInPlace.push(reader.string());
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.undetermined.push(reader.string());
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.services.push(reader.string());
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.nodeHooks = reader.bool();
+            continue;
+          }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.rulesKnown = reader.bool();
+            continue;
+          }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.possibleServices.push(reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<PlanEffects>): PlanEffects {
+    return PlanEffects.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<PlanEffects>): PlanEffects {
+    const message = createBasePlanEffects();
+    message.deleted = object.deleted?.map((e) => e) || [];
+    message.restored = object.restored?.map((e) => e) || [];
+    message.leftInPlace = object.leftInPlace?.map((e) => e) || [];
+    message.undetermined = object.undetermined?.map((e) => e) || [];
+    message.services = object.services?.map((e) => e) || [];
+    message.nodeHooks = object.nodeHooks ?? false;
+    message.rulesKnown = object.rulesKnown ?? false;
+    message.possibleServices = object.possibleServices?.map((e) => e) || [];
     return message;
   },
 };

@@ -51,11 +51,11 @@ export interface NodePlan {
   added: string[];
   /** For CHANGED: the paths whose content, mode, owner or group would change, sorted. */
   changed: string[];
-  /** For CHANGED: the paths that the configuration no longer has, sorted. */
+  /** For CHANGED: the paths that the configuration no longer has, sorted. `effects` says what happens to them. */
   removed: string[];
   /**
-   * For FAILED: a failure reason from host.proto, NOT_UPDATABLE or PROFILE_LOST. For REFUSED: NODE_REFUSED.
-   * For DEFERRED: DEFERRED.
+   * For FAILED: a failure reason from host.proto, NOT_UPDATABLE, PROFILE_LOST or PATH_NOT_ALLOWED.
+   * For REFUSED: NODE_REFUSED. For DEFERRED: DEFERRED.
    * For UNKNOWN: NO_DELIVERY, INPUT_TOO_LARGE, DIGEST_KEY_CHANGED, HELPER_NOT_CALLED, INSPECTION_PENDING,
    * NODE_REVERTED or PLAN_TIMEOUT.
    */
@@ -78,7 +78,43 @@ export interface NodePlan {
     | RunningClone
     | undefined;
   /** Identifies the planned content, for StartRollout and UpdateNode. It is opaque. Not set if no input is stored. */
-  fingerprint?: string | undefined;
+  fingerprint?:
+    | string
+    | undefined;
+  /** For CHANGED: what the agent would do. */
+  effects?:
+    | PlanEffects
+    | undefined;
+  /** For PATH_NOT_ALLOWED: the paths that the agent would refuse, sorted. */
+  refusedPaths: string[];
+  /** Set if the node moves between profiles, or to or from the helper: its last profile, or empty for the helper. */
+  previousProfile?: string | undefined;
+}
+
+/**
+ * The effects of an update on a node. Each dropped file or directory is in one of the first four lists, which are
+ * sorted. They include the files of a certificate that is dropped or moved.
+ */
+export interface PlanEffects {
+  /** The paths that the agent would remove. */
+  deleted: string[];
+  /** The files that would get their original back. */
+  restored: string[];
+  /** The paths that would stay as they are. */
+  leftInPlace: string[];
+  /** The files for which the agent has not reported which of these applies. */
+  undetermined: string[];
+  /** The services whose hooks would run, in that order. */
+  services: string[];
+  /** True if the node's own hooks would run. */
+  nodeHooks: boolean;
+  /**
+   * False if the agent has not reported its settings, or the configuration has too many files to list. The hooks and
+   * the refused paths are then unknown.
+   */
+  rulesKnown: boolean;
+  /** Further services whose hooks may run, for undetermined files or for local edits that are not listed. */
+  possibleServices: string[];
 }
 
 /** The request for PlanNodes. */

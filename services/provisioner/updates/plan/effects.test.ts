@@ -1,0 +1,107 @@
+import { expect, test } from 'vitest';
+import { type FileRules, fileId, fileRulesSchema } from '../../../../shared/model/file-rules.js';
+import { newRunId } from '../../../../shared/model/identity.js';
+import type { Installation } from '../../../../shared/model/installation.js';
+import { inputFor, memoryDeliveries } from '../../../../test/support/plans.js';
+import { encodeInput } from '../../configuration/helper/input.js';
+import { parseReply } from '../../configuration/helper/reply.js';
+import { matchDeliveries } from '../../model/delivery-match.js';
+import { effectsOf, type PlannedUpdate, refusedPaths } from './effects.js';
+
+const rules: FileRules = {
+  configDir: '/etc/node',
+  allowed: ['/etc'],
+  denied: ['/etc/state'],
+  services: ['web', 'db', 'node'].map((name) => ({ name, paths: [`/etc/${name}`] })),
+  nodeHooks: true,
+  links: [{ path: '/www', target: '/etc/web' }],
+};
+const files = (...paths: string[]) => ({ files: paths.map((path) => ({ path, content: '' })) });
+const tls = (directory: string) => ({ issue_certificate: { tls: { directory } } });
+
+async function planned(
+  before: object,
+  after: object,
+  reported: Partial<Installation> = {},
+  isOld = false,
+): Promise<PlannedUpdate> {
+  const [{ deliveries }, runId, base] = [memoryDeliveries(), newRunId(), inputFor('n1')];
+  const input = { ...base, inventory: { ...base.inventory, fileRules: isOld ? undefined : rules } };
+  const describe = (reply: object) =>
+    deliveries.describe(runId, input, parseReply(JSON.stringify(reply), { filesEnabled: true }));
+  const origins = { restorable: [fileId('/etc/web/old')], permanent: [fileId('/etc/db/old')], links: [] };
+  const credentials = [{ kind: 'TLS_CERTIFICATE', state: 'INTACT' } as const];
+  const installation = {
+    configurationId: runId,
+    credentials,
+    modifiedPaths: [],
+    modifiedCount: 0,
+    origins,
+    ...reported,
+  };
+  const match = matchDeliveries([await describe(before)], { runId, installation }, runId);
+  return { match, input, installation, next: await describe(after), authorities: {}, now: 0 };
+}
+
+// The service "node" owns the server token, which every update replaces.
+test.each<[string, object, object, Partial<Installation>, object]>([
+  [
+    'dropped files',
+    files('/www/old', '/etc/db/old', 'a'),
+    {},
+    {},
+    { restored: ['/www/old'], leftInPlace: ['/etc/db/old'], deleted: ['a'], services: ['web', 'node'] },
+  ],
+  [
+    'dropped directories',
+    { directories: [{ path: '/etc/db' }, { path: 'a' }] },
+    files('a'),
+    {},
+    { leftInPlace: ['/etc/db/'], deleted: ['a/'], services: ['node'] },
+  ],
+  ['another spelling of a path', files('a'), files('/etc/node/a'), {}, { deleted: [] }],
+  ['a kept certificate', tls('/www'), tls('/www'), {}, { services: ['node'] }],
+  [
+    'a moved certificate',
+    tls('/www'),
+    tls('/etc/db'),
+    {},
+    { deleted: ['/www/ca.pem', '/www/cert.pem', '/www/key.pem'], services: ['web', 'db', 'node'] },
+  ],
+  [
+    'local edits',
+    files('/www/a', '/etc/db/a'),
+    files('/www/a', '/etc/db/a'),
+    { modifiedPaths: ['/etc/web/a'], modifiedCount: 2 },
+    { services: ['web', 'node'], possibleServices: ['db'] },
+  ],
+  [
+    'unreported origins',
+    files('/www/a'),
+    {},
+    { origins: undefined },
+    { undetermined: ['/www/a'], possibleServices: ['web'] },
+  ],
+])('predicts the effects of %s', async (_name, before, after, reported, expected) => {
+  expect(effectsOf(await planned(before, after, reported))).toMatchObject(expected);
+});
+
+test('lists the paths outside the allowed directories and inside the denied ones', async () => {
+  expect(refusedPaths(await planned({}, files('a', '/www/a', '/etcetera', '/etc/state/a')))).toEqual([
+    '/etc/state/a',
+    '/etcetera',
+  ]);
+});
+
+test('predicts nothing for an older agent', async () => {
+  const update = await planned(files('a'), files('/b'), { origins: undefined }, true);
+  expect([refusedPaths(update), effectsOf(update)]).toMatchObject([
+    [],
+    { undetermined: ['a'], rulesKnown: false },
+  ]);
+});
+
+test('bounds the rules, and withholds them from the helper', async () => {
+  expect(fileRulesSchema.parse({ ...rules, allowed: ['/'.repeat(16_384)] })).toBeUndefined();
+  expect(encodeInput((await planned({}, {})).input)).not.toContain('/etc');
+});

@@ -1,0 +1,169 @@
+// Predicts what an agent does with an update: the paths that it refuses, the fate of dropped files, and the hooks.
+
+import { posix } from 'node:path';
+import {
+  caName,
+  certificateName,
+  csrFile,
+  csrKeyFile,
+  privateKeyName,
+  seedFile,
+  serverTokenFile,
+  sslFolder,
+} from '../../../../shared/agent/state/layout.js';
+import { fileId, isWithin } from '../../../../shared/model/file-rules.js';
+import { credentialKinds, type Installation } from '../../../../shared/model/installation.js';
+import { plannedFiles } from '../../model/certificate-files.js';
+import { partNames, tooManyFiles } from '../../model/delivery.js';
+import type { DeliveryMatch } from '../../model/delivery-match.js';
+import type { HelperInput } from '../../model/helper.js';
+import { keptCertificates, type UpdateContext } from '../../model/update-changes.js';
+import { pathsOf } from '../deliveries/digests.js';
+
+type Fate = 'deleted' | 'restored' | 'leftInPlace' | 'undetermined';
+
+/** plan.proto documents the properties. */
+export interface Effects extends Record<Fate | 'services' | 'possibleServices', string[]> {
+  readonly nodeHooks: boolean;
+  readonly rulesKnown: boolean;
+}
+
+export interface PlannedUpdate extends UpdateContext {
+  readonly match: DeliveryMatch;
+  readonly input: HelperInput;
+  readonly installation: Installation | undefined;
+}
+
+/** A file, or a directory with a trailing slash. */
+interface Entry {
+  /** As the configuration names it. */
+  readonly path: string;
+  /** Its key in the digests. */
+  readonly part: string;
+}
+
+/** Returns the paths that the agent's settings do not allow, as far as it has reported them. */
+export function refusedPaths(update: PlannedUpdate): string[] {
+  const { fileRules: rules } = update.input.inventory;
+  if (rules === undefined) return [];
+  // Without the node's report, an installed path may be allowed through a link.
+  const accepted = entriesOf(update.installation?.origins ? undefined : update.match.installed, update);
+  return [...entriesOf(update.next, update)]
+    .filter(
+      ([target]) =>
+        !accepted.has(target) && (!isBelow(target, rules.allowed) || isBelow(target, rules.denied)),
+    )
+    .map(([, { path }]) => path)
+    .sort();
+}
+
+/** Returns the effects of an update that is sent. */
+export function effectsOf(update: PlannedUpdate): Effects {
+  const { match, next, input, installation } = update;
+  const { modifiedPaths = [], modifiedCount = 0 } = installation ?? {};
+  const isListed = ![match.installed, next].some((each) => each?.digests[tooManyFiles]);
+  const rules = isListed ? input.inventory.fileRules : undefined;
+  const before = entriesOf(isListed ? match.installed : undefined, update);
+  const after = entriesOf(next, update);
+  const dropped = [...before]
+    .filter(([target]) => !after.has(target))
+    .map(([target, { path }]) => ({ target, path, fate: fateOf(target, after, update) }));
+  const withFate = (fate: Fate, key: 'path' | 'target' = 'path') =>
+    dropped.flatMap((each) => (each.fate === fate ? each[key] : [])).sort();
+
+  const kept = keptCertificates(match, update).map(({ kind }) => kind);
+  const isWritten = (target: string, { part }: Entry) => {
+    const kind = credentialKinds.find((each) => partNames[each] === part);
+    const isSupplied = kind === 'HELPER_CERTIFICATE' && part in next.digests && !input.csr;
+    if (kind && !isSupplied) return !kept.includes(kind);
+    return (
+      !before.has(target) ||
+      match.installed?.digests[part] !== next.digests[part] ||
+      modifiedPaths.includes(target)
+    );
+  };
+  const ownersOf = (targets: readonly string[]) =>
+    (rules?.services ?? [])
+      .filter(({ paths }) => targets.some((target) => !target.endsWith('/') && isBelow(target, paths)))
+      .map(({ name }) => name);
+  const written = [...after].flatMap(([target, entry]) => (isWritten(target, entry) ? target : []));
+  const services = ownersOf([
+    ...written,
+    ...withFate('deleted', 'target'),
+    ...withFate('restored', 'target'),
+  ]);
+  const mayBeEdited = !installation || modifiedCount > modifiedPaths.length ? after.keys() : [];
+  const possible = ownersOf([...mayBeEdited, ...withFate('undetermined', 'target')]);
+  return {
+    deleted: withFate('deleted'),
+    restored: withFate('restored'),
+    leftInPlace: withFate('leftInPlace'),
+    undetermined: withFate('undetermined'),
+    services,
+    possibleServices: possible.filter((name) => !services.includes(name)),
+    nodeHooks: rules?.nodeHooks ?? false,
+    rulesKnown: rules !== undefined,
+  };
+}
+
+function fateOf(
+  target: string,
+  after: ReadonlyMap<string, Entry>,
+  { input, installation }: PlannedUpdate,
+): Fate {
+  // A directory is removed only if a file takes its place.
+  if (target.endsWith('/'))
+    return [...after.keys()].some((file) => target.startsWith(`${file}/`)) ? 'deleted' : 'leftInPlace';
+  const origins = input.inventory.fileRules && installation?.origins;
+  if (origins === undefined) return 'undetermined';
+  if (origins.restorable.includes(fileId(target))) return 'restored';
+  return origins.permanent.includes(fileId(target)) ? 'leftInPlace' : 'deleted';
+}
+
+/** Returns the entries of a configuration by their location on the node. */
+function entriesOf(
+  delivery: UpdateContext['next'] | undefined,
+  { input, match, installation }: PlannedUpdate,
+): Map<string, Entry> {
+  const entries = new Map<string, Entry>();
+  if (delivery === undefined) return entries;
+  const { digests, credentials } = delivery;
+  const { configDir = '/(config_dir)', links = [] } = input.inventory.fileRules ?? {};
+  const targets = new Map(
+    links.concat(installation?.origins?.links ?? []).map(({ path, target }) => [path, target]),
+  );
+  const follow = (parent: string, name: string) =>
+    targets.get(posix.join(parent, name)) ?? posix.join(parent, name);
+  const add = (part: string, ...paths: string[]) => {
+    for (const path of paths) {
+      const absolute = posix.resolve(
+        '/',
+        configDir,
+        path.replace(/^opa\/(?=[^/]+\.rego$)/, 'policies/rego/'),
+      );
+      const target = targets.size > 0 ? absolute.split('/').reduce(follow, '/') : absolute;
+      entries.set(path.endsWith('/') ? `${target}/` : target, { path, part });
+    }
+  };
+  for (const path of pathsOf(digests)) add(path, path);
+  const { tls, ssh } = credentials.issueCertificate ?? {};
+  if (tls) add(partNames.TLS_CERTIFICATE, ...plannedFiles({ tls }).map(({ path }) => path));
+  const reported = match.credentials.find(({ kind }) => kind === 'SSH_HOST_CERTIFICATE')?.path;
+  for (const { path } of plannedFiles(ssh && { ssh }))
+    add(partNames.SSH_HOST_CERTIFICATE, posix.join(path, '..', posix.basename(reported ?? path)));
+  if (digests[partNames.SERVER_TOKEN]) add(partNames.SERVER_TOKEN, serverTokenFile, seedFile);
+  const sslDir = input.csr?.sslDir || credentials.ssldir || input.key?.directory || sslFolder;
+  if (digests[partNames.CA]) add(partNames.CA, posix.join(sslDir, caName));
+  if (input.csr) add(partNames.HELPER_CERTIFICATE, csrKeyFile, csrFile);
+  if (credentials.helperSigns)
+    add(
+      partNames.HELPER_CERTIFICATE,
+      posix.join(sslDir, certificateName),
+      posix.join(sslDir, privateKeyName),
+    );
+  return entries;
+}
+
+function isBelow(target: string, directories: readonly string[]): boolean {
+  return directories.some((directory) => isWithin(target, directory));
+}

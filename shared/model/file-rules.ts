@@ -1,0 +1,45 @@
+// Defines what an agent reports so that a plan can predict its actions. installation.proto documents the properties.
+// Deliveries and records keep them whole, so property names are a stored format.
+
+import { hash } from 'node:crypto';
+import { z } from 'zod';
+
+const text = z.string().regex(/^\P{Cc}*$/u);
+const texts = z.array(text);
+const links = z.array(z.object({ path: text, target: text }));
+
+/** The result is undefined for a value that is absent, invalid or too large. A plan then says that it is not known. */
+function bounded<T>(schema: z.ZodType<T>, maxBytes: number) {
+  return schema
+    .refine((value) => Buffer.byteLength(JSON.stringify(value)) <= maxBytes)
+    .optional()
+    .catch(undefined);
+}
+
+export const fileRulesSchema = bounded(
+  z.object({
+    configDir: text,
+    allowed: texts,
+    denied: texts,
+    services: z.array(z.object({ name: text, paths: texts })),
+    nodeHooks: z.boolean(),
+    links,
+  }),
+  16_384,
+);
+
+/** The limit leaves room for the credentials in a check-in. */
+export const fileOriginsSchema = bounded(z.object({ restorable: texts, permanent: texts, links }), 2_048);
+
+export type FileRules = NonNullable<z.output<typeof fileRulesSchema>>;
+export type FileOrigins = NonNullable<z.output<typeof fileOriginsSchema>>;
+
+/** Returns the short ID by which {@link FileOrigins} lists an absolute path without symbolic links. */
+export function fileId(path: string): string {
+  return hash('sha256', path, 'base64url').slice(0, 8);
+}
+
+/** Returns true if `path` is `directory` or is below it. Both must be absolute and normalised. */
+export function isWithin(path: string, directory: string): boolean {
+  return path === directory || path.startsWith(directory === '/' ? '/' : `${directory}/`);
+}
