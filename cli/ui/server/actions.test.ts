@@ -1,7 +1,7 @@
 import { expect, test, vi } from 'vitest';
 import { sleep } from '../../../shared/async/clock.js';
 import { NodeRecord, NodeState } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
-import { PlanNodesResponse, PlanResult } from '../../../shared/gen/slipway/provisioner/v1/plan.js';
+import { NodePlan, PlanNodesResponse, PlanResult } from '../../../shared/gen/slipway/provisioner/v1/plan.js';
 import { RolloutOperation } from '../../../shared/gen/slipway/provisioner/v1/rollouts.js';
 import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
 import { plainView } from '../../../test/support/views.js';
@@ -105,6 +105,19 @@ test('leaves retired nodes out of a rollout, and unconfirmed ones out of an upda
     [{ identities: ['confirmed', 'failed'], revision: '' }],
     [{ identities: ['confirmed'], revision: 'r1' }],
   ]);
+});
+
+test('passes the fingerprints to an update, and leaves out the nodes that have lost their profile', async () => {
+  const { act, startRollout, selectAll, planId, records, site } = setUp();
+  records.push(NodeRecord.create({ identity: 'lost', state: NodeState.CONFIRMED }));
+  site.nodes = [
+    NodePlan.create({ identity: 'lost', result: PlanResult.FAILED, reason: 'PROFILE_LOST' }),
+    NodePlan.create({ identity: 'confirmed', result: PlanResult.CHANGED, fingerprint: 'f' }),
+  ];
+  await act({ action: 'apply', plan: await planId(), ...pace });
+  await act({ action: 'roll', operation: 'update', selection: await selectAll(), ...pace });
+  const request = { identities: ['confirmed'], fingerprints: ['f'] };
+  expect(startRollout.mock.calls).toMatchObject([[request], [request]]);
 });
 
 test('starts no rollout for a selection that is empty or has expired', async () => {

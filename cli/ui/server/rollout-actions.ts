@@ -1,9 +1,11 @@
 // Starts rollouts, from a plan or from a selection of nodes.
 
+import { pageSize } from '../../../client/pages.js';
 import { type NodeRecord, NodeState } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { StartRolloutRequest } from '../../../shared/gen/slipway/provisioner/v1/rollouts.js';
 import { counted } from '../../../shared/text.js';
-import { joinPlan } from '../../plan/fetch.js';
+import { filterOf } from '../../fleet/filter.js';
+import { joinPlan, type Plan } from '../../plan/fetch.js';
 import { warnIfUnanswered } from '../../rollout/command.js';
 import { type OperationName, operations } from '../../rollout/names.js';
 import { noPlannedNodes } from '../../rollout/select-updates.js';
@@ -28,10 +30,10 @@ export async function applyPlan(
   if (revision !== plan.revision || updatesEnabled !== plan.updatesEnabled)
     throw new HttpError(409, 'the profiles or the settings have changed since this plan; plan again');
   plans.claim(request.plan);
-  return start(api, updatesEnabled ? 'update' : 'reprovision', nodesToApply(plan), request, revision);
+  return start(api, updatesEnabled ? 'update' : 'reprovision', nodesToApply(plan), request, plan);
 }
 
-/** Leaves out retired nodes and, from an update, those that are not confirmed. */
+/** Leaves out retired nodes and, from an update, those that are not confirmed or have lost their profile. */
 export async function roll(
   api: ProvisionerApi,
   selections: Selections,
@@ -45,11 +47,33 @@ export async function roll(
   const identities = records
     .filter(({ state, reason }) => (isUpdate ? state === NodeState.CONFIRMED : reason !== retired))
     .map(({ identity }) => identity);
-  const notice = await start(api, request.operation, identities, request, site?.revision ?? '');
-  const leftOut = records.length - identities.length;
-  if (leftOut === 0) return notice;
-  const kind = isUpdate ? 'unconfirmed node' : 'retired node';
-  return { ...notice, message: `${notice.message}, without ${counted(leftOut, kind)}` };
+  const plan = site && (await planNodes(api, site, identities));
+  const lost = new Set(
+    plan?.nodes.flatMap(({ identity, reason }) => (reason === 'PROFILE_LOST' ? identity : [])),
+  );
+  const selected = identities.filter((identity) => !lost.has(identity));
+  if (selected.length === 0 && lost.size > 0)
+    throw new HttpError(409, 'no profile matches the selected nodes any more; see the plan');
+  const notice = await start(api, request.operation, selected, request, plan);
+  const ineligible = records.length - identities.length;
+  const leftOut = [
+    ...(ineligible > 0 ? [counted(ineligible, isUpdate ? 'unconfirmed node' : 'retired node')] : []),
+    ...(lost.size > 0 ? [`${counted(lost.size, 'node')} that no profile matches any more`] : []),
+  ].join(' and ');
+  return leftOut === '' ? notice : { ...notice, message: `${notice.message}, without ${leftOut}` };
+}
+
+/** Plans the named nodes at the site's revision. @throws HttpError if the profiles change meanwhile */
+async function planNodes(api: ProvisionerApi, site: Plan, identities: readonly string[]): Promise<Plan> {
+  const nodes: Plan['nodes'] = [];
+  for (let first = 0; first < identities.length; first += pageSize) {
+    const filter = filterOf({}, identities.slice(first, first + pageSize));
+    const part = await joinPlan((pageToken) => api.planNodes({ filter, pageSize, pageToken }));
+    if (part.revisionChanged || part.revision !== site.revision)
+      throw new HttpError(409, 'the profiles changed during the plan; try again');
+    nodes.push(...part.nodes);
+  }
+  return { ...site, nodes };
 }
 
 /** Returns a plan without nodes. @throws HttpError if the edited profiles are invalid */
@@ -66,15 +90,20 @@ async function start(
   name: OperationName,
   identities: string[],
   { batchSize, maxFailures }: Pace,
-  revision: string,
+  plan: Plan | undefined,
 ): Promise<Notice> {
   if (identities.length === 0) throw new HttpError(409, `none of the nodes can be ${operations[name].done}`);
+  const fingerprints = new Map(plan?.nodes.map(({ identity, fingerprint }) => [identity, fingerprint]));
   const request = StartRolloutRequest.create({
     operation: operations[name].wire,
     identities,
     batchSize,
     maxFailures,
-    revision: name === 'update' ? revision : '',
+    ...(name === 'update' &&
+      plan && {
+        revision: plan.revision,
+        fingerprints: identities.map((identity) => fingerprints.get(identity) ?? ''),
+      }),
   });
   const { rollout } = await api.startRollout(request).catch(warnIfUnanswered);
   return {
