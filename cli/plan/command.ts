@@ -18,11 +18,13 @@ import { planLines } from './lines.js';
 
 interface Options extends ConnectionOptions, FilterOptions {
   readonly full?: true;
+  readonly allowRemoval?: true;
   readonly json?: true;
 }
 
 export function definePlan(command: Command, terminal: Terminal): void {
   addFilterOptions(command)
+    .option('--allow-removal', 'plan to pass the nodes that have lost their profile to the helper')
     .option('--full', 'list every group, node and path')
     .option('--json', 'print JSON');
   addConnectionOptions(command, 'provisioner', '1m').action(
@@ -32,7 +34,9 @@ export function definePlan(command: Command, terminal: Terminal): void {
 
 async function showPlan(identity: string | undefined, options: Options, terminal: Terminal): Promise<void> {
   const filter = filterOf(options, identity === undefined ? [] : [identity]);
-  const plan = await withFleet(options, terminal, (connection) => fetchPlan(connection, filter));
+  const plan = await withFleet(options, terminal, (connection) =>
+    fetchPlan(connection, filter, options.allowRemoval),
+  );
   if (identity !== undefined && plan.nodes.length === 0) {
     const message = `no confirmed node matches ${identity}; "slipway why" shows a node's state`;
     throw new CommandError(message, { exitCode: exitCodes.notFound });
@@ -45,7 +49,8 @@ async function showPlan(identity: string | undefined, options: Options, terminal
     terminal.err('warning: the profiles changed during the plan, so it mixes revisions; run it again\n');
   if (options.json)
     return printJson('slipway.provisioner.v1.PlanNodesResponse', PlanNodesResponse, plan, terminal);
-  const layout = { full: options.full === true, selection: selectionOf(identity, options) };
+  const flags = options.allowRemoval && plan.updatesEnabled ? ['--allow-removal'] : [];
+  const layout = { full: options.full === true, selection: selectionOf(identity, options).concat(flags) };
   terminal.out(`${planLines(plan, layout, viewOf(terminal)).join('\n')}\n`);
 }
 

@@ -1,6 +1,11 @@
 import { expect, test } from 'vitest';
 import { RunningClone } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
-import { NodePlan, PlanNodesResponse, PlanResult } from '../../shared/gen/slipway/provisioner/v1/plan.js';
+import {
+  NodePlan,
+  PlanEffects,
+  PlanNodesResponse,
+  PlanResult,
+} from '../../shared/gen/slipway/provisioner/v1/plan.js';
 import { plainView } from '../../test/support/views.js';
 import { planView } from '../ui/views/plan.js';
 import { planLines } from './lines.js';
@@ -78,6 +83,76 @@ test('lists local edits and clones, also in the dashboard, and counts modified n
     groups: [
       { result: { text: 'Modified locally' }, paths: { length: 2 } },
       { result: { text: 'Running clone' } },
+    ],
+  });
+});
+
+test.each([FAILED, UNKNOWN, PlanResult.REFUSED, PlanResult.DEFERRED])(
+  'does not suggest reprovisioning a selection with a node of result %s',
+  (result) => {
+    expect(render([{ result: CHANGED }, { result }], { updatesEnabled: false })).not.toContain(
+      'slipway reprovision',
+    );
+  },
+);
+
+test('lists effects, lost profiles, refused paths and moves, also in the dashboard', () => {
+  const effects = PlanEffects.create({
+    deleted: ['a'],
+    restored: ['b'],
+    leftInPlace: ['c'],
+    services: ['nginx'],
+    nodeHooks: true,
+    rulesKnown: true,
+  });
+  const nodes = [
+    { result: CHANGED, removed: ['a', 'b', 'c'], effects },
+    { result: CHANGED, removed: ['a'], effects: PlanEffects.create({ undetermined: ['a'] }) },
+    { result: FAILED, reason: 'PROFILE_LOST', message: 'it had web' },
+    { result: FAILED, reason: 'PATH_NOT_ALLOWED', message: '1 path', refusedPaths: ['/d'] },
+    { result: UNCHANGED, profile: 'db', previousProfile: 'web' },
+  ];
+  expect(render(nodes)).toMatchInlineSnapshot(`
+    "1 node would change:
+      removed        a
+      restored       b
+      left in place  c
+      Runs the hooks of: the node, nginx.
+        n0
+
+    1 node would change:
+      dropped  a
+      The agent has not reported whether a dropped file is removed, restored or left in place.
+      It is not known which hooks run, or whether the agent allows the paths.
+        n1
+
+    1 node without a profile:
+      PROFILE_LOST: it had web
+      Updates leave the node alone. Correct the profile's match or the data file. To pass the node to the helper, see slipway plan --allow-removal.
+        n2
+
+    1 node would fail:
+      PATH_NOT_ALLOWED: 1 path
+      refused  /d
+      Correct the path, or add its directory to allowed_paths in the node's agent.yaml and restart the agent.
+        n3
+
+    1 node unchanged (profile db):
+      Moves from profile web to profile db.
+        n4
+
+    Planned 5 nodes at revision abc: 2 would change, 1 without a profile, 1 would fail, 1 unchanged.
+    To apply the changes, run: slipway update --match 'n*'"
+  `);
+  const plan = { ...PlanNodesResponse.create({ nodes }), revisionChanged: false };
+  expect(planView('', plan, new Date(), plainView)).toMatchObject({
+    selected: 2,
+    groups: [
+      { paths: ['Removed', 'Restored', 'Left in place'].map((text) => ({ change: { text } })) },
+      { messages: { length: 2 } },
+      { result: { text: 'Without a profile' } },
+      { paths: [{ path: '/d' }] },
+      { messages: ['Moves from profile web to profile db.'] },
     ],
   });
 });

@@ -13,7 +13,18 @@ import { joinLines } from '../text/multiline.js';
 import { colourise, type Style } from '../text/style.js';
 import type { View } from '../text/view.js';
 import { indented } from '../text/wrap.js';
-import { advice, cloneAdvice, editNotes, grouped, type Section, sectionOf, sections } from './groups.js';
+import {
+  advice,
+  cloneAdvice,
+  editNotes,
+  effectNotes,
+  grouped,
+  isListed,
+  pathChanges,
+  type Section,
+  sectionOf,
+  sections,
+} from './groups.js';
 
 export interface PlanLayout {
   /** Lists everything instead of the first items of each list. */
@@ -24,6 +35,9 @@ export interface PlanLayout {
 
 /** The lengths of shortened lists. */
 const limits = { groups: 10, nodes: 10, paths: 20 };
+
+const reprovisionSingly =
+  'To apply the changes, set node_keys for updates in place, or reprovision only the nodes that would change, by their IDs. The others could stay in provisioning mode.';
 
 export function planLines(plan: PlanNodesResponse, { full, selection }: PlanLayout, view: View): string[] {
   if (plan.nodes.length === 0) return ['No confirmed node matches, so nothing would change.'];
@@ -42,7 +56,7 @@ export function planLines(plan: PlanNodesResponse, { full, selection }: PlanLayo
       ...shorten(group.slice(0, 1).flatMap(detailsOf), 'paths', (line) => [line]).map((line) => `  ${line}`),
       ...group
         .slice(0, 1)
-        .flatMap(editLines)
+        .flatMap(noteLines)
         .map((line) => `  ${line}`),
       ...indented(identities.join(', '), 4, view.columns),
       '',
@@ -50,7 +64,9 @@ export function planLines(plan: PlanNodesResponse, { full, selection }: PlanLayo
   };
   const withResult = (wanted: Section) => plan.nodes.filter((node) => sectionOf(node) === wanted);
   const body = sections.flatMap(([result, title, style]) =>
-    shorten(grouped(withResult(result)), 'groups', (group) => groupLines(group, title, style)),
+    shorten(grouped(withResult(result).filter(isListed)), 'groups', (group) =>
+      groupLines(group, title, style),
+    ),
   );
   const cloned = plan.nodes.filter(({ clone }) => clone !== undefined);
   if (cloned.length > 0) {
@@ -62,7 +78,7 @@ export function planLines(plan: PlanNodesResponse, { full, selection }: PlanLayo
     body.push(title, `  ${cloneAdvice}`, ...indented(names, 4, view.columns), '');
   }
 
-  const totals = [...sections, [PlanResult.UNCHANGED, 'unchanged'] as const].flatMap(([result, title]) => {
+  const totals = sections.flatMap(([result, title]) => {
     const { length } = withResult(result);
     return length > 0 ? [`${length} ${title}`] : [];
   });
@@ -76,19 +92,27 @@ export function planLines(plan: PlanNodesResponse, { full, selection }: PlanLayo
   const hasUnknown = withResult(PlanResult.UNKNOWN).length > 0;
   const repair = hasUnknown ? ' and bring the unknown nodes up to date' : '';
   const unforced = withResult('MODIFIED').length > 0 ? ' without --force' : '';
-  if (withResult(PlanResult.CHANGED).length > 0)
-    return [...body, summary, `To apply the changes${repair}, ${how}`];
+  const hasChanges = withResult(PlanResult.CHANGED).length > 0;
+  // Unlike an update, a reprovisioning that fails leaves its node in provisioning mode.
+  const isSafe =
+    plan.updatesEnabled ||
+    plan.nodes.every(({ result }) => result === PlanResult.CHANGED || result === PlanResult.UNCHANGED);
+  if (!isSafe && (hasChanges || hasUnknown))
+    return [...body, summary, hasChanges ? reprovisionSingly : 'No change is known.'];
+  if (hasChanges) return [...body, summary, `To apply the changes${repair}, ${how}`];
   if (!hasUnknown) return [...body, summary, `Nothing would change${unforced}.`];
   return [...body, summary, `No change is known. To bring the unknown nodes up to date, ${how}`];
 }
 
-function editLines(node: NodePlan): string[] {
-  return [...editedPaths(node).map((path) => `edited   ${path}`), ...editNotes(node)];
+function noteLines(node: NodePlan): string[] {
+  const edits = editedPaths(node).map((path) => `edited   ${path}`);
+  return [advice.get(node.reason) ?? [], edits, editNotes(node), effectNotes(node)].flat();
 }
 
-function detailsOf({ added, changed, removed, reason, message }: NodePlan): string[] {
-  if (reason !== '') return [`${printable(reason)}: ${joinLines(message)}`].concat(advice.get(reason) ?? []);
-  return Object.entries({ added, changed, removed }).flatMap(([change, paths]) =>
-    paths.map((path) => `${change.padEnd(7)}  ${printable(path)}`),
-  );
+function detailsOf(node: NodePlan): string[] {
+  const { reason, message } = node;
+  const changes = pathChanges(node);
+  const width = Math.max('changed'.length, ...changes.map(([change]) => change.length));
+  const paths = changes.map(([change, path]) => `${change.padEnd(width)}  ${path}`);
+  return reason === '' ? paths : [`${printable(reason)}: ${joinLines(message)}`, ...paths];
 }

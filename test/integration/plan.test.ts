@@ -36,7 +36,9 @@ it('plans an edit that was just saved, after a restart, and dry-runs the helper'
 
   site.write('profiles.yaml', profiles('us'));
   const { out } = await run('plan');
-  expect(out).toContain('2 nodes would change (profile web):\n  changed  server.conf\n    web-1, web-2\n');
+  expect(out).toMatch(
+    /2 nodes would change \(profile web\):\n {2}changed {2}server.conf\n.*not known.*\n +web-1, web-2/,
+  );
   expect(out).toContain(`slipway reprovision --all --provisioner ${provisioner} --insecure\n`);
   const calls = readFileSync(inputs, 'utf8').trim().split('\n');
   expect(calls.map((line) => JSON.parse(line).dry_run)).toEqual([undefined, true]);

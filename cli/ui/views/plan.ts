@@ -6,7 +6,17 @@ import { counted } from '../../../shared/text.js';
 import { editedPaths } from '../../describe/installation.js';
 import { sentence } from '../../hosts/why.js';
 import type { Plan } from '../../plan/fetch.js';
-import { advice, cloneAdvice, editNotes, grouped, sectionOf, sections } from '../../plan/groups.js';
+import {
+  advice,
+  cloneAdvice,
+  editNotes,
+  effectNotes,
+  grouped,
+  isListed,
+  pathChanges,
+  sectionOf,
+  sections,
+} from '../../plan/groups.js';
 import { joinLines } from '../../text/multiline.js';
 import { formatClock } from '../../text/time.js';
 import type { View } from '../../text/view.js';
@@ -14,15 +24,14 @@ import type { PlanGroup, PlanView, TonedText } from '../protocol.js';
 import { capitalise, toned } from './tones.js';
 
 const limits = { groups: 50, nodes: 30, paths: 100 };
+const tones: Readonly<Record<string, TonedText['tone']>> = { added: 'good', removed: 'bad', refused: 'bad' };
 
 export function planView(id: string, plan: Plan, at: Date, view: View): PlanView {
-  const results = [...sections, [PlanResult.UNCHANGED, 'unchanged', 'good'] as const].map(
-    ([result, title, style]) => ({
-      label: toned({ text: capitalise(title), style }),
-      nodes: plan.nodes.filter((node) => sectionOf(node) === result),
-    }),
-  );
-  const groups = results.slice(0, -1).map(({ label, nodes }) => ({ label, all: grouped(nodes) }));
+  const results = sections.map(([result, title, style]) => ({
+    label: toned({ text: capitalise(title), style }),
+    nodes: plan.nodes.filter((node) => sectionOf(node) === result),
+  }));
+  const groups = results.map(({ label, nodes }) => ({ label, all: grouped(nodes.filter(isListed)) }));
   const revision = plan.revision && ` against revision ${printable(plan.revision)}`;
   return {
     state: 'done',
@@ -67,15 +76,12 @@ function cloneGroup(plan: Plan): PlanGroup[] {
 
 function groupOf(result: TonedText, nodes: readonly NodePlan[]): PlanGroup {
   const [first = NodePlan.create()] = nodes;
-  const { added, changed, removed, reason, message } = first;
-  const marked = (list: readonly string[], change: TonedText) =>
-    list.map((path) => ({ change, path: printable(path) }));
-  const paths = [
-    ...marked(added, { text: 'Added', tone: 'good' }),
-    ...marked(changed, { text: 'Changed', tone: 'warning' }),
-    ...marked(removed, { text: 'Removed', tone: 'bad' }),
-    ...marked(editedPaths(first), { text: 'Edited', tone: 'warning' }),
-  ];
+  const { reason, message } = first;
+  const edits = editedPaths(first).map((path) => ['edited', printable(path)] as const);
+  const paths = [...pathChanges(first), ...edits].map(([change, path]) => ({
+    change: { text: capitalise(change), tone: tones[change] ?? 'warning' },
+    path,
+  }));
   const cause = `${capitalise(joinLines(message))} (${printable(reason)}).`;
   return {
     result,
@@ -84,6 +90,10 @@ function groupOf(result: TonedText, nodes: readonly NodePlan[]): PlanGroup {
     profiles: [...new Set(nodes.map(({ profile }) => printable(profile)))].filter(Boolean),
     paths: paths.slice(0, limits.paths),
     morePaths: Math.max(paths.length - limits.paths, 0),
-    messages: (reason === '' ? [] : [cause]).concat(advice.get(reason) ?? [], editNotes(first)),
+    messages: (reason === '' ? [] : [cause]).concat(
+      advice.get(reason) ?? [],
+      editNotes(first),
+      effectNotes(first),
+    ),
   };
 }
