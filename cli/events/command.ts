@@ -8,6 +8,7 @@ import { withEvents } from '../connection/connect.js';
 import { addConnectionOptions, type ConnectionOptions } from '../connection/options.js';
 import type { Terminal } from '../terminal.js';
 import { enumListParser } from '../text/enum-option.js';
+import { auditTypes, isOperatorAction } from './audit.js';
 import { follow } from './follow.js';
 import { parsePosition } from './position.js';
 import { printAll, printNewest, startAt } from './read.js';
@@ -20,6 +21,7 @@ interface Options extends ConnectionOptions {
   readonly since?: Date;
   readonly last: number;
   readonly type?: EventType[];
+  readonly audit?: true;
   readonly host?: string;
   readonly prefix?: string;
   readonly run?: string;
@@ -52,6 +54,7 @@ export function defineEvents(command: Command, terminal: Terminal): void {
       'filter by type, such as run-finished or node-confirmed',
       enumListParser(EventType),
     )
+    .addOption(new Option('--audit', 'only what operators did').conflicts('outcome'))
     .option('--host <ID>', 'filter by host identity')
     .option('--prefix <TEXT>', 'filter by identity prefix')
     .option('--run <RUN_ID>', 'filter by run ID')
@@ -65,14 +68,20 @@ export function defineEvents(command: Command, terminal: Terminal): void {
   addConnectionOptions(command, 'provisioner').action(async (options: Options) => {
     await withEvents(options, terminal, async (connection) => {
       const filter = filterOf(options);
+      if (options.audit && filter.types.length === 0) filter.types = await auditTypes(connection);
+      const keep = options.audit && isOperatorAction;
       const start = options.since ? await startAt(connection, options.since) : startOf(options);
       const json = options.json === true;
       if (options.follow === true) {
-        return follow(connection, { start: start ?? { $case: 'now', value: {} }, filter, json }, terminal);
+        return follow(
+          connection,
+          { start: start ?? { $case: 'now', value: {} }, filter, keep, json },
+          terminal,
+        );
       }
       if (start === undefined)
-        return printNewest(connection, { count: options.last, filter, json }, terminal);
-      return printAll(connection, { start, filter, json }, terminal);
+        return printNewest(connection, { count: options.last, filter, keep, json }, terminal);
+      return printAll(connection, { start, filter, keep, json }, terminal);
     });
   });
 }

@@ -92,6 +92,13 @@ export function describeEvent({ details }: Event, view: View): string {
       const keys = [nodeKey, previousNodeKey && `was ${previousNodeKey}`].filter((part) => part !== '');
       return `${verb}${by === '' ? '' : ` by ${printable(by)}`}${colon(keys.join(', '))}`;
     }
+    case 'rolloutCommand': {
+      const { action, by, rollout, operation, nodes } = details.value;
+      const verb = action === 'CANCEL_MISSED' ? 'cancel missed updates' : action.toLowerCase();
+      return printable(
+        `${verb} by ${by}: ${operation.toLowerCase()} of ${count(nodes, 'node')}, rollout ${rollout}`,
+      );
+    }
     case 'enrolmentOpened':
       return `by ${printable(details.value.by)}`;
     case 'updateStarted': {
@@ -142,7 +149,7 @@ function runKind(isRenewal: boolean): string {
 }
 
 function commanded({ action, by, force, unsettled }: OperatorCommand): string {
-  const command = `${enumName(OperatorAction, action).toLowerCase()}${force ? ' --force' : ''}`;
+  const command = `${enumName(OperatorAction, action).toLowerCase().replace('_', ' ')}${force ? ' --force' : ''}`;
   return `${command} by ${printable(by)}${unsettled ? '; the result is unknown' : ''}`;
 }
 

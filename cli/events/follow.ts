@@ -10,22 +10,23 @@ import type { Terminal } from '../terminal.js';
 import { viewOf } from '../text/view.js';
 import { eventFormatter } from './formatter.js';
 import { formatPosition } from './position.js';
-import { printWatch } from './watch.js';
+import { type EventPredicate, printWatch } from './watch.js';
 
 export interface FollowOptions {
   readonly start: Start;
   readonly filter: EventFilter;
+  readonly keep?: EventPredicate | undefined;
   readonly json: boolean;
 }
 
 /** @throws CommandError if the watch cannot start or fails with a non-retryable error */
 export async function follow(
   connection: Connection<ProvisioningEventServiceService>,
-  { start, filter, json }: FollowOptions,
+  { start, filter, keep, json }: FollowOptions,
   terminal: Terminal,
 ): Promise<void> {
   const lines = await eventFormatter(json);
-  const position = await printWatch(connection, { start, filter }, terminal, (message) => {
+  const position = await printWatch(connection, { start, filter, keep }, terminal, (message) => {
     const view = viewOf(terminal);
     if (message.kind === 'gap') terminal.out(`${lines.gap(message.gap, view)}\n`);
     if (message.kind === 'events') {

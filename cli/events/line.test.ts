@@ -157,6 +157,14 @@ const events: readonly (readonly [keyof typeof EventType, Details, string])[] = 
     },
     'approved by eve: SHA256:b, was SHA256:a',
   ],
+  [
+    'ROLLOUT_COMMAND',
+    {
+      $case: 'rolloutCommand',
+      value: { action: 'STOP', by: 'eve', rollout: 'r1', operation: 'UPDATE', nodes: 3 },
+    },
+    'stop by eve: update of 3 nodes, rollout r1',
+  ],
   ['ENROLMENT_OPENED', { $case: 'enrolmentOpened', value: { by: 'eve' } }, 'by eve'],
   ['UPDATE_STARTED', { $case: 'updateStarted', value: { by: 'eve', force: true } }, 'update --force by eve'],
   [

@@ -72,6 +72,7 @@ export function eventStyle({ type, details }: Event): Style | undefined {
       return 'bad';
     case EventType.STEP_FAILED:
     case EventType.OPERATOR_COMMAND:
+    case EventType.ROLLOUT_COMMAND:
     case EventType.WEBHOOK_SKIPPED:
     case EventType.ENROLMENT_OPENED:
     case EventType.PAUSED:

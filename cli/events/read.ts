@@ -11,12 +11,13 @@ import {
 import type { Connection } from '../connection/connect.js';
 import type { Terminal } from '../terminal.js';
 import { openEventPrinter } from './printer.js';
-import { printWatch } from './watch.js';
+import { type EventPredicate, printWatch } from './watch.js';
 
 type Events = Connection<ProvisioningEventServiceService>;
 
 interface ReadOptions {
   readonly filter: EventFilter;
+  readonly keep?: EventPredicate | undefined;
   readonly json: boolean;
 }
 
@@ -28,13 +29,13 @@ const maxBufferedEvents = 10_000;
 /** Prints the newest `count` matching events. */
 export async function printNewest(
   connection: Events,
-  { count, filter, json }: ReadOptions & { readonly count: number },
+  { count, filter, keep, json }: ReadOptions & { readonly count: number },
   terminal: Terminal,
 ): Promise<void> {
   const found = ListEventsResponse.create();
-  for await (const page of newestFirst(connection, filter, count)) {
+  for await (const page of newestFirst(connection, filter, count, keep)) {
     found.logId = page.logId;
-    if (count > maxBufferedEvents) found.events = page.events.slice(-1);
+    if (count > maxBufferedEvents) found.events = [...found.events, ...page.events].slice(-1);
     else {
       found.events.push(...page.events);
       found.gaps.push(...page.gaps);
@@ -43,7 +44,7 @@ export async function printNewest(
   const [oldest] = found.events.reverse();
   if (count > maxBufferedEvents && oldest !== undefined) {
     const start = { $case: 'after', value: { logId: found.logId, sequence: oldest.sequence - 1n } } as const;
-    return printAll(connection, { start, filter, json }, terminal);
+    return printAll(connection, { start, filter, keep, json }, terminal);
   }
   const printer = await openEventPrinter(found.logId, json, terminal);
   for (const item of inOrder(found)) 'id' in item ? printer.events([item]) : printer.gap(item);
@@ -55,12 +56,18 @@ async function* newestFirst(
   { client, call }: Events,
   filter: EventFilter,
   count: number,
+  keep?: EventPredicate,
 ): AsyncGenerator<ListEventsResponse> {
   let pageToken = '';
   let missing = count;
   do {
-    const wanted = Math.min(missing, pageSize);
+    const wanted = keep ? pageSize : Math.min(missing, pageSize);
     const page = await call(client.listEvents, { pageSize: wanted, pageToken, filter, newestFirst: true });
+    if (keep) {
+      page.events = page.events.filter(keep).slice(0, missing);
+      const oldest = page.events[missing - 1]?.sequence ?? 0n;
+      page.gaps = page.gaps.filter(({ first }) => first > oldest);
+    }
     yield page;
     missing -= page.events.length;
     pageToken = page.nextPageToken;
@@ -70,13 +77,13 @@ async function* newestFirst(
 /** Prints the matching events from `start` up to the event that was newest when the call began. */
 export async function printAll(
   connection: Events,
-  { start, filter, json }: ReadOptions & { readonly start: Start },
+  { start, filter, keep, json }: ReadOptions & { readonly start: Start },
   terminal: Terminal,
 ): Promise<void> {
   const newest = await newestOf(connection, filter);
   const end = newest.sequence;
   const printer = await openEventPrinter(newest.logId, json, terminal);
-  await printWatch(connection, { start, filter }, terminal, (message) => {
+  await printWatch(connection, { start, filter, keep }, terminal, (message) => {
     if (message.kind === 'events') printer.events(message.events.filter(({ sequence }) => sequence <= end));
     if (message.kind === 'gap') printer.gap(message.gap);
     const { logId, sequence } = message.position;

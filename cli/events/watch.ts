@@ -1,13 +1,16 @@
 // Adapts the client's watch to commands: their errors, outage notices, stop signal and output backpressure.
 
 import { type WatchMessage, type WatchOptions, watchEvents } from '../../client/watch.js';
-import type { LogPosition } from '../../shared/gen/slipway/provisioner/v1/events.js';
+import type { Event, LogPosition } from '../../shared/gen/slipway/provisioner/v1/events.js';
 import { RpcError } from '../../shared/grpc/errors.js';
 import type { Connection } from '../connection/connect.js';
 import { toCommandError } from '../connection/failure.js';
 import type { Terminal } from '../terminal.js';
 
-type Selection = Pick<WatchOptions, 'start' | 'filter'>;
+/** Selects events by their details, which the provisioner's filter cannot do. */
+export type EventPredicate = (event: Event) => boolean;
+
+type Selection = Pick<WatchOptions, 'start' | 'filter'> & { readonly keep?: EventPredicate | undefined };
 
 /** @throws CommandError if the watch cannot start or fails with a non-retryable error */
 export async function* watch(
@@ -28,7 +31,7 @@ export async function* watch(
  */
 export async function printWatch(
   connection: Connection<unknown>,
-  { start, filter }: Selection,
+  { start, filter, keep }: Selection,
   terminal: Terminal,
   print: (message: WatchMessage) => 'done' | 'more',
 ): Promise<LogPosition | undefined> {
@@ -51,7 +54,9 @@ export async function printWatch(
   let position: LogPosition | undefined;
   for await (const message of messages) {
     position = message.position;
-    if (print(message) === 'done' || stop.signal.aborted) break;
+    const kept =
+      keep && message.kind === 'events' ? { ...message, events: message.events.filter(keep) } : message;
+    if (print(kept) === 'done' || stop.signal.aborted) break;
     const drained = terminal.drained();
     if (drained === undefined) continue;
     await new Promise<void>((resolve) => {

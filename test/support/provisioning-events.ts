@@ -102,6 +102,14 @@ export function sampleEvents(
       enrolmentToken: 'c'.repeat(64),
       by: 'operator',
     },
+    ROLLOUT_COMMAND: {
+      type: 'ROLLOUT_COMMAND',
+      action: 'START',
+      by: 'operator',
+      rollout: 'r1',
+      operation: 'UPDATE',
+      nodes: 3,
+    },
     ENROLMENT_OPENED: { type: 'ENROLMENT_OPENED', by: 'operator' },
     UPDATE_STARTED: {
       type: 'UPDATE_STARTED',

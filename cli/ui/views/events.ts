@@ -9,6 +9,7 @@ import {
 } from '../../../shared/gen/slipway/provisioner/v1/events.js';
 import { Outcome, UpdateState } from '../../../shared/gen/slipway/provisioner/v1/host.js';
 import { printable } from '../../../shared/telemetry/printable.js';
+import { isOperatorAction } from '../../events/audit.js';
 import { describeEvent } from '../../events/details.js';
 import { describeGap, eventStyle } from '../../events/line.js';
 import { enumName, enumNames } from '../../text/enum-name.js';
@@ -62,10 +63,6 @@ export function isRoutine(event: Event): boolean {
   if (details?.$case === 'updateFinished') return details.value.state === UpdateState.SENT;
   if (details?.$case === 'bindingChanged') return details.value.change === BindingChange.ENROLLED;
   return routineTypes.has(type);
-}
-
-export function isOperatorAction({ details }: Event): boolean {
-  return details !== undefined && 'by' in details.value && details.value.by !== '';
 }
 
 export function isFailedRun({ details }: Event): boolean {

@@ -8,6 +8,7 @@ import { type GetHostResponse, Host } from '../../../shared/gen/slipway/provisio
 import { routeOf } from '../../../shared/model/route.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { count } from '../../../shared/text.js';
+import { isOperatorAction } from '../../events/audit.js';
 import { describeActivationFailure } from '../../hosts/activation-failure.js';
 import { headline, headlineRunOf } from '../../hosts/headline.js';
 import { describeProblems, upkeepFields } from '../../hosts/upkeep.js';
@@ -20,7 +21,7 @@ import { formatTime } from '../../text/time.js';
 import type { View } from '../../text/view.js';
 import type { NodeAction, NodeDetails } from '../protocol.js';
 import { deliveryDetails } from './delivery.js';
-import { eventRow, isOperatorAction } from './events.js';
+import { eventRow } from './events.js';
 import { bindingFields } from './identities.js';
 import { displayAddress, labelsOf, stateNameOf } from './nodes.js';
 import { runTimeline } from './timeline.js';

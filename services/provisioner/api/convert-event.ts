@@ -169,6 +169,8 @@ function detailsOf(event: ProvisioningEvent, at: number): Details {
     }
     case 'UPDATE_FAILED':
       return { $case: 'updateFailed', value: { ...event, message: truncate(event.message) } };
+    case 'ROLLOUT_COMMAND':
+      return { $case: 'rolloutCommand', value: { ...event, by: truncate(event.by) } };
     case 'ENROLMENT_OPENED':
       return { $case: 'enrolmentOpened', value: { by: event.by } };
     case 'PAUSED':

@@ -6,7 +6,7 @@ import { RpcError } from '../../../shared/grpc/errors.js';
 import { obstacleOf } from '../../../shared/grpc/obstacle.js';
 import type { ServedService } from '../../../shared/grpc/server/server.js';
 import { toDuration } from '../../../shared/grpc/time.js';
-import type { RolloutFleet } from '../updates/rollouts/context.js';
+import { type RolloutFleet, rolloutCaller } from '../updates/rollouts/context.js';
 import { callOwnApi } from './cluster/local-method.js';
 
 /** UpdateNode accepts no longer wait. */
@@ -48,8 +48,8 @@ export function rolloutFleet(services: readonly ServedService[]): RolloutFleet {
         if (error instanceof RpcError) return { reason: error.reason, message: error.message };
         throw error;
       }),
-    cancelUpdate: ({ resumedBy, startedBy }, identity, runId) =>
-      callOwnApi(services, resumedBy || startedBy)(fleet.cancelUpdate, { identity, runId }).then(
+    cancelUpdate: ({ id }, identity, runId) =>
+      callOwnApi(services, rolloutCaller(id))(fleet.cancelUpdate, { identity, runId }).then(
         ({ cancelled }) => cancelled,
       ),
     obstacle: async (operation) =>

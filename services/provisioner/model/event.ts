@@ -228,10 +228,10 @@ export type ProvisioningEvent =
   | {
       readonly type: 'OPERATOR_COMMAND';
       readonly identity: Identity;
-      readonly action: StopAction | 'PROVISION' | 'RELEASE';
+      readonly action: StopAction | 'PROVISION' | 'RELEASE' | 'CANCEL_UPDATE';
       /** Identifies the caller. */
       readonly by: string;
-      /** The ID of the call to the node; undefined for PROVISION and RELEASE. */
+      /** The ID of the call to the node; undefined unless the action is a StopAction. */
       readonly runId?: RunId | undefined;
       readonly address: string;
       readonly bootId: BootId;
@@ -274,6 +274,14 @@ export type ProvisioningEvent =
       readonly revision: string;
     })
   | (UpdateEvent<'UPDATE_FAILED'> & { readonly reason: string; readonly message: string })
+  | {
+      readonly type: 'ROLLOUT_COMMAND';
+      readonly action: 'START' | 'STOP' | 'RESUME' | 'CANCEL_MISSED';
+      readonly by: string;
+      readonly rollout: string;
+      readonly operation: string;
+      readonly nodes: number;
+    }
   | { readonly type: 'ENROLMENT_OPENED'; readonly by: string }
   | { readonly type: 'PAUSED'; readonly by: string; readonly message: string }
   | { readonly type: 'RESUMED'; readonly by: string; readonly message: string }

@@ -5,7 +5,7 @@ import { Semaphore } from '../../../shared/async/semaphore.js';
 import type { ActivationFailure } from '../../../shared/model/activation-failure.js';
 import { activationReason } from '../../../shared/model/activation-failure.js';
 import type { CheckIn } from '../../../shared/model/check-in.js';
-import type { Identity, RunId } from '../../../shared/model/identity.js';
+import type { BootId, Identity, RunId } from '../../../shared/model/identity.js';
 import { newRunId } from '../../../shared/model/identity.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
 import { ThrottledWarning } from '../../../shared/telemetry/throttled-warning.js';
@@ -21,6 +21,7 @@ import { ControlError, refuseIfRetired } from '../operator/control-error.js';
 import type { InstallationTracker } from './installations/tracker.js';
 import { nextRenewal } from './next-renewal.js';
 import { RenewalPacer } from './renewal-pacer.js';
+import { rolloutCaller } from './rollouts/context.js';
 import type { UpdateWorkerOptions } from './update-worker.js';
 import { UpdateWorker } from './update-worker.js';
 
@@ -98,10 +99,15 @@ export class Updater {
 
   /** Returns true if it has ended an operator's update before it could reach its node. */
   async cancel(identity: Identity, runId: string, by: string): Promise<boolean> {
-    const { records } = this.#options;
-    const { update } = records.get(identity) ?? {};
-    if (update?.runId !== runId || update.state !== 'PENDING') return false;
+    const { records, events } = this.#options;
+    const record = records.get(identity);
+    if (record?.update?.runId !== runId || record.update.state !== 'PENDING') return false;
+    const { update, address } = record;
+    // Only a confirmed node has an update, so its boot is known.
+    const bootId = record.bootId as BootId;
     const isCancelled = this.#workers.get(identity)?.cancel(update.runId, by) ?? false;
+    if (isCancelled && by !== rolloutCaller(update.rollout ?? ''))
+      events.publish({ type: 'OPERATOR_COMMAND', action: 'CANCEL_UPDATE', identity, by, address, bootId });
     await records.flushBriefly();
     return isCancelled;
   }

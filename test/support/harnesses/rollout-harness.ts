@@ -1,5 +1,6 @@
 // Runs the rollout engine on simulated members and nodes, with a shared store and a fake clock.
 
+import type { ProvisioningEvent } from '../../../services/provisioner/model/event.js';
 import type { Member } from '../../../services/provisioner/model/member.js';
 import type { NodeRecord, RecordedUpdate } from '../../../services/provisioner/model/node-record.js';
 import { MemoryKeyedStore } from '../../../services/provisioner/store/local/memory-keyed-store.js';
@@ -30,6 +31,7 @@ export class RolloutSite {
   readonly records = new Map<string, NodeRecord>();
   /** `+a` when a node starts to work, and `-a` when it has finished. */
   readonly effects: string[] = [];
+  readonly events: ProvisioningEvent[] = [];
   readonly logged: object[] = [];
   /** By node: returns the answer to a request, or undefined to execute it. */
   readonly answers: Record<string, (execute: () => void) => Refusal | undefined> = {};
@@ -81,6 +83,7 @@ export class RolloutSite {
       revision: () => this.revision,
       logId: () => 'log',
       catchUpMs: 0,
+      events: { publish: (event) => void this.events.push(event) },
       membership: {
         self,
         hasLease: true,

@@ -3,7 +3,10 @@
 import type { Logger } from '../../../../shared/telemetry/logger.js';
 import type { EventSink, ProvisioningEvent } from '../../model/event.js';
 
-type LoggedEvent = Exclude<ProvisioningEvent, { type: 'OPERATOR_COMMAND' | 'WEBHOOK_SKIPPED' }>;
+type LoggedEvent = Exclude<
+  ProvisioningEvent,
+  { type: 'OPERATOR_COMMAND' | 'ROLLOUT_COMMAND' | 'WEBHOOK_SKIPPED' }
+>;
 type EventType = LoggedEvent['type'];
 
 /** Returns a sink that logs each event whose level is enabled. */
@@ -12,7 +15,12 @@ export function logLines(log: Logger): EventSink {
   return {
     publish: (event) => {
       // The code that carries out an operator's command logs it.
-      if (event.type === 'OPERATOR_COMMAND' || event.type === 'WEBHOOK_SKIPPED') return;
+      if (
+        event.type === 'OPERATOR_COMMAND' ||
+        event.type === 'ROLLOUT_COMMAND' ||
+        event.type === 'WEBHOOK_SKIPPED'
+      )
+        return;
       const level =
         event.type === 'UPDATE_FINISHED' && event.state === 'FAILED' ? 'warn' : levels[event.type];
       if (log.isLevelEnabled(level)) log[level](fieldsOf(event, nameOf), messageOf(event));

@@ -70,7 +70,8 @@ export function isForgotten(event: ProvisioningEvent): boolean {
 }
 
 function createsRecord(event: RecordedEvent): boolean {
-  if (event.type === 'OPERATOR_COMMAND') return event.action !== 'RESTART' && event.unsettled !== true;
+  if (event.type === 'OPERATOR_COMMAND')
+    return event.action !== 'RESTART' && event.action !== 'CANCEL_UPDATE' && event.unsettled !== true;
   if ('renewal' in event) return false;
   return event.type !== 'HOST_RELEASED' && event.type !== 'NODE_CONFLICT' && event.type !== 'BINDING_CHANGED';
 }
@@ -208,6 +209,7 @@ function commanded(record: NodeRecord, event: EventOf<'OPERATOR_COMMAND'>, at: n
       };
     case 'RESTART':
     case 'RELEASE':
+    case 'CANCEL_UPDATE':
       return undefined;
   }
 }

@@ -62,6 +62,7 @@ export function createRolloutSite(
     revision: () => profiles?.current.revision ?? '',
     logId: () => recordedEvents.position().logId,
     catchUpMs: config.update_catch_up,
+    events: base.events,
     clock,
   };
 }

@@ -4,6 +4,7 @@ import type { Clock } from '../../../../shared/async/clock.js';
 import type { Obstacle } from '../../../../shared/grpc/obstacle.js';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
 import type { Membership } from '../../cluster/membership.js';
+import type { EventSink } from '../../model/event.js';
 import type { NodeRecord } from '../../model/node-record.js';
 import type { PresenceProbe } from '../../transport/presence.js';
 import type { Planner } from '../plan/planner.js';
@@ -24,6 +25,7 @@ export interface RolloutSite {
   logId(): string;
   /** The setting `update_catch_up`. */
   readonly catchUpMs: number;
+  readonly events: EventSink;
   readonly clock: Clock;
 }
 
@@ -58,4 +60,9 @@ export interface RolloutContext extends RolloutSite {
   /** Aborted when the process stops. */
   readonly signal: AbortSignal;
   readonly log: Pick<Logger, 'info' | 'warn'>;
+}
+
+/** Returns the caller's name under which a rollout withdraws its own updates. */
+export function rolloutCaller(id: string): string {
+  return `rollout ${id}`;
 }

@@ -387,3 +387,19 @@ describe('storage', () => {
     await expect(start()).rejects.toMatchObject({ reason: 'ROLLOUTS_LIMIT' });
   });
 });
+
+it('emits an event for each command that changes a rollout', async () => {
+  const site = new RolloutSite();
+  const { rollouts, start } = site.member();
+  const id = await start('RESTART');
+  await rollouts.stop(id, 'bob');
+  await site.end(id);
+  await rollouts.stop(id, 'late');
+  await rollouts.resume(id, 'eve');
+  await site.end(id);
+  expect(site.events).toMatchObject([
+    { action: 'START', by: 'ann', rollout: id, operation: 'RESTART', nodes: 5 },
+    { action: 'STOP', by: 'bob' },
+    { action: 'RESUME', by: 'eve' },
+  ]);
+});

@@ -35,6 +35,7 @@ const membersCheckMs = 1_000;
 const scanIntervalMs = 30_000;
 const catchUpIntervalMs = 5_000;
 const closeWaitMs = 1_000;
+const loggedChanges = { START: 'started', STOP: 'stopped', CANCEL_MISSED: 'stopped', RESUME: 'resumed' };
 
 /** Methods reject with a ControlError or the store's error, and return undefined for an unknown ID. */
 export class Rollouts {
@@ -80,7 +81,7 @@ export class Rollouts {
       recent: [],
     };
     await store.create(rollout, identities, fingerprints);
-    this.#log('started', rollout, by);
+    this.#audit('START', rollout, by);
     this.#drive(rollout.id, true);
     return rollout;
   }
@@ -93,7 +94,7 @@ export class Rollouts {
     const rollout = await store.change(id, (it) =>
       it.state === 'FINISHED' ? { ...it, catchUpUntil: undefined } : stopping(it, stop),
     );
-    this.#log('stopped', found, by);
+    this.#audit(found.state === 'FINISHED' ? 'CANCEL_MISSED' : 'STOP', found, by);
     return rollout;
   }
 
@@ -122,7 +123,7 @@ export class Rollouts {
       endedAt: undefined,
     };
     await store.change(id, (it) => (it.state === 'STOPPED' ? { ...it, ...fresh, state: 'RUNNING' } : it));
-    this.#log('resumed', found, by);
+    this.#audit('RESUME', found, by);
     this.#drive(id, true);
     return { ...found, ...fresh, state: 'RUNNING' };
   }
@@ -223,7 +224,9 @@ export class Rollouts {
     throw new ControlError('QUEUE_FULL', 'ROLLOUTS_LIMIT', message);
   }
 
-  #log(change: 'started' | 'stopped' | 'resumed', { id, operation, nodes }: Rollout, by: string): void {
+  #audit(action: keyof typeof loggedChanges, { id, operation, nodes }: Rollout, by: string): void {
+    this.#context.events.publish({ type: 'ROLLOUT_COMMAND', action, by, rollout: id, operation, nodes });
+    const change = loggedChanges[action];
     const fields = { event: `rollout_${change}`, rollout: id, operation, nodes, by };
     this.#context.log.info(fields, `rollout ${change} by an operator`);
   }

@@ -99,7 +99,7 @@ export const EventType = {
   BREAKER_CLOSED: 17,
   /** ACTIVATION_FAILED - A node could not activate the configuration of a run, and rolled it back. */
   ACTIVATION_FAILED: 18,
-  /** OPERATOR_COMMAND - An operator provisioned, reprovisioned, restarted, shut down or released a node. */
+  /** OPERATOR_COMMAND - An operator provisioned, reprovisioned, restarted, shut down or released a node, or cancelled its update. */
   OPERATOR_COMMAND: 19,
   /** NODE_RECONFIRMED - A node that was no longer listed as confirmed reported its confirmed run again. */
   NODE_RECONFIRMED: 20,
@@ -117,6 +117,8 @@ export const EventType = {
   UPDATE_CONFIRMED: 26,
   /** UPDATE_FAILED - The node rolled back an update or a renewal, or did not confirm it in time. */
   UPDATE_FAILED: 27,
+  /** ROLLOUT_COMMAND - An operator started, stopped or resumed a rollout. */
+  ROLLOUT_COMMAND: 28,
   UNRECOGNIZED: -1,
 } as const;
 
@@ -151,6 +153,7 @@ export namespace EventType {
   export type UPDATE_FINISHED = typeof EventType.UPDATE_FINISHED;
   export type UPDATE_CONFIRMED = typeof EventType.UPDATE_CONFIRMED;
   export type UPDATE_FAILED = typeof EventType.UPDATE_FAILED;
+  export type ROLLOUT_COMMAND = typeof EventType.ROLLOUT_COMMAND;
   export type UNRECOGNIZED = typeof EventType.UNRECOGNIZED;
 }
 
@@ -258,6 +261,8 @@ export const OperatorAction = {
   SHUTDOWN: 4,
   /** RELEASE - ReleaseHost. */
   RELEASE: 5,
+  /** CANCEL_UPDATE - CancelUpdate. A rollout that withdraws its own update does not emit it. */
+  CANCEL_UPDATE: 6,
   UNRECOGNIZED: -1,
 } as const;
 
@@ -270,6 +275,7 @@ export namespace OperatorAction {
   export type RESTART = typeof OperatorAction.RESTART;
   export type SHUTDOWN = typeof OperatorAction.SHUTDOWN;
   export type RELEASE = typeof OperatorAction.RELEASE;
+  export type CANCEL_UPDATE = typeof OperatorAction.CANCEL_UPDATE;
   export type UNRECOGNIZED = typeof OperatorAction.UNRECOGNIZED;
 }
 
@@ -546,6 +552,9 @@ export interface Event {
     | //
     /** Set if the type is UPDATE_FAILED. */
     { $case: "updateFailed"; value: UpdateFailed }
+    | //
+    /** For ROLLOUT_COMMAND. */
+    { $case: "rolloutCommand"; value: RolloutCommand }
     | undefined;
 }
 
@@ -817,6 +826,20 @@ export interface WebhookSkipped {
   webhook: string;
   /** The ID of the skipped CloudEvent. */
   eventId: string;
+}
+
+/** An operator started, stopped or resumed a rollout. A rollout that stops by itself emits no event. */
+export interface RolloutCommand {
+  /** START, STOP, RESUME, or CANCEL_MISSED for the stop of a finished rollout. */
+  action: string;
+  /** The caller's name, as in OperatorCommand. */
+  by: string;
+  /** The rollout's ID. */
+  rollout: string;
+  /** PROVISION, REPROVISION, RESTART, SHUTDOWN or UPDATE. */
+  operation: string;
+  /** The number of selected nodes. */
+  nodes: number;
 }
 
 /** A name's binding changed. */
@@ -1967,6 +1990,9 @@ export const Event: MessageFns<Event> = {
       case "updateFailed":
         UpdateFailed.encode(message.details.value, writer.uint32(338).fork()).join();
         break;
+      case "rolloutCommand":
+        RolloutCommand.encode(message.details.value, writer.uint32(346).fork()).join();
+        break;
     }
     return writer;
   },
@@ -2267,6 +2293,14 @@ export const Event: MessageFns<Event> = {
             message.details = { $case: "updateFailed", value: UpdateFailed.decode(reader, reader.uint32()) };
             continue;
           }
+          case 43: {
+            if (tag !== 346) {
+              break;
+            }
+
+            message.details = { $case: "rolloutCommand", value: RolloutCommand.decode(reader, reader.uint32()) };
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2455,6 +2489,12 @@ export const Event: MessageFns<Event> = {
       case "updateFailed": {
         if (object.details?.value !== undefined && object.details?.value !== null) {
           message.details = { $case: "updateFailed", value: UpdateFailed.fromPartial(object.details.value) };
+        }
+        break;
+      }
+      case "rolloutCommand": {
+        if (object.details?.value !== undefined && object.details?.value !== null) {
+          message.details = { $case: "rolloutCommand", value: RolloutCommand.fromPartial(object.details.value) };
         }
         break;
       }
@@ -4052,6 +4092,109 @@ export const WebhookSkipped: MessageFns<WebhookSkipped> = {
     message.by = object.by ?? "";
     message.webhook = object.webhook ?? "";
     message.eventId = object.eventId ?? "";
+    return message;
+  },
+};
+
+function createBaseRolloutCommand(): RolloutCommand {
+  return { action: "", by: "", rollout: "", operation: "", nodes: 0 };
+}
+
+export const RolloutCommand: MessageFns<RolloutCommand> = {
+  encode(message: RolloutCommand, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.action !== undefined && message.action !== "") {
+      writer.uint32(10).string(message.action);
+    }
+    if (message.by !== undefined && message.by !== "") {
+      writer.uint32(18).string(message.by);
+    }
+    if (message.rollout !== undefined && message.rollout !== "") {
+      writer.uint32(26).string(message.rollout);
+    }
+    if (message.operation !== undefined && message.operation !== "") {
+      writer.uint32(34).string(message.operation);
+    }
+    if (message.nodes !== undefined && message.nodes !== 0) {
+      writer.uint32(40).int32(message.nodes);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RolloutCommand {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRolloutCommand();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.action = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.by = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.rollout = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.operation = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.nodes = reader.int32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<RolloutCommand>): RolloutCommand {
+    return RolloutCommand.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<RolloutCommand>): RolloutCommand {
+    const message = createBaseRolloutCommand();
+    message.action = object.action ?? "";
+    message.by = object.by ?? "";
+    message.rollout = object.rollout ?? "";
+    message.operation = object.operation ?? "";
+    message.nodes = object.nodes ?? 0;
     return message;
   },
 };

@@ -79,7 +79,7 @@ export const EventType = {
   BREAKER_CLOSED: "BREAKER_CLOSED",
   /** ACTIVATION_FAILED - A node could not activate the configuration of a run, and rolled it back. */
   ACTIVATION_FAILED: "ACTIVATION_FAILED",
-  /** OPERATOR_COMMAND - An operator provisioned, reprovisioned, restarted, shut down or released a node. */
+  /** OPERATOR_COMMAND - An operator provisioned, reprovisioned, restarted, shut down or released a node, or cancelled its update. */
   OPERATOR_COMMAND: "OPERATOR_COMMAND",
   /** NODE_RECONFIRMED - A node that was no longer listed as confirmed reported its confirmed run again. */
   NODE_RECONFIRMED: "NODE_RECONFIRMED",
@@ -97,6 +97,8 @@ export const EventType = {
   UPDATE_CONFIRMED: "UPDATE_CONFIRMED",
   /** UPDATE_FAILED - The node rolled back an update or a renewal, or did not confirm it in time. */
   UPDATE_FAILED: "UPDATE_FAILED",
+  /** ROLLOUT_COMMAND - An operator started, stopped or resumed a rollout. */
+  ROLLOUT_COMMAND: "ROLLOUT_COMMAND",
   UNRECOGNIZED: "UNRECOGNIZED",
 } as const;
 
@@ -131,6 +133,7 @@ export namespace EventType {
   export type UPDATE_FINISHED = typeof EventType.UPDATE_FINISHED;
   export type UPDATE_CONFIRMED = typeof EventType.UPDATE_CONFIRMED;
   export type UPDATE_FAILED = typeof EventType.UPDATE_FAILED;
+  export type ROLLOUT_COMMAND = typeof EventType.ROLLOUT_COMMAND;
   export type UNRECOGNIZED = typeof EventType.UNRECOGNIZED;
 }
 
@@ -238,6 +241,8 @@ export const OperatorAction = {
   SHUTDOWN: "SHUTDOWN",
   /** RELEASE - ReleaseHost. */
   RELEASE: "RELEASE",
+  /** CANCEL_UPDATE - CancelUpdate. A rollout that withdraws its own update does not emit it. */
+  CANCEL_UPDATE: "CANCEL_UPDATE",
   UNRECOGNIZED: "UNRECOGNIZED",
 } as const;
 
@@ -250,6 +255,7 @@ export namespace OperatorAction {
   export type RESTART = typeof OperatorAction.RESTART;
   export type SHUTDOWN = typeof OperatorAction.SHUTDOWN;
   export type RELEASE = typeof OperatorAction.RELEASE;
+  export type CANCEL_UPDATE = typeof OperatorAction.CANCEL_UPDATE;
   export type UNRECOGNIZED = typeof OperatorAction.UNRECOGNIZED;
 }
 
@@ -546,7 +552,11 @@ export interface Event {
     | UpdateConfirmed
     | undefined;
   /** Set if the type is UPDATE_FAILED. */
-  updateFailed?: UpdateFailed | undefined;
+  updateFailed?:
+    | UpdateFailed
+    | undefined;
+  /** For ROLLOUT_COMMAND. */
+  rolloutCommand?: RolloutCommand | undefined;
 }
 
 /** A host was added to the queue. */
@@ -817,6 +827,20 @@ export interface WebhookSkipped {
   webhook: string;
   /** The ID of the skipped CloudEvent. */
   eventId: string;
+}
+
+/** An operator started, stopped or resumed a rollout. A rollout that stops by itself emits no event. */
+export interface RolloutCommand {
+  /** START, STOP, RESUME, or CANCEL_MISSED for the stop of a finished rollout. */
+  action: string;
+  /** The caller's name, as in OperatorCommand. */
+  by: string;
+  /** The rollout's ID. */
+  rollout: string;
+  /** PROVISION, REPROVISION, RESTART, SHUTDOWN or UPDATE. */
+  operation: string;
+  /** The number of selected nodes. */
+  nodes: number;
 }
 
 /** A name's binding changed. */
