@@ -5,9 +5,12 @@ import {
   NodeCondition,
   type NodeCredential,
   type NodeRecord,
+  type UpdateStatus,
 } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
+import { UpdateState } from '../../shared/gen/slipway/provisioner/v1/host.js';
 import type { NodePlan } from '../../shared/gen/slipway/provisioner/v1/plan.js';
 import { credentialNames } from '../../shared/model/installation.js';
+import { isWithdrawn } from '../../shared/model/withdrawn-update.js';
 import { printable } from '../../shared/telemetry/printable.js';
 import { count } from '../../shared/text.js';
 import { enumName } from '../text/enum-name.js';
@@ -62,4 +65,9 @@ export function editedPaths({
 }: Pick<NodePlan, 'modifiedPaths' | 'modifiedCount'>): string[] {
   const unlisted = modifiedCount - modifiedPaths.length;
   return modifiedPaths.map(printable).concat(unlisted > 0 ? `(${count(unlisted, 'more file')})` : []);
+}
+
+/** Returns, for example, `confirmed`. A withdrawn update is FAILED in the API. */
+export function updateResult({ state, reason }: Pick<UpdateStatus, 'state' | 'reason'>): string {
+  return isWithdrawn(reason) ? 'withdrawn' : enumName(UpdateState, state).toLowerCase();
 }

@@ -12,11 +12,11 @@ import {
   type StepFailed,
   type UpdateStarted,
 } from '../../shared/gen/slipway/provisioner/v1/events.js';
-import { HostState, Outcome, Step, UpdateState } from '../../shared/gen/slipway/provisioner/v1/host.js';
+import { HostState, Outcome, Step } from '../../shared/gen/slipway/provisioner/v1/host.js';
 import { activationReason } from '../../shared/model/activation-failure.js';
 import { printable } from '../../shared/telemetry/printable.js';
 import { count } from '../../shared/text.js';
-import { credentialName } from '../describe/installation.js';
+import { credentialName, updateResult } from '../describe/installation.js';
 import { outcomeName } from '../describe/outcomes.js';
 import { stateName } from '../describe/states.js';
 import { enumName } from '../text/enum-name.js';
@@ -108,10 +108,8 @@ export function describeEvent({ details }: Event, view: View): string {
         : `update${force ? ' --force' : ''} by ${printable(by)}`;
     }
     case 'updateFinished': {
-      const { renewal, state, reason, message } = details.value;
-      const result =
-        reason === '' ? enumName(UpdateState, state).toLowerCase() : `failed: ${printable(reason)}`;
-      return `${runKind(renewal)} ${result}${colon(message)}`;
+      const { renewal, reason, message } = details.value;
+      return `${runKind(renewal)} ${updateResult(details.value)}${colon(reason)}${colon(message)}`;
     }
     case 'updateConfirmed':
       return `${runKind(details.value.renewal)} confirmed`;

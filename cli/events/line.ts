@@ -7,6 +7,7 @@ import {
   GapReason,
 } from '../../shared/gen/slipway/provisioner/v1/events.js';
 import { Outcome } from '../../shared/gen/slipway/provisioner/v1/host.js';
+import { isWithdrawn } from '../../shared/model/withdrawn-update.js';
 import { printable } from '../../shared/telemetry/printable.js';
 import { enumName } from '../text/enum-name.js';
 import { colourise, type Style } from '../text/style.js';
@@ -79,7 +80,11 @@ export function eventStyle({ type, details }: Event): Style | undefined {
     case EventType.RESUMED:
       return 'busy';
     case EventType.UPDATE_FINISHED:
-      return details?.$case === 'updateFinished' && details.value.reason !== '' ? 'bad' : undefined;
+      return details?.$case === 'updateFinished' &&
+        details.value.reason !== '' &&
+        !isWithdrawn(details.value.reason)
+        ? 'bad'
+        : undefined;
     case EventType.RUN_FINISHED: {
       const outcome = details?.$case === 'runFinished' ? details.value.outcome : Outcome.UNSPECIFIED;
       return outcome === Outcome.FAILED || outcome === Outcome.UPGRADE_FAILED ? 'bad' : undefined;

@@ -7,6 +7,7 @@ import {
   type UpdateStatus,
 } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { UpdateState } from '../../shared/gen/slipway/provisioner/v1/host.js';
+import { isWithdrawn } from '../../shared/model/withdrawn-update.js';
 import { printable } from '../../shared/telemetry/printable.js';
 import { count } from '../../shared/text.js';
 import { credentialMark, describeFaults, styledCondition } from '../describe/installation.js';
@@ -167,8 +168,10 @@ function expiryCell({ credentialExpiresAt }: NodeRecord, view: View): StyledText
 
 function failedUpdate({ state, update, renewal }: NodeRecord): [label: string, UpdateStatus] | undefined {
   if (state !== NodeState.CONFIRMED) return undefined;
-  if (update?.state === UpdateState.FAILED) return ['update failed', update];
-  return renewal?.state === UpdateState.FAILED ? ['renewal failed', renewal] : undefined;
+  if (update?.state === UpdateState.FAILED && !isWithdrawn(update.reason)) return ['update failed', update];
+  return renewal?.state === UpdateState.FAILED && !isWithdrawn(renewal.reason)
+    ? ['renewal failed', renewal]
+    : undefined;
 }
 
 function longer(a: StyledText, b: StyledText): StyledText {

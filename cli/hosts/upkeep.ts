@@ -7,11 +7,15 @@ import {
   NodeState,
   type UpdateStatus,
 } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
-import { UpdateState } from '../../shared/gen/slipway/provisioner/v1/host.js';
 import type { GetHostResponse } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { printable } from '../../shared/telemetry/printable.js';
-import { credentialName, describeFault, editedPaths, styledCondition } from '../describe/installation.js';
-import { enumName } from '../text/enum-name.js';
+import {
+  credentialName,
+  describeFault,
+  editedPaths,
+  styledCondition,
+  updateResult,
+} from '../describe/installation.js';
 import type { Field } from '../text/fields.js';
 import { joinLines, printableLines } from '../text/multiline.js';
 import type { StyledText } from '../text/style.js';
@@ -79,11 +83,11 @@ function credentialLine(credential: NodeCredential, view: View): StyledText {
 
 function updateLine(update: UpdateStatus | undefined, view: View): StyledText {
   if (update === undefined) return '';
-  const { state, since, reason, by } = update;
-  const result = `${enumName(UpdateState, state).toLowerCase()} ${formatTime(since, view)}`;
+  const { since, reason, by } = update;
+  const result = `${updateResult(update)} ${formatTime(since, view)}`;
   return {
     text: printable([result, reason, by && `requested by ${by}`].filter(Boolean).join(', ')),
-    style: state === UpdateState.FAILED ? 'bad' : undefined,
+    style: updateResult(update) === 'failed' ? 'bad' : undefined,
   };
 }
 

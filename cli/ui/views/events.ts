@@ -9,6 +9,7 @@ import {
 } from '../../../shared/gen/slipway/provisioner/v1/events.js';
 import { Outcome, UpdateState } from '../../../shared/gen/slipway/provisioner/v1/host.js';
 import { printable } from '../../../shared/telemetry/printable.js';
+import { updateResult } from '../../describe/installation.js';
 import { isOperatorAction } from '../../events/audit.js';
 import { describeEvent } from '../../events/details.js';
 import { describeGap, eventStyle } from '../../events/line.js';
@@ -83,7 +84,7 @@ function titleOf({ type, details }: Event): string {
     case 'bindingChanged':
       return labelOf(enumName(BindingChange, details.value.change));
     case 'updateFinished':
-      return `${kind} ${enumName(UpdateState, details.value.state).toLowerCase()}`;
+      return `${kind} ${updateResult(details.value)}`;
     default:
       return labelOf(enumName(EventType, type)).replace(/^Update/, kind);
   }

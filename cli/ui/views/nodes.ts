@@ -3,8 +3,9 @@
 import { type NodeRecord, NodeState } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { Outcome, UpdateState } from '../../../shared/gen/slipway/provisioner/v1/host.js';
 import { isCallHome } from '../../../shared/model/route.js';
+import { isWithdrawn } from '../../../shared/model/withdrawn-update.js';
 import { printable } from '../../../shared/telemetry/printable.js';
-import { describeFaults, styledCondition } from '../../describe/installation.js';
+import { describeFaults, styledCondition, updateResult } from '../../describe/installation.js';
 import { describeRunResult } from '../../describe/outcomes.js';
 import { enumName } from '../../text/enum-name.js';
 import { summariseLines } from '../../text/multiline.js';
@@ -39,9 +40,12 @@ function lastResult(record: NodeRecord): Pick<NodeRow, 'reason' | 'detail'> {
   const isRenewal = (renewal?.since ?? 0) > (update?.since ?? 0);
   const attempt = isRenewal ? renewal : update;
   if (state === NodeState.CONFIRMED && attempt !== undefined) {
-    const result = `${isRenewal ? 'Renewal' : 'Update'} ${enumName(UpdateState, attempt.state).toLowerCase()}`;
+    const result = `${isRenewal ? 'Renewal' : 'Update'} ${updateResult(attempt)}`;
     const why = attempt.state === UpdateState.FAILED ? summariseLines(attempt.message) : '';
-    return { reason: printable(attempt.reason), detail: why ? `${result}: ${why}` : result };
+    return {
+      reason: isWithdrawn(attempt.reason) ? '' : printable(attempt.reason),
+      detail: why ? `${result}: ${why}` : result,
+    };
   }
   if (reason === retired) return { reason: '', detail: capitalise(summariseLines(message)) };
   if (lastOutcome === Outcome.UNSPECIFIED && reason === '') return { reason, detail: '' };

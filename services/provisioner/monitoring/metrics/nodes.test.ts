@@ -70,6 +70,7 @@ it('counts each update and renewal when it has a result', async () => {
   const { publish, scrape } = started([]);
   for (const event of [
     { type: 'UPDATE_STARTED', renewal: true },
+    { type: 'UPDATE_FINISHED', renewal: false, state: 'FAILED', reason: 'CANCELLED' },
     { type: 'UPDATE_FINISHED', renewal: true, state: 'SENT' },
     { type: 'UPDATE_CONFIRMED', renewal: true },
     { type: 'UPDATE_FINISHED', renewal: true, state: 'FAILED' },
@@ -83,6 +84,7 @@ it('counts each update and renewal when it has a result', async () => {
     'updates_total{kind="RENEWAL",result="FAILED"} 2',
     'updates_total{kind="UPDATE",result="ROLLBACK_FAILED"} 1',
     'updates_total{kind="UPDATE",result="UNCHANGED"} 1',
+    'updates_total{kind="UPDATE",result="WITHDRAWN"} 1',
   ]);
 });
 

@@ -1,6 +1,7 @@
 // Provides the metrics about the nodes that this process owns, and warns while some have expired credentials.
 
 import type { Clock, Timer } from '../../../../shared/async/clock.js';
+import { isWithdrawn } from '../../../../shared/model/withdrawn-update.js';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
 import type { Metrics } from '../../../../shared/telemetry/metrics.js';
 import { ThrottledWarning } from '../../../../shared/telemetry/throttled-warning.js';
@@ -94,14 +95,17 @@ function updateCounter(metrics: Metrics): EventSink['publish'] {
   const updates = metrics.counter({
     name: 'updates_total',
     help: 'Updates and renewals that have ended, by result.',
-    labels: { kind: ['UPDATE', 'RENEWAL'], result: ['CONFIRMED', 'UNCHANGED', 'FAILED', 'ROLLBACK_FAILED'] },
+    labels: {
+      kind: ['UPDATE', 'RENEWAL'],
+      result: ['CONFIRMED', 'UNCHANGED', 'FAILED', 'ROLLBACK_FAILED', 'WITHDRAWN'],
+    },
   });
   return (event) => {
     if (!('renewal' in event)) return;
     const kind = event.renewal ? 'RENEWAL' : 'UPDATE';
     if (event.type === 'UPDATE_CONFIRMED') updates.inc({ kind, result: 'CONFIRMED' });
     if (event.type === 'UPDATE_FINISHED' && event.state !== 'SENT')
-      updates.inc({ kind, result: event.state });
+      updates.inc({ kind, result: isWithdrawn(event.reason) ? 'WITHDRAWN' : event.state });
     if (event.type === 'UPDATE_FAILED')
       updates.inc({ kind, result: event.reason === 'ROLLBACK_FAILED' ? event.reason : 'FAILED' });
   };

@@ -185,3 +185,12 @@ describe('a reported installation', () => {
     expect([reasons(record), problemReasons(record, now)]).toEqual([expected, expected]);
   });
 });
+
+it.each(['CANCELLED', 'SITE_UNAVAILABLE', 'PROFILES_CHANGED'])(
+  'finds no problem in an update that ended as %s',
+  (reason) => {
+    const update = attempt('FAILED', now, reason);
+    expect(reasons({ update })).toEqual([]);
+    expect(problemReasons(nodeRecord('n1', { state: 'CONFIRMED', update }), now)).toEqual([]);
+  },
+);

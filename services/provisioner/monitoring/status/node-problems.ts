@@ -3,6 +3,7 @@
 import { posix } from 'node:path';
 import { credentialNames } from '../../../../shared/model/installation.js';
 import { isCallHome } from '../../../../shared/model/route.js';
+import { isWithdrawn } from '../../../../shared/model/withdrawn-update.js';
 import {
   credentialAlarm,
   knownCredentials,
@@ -26,12 +27,12 @@ export interface NodeProblem {
 /** Exceeds the check-in interval of 500,000 nodes, which is 83 minutes. */
 const maxSilenceMs = 2 * 3_600_000;
 
-/** Returns the reasons under which ListNodeProblems counts a node. An update that an operator stopped has none. */
+/** Returns the reasons under which ListNodeProblems counts a node. */
 export function problemReasons(record: NodeRecord, now: number): string[] {
   if (record.state !== 'CONFIRMED') return [];
   const reasons = new Set<string>(record.rollbackFailedAt === undefined ? [] : ['ROLLBACK_FAILED']);
   for (const attempt of [record.update, ...renewalsOf(record, now)])
-    if (attempt?.state === 'FAILED' && attempt.reason !== 'CANCELLED')
+    if (attempt?.state === 'FAILED' && !isWithdrawn(attempt.reason))
       reasons.add(attempt.reason === 'ROLLBACK_FAILED' ? attempt.reason : 'UPDATE_FAILED');
   const alarm = credentialAlarm(record, now);
   if (alarm !== undefined) reasons.add(`CREDENTIALS_${alarm}`);
@@ -157,6 +158,7 @@ function updateProblem(
 ): NodeProblem[] {
   if (update?.state !== 'FAILED' && update?.state !== 'SENT') return [];
   const { reason, message } = update;
+  if (isWithdrawn(reason)) return [];
   const ago = `${formatSpan(now - update.since)} ago`;
   if (update.state === 'SENT') {
     const summary = `was sent ${kind} ${ago} and has not confirmed it yet. It may have the old or the new files`;

@@ -1,5 +1,6 @@
 // Describes an event for a chat room, and selects the events that a Slack webhook sends if it has no filter.
 
+import { isWithdrawn } from '../../../../shared/model/withdrawn-update.js';
 import type { CloudEvent } from './cloud-events.js';
 
 export interface Topic {
@@ -33,7 +34,8 @@ export const defaultTypes = [
 
 /** Returns false for a run or an update that finished without a failure or a refusal. */
 export function isNoteworthy(event: CloudEvent): boolean {
-  const { outcome, state } = detailsOf(event);
+  const { outcome, state, reason } = detailsOf(event);
+  if (state !== undefined && isWithdrawn(reason)) return false;
   const result = outcome ?? state;
   return result === undefined || /_(?:FAILED|REFUSED)$/.test(result);
 }
