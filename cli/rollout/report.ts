@@ -10,6 +10,7 @@ import {
 } from '../../shared/gen/slipway/provisioner/v1/rollouts.js';
 import { printable } from '../../shared/telemetry/printable.js';
 import { count } from '../../shared/text.js';
+import { failedProfile } from '../describe/attention.js';
 import { quoteWord } from '../launch/quote.js';
 import { enumName } from '../text/enum-name.js';
 import { colourise } from '../text/style.js';
@@ -82,6 +83,7 @@ export class RolloutReport {
     const lines = [
       ...(stopped === '' ? [] : [`Stopped: ${printable(stopped)}`]),
       `${count(nodes, 'node')}: ${totalsOf(this.rollout)}`,
+      ...(this.rollout.servesFailedProfile ? [`${failedProfile.title} ${failedProfile.text}`] : []),
       ...this.#notes(),
       ...(failed + unfinished > 0 ? ['To see the state of a node, run: slipway why ID'] : []),
       ...commands.flatMap((command, index) => [

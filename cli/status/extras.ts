@@ -1,12 +1,19 @@
-// Fetches and formats the parts of the status that GetStatus lacks: webhooks and the nodes' states.
+// Fetches and formats the parts of the status that GetStatus lacks: webhooks, rollouts, and the nodes' states and problems.
 
 import { status } from '@grpc/grpc-js';
 import type { GetFleetTotalsResponse } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
+import type { ListNodeProblemsResponse } from '../../shared/gen/slipway/provisioner/v1/inspection.js';
+import {
+  type ListRolloutsResponse,
+  RolloutOperation,
+  RolloutState,
+} from '../../shared/gen/slipway/provisioner/v1/rollouts.js';
 import { type ListWebhooksResponse, WebhookState } from '../../shared/gen/slipway/provisioner/v1/webhooks.js';
 import { RpcError } from '../../shared/grpc/errors.js';
 import { printable } from '../../shared/telemetry/printable.js';
 import { count } from '../../shared/text.js';
 import { CommandError } from '../command-error.js';
+import { examples, failedProfile, needsFollowUp, problemTitles } from '../describe/attention.js';
 import { totalsLine } from '../fleet/lines.js';
 import { enumName } from '../text/enum-name.js';
 import { summariseLines } from '../text/multiline.js';
@@ -58,6 +65,38 @@ export function nodesLines(totals: Extra<GetFleetTotalsResponse>, view: View): S
   const failing = totals.reasons.reduce((sum, each) => sum + each.count, 0);
   const reasons = totals.reasons.map((each) => `${each.count}${nonBreakingSpace}${printable(each.reason)}`);
   return [states, { text: `${failing} failing: ${reasons.join(', ')}; see slipway fleet`, style: 'bad' }];
+}
+
+/** Returns a line for each problem, and for each cluster member whose nodes are missing. */
+export function problemLines(response: Extra<ListNodeProblemsResponse>): StyledText[] {
+  if (response instanceof CommandError) return [unknownLine(response)];
+  const { groups = [], unavailable = [] } = response ?? {};
+  return [
+    ...groups.map(({ reason, count: nodes, identities }): StyledText => {
+      const [title, tone] = problemTitles[reason] ?? [`with ${printable(reason)}`, 'bad'];
+      const text = `${count(nodes, 'node')} ${title}: ${examples(identities, nodes)}`;
+      return { text, style: tone === 'bad' ? 'bad' : 'busy' };
+    }),
+    ...unavailable.map((why): StyledText => ({ text: `not included: ${printable(why)}`, style: 'busy' })),
+  ];
+}
+
+/** Keeps the rollouts that need attention. */
+export function needingAttention({ rollouts }: ListRolloutsResponse): ListRolloutsResponse {
+  return { rollouts: rollouts.filter((each) => needsFollowUp(each) || each.servesFailedProfile) };
+}
+
+export function rolloutLines(response: Extra<ListRolloutsResponse>): StyledText[] {
+  if (response instanceof CommandError) return [unknownLine(response)];
+  return (response?.rollouts ?? []).flatMap((rollout) => {
+    const { id, operation, state, failed, untouched, stopMessage, servesFailedProfile } = rollout;
+    const title = `${enumName(RolloutOperation, operation)} ${id} ${enumName(RolloutState, state)}`;
+    const summary = `${title.toLowerCase()}: ${failed} failed, ${untouched} untouched`;
+    return [
+      printable(summary + (stopMessage && `; ${stopMessage}`)),
+      ...(servesFailedProfile ? [`${failedProfile.title} ${failedProfile.text}`] : []),
+    ].map((text): StyledText => ({ text, style: 'bad' }));
+  });
 }
 
 function unknownLine({ message }: CommandError): StyledText {

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { Outcome } from '../../shared/gen/slipway/provisioner/v1/host.js';
 import { GetStatusResponse } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
+import { Rollout, RolloutOperation, RolloutState } from '../../shared/gen/slipway/provisioner/v1/rollouts.js';
 import { toDuration } from '../../shared/grpc/time.js';
 import { fromNoon, plainView } from '../../test/support/views.js';
 import { statusLines } from './lines.js';
@@ -124,4 +125,24 @@ keys        jwt_signing_token: expires in 30 d, at 2030-01-31 12:00:00`);
   test('escapes terminal control sequences', () => {
     expect(lines({ notReadyBecause: '\u001b[2J', ready: false })).not.toContain('\u001b');
   });
+});
+
+test('shows the problems of nodes, a missing member, and a failed rollout', () => {
+  const problems = {
+    groups: [{ reason: 'OUTDATED', count: 9, identities: ['a'] }],
+    unavailable: ['b is down'],
+  };
+  const rollout = Rollout.create({
+    id: 'r1',
+    operation: RolloutOperation.UPDATE,
+    state: RolloutState.STOPPED,
+    failed: 1,
+    servesFailedProfile: true,
+  });
+  const text = statusLines(GetStatusResponse.create(healthy), plainView, {
+    problems,
+    rollouts: { rollouts: [rollout] },
+  }).join('\n');
+  expect(text).toMatch(/problems +9 nodes outdated: a and 8 more\s+not included: b is down/);
+  expect(text).toMatch(/rollouts +update r1 stopped: 1 failed, 0 untouched\s+New machines still receive/);
 });

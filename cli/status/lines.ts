@@ -1,6 +1,7 @@
 // Formats `slipway status` to fit one screen. Problems are shown in red and are also clear without colour.
 
 import type { GetFleetTotalsResponse } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
+import type { ListNodeProblemsResponse } from '../../shared/gen/slipway/provisioner/v1/inspection.js';
 import {
   type GetStatusResponse,
   type HostCounts,
@@ -10,6 +11,7 @@ import {
   type Rates,
   WorkerStatus,
 } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
+import type { ListRolloutsResponse } from '../../shared/gen/slipway/provisioner/v1/rollouts.js';
 import type { ListWebhooksResponse } from '../../shared/gen/slipway/provisioner/v1/webhooks.js';
 import { printable } from '../../shared/telemetry/printable.js';
 import { count } from '../../shared/text.js';
@@ -22,10 +24,12 @@ import { formatDistance, formatSince, formatWireDuration } from '../text/time.js
 import type { View } from '../text/view.js';
 import { nonBreakingSpace } from '../text/wrap.js';
 import { breakerLine, credentialLine, discoveryLines, logLines, profilesLines } from './dependencies.js';
-import { type Extra, nodesLines, webhookStatusLines } from './extras.js';
+import { type Extra, nodesLines, problemLines, rolloutLines, webhookStatusLines } from './extras.js';
 
 export interface StatusExtras {
   readonly webhooks?: Extra<ListWebhooksResponse>;
+  readonly problems?: Extra<ListNodeProblemsResponse>;
+  readonly rollouts?: Extra<ListRolloutsResponse>;
   readonly totals?: Extra<GetFleetTotalsResponse>;
 }
 
@@ -47,6 +51,8 @@ function statusFields(status: GetStatusResponse, view: View, extras: StatusExtra
     ['paused', pauseLine(status.pause, view)],
     ['node keys', nodeKeysLine(status)],
     ['nodes', nodesLines(extras.totals, view)],
+    ['problems', problemLines(extras.problems)],
+    ['rollouts', rolloutLines(extras.rollouts)],
     ['queue', queueLine(status.queue)],
     ['workers', workersLine(status.workers)],
     ['hosts', hostsLine(status.hosts)],

@@ -54,6 +54,9 @@ export const problemLabels = {
   CLONE_RUNNING: 'Running clone',
   CREDENTIALS_EXPIRING: 'Credentials near expiry',
   NOT_CHECKING_IN: 'Not checking in',
+  OUTDATED: 'Outdated',
+  PROFILE_LOST: 'Profile lost',
+  CONDITION_UNKNOWN: 'Condition unknown',
 } as const;
 
 /** As the `reason` of the nodes page, selects the nodes whose last attempt failed for any reason. */

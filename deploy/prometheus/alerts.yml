@@ -313,6 +313,61 @@ groups:
             "slipway fleet" marks the nodes with "cloned", and "slipway why ID" gives both addresses and the next step.
           manual: docs/reference/cli.md#node-conditions
 
+      - alert: SlipwayNodesOutdated
+        expr: sum by (site) (slipway_provisioner_nodes_not_current{reason="OUTDATED"}) > 0
+        for: 4h
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $value }} nodes in site {{ $labels.site }} are outdated"
+          description: >-
+            "slipway plan" shows the changes, and "slipway update --all" delivers them.
+          manual: docs/reference/cli.md#node-conditions
+
+      - alert: SlipwayNodesLostProfile
+        expr: sum by (site) (slipway_provisioner_nodes_not_current{reason="PROFILE_LOST"}) > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $value }} nodes in site {{ $labels.site }} have lost their profile"
+          description: >-
+            "slipway plan" lists the nodes. Check the match rules of the profiles, and the data file.
+          manual: docs/reference/cli.md#node-conditions
+
+      - alert: SlipwayNodesUnknown
+        expr: sum by (site) (slipway_provisioner_nodes_not_current{reason="CONDITION_UNKNOWN"}) > 0
+        for: 4h
+        labels:
+          severity: warning
+        annotations:
+          summary: "The condition of {{ $value }} nodes in site {{ $labels.site }} is unknown"
+          description: >-
+            "slipway plan" lists the nodes with the reasons.
+          manual: docs/reference/cli.md#node-conditions
+
+      - alert: SlipwayRolloutStopped
+        expr: max by (site) (slipway_provisioner_rollouts_stopped) > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A rollout in site {{ $labels.site }} has stopped with work left to do"
+          description: >-
+            "slipway status" gives its ID and the cause. Resume it, start a new one, or revert the change.
+          manual: docs/guides/operate.md#rollouts-that-need-attention
+
+      - alert: SlipwayFailedProfileServed
+        expr: max by (site) (slipway_provisioner_rollouts_with_failed_profile) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "New machines in site {{ $labels.site }} still receive a profile whose update failed"
+          description: >-
+            "slipway status" names the rollout. Revert or fix the profile, or repair the failed nodes and update them.
+          manual: docs/guides/operate.md#rollouts-that-need-attention
+
       - alert: SlipwayRenewalsFail
         expr: sum by (site) (increase(slipway_provisioner_updates_total{kind="RENEWAL",result="FAILED"}[1h])) >= 3
         labels:

@@ -33,6 +33,7 @@ import { openStores } from './startup/open-stores.js';
 import { openTrust } from './startup/trust.js';
 import { waitForDatabase } from './startup/wait-for-database.js';
 import { prepareDataDir } from './store/local/data-dir.js';
+import { reportRollouts } from './updates/rollouts/metrics.js';
 import type { Rollouts } from './updates/rollouts/rollouts.js';
 import { createProvisioner, type Dependencies, type Overrides, type Provisioner } from './wiring.js';
 
@@ -121,6 +122,7 @@ export async function createApp(
     overrides,
   );
 
+  const stopping = new AbortController();
   const phases = new ShutdownPhases(clock)
     .add('rollouts', () => rollouts?.close())
     .add('runs', (leftMs) => {
@@ -140,6 +142,7 @@ export async function createApp(
     .add('event log', () => stores.close())
     .add('traces', () => tracer?.close());
   const stop = async () => {
+    stopping.abort();
     await phases.run(config.shutdown_grace, log);
   };
 
@@ -223,6 +226,7 @@ export async function createApp(
     );
     provisioner.start();
     void rollouts.watch();
+    void reportRollouts(rolloutApi.attention, metrics, clock, stopping.signal);
   } catch (error) {
     await stop();
     throw error;

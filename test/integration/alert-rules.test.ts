@@ -47,6 +47,11 @@ const healthy: Readonly<Record<string, Values>> = {
   [provisionerSeries('nodes_expiring')]: '0x300',
   [provisionerSeries('nodes_cloned')]: '0x283 1x17',
   [provisionerSeries('nodes_with_unusable_credentials')]: '0x290 1x10',
+  [provisionerSeries('nodes_not_current', 'reason="OUTDATED"')]: '0x150 9x150',
+  [provisionerSeries('nodes_not_current', 'reason="PROFILE_LOST"')]: '0x296 1x4',
+  [provisionerSeries('nodes_not_current', 'reason="CONDITION_UNKNOWN"')]: '0x150 9x150',
+  [provisionerSeries('rollouts_stopped')]: '0x296 1x4',
+  [provisionerSeries('rollouts_with_failed_profile')]: '0x296 1x4',
   [provisionerSeries('nodes_expired')]: '0x300',
   [provisionerSeries('updates_total', 'kind="RENEWAL",result="CONFIRMED"')]: '0+1x300',
   [provisionerSeries('updates_total', 'kind="RENEWAL",result="FAILED"')]: '0x295 1x5',
@@ -256,6 +261,31 @@ const cases: readonly Case[] = [
       [provisionerSeries('updates_total', 'kind="UPDATE",result="ROLLBACK_FAILED"')]: '0x280 1x20',
     },
     fires: ['RollbackFails'],
+  },
+  {
+    title: 'nodes that check in have been outdated for 4 hours',
+    overrides: { [provisionerSeries('nodes_not_current', 'reason="OUTDATED"')]: '0x30 1x270' },
+    fires: ['NodesOutdated'],
+  },
+  {
+    title: 'nodes that check in have been without their profile for 15 minutes',
+    overrides: { [provisionerSeries('nodes_not_current', 'reason="PROFILE_LOST"')]: '0x30 1x270' },
+    fires: ['NodesLostProfile'],
+  },
+  {
+    title: 'nodes that check in have been unknown for another reason for 4 hours',
+    overrides: { [provisionerSeries('nodes_not_current', 'reason="CONDITION_UNKNOWN"')]: '0x30 1x270' },
+    fires: ['NodesUnknown'],
+  },
+  {
+    title: 'a stopped rollout has needed attention for 15 minutes',
+    overrides: { [provisionerSeries('rollouts_stopped')]: '0x30 1x270' },
+    fires: ['RolloutStopped'],
+  },
+  {
+    title: 'the profile of a failed update has stayed in use for 5 minutes',
+    overrides: { [provisionerSeries('rollouts_with_failed_profile')]: '0x30 1x270' },
+    fires: ['FailedProfileServed'],
   },
   {
     title: 'a clone keeps running',

@@ -2,12 +2,8 @@ import { expect, test } from 'vitest';
 import { GetFleetTotalsResponse } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { ListPendingMachinesResponse } from '../../../shared/gen/slipway/provisioner/v1/identity.js';
 import { GetStatusResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import {
-  Rollout,
-  RolloutOperation,
-  RolloutState,
-} from '../../../shared/gen/slipway/provisioner/v1/rollouts.js';
-import { fromNoon, plainView } from '../../../test/support/views.js';
+import { Rollout, RolloutState } from '../../../shared/gen/slipway/provisioner/v1/rollouts.js';
+import { plainView } from '../../../test/support/views.js';
 import { CommandError } from '../../command-error.js';
 import { attentionOf } from './attention.js';
 
@@ -47,25 +43,19 @@ test('lists failures before warnings, each with the link to its nodes', () => {
   expect(items[4]?.text).toBe('a, b, c and 1,197 more');
 });
 
-test('lists a stopped rollout for a week, until a later one of its kind can cover its untouched nodes', () => {
-  const operation = RolloutOperation.UPDATE;
-  const stopped = Rollout.create({
-    id: 'old',
-    operation,
-    state: RolloutState.STOPPED,
-    untouched: 9,
-    endedAt: fromNoon(-60),
-  });
-  const ids = (...rollouts: Rollout[]) =>
-    attention({ rollouts: { rollouts } }).map(({ link }) => link?.query?.id);
-  expect(ids(stopped)).toEqual(['old']);
-  expect(ids(Rollout.create({ operation, nodes: 1 }), stopped)).toEqual(['old']);
-  expect(ids(Rollout.create({ operation: RolloutOperation.RESTART, nodes: 9 }), stopped)).toEqual(['old']);
-  expect(ids(Rollout.create({ operation, nodes: 9 }), stopped)).toEqual([]);
-  expect(
-    ids(Rollout.create({ operation, nodes: 1 }), { ...stopped, stopReason: 'PROFILES_CHANGED' }),
-  ).toEqual([]);
-  expect(ids({ ...stopped, endedAt: fromNoon(-8 * 86_400) })).toEqual([]);
+test('lists the rollouts that the provisioner marks, and every stopped one of an older provisioner', () => {
+  const state = RolloutState.STOPPED;
+  const rollouts = [
+    { id: 'open', state, needsFollowUp: true },
+    { id: 'settled', state, needsFollowUp: false },
+    { id: 'older', state },
+    { id: 'failed', state: RolloutState.FINISHED, servesFailedProfile: true },
+  ].map((each) => Rollout.create(each));
+  expect(attention({ rollouts: { rollouts } }).map(({ link }) => link?.query?.id)).toEqual([
+    'open',
+    'older',
+    'failed',
+  ]);
 });
 
 test.each([

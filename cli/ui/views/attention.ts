@@ -4,21 +4,18 @@ import type { GetFleetTotalsResponse } from '../../../shared/gen/slipway/provisi
 import type { ListPendingMachinesResponse } from '../../../shared/gen/slipway/provisioner/v1/identity.js';
 import type { ListNodeProblemsResponse } from '../../../shared/gen/slipway/provisioner/v1/inspection.js';
 import type { GetStatusResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import {
-  type ListRolloutsResponse,
-  type Rollout,
-  RolloutState,
-} from '../../../shared/gen/slipway/provisioner/v1/rollouts.js';
+import type { ListRolloutsResponse, Rollout } from '../../../shared/gen/slipway/provisioner/v1/rollouts.js';
 import type { ListWebhooksResponse } from '../../../shared/gen/slipway/provisioner/v1/webhooks.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { counted } from '../../../shared/text.js';
 import { CommandError } from '../../command-error.js';
+import { examples, failedProfile, needsFollowUp, problemTitles } from '../../describe/attention.js';
 import { describeReason } from '../../describe/reasons.js';
 import { sentence } from '../../hosts/why.js';
 import { totalsOf } from '../../rollout/names.js';
 import type { Extra } from '../../status/extras.js';
 import type { View } from '../../text/view.js';
-import { anyFailure, type Banner, type problemLabels, type Tone } from '../protocol.js';
+import { anyFailure, type Banner } from '../protocol.js';
 import { isFailure } from './nodes.js';
 import { rolloutTitle, stopCause, stopTone } from './rollouts.js';
 import { ago, capitalise } from './tones.js';
@@ -35,20 +32,7 @@ interface Sources extends Lists {
   readonly webhooks?: Extra<ListWebhooksResponse>;
 }
 
-/** Each title continues a count of nodes. */
-const problemTitles: Readonly<Record<keyof typeof problemLabels, readonly [title: string, Tone]>> = {
-  ROLLBACK_FAILED: ['could not roll back an update, so the workload may be down', 'bad'],
-  CREDENTIALS_EXPIRED: ['with expired credentials', 'bad'],
-  CREDENTIALS_UNUSABLE: ['with an unusable credential', 'bad'],
-  CLONE_RUNNING: ['with a running clone', 'bad'],
-  UPDATE_FAILED: ['failed an update or a renewal', 'bad'],
-  CREDENTIALS_EXPIRING: ['with credentials near expiry', 'warning'],
-  NOT_CHECKING_IN: ['stopped checking in', 'warning'],
-};
-
-const shownNames = 3;
 const shownRollouts = 3;
-const rolloutAttentionMs = 7 * 86_400_000;
 
 /** Returns the response, or undefined if the call failed. */
 export function listed<Response>(response: Extra<Response>): Response | undefined {
@@ -61,6 +45,7 @@ export function attentionOf(sources: Sources, view: View): Banner[] {
     ...failedNodes(totals),
     ...nodeProblems(listed(problems)),
     ...stoppedRollouts(listed(rollouts)?.rollouts ?? [], view),
+    ...failedProfiles(listed(rollouts)?.rollouts ?? []),
     ...closedEnrolment(status),
     ...pendingMachines(listed(pending)),
     ...unchecked(sources),
@@ -104,19 +89,20 @@ function nodeProblems(response: ListNodeProblemsResponse | undefined): Banner[] 
   );
 }
 
-/** A later rollout of the same kind is the follow-up of a stopped one if it is large enough, or if the profiles changed. */
-function stoppedRollouts(newestFirst: readonly Rollout[], view: View): Banner[] {
-  const needsAttention = ({ state, operation, untouched, endedAt, stopReason }: Rollout, index: number) =>
-    state === RolloutState.STOPPED &&
-    view.now - (endedAt?.getTime() ?? 0) < rolloutAttentionMs &&
-    !newestFirst
-      .slice(0, index)
-      .some(
-        (later) =>
-          later.operation === operation && (stopReason === 'PROFILES_CHANGED' || later.nodes >= untouched),
-      );
+function failedProfiles(newestFirst: readonly Rollout[]): Banner[] {
   return newestFirst
-    .filter(needsAttention)
+    .filter((each) => each.servesFailedProfile)
+    .slice(0, shownRollouts)
+    .map(({ id }) => ({
+      ...failedProfile,
+      tone: 'bad',
+      link: { label: 'View rollout', page: 'rollout', query: { id } },
+    }));
+}
+
+function stoppedRollouts(newestFirst: readonly Rollout[], view: View): Banner[] {
+  return newestFirst
+    .filter(needsFollowUp)
     .slice(0, shownRollouts)
     .map((rollout) => ({
       title: `A rollout stopped ${ago(rollout.endedAt, view)}.`,
@@ -162,10 +148,4 @@ function unchecked(sources: Sources): Banner[] {
   const link = { label: 'View services', page: 'services' } as const;
   const text = sentence(capitalise(printable(cause)));
   return [{ title: 'This list may be incomplete.', text, tone: 'warning', link }];
-}
-
-function examples(names: readonly string[], total: number): string {
-  const shown = names.slice(0, shownNames);
-  const more = total > shown.length ? ` and ${(total - shown.length).toLocaleString('en')} more` : '';
-  return printable(shown.join(', ')) + more;
 }

@@ -20,6 +20,7 @@ import { fromDuration, optionalTimestamp, toDuration, toTimestamp } from '../../
 import type { Logger } from '../../../shared/telemetry/logger.js';
 import type { ProfileSource } from '../configuration/profiles/profile-source.js';
 import { asEstimate } from '../model/fingerprint.js';
+import { RolloutAttention } from '../updates/rollouts/attention.js';
 import type { RolloutContext, RolloutSite } from '../updates/rollouts/context.js';
 import {
   absentPositions,
@@ -83,10 +84,11 @@ const pageSchema = idSchema.extend({ offset: z.number().min(0) });
 /** Creates the rollout engine and its service. The caller starts the engine with `watch`, and closes it. */
 export function rolloutService(
   options: RolloutServiceOptions,
-): ServedService & { readonly rollouts: Rollouts } {
+): ServedService & { readonly rollouts: Rollouts; readonly attention: RolloutAttention } {
   const { site, services, membership, log } = options;
   const { store } = site;
   const rollouts = new Rollouts({ ...site, membership, log, fleet: rolloutFleet(services) });
+  const attention = new RolloutAttention(site);
   const toWire = (rollout: Rollout) => toWireRollout(rollout, site);
   const handler = <Args, Response>(
     schema: z.ZodType<Args>,
@@ -108,10 +110,12 @@ export function rolloutService(
         batch,
         node: node && { ...node, result: RolloutResult[node.result] },
       }));
-      return { rollout: toWire(rollout), entries };
+      const servesFailedProfile =
+        rollout.endedAt === undefined ? undefined : await attention.servesFailedProfile(rollout);
+      return { rollout: { ...toWire(rollout), servesFailedProfile }, entries };
     }),
     listRollouts: handler(z.unknown(), async () => ({
-      rollouts: (await store.list()).filter(({ state }) => state !== 'HIDDEN').map(toWire),
+      rollouts: (await attention.list()).map(toWire),
     })),
     listUntouchedNodes: handler(pageSchema, async ({ id, offset }) => {
       const positions = untouchedPositions(found(id, await store.get(id)), offset, maxPageSize);
@@ -124,7 +128,7 @@ export function rolloutService(
       rollout: toWire(found(id, await rollouts.resume(id, by))),
     })),
   };
-  return { ...served(RolloutServiceService, implementation), rollouts };
+  return { ...served(RolloutServiceService, implementation), rollouts, attention };
 }
 
 function found(id: string, rollout: Rollout | undefined): Rollout {

@@ -1,10 +1,12 @@
 // Runs the rollout engine on simulated members and nodes, with a shared store and a fake clock.
 
 import type { ProvisioningEvent } from '../../../services/provisioner/model/event.js';
+import { parseFingerprint } from '../../../services/provisioner/model/fingerprint.js';
 import type { Member } from '../../../services/provisioner/model/member.js';
 import type { NodeRecord, RecordedUpdate } from '../../../services/provisioner/model/node-record.js';
 import { MemoryKeyedStore } from '../../../services/provisioner/store/local/memory-keyed-store.js';
 import type { PresenceProbe } from '../../../services/provisioner/transport/presence.js';
+import { RolloutAttention } from '../../../services/provisioner/updates/rollouts/attention.js';
 import type {
   NodeRequest,
   Refusal,
@@ -46,6 +48,8 @@ export class RolloutSite {
   };
   obstacle: Obstacle | undefined;
   revision = 'r1';
+  /** The current content of every node. */
+  fingerprint = '';
   workMs = 2_000;
   readonly #members = new Set<Member>();
   readonly #busy = new Set<string>();
@@ -68,7 +72,7 @@ export class RolloutSite {
       cancelUpdate: async (_rollout, identity) => this.ends[identity] === 'NEVER',
       obstacle: async () => this.obstacle,
     };
-    const rollouts = new Rollouts({
+    const context: ConstructorParameters<typeof Rollouts>[0] = {
       store: new RolloutStore({
         get: (...args) => keyed.get(...args),
         list: (...args) => keyed.list(...args),
@@ -79,7 +83,7 @@ export class RolloutSite {
       records: async (identities) => identities.flatMap((identity) => this.records.get(identity) ?? []),
       ownRecord: (identity) => this.records.get(identity),
       presence: this.probe,
-      planner: { fingerprint: async () => undefined },
+      planner: { fingerprint: async () => parseFingerprint(this.fingerprint) },
       revision: () => this.revision,
       logId: () => 'log',
       catchUpMs: 0,
@@ -93,13 +97,19 @@ export class RolloutSite {
       },
       clock,
       log: { info: write, warn: write },
-    });
+    };
+    const rollouts = new Rollouts(context);
     void rollouts.watch();
     const defaults = { batchSize: 2, maxFailures: 1, waitMs: 20_000, force: false, revision: '' };
     const start = async (operation: Rollout['operation'], over: Partial<RolloutRequest> = {}) =>
       (await rollouts.start({ ...defaults, operation, identities: [...this.records.keys()], ...over }, 'ann'))
         .id;
-    return { rollouts, start, leave: () => void members.delete(self) };
+    return {
+      rollouts,
+      start,
+      attention: new RolloutAttention(context),
+      leave: () => void members.delete(self),
+    };
   }
 
   /** Advances the clock until the rollout has ended, and returns its summary. */

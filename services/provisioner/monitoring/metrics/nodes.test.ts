@@ -104,15 +104,20 @@ it('counts conditions, clones and unusable credentials', async () => {
     updatedBy: runId,
     installation,
     assessment: { condition: 'CURRENT', message: '' },
-    checkIn: { at: 0, trustedCas: [], caStatement: 0 },
+    checkIn: { at: clock.now() - 3 * 3_600_000, trustedCas: [], caStatement: 0 },
     conflict: { at: clock.now(), address: 'a:1', newcomerAddress: 'b:1' },
   });
-  all.mockReturnValue([record]);
+  all.mockReturnValue([
+    record,
+    { ...record, conflict: undefined, checkIn: { at: clock.now(), trustedCas: [], caStatement: 0 } },
+  ]);
   expect(await scrape()).toEqual(
     expect.arrayContaining([
-      'nodes_by_condition{condition="OUTDATED"} 1',
+      'nodes_by_condition{condition="OUTDATED"} 2',
+      // The first node has stopped checking in.
+      'nodes_not_current{reason="OUTDATED"} 1',
       'nodes_cloned 1',
-      'nodes_with_unusable_credentials 1',
+      'nodes_with_unusable_credentials 2',
     ]),
   );
 });

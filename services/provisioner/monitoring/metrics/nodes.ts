@@ -9,6 +9,7 @@ import { credentialAlarm, unusableCredentials } from '../../model/credential-lif
 import type { EventSink } from '../../model/event.js';
 import { conditionOf, runningClone } from '../../model/node-condition.js';
 import { type NodeRecord, type NodeState, nodeConditions, nodeStates } from '../../model/node-record.js';
+import { driftOf, driftReasons, isSilent } from '../status/node-problems.js';
 
 export interface NodeMetricsOptions {
   readonly metrics: Metrics;
@@ -73,6 +74,14 @@ export function createNodeMetrics({
     },
   });
   metrics.gauge({
+    name: 'nodes_not_current',
+    help: 'Outdated and unknown nodes that have checked in within two hours, by reason.',
+    labels: { reason: driftReasons },
+    read: (set) => {
+      for (const reason of driftReasons) set({ reason }, current().drift[reason]);
+    },
+  });
+  metrics.gauge({
     name: 'nodes_cloned',
     help: 'Confirmed nodes whose name a second machine has used in the last 16 minutes.',
     read: () => current().cloned,
@@ -120,6 +129,7 @@ function tally(records: Iterable<NodeRecord>, now: number) {
     EXPIRING: 0,
     EXPIRED: 0,
     conditions: { CURRENT: 0, OUTDATED: 0, MODIFIED: 0, UNKNOWN: 0 },
+    drift: { OUTDATED: 0, PROFILE_LOST: 0, CONDITION_UNKNOWN: 0 },
     cloned: 0,
     unusable: 0,
   };
@@ -128,6 +138,8 @@ function tally(records: Iterable<NodeRecord>, now: number) {
     totals.states.set(state, (totals.states.get(state) ?? 0) + 1);
     const condition = conditionOf(record, now)?.condition;
     if (condition !== undefined) totals.conditions[condition] += 1;
+    const drift = driftOf(record, now);
+    if (drift !== undefined && !isSilent(record, now)) totals.drift[drift] += 1;
     if (runningClone(record, now) !== undefined) totals.cloned += 1;
     if (unusableCredentials(record, now).length > 0) totals.unusable += 1;
     // Retired nodes have this state too.

@@ -3,7 +3,9 @@ import type { RunId } from '../../../../shared/model/identity.js';
 import type { Credential } from '../../../../shared/model/installation.js';
 import { nodeRecord } from '../../../../test/support/node-records.js';
 import { updated } from '../../history/records/apply-update-event.js';
+import type { DeliveryMatch } from '../../model/delivery-match.js';
 import type { NodeRecord, RecordedRun, RecordedUpdate } from '../../model/node-record.js';
+import { profileLoss } from '../../model/removals.js';
 import { problemReasons, problemsOf } from './node-problems.js';
 
 const now = Date.UTC(2040, 0, 1);
@@ -194,3 +196,36 @@ it.each(['CANCELLED', 'SITE_UNAVAILABLE', 'PROFILES_CHANGED'])(
     expect(problemReasons(nodeRecord('n1', { state: 'CONFIRMED', update }), now)).toEqual([]);
   },
 );
+
+const lost = (profile?: string) =>
+  profileLoss({ profile } as DeliveryMatch, nodeRecord('n1'), true)?.message ?? '';
+
+it.each<[NodeRecord['assessment'], string[]]>([
+  [undefined, []],
+  [{ condition: 'OUTDATED', message: '' }, ['OUTDATED']],
+  [{ condition: 'UNKNOWN', message: lost('web') }, ['PROFILE_LOST']],
+  [{ condition: 'UNKNOWN', message: lost() }, ['PROFILE_LOST']],
+  [
+    { condition: 'UNKNOWN', message: 'the node matches no profile, and helper_dry_run is off' },
+    ['CONDITION_UNKNOWN'],
+  ],
+])('counts the assessment %j as %j', (assessment, expected) => {
+  const runId = runIdAt(now);
+  const installation = {
+    runId,
+    configurationId: runId,
+    source: 'FILES',
+    credentials: [],
+    modifiedPaths: [],
+    modifiedCount: 0,
+  } as const;
+  const checkIn = { at: now, trustedCas: [], caStatement: 0 };
+  const record = nodeRecord('n1', {
+    state: 'CONFIRMED',
+    updatedBy: runId,
+    installation,
+    checkIn,
+    assessment,
+  });
+  expect(problemReasons(record, now)).toEqual(expected);
+});

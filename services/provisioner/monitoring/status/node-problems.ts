@@ -10,7 +10,7 @@ import {
   overdueExpiry,
   unusableCredentials,
 } from '../../model/credential-lifetime.js';
-import { faultTexts, renewalFailureOf, runningClone } from '../../model/node-condition.js';
+import { conditionOf, faultTexts, renewalFailureOf, runningClone } from '../../model/node-condition.js';
 import type { NodeRecord, RecordedUpdate } from '../../model/node-record.js';
 import { adviceFor, colon, formatSpan, joinSentences } from './waits/format.js';
 import { updateAdvice } from './waits/remediation.js';
@@ -38,8 +38,28 @@ export function problemReasons(record: NodeRecord, now: number): string[] {
   if (alarm !== undefined) reasons.add(`CREDENTIALS_${alarm}`);
   if (unusableCredentials(record, now).length > 0) reasons.add('CREDENTIALS_UNUSABLE');
   if (runningClone(record, now) !== undefined) reasons.add('CLONE_RUNNING');
-  if (silenceMs(record, now) > maxSilenceMs) reasons.add('NOT_CHECKING_IN');
+  if (isSilent(record, now)) reasons.add('NOT_CHECKING_IN');
+  const drift = driftOf(record, now);
+  if (drift !== undefined) reasons.add(drift);
   return [...reasons];
+}
+
+export const driftReasons = ['OUTDATED', 'PROFILE_LOST', 'CONDITION_UNKNOWN'] as const;
+
+/** Returns why a node is not current. A node that is only waiting for its assessment has no reason. */
+export function driftOf(record: NodeRecord, now: number): (typeof driftReasons)[number] | undefined {
+  const found = conditionOf(record, now);
+  if (found?.condition === 'OUTDATED') return 'OUTDATED';
+  if (found?.condition !== 'UNKNOWN' || found !== record.assessment) return undefined;
+  // An assessment stores no reason. These are the messages of `profileLoss`.
+  return /^the node (no longer matches a|matches no) profile(;|, and the store)/.test(found.message)
+    ? 'PROFILE_LOST'
+    : 'CONDITION_UNKNOWN';
+}
+
+/** Returns true if the node has stopped checking in. */
+export function isSilent(record: NodeRecord, now: number): boolean {
+  return silenceMs(record, now) > maxSilenceMs;
 }
 
 /** Returns the most urgent problem first. */

@@ -36,6 +36,7 @@ export interface ProblemGroup {
    * UPDATE_FAILED for the last update or renewal, ROLLBACK_FAILED until the node activates another, CREDENTIALS_EXPIRED,
    * CREDENTIALS_EXPIRING (past five sixths of their lifetime), CREDENTIALS_UNUSABLE (missing, for another key or not
    * yet valid), CLONE_RUNNING or NOT_CHECKING_IN. UPDATE_FAILED also covers the last renewal of each credential.
+   * A node that is not current has OUTDATED, PROFILE_LOST or, if it is unknown for another reason, CONDITION_UNKNOWN.
    */
   reason: string;
   /** The number of nodes. */

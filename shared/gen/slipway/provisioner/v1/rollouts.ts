@@ -172,7 +172,18 @@ export interface Rollout {
     | Date
     | undefined;
   /** As in the request. */
-  allowRemoval?: boolean | undefined;
+  allowRemoval?:
+    | boolean
+    | undefined;
+  /** Set only by ListRollouts: true if the rollout stopped in the last seven days, and its work is still left to do. */
+  needsFollowUp?:
+    | boolean
+    | undefined;
+  /**
+   * True if the update failed on a node whose profile still has that content, which new machines therefore receive.
+   * Set by ListRollouts, and by GetRollout once the rollout has ended.
+   */
+  servesFailedProfile?: boolean | undefined;
 }
 
 /** A step of a rollout. Exactly one field is set. Entries never change. */
@@ -345,6 +356,8 @@ function createBaseRollout(): Rollout {
     absent: undefined,
     catchUpUntil: undefined,
     allowRemoval: undefined,
+    needsFollowUp: undefined,
+    servesFailedProfile: undefined,
   };
 }
 
@@ -424,6 +437,12 @@ export const Rollout: MessageFns<Rollout> = {
     }
     if (message.allowRemoval !== undefined) {
       writer.uint32(200).bool(message.allowRemoval);
+    }
+    if (message.needsFollowUp !== undefined) {
+      writer.uint32(208).bool(message.needsFollowUp);
+    }
+    if (message.servesFailedProfile !== undefined) {
+      writer.uint32(216).bool(message.servesFailedProfile);
     }
     return writer;
   },
@@ -641,6 +660,22 @@ export const Rollout: MessageFns<Rollout> = {
             message.allowRemoval = reader.bool();
             continue;
           }
+          case 26: {
+            if (tag !== 208) {
+              break;
+            }
+
+            message.needsFollowUp = reader.bool();
+            continue;
+          }
+          case 27: {
+            if (tag !== 216) {
+              break;
+            }
+
+            message.servesFailedProfile = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -683,6 +718,8 @@ export const Rollout: MessageFns<Rollout> = {
     message.absent = object.absent ?? undefined;
     message.catchUpUntil = object.catchUpUntil ?? undefined;
     message.allowRemoval = object.allowRemoval ?? undefined;
+    message.needsFollowUp = object.needsFollowUp ?? undefined;
+    message.servesFailedProfile = object.servesFailedProfile ?? undefined;
     return message;
   },
 };

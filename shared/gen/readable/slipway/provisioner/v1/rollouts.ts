@@ -154,7 +154,18 @@ export interface Rollout {
     | Date
     | undefined;
   /** As in the request. */
-  allowRemoval?: boolean | undefined;
+  allowRemoval?:
+    | boolean
+    | undefined;
+  /** Set only by ListRollouts: true if the rollout stopped in the last seven days, and its work is still left to do. */
+  needsFollowUp?:
+    | boolean
+    | undefined;
+  /**
+   * True if the update failed on a node whose profile still has that content, which new machines therefore receive.
+   * Set by ListRollouts, and by GetRollout once the rollout has ended.
+   */
+  servesFailedProfile?: boolean | undefined;
 }
 
 /** A step of a rollout. Exactly one field is set. Entries never change. */

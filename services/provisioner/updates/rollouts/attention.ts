@@ -1,0 +1,135 @@
+// Decides which rollouts need an operator. It uses only the shared stores and the profiles, so every cluster member gives
+// the same answer, also after a restart.
+
+import { LRUCache } from 'lru-cache';
+import { parseFingerprint } from '../../model/fingerprint.js';
+import { lastDeliveredRun, type NodeRecord } from '../../model/node-record.js';
+import type { RolloutSite } from './context.js';
+import { endingOf } from './endings.js';
+import { failed } from './operations.js';
+import { isEdited } from './planned.js';
+import { absentPositions, type Rollout, untouchedCount, untouchedPositions } from './rollout.js';
+
+export interface ListedRollout extends Rollout {
+  readonly needsFollowUp: boolean;
+  readonly servesFailedProfile: boolean;
+}
+
+const followUpMs = 7 * 86_400_000;
+/** Bounds the records that each poll reads for a rollout. */
+const sampleSize = 50;
+
+/** Methods reject with the store's error. */
+export class RolloutAttention {
+  readonly #site: RolloutSite;
+  readonly #failures = new LRUCache<string, ReadonlyMap<string, string | undefined>>({ max: 300 });
+
+  constructor(site: RolloutSite) {
+    this.#site = site;
+  }
+
+  /** Returns the rollouts, newest first. */
+  async list(): Promise<ListedRollout[]> {
+    const listed: ListedRollout[] = [];
+    for (const rollout of await this.#site.store.list()) {
+      if (rollout.state === 'HIDDEN') continue;
+      const needsFollowUp = await this.#needsFollowUp(rollout, listed);
+      listed.push({
+        ...rollout,
+        needsFollowUp,
+        servesFailedProfile: await this.servesFailedProfile(rollout),
+      });
+    }
+    return listed;
+  }
+
+  /** Returns true if a profile still gives a node the content with which its update failed. */
+  async servesFailedProfile(rollout: Rollout): Promise<boolean> {
+    if (rollout.operation !== 'UPDATE' || rollout.counts.FAILED === 0) return false;
+    const failures = await this.#failuresOf(rollout);
+    for (const record of await this.#confirmed([...failures.keys()])) {
+      const fingerprint = failures.get(record.identity);
+      const planned = parseFingerprint(fingerprint);
+      const hasProfile = planned ? planned.source !== 'helper' : Boolean(record.profile);
+      if (!hasProfile || hasLaterResult(record, rollout)) continue;
+      // Without a fingerprint, a fix looks like any other edit, so only a revert counts.
+      if (!planned && !hasCurrentProfile(record)) return true;
+      if (!(await isEdited(this.#site, rollout, fingerprint, record))) return true;
+    }
+    return false;
+  }
+
+  async #needsFollowUp(rollout: Rollout, later: readonly Rollout[]): Promise<boolean> {
+    const { store, clock } = this.#site;
+    const { id, state, operation, stop, force, endedAt = 0 } = rollout;
+    if (state !== 'STOPPED' || clock.now() - endedAt >= followUpMs) return false;
+    // After an edit, the new plan may select fewer nodes.
+    const minNodes = stop?.reason === 'PROFILES_CHANGED' ? 0 : untouchedCount(rollout);
+    if (later.some((each) => each.operation === operation && each.nodes >= minNodes)) return false;
+    const left = [...untouchedPositions(rollout, 0, rollout.nodes), ...absentPositions(rollout)];
+    if (operation !== 'UPDATE' || force) return left.length > 0;
+    return !(await this.#confirmed(await store.identities(id, sample(left)))).every(hasCurrentProfile);
+  }
+
+  /** Returns a sample of the failed nodes, with their planned fingerprints. */
+  async #failuresOf(rollout: Rollout): Promise<ReadonlyMap<string, string | undefined>> {
+    const { store } = this.#site;
+    const key = `${rollout.id} ${rollout.counts.FAILED}`;
+    const cached = this.#failures.get(key);
+    if (cached) return cached;
+    const found: string[] = [];
+    for (let offset = 0; ; ) {
+      const entries = await store.entries(rollout, offset);
+      if (entries.length === 0) break;
+      offset += entries.length;
+      for (const { node } of entries)
+        if (node?.result === 'FAILED' && concernsContent(node.reason)) found.push(node.identity);
+    }
+    const names = sample(found);
+    const selection = await store.identities(rollout.id, [...Array(rollout.nodes).keys()]);
+    const fingerprints = await store.fingerprints(
+      rollout,
+      names.map((name) => selection.indexOf(name)),
+    );
+    const failures = new Map(names.map((name, index) => [name, fingerprints[index]]));
+    this.#failures.set(key, failures);
+    return failures;
+  }
+
+  async #confirmed(identities: readonly string[]): Promise<NodeRecord[]> {
+    const records = identities.length === 0 ? [] : await this.#site.records(identities);
+    return records.filter(({ state }) => state === 'CONFIRMED');
+  }
+}
+
+function sample<T>(items: readonly T[]): T[] {
+  return items.filter((_, index) => index % Math.ceil(items.length / sampleSize) === 0);
+}
+
+function concernsContent(reason: string): boolean {
+  const ending = endingOf(failed(reason, ''));
+  return (
+    ending.kind === 'RESULT' &&
+    !ending.isHarmless &&
+    !['UNREACHABLE', 'NODE_BUSY', 'NOT_UPDATABLE'].includes(reason)
+  );
+}
+
+/** The assessment of a helper's node does not show what the helper would reply now. */
+function hasCurrentProfile({ profile, assessment }: NodeRecord): boolean {
+  return Boolean(profile) && (assessment?.condition === 'CURRENT' || assessment?.condition === 'MODIFIED');
+}
+
+/** Returns true if the node has succeeded since, or if another rollout now reports its failure. */
+function hasLaterResult(record: NodeRecord, { id }: Rollout): boolean {
+  const { update } = record;
+  if (
+    update?.state === 'FAILED' &&
+    update.rollout &&
+    concernsContent(update.reason) &&
+    (lastDeliveredRun(record) ?? '') < update.runId
+  )
+    return update.rollout !== id;
+  // The IDs of runs and rollouts sort by time.
+  return ((update?.state === 'UNCHANGED' ? update.runId : lastDeliveredRun(record)) ?? '') > id;
+}

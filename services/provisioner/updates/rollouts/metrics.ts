@@ -1,0 +1,33 @@
+// Provides the gauges of the rollouts that need an operator. Every cluster member reports those of the whole site.
+
+import { type Clock, sleep } from '../../../../shared/async/clock.js';
+import type { Metrics } from '../../../../shared/telemetry/metrics.js';
+import type { RolloutAttention } from './attention.js';
+
+const refreshMs = 30_000;
+
+/** Refreshes the gauges until the signal is aborted, so that a scrape never waits for the store. Never rejects. */
+export async function reportRollouts(
+  attention: Pick<RolloutAttention, 'list'>,
+  metrics: Metrics,
+  clock: Clock,
+  signal: AbortSignal,
+): Promise<void> {
+  const stopped = metrics.gauge({
+    name: 'rollouts_stopped',
+    help: 'Stopped rollouts whose work is still left to do.',
+  });
+  const failed = metrics.gauge({
+    name: 'rollouts_with_failed_profile',
+    help: 'Rollouts that failed with a profile that new machines still receive.',
+  });
+  while (!signal.aborted) {
+    // The store logs its own outages, during which the last values stay.
+    const rollouts = await attention.list().catch(() => undefined);
+    if (rollouts !== undefined) {
+      stopped.set(rollouts.filter((each) => each.needsFollowUp).length);
+      failed.set(rollouts.filter((each) => each.servesFailedProfile).length);
+    }
+    await sleep(clock, refreshMs, signal).catch(() => {});
+  }
+}
