@@ -320,7 +320,14 @@ export interface RolloutResultRow {
 export interface RolloutDetails extends RolloutRow {
   /** Why it stopped. Empty if it has not. */
   readonly stopped: string;
-  readonly next: 'stop' | 'resume' | 'plan' | 'none';
+  readonly next: 'stop' | 'cancel' | 'resume' | 'plan' | 'none';
+  /** Empty unless new machines still receive a profile that failed. */
+  readonly warning: string;
+  /** The first nodes that are still absent. */
+  readonly absent: readonly RolloutResultRow[];
+  readonly moreAbsent: number;
+  /** What happens when they return. */
+  readonly absentNote: string;
   readonly facts: readonly Fact[];
   /** The first nodes that failed or whose result is unknown. */
   readonly failures: readonly RolloutResultRow[];

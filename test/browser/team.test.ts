@@ -150,7 +150,7 @@ test('rolls out a plan, and leads from the overview to a stopped rollout, its no
   writeFileSync(join(folder, 'site.conf'), 'server {}\n');
   await page.getByRole('link', { name: 'Plan changes' }).click();
   await button(page, 'Roll out to 4 nodes').click();
-  await page.getByLabel('Nodes per batch').fill('1');
+  await page.getByLabel('Nodes at once').fill('1');
   await button(page, 'Start rollout').click();
   await expectText(region(page, 'Progress')).toBe('50% 1 updated, 1 failed, 2 untouched');
   await expectText(region(page, 'Failures')).toContain(`${node(2)} Failed`);

@@ -2,6 +2,7 @@
 
 import { LRUCache } from 'lru-cache';
 import { Rollout, RolloutResult } from '../../../shared/gen/slipway/provisioner/v1/rollouts.js';
+import { resultOf } from '../../rollout/names.js';
 import type { View } from '../../text/view.js';
 import type { RolloutDetails } from '../protocol.js';
 import type { ProvisionerApi } from '../provisioner-api.js';
@@ -19,18 +20,23 @@ export class RolloutReader {
   }
 
   async read(id: string, view: View): Promise<RolloutDetails> {
-    let shown = this.#read.get(id) ?? { offset: 0, failures: [], latest: [] };
+    let shown = this.#read.get(id) ?? { offset: 0, failures: [], absent: [], latest: [] };
     for (;;) {
       const { rollout = Rollout.create(), entries } = await this.#api.getRollout({
         id,
         offset: shown.offset,
       });
       const nodes = entries.flatMap(({ node }) => node ?? []);
-      const failures = nodes.filter(({ result }) => failedResults.includes(result));
+      // A later entry replaces that of an absent node.
+      const newest = new Map([...shown.absent, ...nodes].map((node) => [node.identity, node]));
+      const failures = nodes.filter(
+        (node) => failedResults.includes(node.result) && resultOf(node) !== 'absent',
+      );
       const others = nodes.filter(({ result }) => !failedResults.includes(result));
       shown = {
         offset: shown.offset + entries.length,
         failures: [...shown.failures, ...failures].slice(0, limits.failures),
+        absent: [...newest.values()].filter((node) => resultOf(node) === 'absent'),
         latest: [...shown.latest, ...others].slice(-limits.latest),
       };
       this.#read.set(id, shown);

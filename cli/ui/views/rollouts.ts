@@ -8,21 +8,27 @@ import {
 } from '../../../shared/gen/slipway/provisioner/v1/rollouts.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { counted } from '../../../shared/text.js';
+import { failedProfile } from '../../describe/attention.js';
 import { sentence } from '../../hosts/why.js';
-import { operationOf, stateOf, totalsOf } from '../../rollout/names.js';
-import { enumName } from '../../text/enum-name.js';
+import { operationOf, resultOf, stateOf, totalsOf } from '../../rollout/names.js';
 import { joinLines } from '../../text/multiline.js';
-import { formatTime } from '../../text/time.js';
+import { formatClock, formatTime } from '../../text/time.js';
 import type { View } from '../../text/view.js';
 import type { RolloutDetails, RolloutResultRow, RolloutRow, Tone } from '../protocol.js';
-import { ago, capitalise, factsOf, labelOf } from './tones.js';
+import { ago, capitalise, factsOf } from './tones.js';
 
 /** The results of a rollout that its page shows. */
 export interface ShownResults {
   readonly failures: readonly RolloutNode[];
+  readonly absent: readonly RolloutNode[];
   /** Oldest first. */
   readonly latest: readonly RolloutNode[];
 }
+
+const shownAbsent = 50;
+
+/** An operator caused these stops. */
+const deliberateStops = ['OPERATOR', 'PROFILES_CHANGED', 'PAUSED', 'CANCELLED', 'RESTORED'];
 
 const resultTones: Readonly<Partial<Record<RolloutResult, Tone>>> = {
   [RolloutResult.SUCCEEDED]: 'good',
@@ -34,9 +40,13 @@ export function rolloutTitle(rollout: Rollout): string {
   return `${capitalise(operationOf(rollout))} of ${counted(rollout.nodes, 'node')}`;
 }
 
-/** Returns a sentence, or an empty string. The provisioner's message for the limit of failures names a CLI flag. */
+/** Returns a sentence, or an empty string. The provisioner's own messages name CLI flags and commands. */
 export function stopCause({ stopReason, stopMessage, maxFailures }: Rollout): string {
   if (stopReason === 'MAX_FAILURES') return `It reached its limit of ${counted(maxFailures, 'failure')}.`;
+  if (stopReason === 'PROFILES_CHANGED')
+    return 'An edit has changed what the remaining nodes would receive, or cluster members have different profiles.';
+  if (stopReason === 'SITE_UNAVAILABLE')
+    return sentence(`The site could not prepare an update: ${joinLines(stopMessage)}`);
   return stopMessage && sentence(capitalise(joinLines(stopMessage)));
 }
 
@@ -55,7 +65,7 @@ export function rolloutRow(rollout: Rollout, view: View): RolloutRow {
     id,
     title: rolloutTitle(rollout),
     state: {
-      text: capitalise(stateOf(rollout)) + (hasEndedBadly(rollout) ? ' with failures' : ''),
+      text: capitalise(stateOf(rollout)) + stateSuffix(rollout),
       tone: toneOf(rollout),
     },
     started: ago(rollout.startedAt, view),
@@ -67,53 +77,61 @@ export function rolloutRow(rollout: Rollout, view: View): RolloutRow {
 }
 
 export function rolloutDetails(rollout: Rollout, shown: ShownResults, view: View): RolloutDetails {
-  const { id, startedBy, resumedBy, batchSize, maxFailures, revision } = rollout;
+  const { id, startedBy, resumedBy, batchSize, maxFailures, revision, absent = 0, catchUpUntil } = rollout;
   return {
     ...rolloutRow(rollout, view),
     stopped: stopCause(rollout),
     next: nextStep(rollout),
+    warning: rollout.servesFailedProfile ? `${failedProfile.title} ${failedProfile.text}` : '',
+    absent: shown.absent.slice(0, shownAbsent).map(resultRow),
+    moreAbsent: Math.max(absent - shownAbsent, 0),
+    absentNote: catchUpUntil
+      ? `A node that returns by ${formatClock(catchUpUntil, view)} receives this update, if its content is still what was planned.`
+      : 'These nodes were left unchanged, and nothing is scheduled for their return.',
     facts: factsOf([
       ['started', formatTime(rollout.startedAt, view)],
       ['started by', printable(startedBy)],
       ['resumed by', printable(resumedBy)],
       ['ended', formatTime(rollout.endedAt, view)],
-      ['batch size', String(batchSize)],
+      ['nodes at once', String(batchSize)],
       ['stops after', counted(maxFailures, 'failure')],
       ['revision', printable(revision)],
       ['ID', id],
     ]),
     failures: shown.failures.map(resultRow),
-    moreFailures: Math.max(rollout.failed + rollout.unfinished - shown.failures.length, 0),
+    moreFailures: Math.max(rollout.failed + rollout.unfinished - absent - shown.failures.length, 0),
     latest: shown.latest.map(resultRow).reverse(),
   };
 }
 
 /** A stop that an operator caused is only a warning. */
 export function stopTone({ stopReason }: Rollout): Tone {
-  return stopReason === 'OPERATOR' || stopReason === 'PROFILES_CHANGED' ? 'warning' : 'bad';
+  return deliberateStops.includes(stopReason) ? 'warning' : 'bad';
 }
 
-function hasEndedBadly({ state, failed, unfinished }: Rollout): boolean {
-  return state === RolloutState.FINISHED && failed + unfinished > 0;
+function stateSuffix({ state, failed, unfinished, absent = 0 }: Rollout): string {
+  if (state !== RolloutState.FINISHED || failed + unfinished === 0) return '';
+  return failed + unfinished > absent ? ' with failures' : ' with absent nodes';
 }
 
 function toneOf(rollout: Rollout): Tone {
   const { state } = rollout;
-  if (state === RolloutState.FINISHED) return hasEndedBadly(rollout) ? 'warning' : 'good';
+  if (state === RolloutState.FINISHED) return stateSuffix(rollout) ? 'warning' : 'good';
   return state === RolloutState.STOPPED ? stopTone(rollout) : 'active';
 }
 
-function nextStep({ state, stopReason, untouched }: Rollout): RolloutDetails['next'] {
+function nextStep({ state, stopReason, untouched, absent, catchUpUntil }: Rollout): RolloutDetails['next'] {
   if (state === RolloutState.RUNNING) return 'stop';
-  if (state !== RolloutState.STOPPED) return 'none';
+  if (state !== RolloutState.STOPPED) return catchUpUntil ? 'cancel' : 'none';
   if (stopReason === 'PROFILES_CHANGED') return 'plan';
-  return untouched > 0 ? 'resume' : 'none';
+  return untouched > 0 || absent ? 'resume' : 'none';
 }
 
-function resultRow({ identity, result, reason, message }: RolloutNode): RolloutResultRow {
+function resultRow(node: RolloutNode): RolloutResultRow {
+  const { identity, result, reason, message } = node;
   return {
     identity: printable(identity),
-    result: { text: labelOf(enumName(RolloutResult, result)), tone: resultTones[result] ?? 'neutral' },
+    result: { text: capitalise(resultOf(node)), tone: resultTones[result] ?? 'neutral' },
     detail: capitalise(joinLines(message)) || printable(reason),
   };
 }

@@ -125,7 +125,15 @@ export function planPrompt(plan: string, operation: Operation, nodes: number): P
   };
 }
 
-export function steerPrompt(step: 'stop' | 'resume', id: string): Prompt {
+export function steerPrompt(step: 'stop' | 'cancel' | 'resume', id: string): Prompt {
+  if (step === 'cancel')
+    return {
+      question: 'Cancel the missed updates?',
+      effect: 'An absent node that returns stays outdated until you update it.',
+      label: 'Cancel missed updates',
+      isDangerous: true,
+      request: { action: 'stop-rollout', id },
+    };
   const isStop = step === 'stop';
   return {
     question: isStop ? 'Stop this rollout?' : 'Resume this rollout?',

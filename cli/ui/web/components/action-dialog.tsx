@@ -110,7 +110,7 @@ function Fields({ request }: { readonly request: ActionRequest }): JSX.Element |
   return (
     <div class="fields">
       <label class="field">
-        Nodes per batch
+        Nodes at once
         <input name="batchSize" type="number" min={1} max={1000} required defaultValue={request.batchSize} />
       </label>
       <label class="field">

@@ -27,7 +27,7 @@ export function RolloutsPage({ canPlan }: { readonly canPlan: boolean }): JSX.El
         {data === undefined && <Pending what="rollouts" error={error?.message} />}
         {data?.length === 0 && (
           <Empty icon="server" title="No rollouts yet">
-            A rollout updates, reprovisions or restarts nodes in batches, and stops if they fail.
+            A rollout updates, reprovisions or restarts a few nodes at a time, and stops if they fail.
           </Empty>
         )}
         <RolloutList rollouts={data ?? []} />
@@ -59,10 +59,10 @@ export function RolloutPage({
                 Plan again
               </a>
             )}
-            {(next === 'stop' || next === 'resume') && (
+            {(next === 'stop' || next === 'cancel' || next === 'resume') && (
               <button
                 type="button"
-                class={next === 'stop' ? 'button' : 'button primary'}
+                class={next === 'resume' ? 'button primary' : 'button'}
                 onClick={() => onAction(steerPrompt(next, id))}
               >
                 {steerPrompt(next, id).label}
@@ -80,10 +80,12 @@ export function RolloutPage({
           {rollout.stopped !== '' && (
             <p class={`banner ${rollout.state.tone}`}>
               <span>
-                <strong>The rollout stopped.</strong> {rollout.stopped}
+                <strong>The rollout {rollout.state.tone === 'active' ? 'is stopping' : 'stopped'}.</strong>{' '}
+                {rollout.stopped}
               </span>
             </p>
           )}
+          {rollout.warning !== '' && <p class="banner bad">{rollout.warning}</p>}
           <section class="card fleet" aria-label="Progress">
             <div class="fleet-head">
               <p>
@@ -104,6 +106,19 @@ export function RolloutPage({
                   }
                 >
                   <Results rows={rollout.failures} />
+                </Card>
+              )}
+              {rollout.absent.length > 0 && (
+                <Card
+                  title="Absent nodes"
+                  aside={
+                    rollout.moreAbsent > 0 && (
+                      <span class="muted">{formatNumber(rollout.moreAbsent)} more</span>
+                    )
+                  }
+                >
+                  <p class="card-body">{rollout.absentNote}</p>
+                  <Results rows={rollout.absent} />
                 </Card>
               )}
               {(rollout.latest.length > 0 || rollout.failures.length === 0) && (
