@@ -208,7 +208,7 @@ export interface RunTimeline {
   readonly started: string;
   readonly duration: string;
   readonly notes: readonly string[];
-  /** Empty if the run's events have expired. */
+  /** Empty for an update or a renewal, and if the run's events have expired. */
   readonly steps: readonly TimelineStep[];
 }
 

@@ -4,7 +4,11 @@ import type { Event } from '../../../shared/gen/slipway/provisioner/v1/events.js
 import { type NodeRecord, NodeState } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { type Binding, BindingState } from '../../../shared/gen/slipway/provisioner/v1/identity.js';
 import type { GetDeliveryResponse } from '../../../shared/gen/slipway/provisioner/v1/inspection.js';
-import { type GetHostResponse, Host } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
+import {
+  type GetHostResponse,
+  Host,
+  WaitCause,
+} from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { routeOf } from '../../../shared/model/route.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { count } from '../../../shared/text.js';
@@ -24,7 +28,7 @@ import { deliveryDetails } from './delivery.js';
 import { eventRow } from './events.js';
 import { bindingFields } from './identities.js';
 import { displayAddress, labelsOf, stateNameOf } from './nodes.js';
-import { runTimeline } from './timeline.js';
+import { runTimeline, updateTimelines } from './timeline.js';
 import { factsOf } from './tones.js';
 
 export interface NodeSources {
@@ -41,7 +45,10 @@ const maxActivity = 20;
 
 export function nodeDetails(sources: NodeSources, view: View): NodeDetails {
   const { response, record, advice, events, delivery } = sources;
-  const { host = Host.create(), waits, runs, binding } = response;
+  const { host = Host.create(), runs, binding } = response;
+  // A confirmed node's hold only absorbs late sightings, so the node waits for nothing.
+  const isConfirmed = record?.state === NodeState.CONFIRMED;
+  const waits = response.waits.filter(({ cause }) => !isConfirmed || cause !== WaitCause.HOLD);
   const upkeep = upkeepFields({ ...response, record }, view);
   const upkeepNamed = (...names: string[]) => upkeep.filter(([name]) => names.includes(name));
   const { credentials, ...delivered } = deliveryDetails(delivery);
@@ -53,7 +60,7 @@ export function nodeDetails(sources: NodeSources, view: View): NodeDetails {
     state: record === undefined ? null : stateNameOf(record.state),
     headline: sentence(headline(response, view)),
     hasProblems: problems.length > 0,
-    summary: describeState(host, waits, view),
+    summary: isConfirmed && waits.length === 0 ? '' : describeState(host, waits, view),
     activationFailure: describeActivationFailure(runs, view) ?? null,
     waits: [...problems, ...describeHostRefusals(response, view), ...explained],
     advice: hasAdvice || advice === '' ? '' : sentence(`What to do: ${printable(advice)}`),
@@ -76,7 +83,10 @@ export function nodeDetails(sources: NodeSources, view: View): NodeDetails {
       .map((event) => eventRow(event, view))
       .reverse(),
     labels: record === undefined ? [] : labelsOf(record),
-    runs: runs.map((run) => runTimeline(run, events, view)),
+    // Run IDs sort by time.
+    runs: [...runs.map((run) => runTimeline(run, events, view)), ...updateTimelines(events, view)].sort(
+      (a, b) => b.id.localeCompare(a.id),
+    ),
     mayBePending:
       response.refusals?.refusals.some(({ nodeKey }) => nodeKey && nodeKey !== binding?.nodeKey) ?? false,
     actions: actionsFor(record, binding),

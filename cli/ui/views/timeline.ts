@@ -13,7 +13,10 @@ import { enumName } from '../../text/enum-name.js';
 import { formatSpan, formatTime, formatWireDuration } from '../../text/time.js';
 import type { View } from '../../text/view.js';
 import type { RunTimeline, TimelineStep, Tone } from '../protocol.js';
+import { eventRow } from './events.js';
 import { capitalise, toned } from './tones.js';
+
+const maxUpdates = 20;
 
 /** All attempts at one step. Times are Unix milliseconds. */
 interface Span {
@@ -58,6 +61,29 @@ export function runTimeline(run: Run, events: readonly Event[], view: View): Run
     notes: notes.filter((note) => note !== '').map((note) => sentence(capitalise(note))),
     steps,
   };
+}
+
+/** Returns the updates and renewals, which have no step events. @param events the node's events, oldest first */
+export function updateTimelines(events: readonly Event[], view: View): RunTimeline[] {
+  const starts = events.filter(({ details }) => details?.$case === 'updateStarted');
+  return starts.slice(-maxUpdates).map((start) => {
+    const own = events.filter(({ runId }) => runId === start.runId);
+    // The node's result can arrive before the provisioner's part has ended.
+    const last =
+      own.findLast(
+        ({ details }) => details?.$case === 'updateConfirmed' || details?.$case === 'updateFailed',
+      ) ??
+      own.at(-1) ??
+      start;
+    return {
+      id: printable(start.runId),
+      status: eventRow(last, view).type,
+      started: formatTime(start.time, view),
+      duration: last === start ? '' : formatSpan(Number(last.time) - Number(start.time)),
+      notes: [...new Set([start, last])].map((event) => sentence(eventRow(event, view).details)),
+      steps: [],
+    };
+  });
 }
 
 function spansOf(events: readonly Event[], view: View): Span[] {
