@@ -84,6 +84,8 @@ export const nodeConditions = ['CURRENT', 'OUTDATED', 'MODIFIED', 'UNKNOWN'] as 
 /** How an installation compares with what the site would deliver. */
 export interface Assessment {
   readonly condition: (typeof nodeConditions)[number];
+  /** Set if that is why the condition is unknown. */
+  readonly isProfileLost?: true;
   readonly message: string;
 }
 

@@ -46,9 +46,10 @@ export function changesOf({ installed, credentials }: DeliveryMatch, context: Up
   const digests = { ...installed?.digests };
   for (const { kind, terms } of credentials)
     if (kind !== 'HELPER_CERTIFICATE' && terms && termsOf(digests, kind)) digests[partNames[kind]] = terms;
-  // A certificate that was delivered without a digest can change, but cannot be added.
-  if (installed?.credentials.helperSigns && partNames.HELPER_CERTIFICATE in context.next.digests)
-    digests[partNames.HELPER_CERTIFICATE] ??= '';
+  // Older releases stored no digest of a profile's supplied certificate, and an upgrade must not make its node outdated.
+  const supplied = context.next.digests[partNames.HELPER_CERTIFICATE];
+  if (installed?.credentials.helperSigns && supplied)
+    digests[partNames.HELPER_CERTIFICATE] ??= installed.profile ? supplied : '';
   const changes = changesBetween(digests, context.next.digests);
   const replaced = credentials
     .filter((each) => isUnsound(each, context))

@@ -3,9 +3,7 @@ import type { RunId } from '../../../../shared/model/identity.js';
 import type { Credential } from '../../../../shared/model/installation.js';
 import { nodeRecord } from '../../../../test/support/node-records.js';
 import { updated } from '../../history/records/apply-update-event.js';
-import type { DeliveryMatch } from '../../model/delivery-match.js';
 import type { NodeRecord, RecordedRun, RecordedUpdate } from '../../model/node-record.js';
-import { profileLoss } from '../../model/removals.js';
 import { problemReasons, problemsOf } from './node-problems.js';
 
 const now = Date.UTC(2040, 0, 1);
@@ -197,14 +195,21 @@ it.each(['CANCELLED', 'SITE_UNAVAILABLE', 'PROFILES_CHANGED'])(
   },
 );
 
-const lost = (profile?: string) =>
-  profileLoss({ profile } as DeliveryMatch, nodeRecord('n1'), true)?.message ?? '';
+it.each([
+  [false, []],
+  [true, ['UPDATE_FAILED']],
+])('counts the failed update of a current node only if it was forced (%s)', (force, expected) => {
+  const update = { ...attempt('FAILED', now, 'ACTIVATION_FAILED'), force };
+  const assessment = { condition: 'CURRENT', message: '' } as const;
+  expect(
+    problemReasons(nodeRecord('n1', { state: 'CONFIRMED', profile: 'web', assessment, update }), now),
+  ).toEqual(expected);
+});
 
 it.each<[NodeRecord['assessment'], string[]]>([
   [undefined, []],
   [{ condition: 'OUTDATED', message: '' }, ['OUTDATED']],
-  [{ condition: 'UNKNOWN', message: lost('web') }, ['PROFILE_LOST']],
-  [{ condition: 'UNKNOWN', message: lost() }, ['PROFILE_LOST']],
+  [{ condition: 'UNKNOWN', message: '', isProfileLost: true }, ['PROFILE_LOST']],
   [
     { condition: 'UNKNOWN', message: 'the node matches no profile, and helper_dry_run is off' },
     ['CONDITION_UNKNOWN'],

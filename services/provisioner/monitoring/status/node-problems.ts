@@ -31,7 +31,9 @@ const maxSilenceMs = 2 * 3_600_000;
 export function problemReasons(record: NodeRecord, now: number): string[] {
   if (record.state !== 'CONFIRMED') return [];
   const reasons = new Set<string>(record.rollbackFailedAt === undefined ? [] : ['ROLLBACK_FAILED']);
-  for (const attempt of [record.update, ...renewalsOf(record, now)])
+  // After a revert, no update follows that would clear the failure.
+  const isReverted = record.profile && record.assessment?.condition === 'CURRENT' && !record.update?.force;
+  for (const attempt of [isReverted ? undefined : record.update, ...renewalsOf(record, now)])
     if (attempt?.state === 'FAILED' && !isWithdrawn(attempt.reason))
       reasons.add(attempt.reason === 'ROLLBACK_FAILED' ? attempt.reason : 'UPDATE_FAILED');
   const alarm = credentialAlarm(record, now);
@@ -51,10 +53,7 @@ export function driftOf(record: NodeRecord, now: number): (typeof driftReasons)[
   const found = conditionOf(record, now);
   if (found?.condition === 'OUTDATED') return 'OUTDATED';
   if (found?.condition !== 'UNKNOWN' || found !== record.assessment) return undefined;
-  // An assessment stores no reason. These are the messages of `profileLoss`.
-  return /^the node (no longer matches a|matches no) profile(;|, and the store)/.test(found.message)
-    ? 'PROFILE_LOST'
-    : 'CONDITION_UNKNOWN';
+  return found.isProfileLost ? 'PROFILE_LOST' : 'CONDITION_UNKNOWN';
 }
 
 /** Returns true if the node has stopped checking in. */

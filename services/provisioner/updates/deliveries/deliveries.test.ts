@@ -5,6 +5,7 @@ import { expect, test } from 'vitest';
 import { systemClock } from '../../../../shared/async/clock.js';
 import { ConfigError } from '../../../../shared/config-error.js';
 import type { RunId } from '../../../../shared/model/identity.js';
+import { newRunId } from '../../../../shared/model/identity.js';
 import { Secret } from '../../../../shared/trust/secret.js';
 import { identity } from '../../../../test/support/node-events.js';
 import { nodeRecord } from '../../../../test/support/node-records.js';
@@ -210,4 +211,8 @@ test("a profile's supplied certificate is part of its content", async () => {
   const part = ['(certificate from the helper)'];
   expect(changesBetween(await digestsWith(''), await digestsWith('a')).added).toEqual(part);
   expect(changesBetween(await digestsWith('a'), await digestsWith('b')).changed).toEqual(part);
+
+  const next = await deliveries.describe(newRunId(), inputFor('n1'), { ...reply, certificate: 'a' });
+  const older = matchDeliveries([{ ...next, digests: await digestsWith('') }], next, undefined);
+  expect(isUnchanged(older, { next, authorities: {}, now: undefined })).toBe(true);
 });

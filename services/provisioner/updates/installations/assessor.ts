@@ -102,12 +102,12 @@ export class Assessor {
     const { records, planner } = this.#options;
     const record = records.get(identity);
     if (record?.installation === undefined) return;
-    const { condition, message: text } = await planner.assess(record, this.#closed.signal);
-    const message = storableText(text, maxMessageLength);
+    const found = await planner.assess(record, this.#closed.signal);
+    const message = storableText(found.message, maxMessageLength);
     const { installation, lastDelivered, assessment } = records.get(identity) ?? {};
     if (installation !== record.installation || lastDelivered !== record.lastDelivered)
       this.#changed.add(identity);
-    else if (assessment?.condition !== condition || assessment.message !== message)
-      records.update(identity, () => ({ assessment: { condition, message } }));
+    else if (assessment?.condition !== found.condition || assessment.message !== message)
+      records.update(identity, () => ({ assessment: { ...found, message } }));
   }
 }

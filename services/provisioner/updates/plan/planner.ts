@@ -228,7 +228,7 @@ export class Planner {
       case 'UNKNOWN':
         return { condition: 'UNKNOWN', message };
       default:
-        if (reason === 'PROFILE_LOST') return { condition: 'UNKNOWN', message };
+        if (reason === 'PROFILE_LOST') return { condition: 'UNKNOWN', isProfileLost: true, message };
         // Viewers can read records, but only operators may see a plan's messages.
         return { condition: 'UNKNOWN', message: `an update would end with ${reason}` };
     }

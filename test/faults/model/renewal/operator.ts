@@ -6,7 +6,10 @@ import { formatFingerprint } from '../../../../services/provisioner/model/finger
 import type { Member } from '../../../../services/provisioner/model/member.js';
 import { ControlError } from '../../../../services/provisioner/operator/control-error.js';
 import type { PlanPage } from '../../../../services/provisioner/updates/plan/planner.js';
-import type { RolloutFleet } from '../../../../services/provisioner/updates/rollouts/context.js';
+import {
+  type RolloutFleet,
+  rolloutCaller,
+} from '../../../../services/provisioner/updates/rollouts/context.js';
 import { type RolloutRequest, Rollouts } from '../../../../services/provisioner/updates/rollouts/rollouts.js';
 import type { Identity } from '../../../../shared/model/identity.js';
 import type { SimulatedProvisioner } from '../../simulation/provisioner.js';
@@ -37,7 +40,8 @@ export class Operator {
           if (error instanceof ControlError) return { reason: error.reason, message: error.message };
           throw error;
         }),
-      cancelUpdate: (_rollout, identity, runId) => updater.cancel(identity as Identity, runId, by),
+      cancelUpdate: ({ id }, identity, runId) =>
+        updater.cancel(identity as Identity, runId, rolloutCaller(id)),
       obstacle: async () => {
         if (pause.record) return { isBrief: false, message: 'the provisioner is paused' };
         return readiness().ready ? undefined : { isBrief: true, message: 'the provisioner is not ready' };

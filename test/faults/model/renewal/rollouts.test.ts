@@ -100,7 +100,11 @@ describe('the plan', () => {
       await site.edit({ motd: 'newer' });
       expect((await operator().plan()).nodes[0]).toMatchObject({ result: 'FAILED', reason: 'PROFILE_LOST' });
       expect(await update(n1, true)).toMatchObject({ state: 'FAILED', reason: 'PROFILE_LOST' });
-      expect(simulation.faults.count(n1, 'Helper')).toBe(0);
+      await simulation.advance(2 * minuteMs);
+      expect([simulation.faults.count(n1, 'Helper'), record(n1)?.assessment?.isProfileLost]).toEqual([
+        0,
+        true,
+      ]);
       expect(await roll({ allowRemoval: true })).toMatchObject({ end: 'FINISHED', failed: 0 });
       expect([record(n1)?.profile, (await update(n1))?.state]).toEqual([undefined, 'UNCHANGED']);
     },
@@ -183,6 +187,21 @@ describe('deadlines and cancellation', () => {
     await operator().steer('stop');
     await simulation.advance(10 * minuteMs);
     expect([updated(), record(n3)?.update?.reason]).toEqual(['+---', 'CANCELLED']);
+  });
+
+  test("an operator's cancellation is audited, and stops the rollout", async () => {
+    const { simulation, operator, node, record, start, end, until } = await open();
+    await start();
+    await until(() => isOpen(record(n3)?.update));
+    await operator().provisioner.updater.cancel(
+      node(n3).identity,
+      record(n3)?.update?.runId ?? '',
+      'colleague',
+    );
+    expect(await end()).toMatchObject({ end: 'CANCELLED', failed: 0 });
+    expect(simulation.history.events.filter(({ type }) => type === 'OPERATOR_COMMAND')).toMatchObject([
+      { action: 'CANCEL_UPDATE', by: 'colleague' },
+    ]);
   });
 
   test('a resumed rollout leaves places for the nodes that are still changing', async () => {
