@@ -111,7 +111,8 @@ export function stopTone({ stopReason }: Rollout): Tone {
 
 function stateSuffix({ state, failed, unfinished, absent = 0 }: Rollout): string {
   if (state !== RolloutState.FINISHED || failed + unfinished === 0) return '';
-  return failed + unfinished > absent ? ' with failures' : ' with absent nodes';
+  if (failed > 0) return ' with failures';
+  return unfinished > absent ? ' with unfinished nodes' : ' with absent nodes';
 }
 
 function toneOf(rollout: Rollout): Tone {

@@ -171,9 +171,9 @@ export class Activation {
       const { configuration: current } = this.#store.state;
       if (current?.status === 'INSTALLED' && this.#journal.transaction === undefined)
         this.#journal = withInstalled(this.#journal, current.files);
-      const restorable = isRenewal ? [] : restorableOriginals(this.#journal, this.#stateDir, policy);
       const declared = (isRenewal ? current : configuration)?.directories;
       const targets = new Targets(policy, this.#journal, declared ?? []);
+      const restorable = isRenewal ? [] : restorableOriginals(this.#journal, this.#stateDir, targets);
       this.#clearServiceProgress();
       this.#progress.begin();
       let transaction =

@@ -45,6 +45,7 @@ import { linksIn } from './paths.js';
 import { findReasonToReprovision, isClockSet } from './self-check.js';
 import { Service, type ServiceSettings } from './service.js';
 import { readSshHostKey } from './ssh-host-key.js';
+import { Targets } from './targets.js';
 import { allowedDirectories, type Directories, resolvableDirectories, WritePolicy } from './write-policy.js';
 
 export interface PlatformSettings extends Directories, FactsSettings {
@@ -137,12 +138,13 @@ export class LinuxPlatform implements Platform {
     } satisfies FileRules);
   }
 
-  fileOrigins({ files, links }: CommittedConfiguration): FileOrigins | undefined {
+  fileOrigins({ files, links, directories = [] }: CommittedConfiguration): FileOrigins | undefined {
     const { config } = this.#options;
     if (links === undefined) return undefined;
     try {
       const [journal, policy] = [readJournal(config.state_dir), new WritePolicy(config)];
-      const restorable = restorableOriginals(journal, config.state_dir, policy).map(({ path }) => path);
+      const targets = new Targets(policy, journal, directories);
+      const restorable = restorableOriginals(journal, config.state_dir, targets).map(({ path }) => path);
       const revertible = new Set([...restorable, ...journal.created.filter((path) => policy.allows(path))]);
       return fileOriginsSchema.parse({
         restorable: restorable.map(fileId),

@@ -83,3 +83,11 @@ test.each(['too large', 'damaged'])('leaves a file in place if its original is %
   if (fault === 'damaged') for (const copy of copies()) writeFileSync(copy, 'noise');
   expect([await drop(), node.read('web/conf')]).toEqual([true, 'one']);
 });
+
+test('an original that has no place any more does not fail the activation', async () => {
+  const { node, replace, drop } = setUp();
+  await replace('one');
+  rmSync(join(node.allowed, 'web'), { recursive: true });
+  node.write('web', 'now a file');
+  expect([await drop(), node.read('web')]).toEqual([true, 'now a file']);
+});

@@ -10,7 +10,6 @@ import type { Journal, Original, Transaction } from './journal.js';
 import { lstatIfExists } from './paths.js';
 import { assignableOwner, createFile, syncDirectory, withPinnedParent, withRegularFile } from './safe-fs.js';
 import type { Targets } from './targets.js';
-import type { WritePolicy } from './write-policy.js';
 
 /** For all originals of a node together. */
 const maxMiB = 16;
@@ -86,11 +85,12 @@ function readTarget(path: string, maxBytes: number, targets: Targets) {
 export function restorableOriginals(
   { originals = [] }: Journal,
   stateDir: string,
-  policy: WritePolicy,
+  targets: Targets,
 ): Original[] {
   return originals.filter(
-    ({ path, sha256 }) =>
-      policy.allows(path) &&
+    ({ path, uid, sha256 }) =>
+      targets.policy.allows(path) &&
+      targets.accepts({ path, uid }) &&
       lstatIfExists(path)?.isFile() !== false &&
       existsSync(copyPath(stateDir, path)) &&
       hash('sha256', readOriginal(stateDir, path)) === sha256,

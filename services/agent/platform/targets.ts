@@ -47,6 +47,16 @@ export class Targets {
     return fits ? undefined : existing;
   }
 
+  /** Returns true if {@link check} passes for a file. */
+  accepts(file: Target): boolean {
+    try {
+      this.check(file, 'file');
+      return true;
+    } catch {
+      return false;
+    }
+  }
+
   /**
    * Returns the files that earlier configurations created and that are not among `kept`.
    *

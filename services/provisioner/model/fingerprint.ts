@@ -14,11 +14,17 @@ export interface Fingerprint {
   /** The certificates that the plan leaves alone, and those that it removes. */
   readonly kept: readonly CredentialKind[];
   readonly removed: readonly CredentialKind[];
+  /** A short digest of the node's stored facts and labels. */
+  readonly input?: string | undefined;
 }
 
 /** For a node whose profile fails. */
 export const noContent: Fingerprint = { source: 'profile', digest: '', kept: [], removed: [] };
 export const unknownHelperContent: Fingerprint = { ...noContent, source: 'helper' };
+export const failedDryRun: Fingerprint = { ...unknownHelperContent, digest: 'failed' };
+
+/** UNCERTAIN means that the content may differ, but not necessarily because of an edit. */
+export type Comparison = 'PLANNED' | 'EDITED' | 'UNCERTAIN';
 
 /** The text lists each by its index. */
 const certificates: readonly CredentialKind[] = [
@@ -26,7 +32,7 @@ const certificates: readonly CredentialKind[] = [
   'SSH_HOST_CERTIFICATE',
   'HELPER_CERTIFICATE',
 ];
-const pattern = /^(profile|estimate|helper)\.([\w-]{0,16})\.([0-2]{0,3})\.([0-2]{0,3})$/;
+const pattern = /^(profile|estimate|helper)\.([\w-]{0,16})\.([0-2]{0,3})\.([0-2]{0,3})(?:\.([\w-]{0,8}))?$/;
 
 /** @param changes undefined if they are unknown */
 export function fingerprintOf(
@@ -53,21 +59,33 @@ export function isPlanned(planned: Fingerprint, actual: Fingerprint): boolean {
   );
 }
 
+/** Compares a node's plan with a later one. */
+export function comparePlans(planned: Fingerprint | undefined, later: Fingerprint | undefined): Comparison {
+  if (planned === undefined || later === undefined) return 'UNCERTAIN';
+  if (isPlanned(planned, later)) return 'PLANNED';
+  const hasFailed = [planned.digest, later.digest].includes(failedDryRun.digest);
+  return hasFailed || planned.input !== later.input ? 'UNCERTAIN' : 'EDITED';
+}
+
+export function inputDigest(facts: string, labels: Readonly<Record<string, string>>): string {
+  return hash('sha256', JSON.stringify([facts, Object.entries(labels).sort()]), 'base64url').slice(0, 8);
+}
+
 /** Changes a fingerprint's text, so that a profile's content may follow the node's facts. */
 export function asEstimate(text: string): string {
   return text.replace(/^profile\./, 'estimate.');
 }
 
-export function formatFingerprint({ source, digest, kept, removed }: Fingerprint): string {
+export function formatFingerprint({ source, digest, kept, removed, input }: Fingerprint): string {
   const indexes = (kinds: readonly CredentialKind[]) =>
     kinds.map((kind) => certificates.indexOf(kind)).join('');
-  return [source, digest, indexes(kept), indexes(removed)].join('.');
+  return [source, digest, indexes(kept), indexes(removed), input].join('.');
 }
 
 /** Returns undefined if the text is empty or invalid. */
 export function parseFingerprint(text = ''): Fingerprint | undefined {
-  const [, source, digest = '', kept = '', removed = ''] = pattern.exec(text) ?? [];
+  const [, source, digest = '', kept = '', removed = '', input] = pattern.exec(text) ?? [];
   if (source !== 'profile' && source !== 'estimate' && source !== 'helper') return undefined;
   const kinds = (indexes: string) => certificates.filter((_, index) => indexes.includes(String(index)));
-  return { source, digest, kept: kinds(kept), removed: kinds(removed) };
+  return { source, digest, kept: kinds(kept), removed: kinds(removed), input };
 }

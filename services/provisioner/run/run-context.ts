@@ -14,7 +14,7 @@ import type { IssuedCertificates } from '../model/certificate-request.js';
 import type { Deliveries, Delivery } from '../model/delivery.js';
 import type { DeliveryMatch, NodeReport } from '../model/delivery-match.js';
 import type { EventSink, FailedAttempt, StepName } from '../model/event.js';
-import type { Fingerprint } from '../model/fingerprint.js';
+import type { Comparison, Fingerprint } from '../model/fingerprint.js';
 import type { Helper, HelperReply } from '../model/helper.js';
 import type { IncompleteState } from '../model/incomplete-run.js';
 import type { Inventory } from '../model/inventory.js';
@@ -97,8 +97,8 @@ export interface Enrolment {
 export interface UpdateChecks {
   /** Returns true if the rollout still runs, and still wants the node to change. */
   mayBegin(rollout: string, identity: Identity): Promise<boolean>;
-  /** Returns true if the helper's dry runs now give other content than the fingerprint has. */
-  hasHelperChanged(record: NodeRecord, fingerprint: Fingerprint): Promise<boolean>;
+  /** Compares the helper's current dry runs with the plan. */
+  recheckHelper(record: NodeRecord, fingerprint: Fingerprint): Promise<Comparison>;
 }
 
 /** The services that a run uses. */

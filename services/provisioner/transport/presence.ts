@@ -19,9 +19,14 @@ const maxConcurrentDials = 32;
 /** Three times the longest `check_in_interval`. */
 const maxSilenceMs = 3 * 3_600_000;
 
+/** The nodes of an instance that has left are unknown to the others until they check in, normally within this time. */
+const moveMs = 600_000;
+
 export class PresenceProbe {
   readonly #options: PresenceProbeOptions;
   readonly #dials = new Semaphore(maxConcurrentDials);
+  #instances = 0;
+  #instanceLeftAt = Number.NEGATIVE_INFINITY;
 
   constructor(options: PresenceProbeOptions) {
     this.#options = options;
@@ -54,8 +59,11 @@ export class PresenceProbe {
     const answers = await tunnels.callIn(nodes);
     const connected = new Set(answers.flatMap((answer) => answer?.connected ?? []));
     const expected = new Set(answers.flatMap((answer) => answer?.expected ?? []));
+    if (answers.length < this.#instances) this.#instanceLeftAt = clock.monotonic();
+    this.#instances = answers.length;
+    const areMoving = clock.monotonic() - this.#instanceLeftAt < moveMs;
     // An instance that has not answered may hold any of the streams.
-    const isIncomplete = answers.length === 0 || answers.includes(undefined);
+    const isIncomplete = areMoving || answers.length === 0 || answers.includes(undefined);
     for (const { record, identity, silentMs } of nodes) {
       const isExpected = (isIncomplete || expected.has(identity)) && silentMs < maxSilenceMs;
       if (connected.has(identity)) listener(record, 'CONNECTED');

@@ -12,7 +12,7 @@ export interface Attempt {
   /** The result if no other attempt follows. */
   readonly finish: Finish;
   /** Set if another attempt may succeed. Names the side that has the fault. */
-  readonly passing?: 'NODE' | 'SITE' | undefined;
+  readonly transientFault?: 'NODE' | 'SITE' | undefined;
   readonly reachedRestart?: boolean;
 }
 
@@ -35,11 +35,11 @@ export function attemptOf(
 ): Attempt {
   // A renewal fails instead, so that the node's other credentials are renewed alone.
   const fault = kind === 'update' ? siteFaultOf(outcome, lastStep) : undefined;
-  if (fault !== undefined) return { finish: failed('SITE_UNAVAILABLE', fault), passing: 'SITE' };
+  if (fault !== undefined) return { finish: failed('SITE_UNAVAILABLE', fault), transientFault: 'SITE' };
   const isFinal = finalRefusals.includes(error?.reason ?? '') || finalCodes.includes(error?.code ?? '');
   return {
     finish: finishOf(outcome, awaitsCheckIn),
-    passing: isTransient(outcome) && !isFinal ? 'NODE' : undefined,
+    transientFault: isTransient(outcome) && !isFinal ? 'NODE' : undefined,
     reachedRestart: lastStep === 'RESTART',
   };
 }
@@ -54,7 +54,7 @@ export function expiryOf(progress: RunProgress | undefined, last: Attempt | unde
   if (progress === undefined)
     return failed(
       'SITE_UNAVAILABLE',
-      'no worker was free before the wait ended; lower --batch, or raise --wait',
+      'the update was queued behind others or a renewal until the wait ended; lower --batch, or raise --wait',
     );
   const { step = 'IDENTIFY', wait } = progress;
   const fault = wait && siteWaits[wait.kind];

@@ -49,7 +49,7 @@ const backoff = { initialMs: 1_000, maxMs: 15_000 };
 /** About half a minute. A node that calls home is awaited until the deadline, because it may only check in. */
 const maxDialledAttempts = 6;
 
-/** A rollout calls its nodes in beforehand, and gives the place of one that has gone to the next. */
+/** A rollout calls its nodes in beforehand, and gives the slot of one that has gone to the next. */
 const maxRolloutAttempts = 3;
 
 /** Outside a rollout, the wait only limits retries, so even a wait of zero leaves this time for an attempt. */
@@ -178,7 +178,8 @@ export class UpdateWorker {
       if (result !== undefined) sending.last = result;
       if (result !== undefined && !this.#mayRetry(update, result, attempt)) {
         // Only the node's report can show the result of a Restart whose reply was lost.
-        const isUnsettled = sending.mayBeSent && (result.passing || result.finish.reason === 'CANCELLED');
+        const isUnsettled =
+          sending.mayBeSent && (result.transientFault || result.finish.reason === 'CANCELLED');
         this.#finish(update.runId, renewal, isUnsettled ? { state: 'SENT' } : result.finish);
       } else if (this.#isStill(update)) {
         const leftMs = Math.max(update.deadline - clock.now(), backoff.initialMs);
@@ -191,15 +192,15 @@ export class UpdateWorker {
 
   #mayRetry(
     { runId, deadline, rollout }: RecordedUpdate,
-    { passing, finish }: Attempt,
+    { transientFault, finish }: Attempt,
     attempts: number,
   ): boolean {
     const { recordOf, clock } = this.#options;
-    if (passing === undefined) return false;
+    if (transientFault === undefined) return false;
     // The next owner makes the next attempt.
     if (this.#stopped.signal.aborted) return true;
     if (this.#sendingOf(runId).withdrawn.signal.aborted || clock.now() >= deadline) return false;
-    if (passing === 'SITE') return true;
+    if (transientFault === 'SITE') return true;
     if (rollout && finish.reason === 'UNREACHABLE') return attempts < maxRolloutAttempts;
     return isCallHome(recordOf(this.#identity)?.address ?? '') || attempts < maxDialledAttempts;
   }

@@ -78,10 +78,10 @@ async function checkPlan(
   const [planned, actual] = [parseFingerprint(fingerprint), fingerprintOf(reply, next.digests)];
   if (planned && isPlanned(planned, actual)) return undefined;
   if (planned?.source === 'helper' && actual.source === 'helper') {
-    const hasChanged = await run.updateChecks?.hasHelperChanged(record, planned);
-    return hasChanged
-      ? failed('PROFILES_CHANGED', "the helper's reply has changed since the plan")
-      : undefined;
+    const comparison = await run.updateChecks?.recheckHelper(record, planned);
+    if (comparison === 'PLANNED') return undefined;
+    const reason = comparison === 'EDITED' ? 'PROFILES_CHANGED' : 'PLAN_CHANGED';
+    return failed(reason, "the helper's reply differs from the plan; plan again");
   }
   const edited = checkRevision(run, reply);
   if (edited !== undefined || planned === undefined || planned.source === 'estimate') return edited;
@@ -107,16 +107,21 @@ function checkUpgrade({ settings, inventory }: RunContext, reply: HelperReply): 
   return obstacle === undefined ? undefined : notUpdatable(obstacle);
 }
 
-/** A certificate may go if the plan says so. Without a fingerprint, it is enough that a plan would. */
+/** Allows only the removals that the plan listed. A request without a fingerprint may have those that any plan would list. */
 function checkRemovals(run: RunContext, match: DeliveryMatch, next: Delivery): UpdateVerdict | undefined {
   const { allowRemoval, fingerprint } = required(run.task.update, 'the update');
   const { installed } = match;
   const isKnown = installed !== undefined && hasKnownFiles(installed);
-  // No plan is certain of a helper's certificates. An unknown configuration may have come from a profile.
-  if (allowRemoval || (next.profile === '' && (isKnown || run.profilesRevision?.() === undefined)))
-    return undefined;
-  const planned = parseFingerprint(fingerprint)?.removed;
-  const unplanned = removedCertificates(match, next).filter((kind) => !(planned?.includes(kind) ?? isKnown));
+  const planned = parseFingerprint(fingerprint);
+  const isFromHelper = next.profile === '';
+  // A helper without a dry run decides alone, unless the node's configuration may have come from a profile.
+  const helperDecides =
+    isFromHelper && !planned?.digest && (isKnown || run.profilesRevision?.() === undefined);
+  if (allowRemoval || helperDecides) return undefined;
+  const unplanned = removedCertificates(match, next)
+    // A dry run does not show whether the helper signs a certificate.
+    .filter((kind) => !(isFromHelper && kind === 'HELPER_CERTIFICATE'))
+    .filter((kind) => !(planned?.removed.includes(kind) ?? isKnown));
   if (unplanned.length === 0) return undefined;
   const names = unplanned.map((kind) => credentialNames[kind]).join(' and ');
   return failed(

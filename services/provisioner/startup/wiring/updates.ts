@@ -7,7 +7,7 @@ import { PresenceProbe } from '../../transport/presence.js';
 import { Assessor } from '../../updates/installations/assessor.js';
 import { Inspector } from '../../updates/installations/inspector.js';
 import { InstallationTracker } from '../../updates/installations/tracker.js';
-import { hasHelperChanged } from '../../updates/plan/helper-change.js';
+import { recheckHelper } from '../../updates/plan/helper-change.js';
 import { Planner } from '../../updates/plan/planner.js';
 import type { RolloutSite } from '../../updates/rollouts/context.js';
 import { RolloutStore } from '../../updates/rollouts/rollout-store.js';
@@ -27,7 +27,7 @@ export function createUpdater(
   const rollouts = new RolloutStore(base.keyedStore);
   const updateChecks: UpdateChecks = {
     mayBegin: (id, identity) => rollouts.mayBegin(id, identity, base.recordedEvents.position().logId),
-    hasHelperChanged: (record, fingerprint) => hasHelperChanged(planner, base.clock, record, fingerprint),
+    recheckHelper: (record, fingerprint) => recheckHelper(planner, base.clock, record, fingerprint),
   };
   return new Updater({
     records: base.records,

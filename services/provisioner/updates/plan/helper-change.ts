@@ -1,7 +1,7 @@
 // Distinguishes an edit of the helper from a reply that never equals its dry run.
 
 import { type Clock, sleep } from '../../../../shared/async/clock.js';
-import { type Fingerprint, isPlanned } from '../../model/fingerprint.js';
+import { type Comparison, comparePlans, type Fingerprint } from '../../model/fingerprint.js';
 import type { NodeRecord } from '../../model/node-record.js';
 import type { Planner } from './planner.js';
 
@@ -9,20 +9,21 @@ import type { Planner } from './planner.js';
 const repeatAfterMs = 1_000;
 
 /**
- * Returns true if two new dry runs agree with each other, but not with the plan. A dry run may have placeholders for
- * what the helper allocates, and a reply with a timestamp or a random value cannot be compared at all.
+ * Compares a new dry run with the plan, because a dry run may have placeholders for what the helper allocates. A reply with a
+ * timestamp or a random value cannot be compared, and counts as planned.
  *
  * @throws the store's error
  */
-export async function hasHelperChanged(
+export async function recheckHelper(
   planner: Pick<Planner, 'fingerprint'>,
   clock: Clock,
   record: NodeRecord,
   planned: Fingerprint,
-): Promise<boolean> {
+): Promise<Comparison> {
   const first = await planner.fingerprint(record, true);
-  if (first === undefined || first.digest === '') return true;
-  if (isPlanned(planned, first)) return false;
+  const comparison = first?.digest ? comparePlans(planned, first) : 'UNCERTAIN';
+  if (comparison !== 'EDITED') return comparison;
   await sleep(clock, repeatAfterMs);
-  return isPlanned(first, (await planner.fingerprint(record, true)) ?? first);
+  const varies = comparePlans(first, await planner.fingerprint(record, true)) === 'EDITED';
+  return varies ? 'PLANNED' : 'EDITED';
 }

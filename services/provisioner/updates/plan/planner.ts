@@ -13,7 +13,14 @@ import { readBinding } from '../../identity/bindings/bindings.js';
 import type { NodeKeysMode } from '../../model/binding.js';
 import { hasKnownFiles } from '../../model/delivery.js';
 import { type DeliveryMatch, matchRecord, reportedFiles } from '../../model/delivery-match.js';
-import { type Fingerprint, fingerprintOf, noContent, unknownHelperContent } from '../../model/fingerprint.js';
+import {
+  type Fingerprint,
+  failedDryRun,
+  fingerprintOf,
+  inputDigest,
+  noContent,
+  unknownHelperContent,
+} from '../../model/fingerprint.js';
 import type { HelperInput, HelperReply } from '../../model/helper.js';
 import { runningClone } from '../../model/node-condition.js';
 import type { Assessment } from '../../model/node-record.js';
@@ -246,23 +253,39 @@ export class Planner {
   }
 
   async #plan(record: NodeRecord, evaluation: Evaluation): Promise<Verdict> {
-    const { trust, deliveries, keyedStore, profiles } = this.#options;
-    const { purpose, allowRemoval, signal } = evaluation;
+    const { trust, deliveries, keyedStore } = this.#options;
     // The embedded store answers without yielding to the event loop.
     await setImmediate();
-    signal.throwIfAborted();
+    evaluation.signal.throwIfAborted();
     if (!deliveries.isEnabled) return unknown('HELPER_NOT_CALLED');
     const all = await deliveries.list(record.identity);
     const match = matchRecord(all, record);
     if (match === undefined) return unknown('NO_DELIVERY');
-    const obstacle = whyIncomparable(match, record);
     // Another delivery's input cannot show the changes, but still shows the node's profile.
-    const packed = (match.installed ?? all.at(-1))?.input;
+    const { input: packed, factsDigest } = match.installed ?? all.at(-1) ?? {};
     const stored = packed === undefined ? undefined : unpackInput(packed, record);
-    if (stored === undefined) return obstacle ?? unknown('NO_DELIVERY');
+    if (stored === undefined) return whyIncomparable(match, record) ?? unknown('NO_DELIVERY');
     // A configured node can be adopted with a TPM after its delivery.
     const tpm = trust.tpms && ((await readBinding(keyedStore, record.identity))?.tpm ?? null);
-    const input = { ...stored, tpm };
+    const { fingerprint = noContent, ...verdict } = await this.#evaluate(
+      record,
+      match,
+      { ...stored, tpm },
+      evaluation,
+    );
+    const input = inputDigest(factsDigest ?? stored.inventory.factsJson, record.labels);
+    return { ...verdict, fingerprint: { ...fingerprint, input } };
+  }
+
+  async #evaluate(
+    record: NodeRecord,
+    match: DeliveryMatch,
+    input: HelperInput,
+    evaluation: Evaluation,
+  ): Promise<Verdict> {
+    const { deliveries, profiles } = this.#options;
+    const { purpose, allowRemoval, signal } = evaluation;
+    const obstacle = whyIncomparable(match, record);
     const loss = allowRemoval ? undefined : profileLoss(match, record, profiles !== undefined);
     const reply = await this.#ask(input, record, purpose === 'PLAN' && !obstacle && !loss, signal);
     if (reply !== undefined && 'result' in reply) return reply;
@@ -339,7 +362,6 @@ export class Planner {
         reason: error.reason,
         message: error.message,
         profile,
-        fingerprint: noContent,
       };
     }
     if (!mayCallHelper || !config.helper_dry_run || siteHelper === undefined) return undefined;
@@ -350,7 +372,7 @@ export class Planner {
         result: 'FAILED',
         reason: verdict.reason,
         message: verdict.message,
-        fingerprint: unknownHelperContent,
+        fingerprint: failedDryRun,
       };
     // The helper signs nothing in a dry run, so these are at best placeholders.
     return { ...verdict.reply, certificate: '', key: undefined };

@@ -7,7 +7,7 @@ import { lastDeliveredRun, type NodeRecord } from '../../model/node-record.js';
 import type { RolloutSite } from './context.js';
 import { endingOf } from './endings.js';
 import { failed } from './operations.js';
-import { isEdited } from './planned.js';
+import { checkProfiles } from './planned.js';
 import { absentPositions, type Rollout, untouchedCount, untouchedPositions } from './rollout.js';
 
 export interface ListedRollout extends Rollout {
@@ -54,7 +54,7 @@ export class RolloutAttention {
       if (!hasProfile || hasLaterResult(record, rollout)) continue;
       // Without a fingerprint, a fix looks like any other edit, so only a revert counts.
       if (!planned && !hasCurrentProfile(record)) return true;
-      if (!(await isEdited(this.#site, rollout, fingerprint, record))) return true;
+      if ((await checkProfiles(this.#site, rollout, fingerprint, record)) === 'PLANNED') return true;
     }
     return false;
   }
@@ -85,13 +85,8 @@ export class RolloutAttention {
       for (const { node } of entries)
         if (node?.result === 'FAILED' && concernsContent(node.reason)) found.push(node.identity);
     }
-    const names = sample(found);
-    const selection = await store.identities(rollout.id, [...Array(rollout.nodes).keys()]);
-    const fingerprints = await store.fingerprints(
-      rollout,
-      names.map((name) => selection.indexOf(name)),
-    );
-    const failures = new Map(names.map((name, index) => [name, fingerprints[index]]));
+    const failures = new Map<string, string | undefined>();
+    for (const name of sample(found)) failures.set(name, await store.fingerprintOf(rollout, name));
     this.#failures.set(key, failures);
     return failures;
   }

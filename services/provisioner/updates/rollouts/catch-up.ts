@@ -1,10 +1,9 @@
 // Returns absent nodes to their rollouts when they check in again. Each member does this for the nodes that it owns.
 
+import { type Fingerprint, failedDryRun, isPlanned, parseFingerprint } from '../../model/fingerprint.js';
 import { isOpen, type NodeRecord } from '../../model/node-record.js';
 import type { RolloutContext } from './context.js';
 import { lookaheadSize } from './lookahead.js';
-import { skipped } from './operations.js';
-import { isCertainlyPlanned } from './planned.js';
 import {
   absentPositions,
   catchUpDeadline,
@@ -17,6 +16,11 @@ import { type SelectedNode, withReturned } from './transitions.js';
 /** A node is probed for this long after each check-in. The probe makes discovery hold the stream of the next one. */
 const recentMs = 60_000;
 
+const refusals = {
+  SUPERSEDED: 'the node has returned, but a later rollout, update or provisioning takes precedence',
+  PLAN_CHANGED: 'the node has returned, but its content is not known to be what was planned',
+} as const;
+
 export class CatchUp {
   readonly #context: RolloutContext;
   /** Each rollout's absent nodes, so that a scan reads no pages until they change. */
@@ -27,23 +31,27 @@ export class CatchUp {
   }
 
   /**
-   * @param rollouts newest first, because a node takes only the newest update that it has missed
+   * @param rollouts newest first
    * @param onReopened is called when a finished rollout runs again, with this member as its driver
    * @throws the store's error
    */
   async scan(rollouts: readonly Rollout[], onReopened: (id: string) => void): Promise<void> {
     const previous = this.#cache;
     this.#cache = new Map();
-    const handled = new Set<string>();
     for (const rollout of rollouts.filter((each) => this.#isWaiting(each))) {
       const key = `${rollout.id} ${rollout.absent}`;
       const absent = previous.get(key) ?? (await this.#absentNodes(rollout));
       this.#cache.set(key, absent);
-      for (const [record, node] of await this.#reachable(
-        absent.filter(({ identity }) => !handled.has(identity)),
-      )) {
-        handled.add(node.identity);
-        const result = await this.#whyNot(rollout, node, record);
+      const later = rollouts
+        .slice(0, rollouts.indexOf(rollout))
+        .filter(({ operation, state }) => operation === 'UPDATE' && state !== 'HIDDEN');
+      for (const [record, node] of await this.#reachable(absent)) {
+        const decision = await this.#decide(rollout, later, node, record);
+        if (decision === 'WAIT') continue;
+        const result =
+          decision === 'UPDATE'
+            ? undefined
+            : ({ result: 'UNFINISHED', reason: decision, message: refusals[decision] } as const);
         if (await this.#readmit(rollout.id, node, result)) onReopened(rollout.id);
       }
     }
@@ -72,22 +80,39 @@ export class CatchUp {
     return found;
   }
 
-  /** Returns the node's result if it must not receive the update. */
-  async #whyNot(
+  async #decide(
     rollout: Rollout,
+    later: readonly Rollout[],
     { position }: SelectedNode,
     record: NodeRecord,
-  ): Promise<NodeResult | undefined> {
-    const { update, confirmed } = record;
+  ): Promise<'UPDATE' | 'WAIT' | keyof typeof refusals> {
+    const { store, planner } = this.#context;
+    const { identity, update, confirmed } = record;
     const isOther = update?.rollout !== rollout.id && update?.reason !== 'UNREACHABLE';
     if (Math.max((isOther && update?.requestedAt) || 0, confirmed?.at ?? 0) > rollout.startedAt)
-      return skipped('SUPERSEDED', 'the node has returned, and a later update or provisioning came first');
-    const [fingerprint] = await this.#context.store.fingerprints(rollout, [position]);
-    if (await isCertainlyPlanned(this.#context, rollout, fingerprint, record)) return undefined;
-    return skipped(
-      'PLAN_CHANGED',
-      'the node has returned, but its content is not known to be what was planned',
-    );
+      return 'SUPERSEDED';
+    const planned = parseFingerprint((await store.fingerprints(rollout, [position]))[0]);
+    if (await this.#isRepeated(later, identity, planned)) return 'SUPERSEDED';
+    if (planned?.digest === '' || planned?.digest === failedDryRun.digest) return 'PLAN_CHANGED';
+    const actual = await planner.fingerprint(record, planned?.source === 'helper');
+    if (!actual?.digest) return 'PLAN_CHANGED';
+    if (actual.digest === failedDryRun.digest) return 'WAIT';
+    const isSame = planned ? isPlanned(planned, actual) : rollout.revision === this.#context.revision();
+    return isSame ? 'UPDATE' : 'PLAN_CHANGED';
+  }
+
+  /** An earlier rollout of the same content would otherwise bypass the stop and the limits of a later one. */
+  async #isRepeated(
+    later: readonly Rollout[],
+    identity: string,
+    planned: Fingerprint | undefined,
+  ): Promise<boolean> {
+    for (const rollout of later) {
+      const text = await this.#context.store.fingerprintOf(rollout, identity);
+      const other = parseFingerprint(text);
+      if (text !== undefined && (!planned || !other || isPlanned(planned, other))) return true;
+    }
+    return false;
   }
 
   /** Returns true if the rollout had finished, and now runs again. */

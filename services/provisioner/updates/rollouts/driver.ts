@@ -106,7 +106,7 @@ export class Driver {
     return closed !== rollout || hasRequests ? 'BUSY' : 'WAITING';
   }
 
-  /** Sets the absent nodes aside, fills the free places with nodes that are ready, and sends the requests. */
+  /** Sets the absent nodes aside, fills the free slots with nodes that are ready, and sends the requests. */
   async #advance(window: Window, before: Rollout): Promise<Rollout> {
     let rollout = before;
     await this.#lookahead.refresh(rollout);
@@ -117,10 +117,10 @@ export class Driver {
         absent.reduce((next, node) => withAbsent(next, node, node.message), it),
       );
     }
-    const abandoned = await window.countAbandoned();
-    if (abandoned === 0 && before.abandoned)
-      rollout = await this.#save((it) => ({ ...it, abandoned: undefined }));
-    const { ready, others } = this.#lookahead.take(widthOf(rollout) - rollout.open.length - abandoned);
+    const abandoned = await window.stillChanging(rollout);
+    if (abandoned.length < (rollout.abandoned?.length ?? 0))
+      rollout = await this.#save((it) => ({ ...it, abandoned }));
+    const { ready, others } = this.#lookahead.take(widthOf(rollout) - rollout.open.length - abandoned.length);
     if (ready.length > 0)
       rollout = await this.#save((it) =>
         it.stop ? it : withOpened(it, [...ready, ...others], ready.length),
@@ -143,7 +143,7 @@ export class Driver {
   async #close(window: Window, before: Rollout): Promise<Rollout> {
     let rollout = before;
     const endings = window.takeEnded().map(([task, ending]) => {
-      const isRetried = ending.retryDelaysMs && this.#lookahead.retry(task.position, ending.retryDelaysMs);
+      const isRetried = this.#lookahead.retry(task.position, ending);
       const end: End = isRetried ? { kind: 'UNTOUCHED' } : ending;
       return { task, end };
     });

@@ -6,6 +6,7 @@ import { isCallHome } from '../../../../shared/model/route.js';
 import type { Presence } from '../../../../shared/tunnel/protocol.js';
 import type { NodeRecord } from '../../model/node-record.js';
 import type { RolloutSite } from './context.js';
+import type { Ending } from './endings.js';
 import { canBeAbsent } from './operations.js';
 import { type Rollout, untouchedPositions } from './rollout.js';
 import type { SelectedNode } from './transitions.js';
@@ -36,7 +37,7 @@ export class Lookahead {
   readonly #site: RolloutSite;
   /** By position, in ascending order. */
   #candidates = new Map<number, Candidate>();
-  readonly #retries = new Map<number, { readonly count: number; readonly at: number }>();
+  readonly #retries = new Map<number, { readonly kinds: readonly Ending['kind'][]; readonly at: number }>();
   #lastTakenAt = Number.NEGATIVE_INFINITY;
 
   constructor(site: RolloutSite) {
@@ -101,11 +102,12 @@ export class Lookahead {
   }
 
   /** Lets a node whose request had no effect be taken again, unless it has used all the delays. */
-  retry(position: number, delaysMs: readonly number[]): boolean {
-    const { count = 0 } = this.#retries.get(position) ?? {};
-    const at = this.#site.clock.monotonic() + (delaysMs[count] ?? 0);
-    this.#retries.set(position, { count: count + 1, at });
-    return count < delaysMs.length;
+  retry(position: number, { kind, retryDelaysMs }: Ending): boolean {
+    const { kinds = [] } = this.#retries.get(position) ?? {};
+    const delayMs = retryDelaysMs?.[kinds.filter((each) => each === kind).length];
+    if (delayMs === undefined) return false;
+    this.#retries.set(position, { kinds: [...kinds, kind], at: this.#site.clock.monotonic() + delayMs });
+    return true;
   }
 
   /** Starts every node's wait again. Call it while the site itself keeps nodes from being reached. */

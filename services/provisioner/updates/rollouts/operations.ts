@@ -80,7 +80,7 @@ export function canBeAbsent(operation: Rollout['operation'], { state, checkIn }:
 /** Returns the run of the update that the claim's request has started. */
 function ownUpdate({ before, rollout }: Claim, { update }: NodeRecord): string | undefined {
   if (update === undefined || update.runId === before.updateRunId) return undefined;
-  // The previous release recorded neither property.
+  // Release 0.3.0 recorded neither property.
   return update.rollout === rollout || update.requestedAt === undefined ? update.runId : undefined;
 }
 

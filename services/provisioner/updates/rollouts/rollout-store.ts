@@ -107,6 +107,21 @@ export class RolloutStore {
     return this.#itemsAt(`${id}/fingerprints`, hasFingerprints ? positions : []);
   }
 
+  /** Returns a node's fingerprint, which can be empty, or undefined if the rollout has not selected the node. */
+  async fingerprintOf(rollout: Rollout, identity: string): Promise<string | undefined> {
+    let [low, high] = [0, Math.ceil(rollout.nodes / identitiesPerPage) - 1];
+    while (low <= high) {
+      const middle = (low + high) >> 1;
+      const names = await this.#page(`${rollout.id}/nodes/${middle}`, z.array(z.string()));
+      const index = names.indexOf(identity);
+      if (index >= 0)
+        return (await this.fingerprints(rollout, [middle * identitiesPerPage + index]))[0] ?? '';
+      if (identity < (names[0] ?? '')) high = middle - 1;
+      else low = middle + 1;
+    }
+    return undefined;
+  }
+
   /** Returns true if the node is open in a rollout that is neither stopping nor restored. */
   async mayBegin(id: string, identity: string, logId: string): Promise<boolean> {
     const { claim } = (await this.claimOf(identity)) ?? {};

@@ -52,7 +52,7 @@ export const rolloutSchema = z.object({
   shownBatch: z.object({ number, left: number }).optional(),
   /** A bitmap of the absent nodes' positions, lowest bit first, in base64. */
   absent: text.optional(),
-  /** The positions of unfinished updates, which keep their places after a resume. */
+  /** The positions of unfinished and late updates, which keep their slots until they end. */
   abandoned: z.array(number).optional(),
   /** The positions in the selection of the nodes that are in progress. */
   open: z.array(number),

@@ -373,6 +373,19 @@ describe('storage', () => {
     expect(await site.keyed.count('rollout-claims')).toBe(0);
   });
 
+  it('finds the fingerprint of a node on any page', async () => {
+    const site = new RolloutSite([]);
+    const identities = Array.from({ length: 2_001 }, (_, index) => `n${index}`);
+    const id = await site
+      .member()
+      .start('UPDATE', { identities, fingerprints: identities.map((name) => `of ${name}`) });
+    const rollout = (await site.store.get(id)) as Rollout;
+    const found = await Promise.all(
+      ['n0', 'n1999', 'n999', 'a', 'n5x'].map((name) => site.store.fingerprintOf(rollout, name)),
+    );
+    expect(found).toEqual(['of n0', 'of n1999', 'of n999', undefined, undefined]);
+  });
+
   it('runs at most 100 rollouts, and keeps the 100 that ended last', async () => {
     const site = new RolloutSite([]);
     const member = site.member();

@@ -8,7 +8,7 @@ import { ControlError } from '../../operator/control-error.js';
 import { CatchUp } from './catch-up.js';
 import type { RolloutContext } from './context.js';
 import { Driver } from './driver.js';
-import { isEdited } from './planned.js';
+import { checkProfiles } from './planned.js';
 import {
   catchUpDeadline,
   isActive,
@@ -33,7 +33,7 @@ const maxActive = 100;
 const membersCheckMs = 1_000;
 /** The store is also scanned whenever the members change. */
 const scanIntervalMs = 30_000;
-const catchUpIntervalMs = 5_000;
+const catchUpIntervalMs = { busy: 5_000, idle: 15_000 };
 const closeWaitMs = 1_000;
 const loggedChanges = { START: 'started', STOP: 'stopped', CANCEL_MISSED: 'stopped', RESUME: 'resumed' };
 
@@ -57,7 +57,6 @@ export class Rollouts {
     const selection = new Map(given.map((identity, index) => [identity, planned[index]]));
     const identities = [...selection.keys()].sort();
     const fingerprints = identities.flatMap((identity) => selection.get(identity) ?? []);
-    await this.#checkMayRun({ ...request, revision }, identities[0], fingerprints[0]);
     const rollout: Rollout = {
       ...request,
       id: v7(),
@@ -80,6 +79,7 @@ export class Rollouts {
       pages: 0,
       recent: [],
     };
+    await this.#checkMayRun(rollout, identities[0], fingerprints[0]);
     await store.create(rollout, identities, fingerprints);
     this.#audit('START', rollout, by);
     this.#drive(rollout.id, true);
@@ -139,10 +139,13 @@ export class Rollouts {
     const warning = new ThrottledWarning(clock, (message) =>
       log.warn({ event: 'catch_up_delayed' }, message),
     );
+    let isBusy = true;
     while (catchUpMs > 0 && !signal.aborted) {
       try {
-        await sleep(clock, catchUpIntervalMs, signal);
-        if (membership.hasLease) await catchUp.scan(await store.list(), (id) => this.#drive(id, false));
+        await sleep(clock, catchUpIntervalMs[isBusy ? 'busy' : 'idle'], signal);
+        const rollouts = membership.hasLease ? await store.list() : [];
+        isBusy = rollouts.some((each) => isActive(each) || this.#isWaiting(each));
+        await catchUp.scan(rollouts, (id) => this.#drive(id, false));
       } catch (error) {
         if (!signal.aborted)
           warning.record(() => `cannot check for missed updates; retrying: ${messageOf(error)}`);
@@ -211,13 +214,13 @@ export class Rollouts {
 
   /** @param identity the next node, if there is one */
   async #checkMayRun(
-    rollout: Pick<Rollout, 'operation' | 'revision'>,
+    rollout: Rollout,
     identity: string | undefined,
     fingerprint: string | undefined,
   ): Promise<void> {
     const { store } = this.#context;
     const [record] = identity && fingerprint ? await this.#context.records([identity]) : [];
-    if (identity && (await isEdited(this.#context, rollout, fingerprint, record)))
+    if (identity && (await checkProfiles(this.#context, rollout, fingerprint, record)) === 'EDITED')
       throw new ControlError('NOT_NOW', profilesChanged.reason, profilesChanged.message);
     if ((await store.list()).filter(isActive).length < maxActive) return;
     const message = `${maxActive} rollouts are running; wait for one, or stop one with "slipway rollout stop ID"`;

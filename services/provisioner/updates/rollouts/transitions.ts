@@ -76,10 +76,11 @@ export function withEnd(before: Rollout, node: SelectedNode, end: End): Rollout 
   if (!before.open.includes(position)) return before;
   const rollout = { ...before, open: before.open.filter((each) => each !== position) };
   if (end.kind === 'UNTOUCHED') return draining(withUntouched(rollout, position), end.stop);
-  const next = withResult(rollout, node, end.result);
   // Only an update is sure to get a result soon. Other rollouts are often stopped because a node never returns.
-  if (end.result.result === 'UNFINISHED' && next.operation === 'UPDATE')
-    return { ...next, abandoned: [...(next.abandoned ?? []), position].slice(-next.batchSize) };
+  const mayBeChanging =
+    rollout.operation === 'UPDATE' && (end.result.result === 'UNFINISHED' || end.result.reason === 'TIMEOUT');
+  const abandoned = mayBeChanging ? [...(rollout.abandoned ?? []), position] : rollout.abandoned;
+  const next = withResult({ ...rollout, abandoned }, node, end.result);
   if (end.result.result !== 'FAILED' || end.isHarmless) return next;
   const failing = { ...next, failures: next.failures + 1 };
   return draining(failing, failureStop(failing));

@@ -2,11 +2,11 @@
 
 import { formatDuration } from '../../../../shared/config/durations.js';
 import { messageOf } from '../../../../shared/errors.js';
-import type { NodeRecord } from '../../model/node-record.js';
+import { isOpen, type NodeRecord } from '../../model/node-record.js';
 import type { Refusal, RolloutContext } from './context.js';
 import { type Ending, endingOf, meaningOf } from './endings.js';
 import { baselineOf, failed, operations, skipped } from './operations.js';
-import { isEdited } from './planned.js';
+import { checkProfiles } from './planned.js';
 import { type Claim, isActive, profilesChanged, type Rollout } from './rollout.js';
 import type { StoredClaim } from './rollout-store.js';
 import type { SelectedNode } from './transitions.js';
@@ -27,6 +27,8 @@ export interface Task extends SelectedNode {
   held?: StoredClaim | undefined;
   dueAt: number;
   deadline: number;
+  /** Until when the node's owner may begin an update. */
+  ownerDeadline: number;
   /** Why the last attempt did not start the work. */
   refusal?: Refusal | undefined;
 }
@@ -45,6 +47,12 @@ const recordLagMs = 5_000;
 const claimRetryMs = 1_000;
 
 const untouched: Ending = { kind: 'UNTOUCHED' };
+const uncertain = endingOf(
+  failed(
+    'PLAN_CHANGED',
+    "the profiles have changed, and the node's content is not known to be what was planned",
+  ),
+);
 const unfinished: Ending = {
   kind: 'RESULT',
   result: {
@@ -95,6 +103,7 @@ export class Window {
         state: stateOf(held),
         dueAt,
         deadline,
+        ownerDeadline: deadline,
       });
     }
   }
@@ -104,16 +113,12 @@ export class Window {
     return this.#ended.splice(0);
   }
 
-  /** Counts the nodes that an earlier stop left unfinished and that are still changing. */
-  async countAbandoned(): Promise<number> {
-    const { store, clock } = this.#context;
-    const { id, abandoned = [] } = this.#rollout;
-    let changing = 0;
-    for (const record of (await this.#records(await store.identities(id, abandoned))).values()) {
-      const { claim } = (await store.claimOf(record.identity)) ?? {};
-      if (claim?.rollout === id && isInProgress(claim, record, clock.now())) changing += 1;
-    }
-    return changing;
+  /** Returns the positions of the abandoned nodes whose update is still open. */
+  async stillChanging({ id, abandoned = [] }: Rollout): Promise<number[]> {
+    const identities = await this.#context.store.identities(id, abandoned);
+    const records = await this.#records(identities);
+    const updates = identities.map((identity) => records.get(identity)?.update);
+    return abandoned.filter((_, index) => updates[index]?.rollout === id && isOpen(updates[index]));
   }
 
   /** Gives each node the whole wait again. Call it while the site itself holds up the work. */
@@ -142,7 +147,7 @@ export class Window {
 
   /** Ends the tasks whose record shows a result, and those that are late. */
   async poll(): Promise<void> {
-    const { operation } = this.#rollout;
+    const { operation, waitMs } = this.#rollout;
     const now = this.#context.clock.monotonic();
     const sent = this.#inState('UNANSWERED', 'ACCEPTED', 'IRREVOCABLE');
     const records = await this.#records(sent.map(({ identity }) => identity));
@@ -150,6 +155,9 @@ export class Window {
       const [record, claim] = [records.get(task.identity), task.held?.claim];
       const result = record && claim && operations[operation].resultOf(claim, record);
       const receipt = record && claim && operations[operation].receiptIn?.(claim, record);
+      // The wait for an update's result starts when it is sent, so that a delay at the site is not the node's failure.
+      if (receipt && record?.update?.state === 'PENDING')
+        task.deadline = Math.max(task.deadline, Math.min(now, task.ownerDeadline) + waitMs + recordLagMs);
       if (result) this.#end(task, operation === 'UPDATE' ? endingOf(result) : { kind: 'RESULT', result });
       else if (claim && task.state === 'UNANSWERED' && receipt !== undefined)
         await this.#accept(task, claim, receipt);
@@ -213,12 +221,13 @@ export class Window {
     const [context, rollout] = [this.#context, this.#rollout];
     const { identity, fingerprint, state } = task;
     const revision = context.revision();
-    if (await isEdited(context, rollout, fingerprint, record))
-      return this.#end(task, { kind: 'UNTOUCHED', stop: profilesChanged });
+    const content = await checkProfiles(context, rollout, fingerprint, record);
+    if (content === 'UNCERTAIN') return this.#end(task, uncertain);
+    if (content === 'EDITED') return this.#end(task, { kind: 'UNTOUCHED', stop: profilesChanged });
     // If an earlier request has ended the boot, the owner refuses this one, so the node never restarts twice.
     const ifBootId = (state === 'UNANSWERED' && claim.before.bootId) || undefined;
     const answer = await context.fleet.send(rollout, { identity, ifBootId, fingerprint, revision });
-    // An owner of the previous release answers with any open update.
+    // An owner of release 0.3.0 answers with any open update.
     if (answer === claim.before.updateRunId)
       return this.#refused(task, { reason: 'NODE_BUSY', message: 'the node has an earlier update' }, record);
     if (typeof answer === 'string') return this.#accept(task, claim, answer);
@@ -245,8 +254,8 @@ export class Window {
     if (task.held === undefined) throw lostClaimError(task);
     task.state = 'ACCEPTED';
     task.refusal = undefined;
-    // The owner ends an update that has not begun by its deadline, so this only limits the wait for a result.
-    if (claim.operation === 'UPDATE') task.deadline = clock.monotonic() + this.#rollout.waitMs + recordLagMs;
+    task.ownerDeadline = clock.monotonic() + this.#rollout.waitMs;
+    if (claim.operation === 'UPDATE') task.deadline = task.ownerDeadline + recordLagMs;
   }
 
   async #cancel(task: Task): Promise<void> {

@@ -31,8 +31,11 @@ export class RolloutMonitor {
   readonly #monitors: ReadonlyMap<string, NodeMonitor>;
   readonly #simulation: () => Simulation;
   readonly #plans = new Map<string, Planned>();
-  /** By run. A node is changing from its first Configure until its result, or until `until`. */
-  readonly #runs = new Map<string, { rollout: string; identity: string; until?: number; store?: object }>();
+  /** By run. A node is changing from its first Configure until its result. */
+  readonly #runs = new Map<
+    string,
+    { rollout: string; identity: string; isChanging?: boolean; store?: object }
+  >();
   readonly #reports = new Map<string, { digest: string | undefined; disk: string }>();
 
   constructor(
@@ -76,30 +79,29 @@ export class RolloutMonitor {
       event.type === 'UPDATE_FAILED' ||
       (event.type === 'UPDATE_FINISHED' && event.state !== 'SENT');
     const run = hasEnded && this.#runs.get(event.runId);
-    if (run && run.until !== undefined) run.until = 0;
+    if (run !== false && run?.isChanging) run.isChanging = false;
   }
 
   onConfigure(identity: string, runId: string, request: ConfigureRequest): void {
-    const { keyedStore, storage, clock } = this.#simulation();
+    const { keyedStore, storage } = this.#simulation();
     const [run, monitor] = [this.#runs.get(runId), this.#monitors.get(identity)];
     if (run === undefined || monitor === undefined) return;
     const planned = this.#plans.get(`${run.rollout} ${identity}`);
     for (const problem of planned ? this.#differences(planned, monitor.node, request) : [])
       monitor.violations.add(`not planned: ${problem}`);
-    if (run.until !== undefined) return;
+    if (run.isChanging !== undefined) return;
 
     const row = keyedStore
       .contents()
       .rows.find(({ space, key }) => space === 'rollouts' && key === run.rollout);
-    const { state, stop, logId, batchSize, waitMs }: Rollout = JSON.parse(row?.value ?? '{}');
+    const { state, stop, logId, batchSize }: Rollout = JSON.parse(row?.value ?? '{}');
     if (state !== 'RUNNING' || stop)
       monitor.violations.add(`began in a rollout that is ${state}: ${stop?.reason}`);
     if (logId !== storage?.logId) monitor.violations.add('began in a restored rollout');
-    Object.assign(run, { until: clock.monotonic() + waitMs, store: keyedStore });
+    Object.assign(run, { isChanging: true, store: keyedStore });
     // A restored store does not know the nodes that began after its backup.
     const changing = [...this.#runs.values()].filter(
-      ({ rollout, store, until = 0 }) =>
-        rollout === run.rollout && store === keyedStore && until > clock.monotonic(),
+      ({ rollout, store, isChanging }) => rollout === run.rollout && store === keyedStore && isChanging,
     );
     this.widest = Math.max(this.widest, changing.length);
     if (changing.length > batchSize)

@@ -53,6 +53,7 @@ async function open({
         const nodes = (await store.entries(rollout, 0)).flatMap((entry) => entry.node ?? []);
         const counts = {
           failed: rollout.counts.FAILED,
+          unfinished: rollout.counts.UNFINISHED,
           absent: absentPositions(rollout).length,
           untouched: untouchedCount(rollout),
         };
@@ -170,6 +171,51 @@ describe('the plan', () => {
     expect(await roll()).toMatchObject({ updated: '++++' });
   });
 
+  test.each([
+    ['fails', 'PLAN_CHANGED'],
+    ['varies', 'REMOVAL_NOT_PLANNED'],
+  ])('a helper whose dry run %s removes no certificate unplanned', async (kind, reason) => {
+    const { site, simulation, node, start, end } = await open({ hasProfiles: false });
+    const stamped = {
+      get action_policies() {
+        return { 'stamp.policy': String(simulation.clock.now()) };
+      },
+    };
+    site.overrides[n3] = kind === 'fails' ? { files: 1 } : stamped;
+    await start();
+    site.overrides[n3] = Object.assign(stamped, { certificate: undefined });
+    expect(await end()).toMatchObject({ end: 'FINISHED', updated: '++-+', reasons: { [n3]: reason } });
+    expect(readText(node(n3), keyPath)).toBeDefined();
+  });
+
+  test.each(['new labels', 'no stored input'])(
+    'an unrelated edit does not stop at a node with %s',
+    async (kind) => {
+      const { site, simulation, operator, node, start, end } = await open();
+      site.overrides[n3] = {
+        action_policies: { 'zone.policy': { content: '{{ labels.zone | default: 0 }}' } },
+      };
+      await site.edit({});
+      const { keyedStore } = simulation;
+      if (kind === 'no stored input')
+        await keyedStore.delete('deliveries', n3, (await keyedStore.get('deliveries', n3))?.version ?? '');
+      await start({ batchSize: 1 });
+      const { records } = operator().provisioner;
+      const list = records.list.bind(records);
+      records.list = async (...args) =>
+        (await list(...args)).map((each) =>
+          each.identity === node(n3).identity ? { ...each, labels: { zone: 'b' } } : each,
+        );
+      site.overrides[n1] = { msg: 'unrelated' };
+      await site.edit({});
+      expect(await end()).toMatchObject({
+        end: 'FINISHED',
+        updated: '++-+',
+        reasons: { [n3]: 'PLAN_CHANGED' },
+      });
+    },
+  );
+
   test('a CA that changes after the plan replaces no certificate', async () => {
     const { site, simulation, rollouts, start, end } = await open();
     await start();
@@ -221,6 +267,29 @@ describe('deadlines and cancellation', () => {
     expect(await roll({ waitMs: 5_000 })).toMatchObject({ reasons: { [n1]: 'TIMEOUT' } });
     await simulation.advance(10 * minuteMs);
     expect(updated()).toBe('----');
+  });
+
+  test('a late node keeps its slot while it is changing', async () => {
+    let calls = 0;
+    const { roll, rollouts } = await open({
+      delayMs: (identity) => (identity === n2 && calls++ > 0 ? 50_000 : 0),
+    });
+    expect(await roll({ batchSize: 1, maxFailures: 5, waitMs: 10_000 })).toMatchObject({
+      updated: '++++',
+      reasons: { [n2]: 'TIMEOUT' },
+    });
+    expect(rollouts.widest).toBe(1);
+  });
+
+  test("a delay at the site does not use up the node's wait", async () => {
+    const { site, simulation, roll } = await open({
+      delayMs: (identity): number => (simulation.faults.count(identity, 'Configure') > 1 ? 60_000 : 0),
+    });
+    const until = simulation.clock.now() + 570_000;
+    await site.edit({ names: [] });
+    simulation.faults.choose = ({ point }) =>
+      point === 'Signer' && simulation.clock.now() < until ? [{ kind: 'LOSE_REQUEST' }] : [];
+    expect(await roll()).toMatchObject({ end: 'FINISHED', failed: 0 });
   });
 
   test('the limit on failures withdraws the updates that have not begun', async () => {
@@ -314,6 +383,7 @@ describe('absent nodes', () => {
         end: 'FINISHED',
         updated: '+-++',
         absent: 0,
+        unfinished: 1,
         reasons: { [n2]: 'PLAN_CHANGED' },
       });
     },
@@ -323,6 +393,26 @@ describe('absent nodes', () => {
     const { node, later } = await miss();
     for (const identity of identities) node(identity).hookFails = true;
     expect(await later()).toMatchObject({ end: 'MAX_FAILURES', failed: 1 });
+  });
+
+  test.each([
+    ['new', '---+'],
+    ['reverted', '++++'],
+  ])('follow the stop of a later rollout only if it had the same content: %s', async (motd, expected) => {
+    const { site, operator, roll, later } = await miss();
+    await site.edit({ motd });
+    await roll();
+    await operator().steer('stop');
+    await site.edit({ motd: 'new' });
+    expect((await later()).updated).toBe(expected);
+  });
+
+  test('wait until the dry run works again', async () => {
+    const { site, later } = await miss({ hasProfiles: false });
+    site.overrides[n1] = { files: 1 };
+    expect((await later()).updated).toBe('-+++');
+    delete site.overrides[n1];
+    expect((await later()).updated).toBe('++++');
   });
 
   test('wait for the end of a pause', async () => {

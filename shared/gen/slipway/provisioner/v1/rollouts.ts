@@ -92,7 +92,10 @@ export const RolloutResult = {
   FAILED: 2,
   /** SKIPPED - The operation does not apply to the node, or an update would not change it. */
   SKIPPED: 3,
-  /** UNFINISHED - The request may have been sent, and its result is unknown. With the reason ABSENT, the node could not be reached. */
+  /**
+   * UNFINISHED - The request may have been sent, and its result is unknown. With the reason ABSENT, the node could not be reached.
+   * With SUPERSEDED or PLAN_CHANGED, it returned and was left as it is.
+   */
   UNFINISHED: 4,
   UNRECOGNIZED: -1,
 } as const;
@@ -246,7 +249,7 @@ export interface StartRolloutRequest {
   revision: string;
   /**
    * For UPDATE: the NodePlan.fingerprint of each node, in the order of `identities`. An edit stops the rollout only if
-   * it changes a remaining node's content, or if that node's fingerprint is empty. The list may be empty.
+   * it changes a remaining node's content. If the list is empty, every edit stops it.
    */
   fingerprints: string[];
   /** For UPDATE: accepts content that differs from its fingerprint only because the node's facts or labels have changed. */
