@@ -102,10 +102,10 @@ export function describeEvent({ details }: Event, view: View): string {
     case 'enrolmentOpened':
       return `by ${printable(details.value.by)}`;
     case 'updateStarted': {
-      const { renewal, force, by } = details.value;
+      const { renewal, force, allowRemoval, by } = details.value;
       return renewal
         ? describeRenewal(details.value)
-        : `update${force ? ' --force' : ''} by ${printable(by)}`;
+        : `update${force ? ' --force' : ''}${allowRemoval ? ' --allow-removal' : ''} by ${printable(by)}`;
     }
     case 'updateFinished': {
       const { renewal, reason, message } = details.value;

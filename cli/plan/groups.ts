@@ -54,11 +54,19 @@ export function pathChanges({
   ];
 }
 
+/** Returns true if the node passes from a profile to the helper, and nobody has seen the helper's reply. */
+export function movesUnseen({ result, profile, previousProfile }: NodePlan): boolean {
+  return result === PlanResult.UNKNOWN && Boolean(previousProfile) && profile === '';
+}
+
 /** Returns the sentences about a change of profile, the hooks, and what the plan cannot predict. */
-export function effectNotes({ effects, profile, previousProfile }: NodePlan): string[] {
+export function effectNotes(node: NodePlan): string[] {
+  const { effects, profile, previousProfile } = node;
   const source = (name: string) => (name === '' ? 'the helper' : `profile ${printable(name)}`);
   const notes =
     previousProfile === undefined ? [] : [`Moves from ${source(previousProfile)} to ${source(profile)}.`];
+  if (movesUnseen(node))
+    notes.push('Every file, certificate and key that the helper does not return is removed.');
   if (effects === undefined) return notes;
   const { undetermined, nodeHooks, services, possibleServices, rulesKnown } = effects;
   const list = (names: readonly string[]) => printable(names.join(', '));
@@ -90,7 +98,7 @@ export const sections: readonly (readonly [Section, string, Style])[] = [
   [PlanResult.UNCHANGED, 'unchanged', 'good'],
 ];
 
-/** By the reason of an unknown or failed result. */
+/** By the reason of the result. */
 export const advice: ReadonlyMap<string, string> = new Map([
   [
     'PROFILE_LOST',
@@ -100,6 +108,7 @@ export const advice: ReadonlyMap<string, string> = new Map([
     'PATH_NOT_ALLOWED',
     "Correct the path, or add its directory to allowed_paths in the node's agent.yaml and restart the agent.",
   ],
+  ['NODE_REFUSED', 'The node keeps its files, but its renewals fail, so its credentials will expire.'],
   ['NO_DELIVERY', 'Update the node once; later plans then cover it.'],
   ['DIGEST_KEY_CHANGED', 'Restore the previous digest_key_file, or update the node once.'],
   ['INPUT_TOO_LARGE', "Reduce the node's facts. An update still sends nothing if nothing has changed."],

@@ -156,3 +156,9 @@ test('lists effects, lost profiles, refused paths and moves, also in the dashboa
     ],
   });
 });
+
+test('warns instead of suggesting a command if a node moves to a helper without dry runs', () => {
+  const text = render([{ result: CHANGED }, { result: UNKNOWN, previousProfile: 'web' }]);
+  expect(text).toContain('1 node can lose all files and certificates');
+  expect(text).not.toContain('slipway update');
+});

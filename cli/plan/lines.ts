@@ -20,6 +20,7 @@ import {
   effectNotes,
   grouped,
   isListed,
+  movesUnseen,
   pathChanges,
   type Section,
   sectionOf,
@@ -99,6 +100,13 @@ export function planLines(plan: PlanNodesResponse, { full, selection }: PlanLayo
     plan.nodes.every(({ result }) => result === PlanResult.CHANGED || result === PlanResult.UNCHANGED);
   if (!isSafe && (hasChanges || hasUnknown))
     return [...body, summary, hasChanges ? reprovisionSingly : 'No change is known.'];
+  const unseen = plan.nodes.filter(movesUnseen).length;
+  if (unseen > 0)
+    return [
+      ...body,
+      summary,
+      `${count(unseen, 'node')} can lose all files and certificates. Check the helper's reply with "slipway helper test ID" before you update.`,
+    ];
   if (hasChanges) return [...body, summary, `To apply the changes${repair}, ${how}`];
   if (!hasUnknown) return [...body, summary, `Nothing would change${unforced}.`];
   return [...body, summary, `No change is known. To bring the unknown nodes up to date, ${how}`];

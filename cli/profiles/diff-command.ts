@@ -72,7 +72,10 @@ async function diff(old: string, file: string, options: Options, terminal: Termi
 }
 
 async function loadSets(old: string, file: string, terminal: Terminal): Promise<Sets> {
-  const next = await loadProfiles(new ProfileFiles(file));
+  const next = await loadProfiles(new ProfileFiles(file)).catch((cause: unknown) => {
+    if (!(cause instanceof ConfigError)) throw cause;
+    throw new UsageError(`cannot load the profiles file NEW: ${cause.message}`, { cause });
+  });
   const path = expandHome(old, terminal.env);
   // A branch can have the name of a directory.
   const isFile = (await stat(path).catch(() => undefined))?.isDirectory() === false;

@@ -56,7 +56,8 @@ export class RolloutReport {
 
   #batchStarted({ first, last, ...batch }: RolloutBatch): void {
     this.#batch = batch;
-    const range = first === last ? first : `${first} to ${last}`;
+    // Nodes that have yet to check in are passed over, so the last one can sort before the first.
+    const range = first === last ? first : `${first} ${first < last ? `to ${last}` : 'and others'}`;
     if (this.#view.columns !== undefined) this.#draw([]);
     else if (batch.number > this.#pastBatches) this.#write(`${this.#progress()}: ${printable(range)}\n`);
   }
@@ -79,15 +80,18 @@ export class RolloutReport {
 
   /** @param commands each continues with the untouched nodes */
   end(stopped: string, commands: readonly string[]): void {
-    const { nodes, failed, unfinished } = this.rollout;
+    const { nodes, failed, unfinished, servesFailedProfile } = this.rollout;
+    const advice = servesFailedProfile
+      ? 'If the fault is only in the failed nodes, to continue'
+      : 'To continue';
     const lines = [
       ...(stopped === '' ? [] : [`Stopped: ${printable(stopped)}`]),
       `${count(nodes, 'node')}: ${totalsOf(this.rollout)}`,
-      ...(this.rollout.servesFailedProfile ? [`${failedProfile.title} ${failedProfile.text}`] : []),
+      ...(servesFailedProfile ? [`${failedProfile.title} ${failedProfile.text}`] : []),
       ...this.#notes(),
       ...(failed + unfinished > 0 ? ['To see the state of a node, run: slipway why ID'] : []),
       ...commands.flatMap((command, index) => [
-        index === 0 ? 'To continue with the untouched nodes, run:' : 'Or resume this rollout:',
+        index === 0 ? `${advice} with the untouched nodes, run:` : 'Or resume this rollout:',
         `  ${command}`,
       ]),
     ];
@@ -97,7 +101,8 @@ export class RolloutReport {
   #notes(): string[] {
     const { id, operation, absent, catchUpUntil, endedAt } = this.rollout;
     if (operation !== RolloutOperation.UPDATE || !absent || endedAt === undefined) return [];
-    if (catchUpUntil === undefined) return ['Update the absent nodes when they are back.'];
+    if (catchUpUntil === undefined)
+      return ['No update is scheduled for the absent nodes. Update them when they are back.'];
     return [
       `An absent node that returns by ${formatClock(catchUpUntil, this.#view)} receives this update, if a plan shows the same content.`,
       `To cancel that, run: slipway rollout stop ${id}`,

@@ -1,18 +1,20 @@
 // Selects the nodes of `slipway update`, by a plan.
 
+import { partNames } from '../../services/provisioner/model/delivery.js';
 import {
+  NodeCondition,
   type NodeFilter,
   type NodeRecord,
   NodeState,
 } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
-import { type NodePlan, PlanResult } from '../../shared/gen/slipway/provisioner/v1/plan.js';
+import { NodePlan, PlanResult } from '../../shared/gen/slipway/provisioner/v1/plan.js';
 import { printable } from '../../shared/telemetry/printable.js';
 import { count } from '../../shared/text.js';
 import { CommandError } from '../command-error.js';
 import type { Connection } from '../connection/connect.js';
 import { filterOf } from '../fleet/filter.js';
 import { fetchPlan } from '../plan/fetch.js';
-import { restoreAdvice, sectionOf } from '../plan/groups.js';
+import { movesUnseen, restoreAdvice, sectionOf } from '../plan/groups.js';
 import type { Terminal } from '../terminal.js';
 
 export interface UpdateSelection {
@@ -72,7 +74,7 @@ export async function selectUpdates(
   const selected: NodeRecord[] = [];
   for (const record of matching) {
     const reason = isOneUpdate ? undefined : reasonToLeaveOut(record, plans.get(record.identity), force);
-    if (reason === undefined) selected.push(record);
+    if (reason === undefined) selected.push(asPlanned(record, plans.get(record.identity)));
     else leftOut[reason] += 1;
   }
   for (const reason of ['unchanged', 'refused', 'unconfirmed', 'profileLost', 'modified'] as const)
@@ -85,6 +87,12 @@ export async function selectUpdates(
     fingerprints: selected.map(({ identity }) => plans.get(identity)?.fingerprint ?? ''),
     leftOut: { ...leftOut, unchanged: leftOut.unchanged + leftOut.modified },
   };
+}
+
+/** The records were read before the plan, which may have waited for an edit to be loaded. */
+function asPlanned(record: NodeRecord, plan: NodePlan | undefined): NodeRecord {
+  if (record.installation === undefined || plan?.result !== PlanResult.CHANGED) return record;
+  return { ...record, installation: { ...record.installation, condition: NodeCondition.OUTDATED } };
 }
 
 function warnAboutNodes(
@@ -102,15 +110,28 @@ function warnAboutNodes(
     'an update that is forced or has other changes overwrites the local edits on',
     selected.filter(({ installation }) => installation?.modifiedCount),
   );
+  const planned = (nodes: readonly NodeRecord[], test: (plan: NodePlan) => boolean) =>
+    nodes.filter(({ identity }) => test(plans.get(identity) ?? NodePlan.create()));
+  const certificates: string[] = [
+    partNames.TLS_CERTIFICATE,
+    partNames.SSH_HOST_CERTIFICATE,
+    partNames.HELPER_CERTIFICATE,
+  ];
   warn(
     'the update removes a certificate from',
-    selected.filter(({ identity }) =>
-      plans.get(identity)?.removed.some((path) => /^\(.*certificate/.test(path)),
-    ),
+    planned(selected, ({ removed }) => removed.some((path) => certificates.includes(path))),
+  );
+  warn(
+    'every file, certificate and key that the helper does not return is removed from',
+    planned(selected, movesUnseen),
   );
   warn(
     'these nodes have lost their profile, and keep their files; see slipway plan:',
-    matching.filter(({ identity }) => plans.get(identity)?.reason === 'PROFILE_LOST'),
+    planned(matching, ({ reason }) => reason === 'PROFILE_LOST'),
+  );
+  warn(
+    'slipway plan predicts a failure for',
+    planned(selected, (plan) => sectionOf(plan) === PlanResult.FAILED),
   );
   warn(
     'an update reaches only one machine for each of these cloned nodes:',

@@ -81,21 +81,42 @@ export function problemLines(response: Extra<ListNodeProblemsResponse>): StyledT
   ];
 }
 
-/** Keeps the rollouts that need attention. */
+/** Keeps the rollouts that need attention, or wait for absent nodes. */
 export function needingAttention({ rollouts }: ListRolloutsResponse): ListRolloutsResponse {
-  return { rollouts: rollouts.filter((each) => needsFollowUp(each) || each.servesFailedProfile) };
+  return {
+    rollouts: rollouts.filter((each) => needsFollowUp(each) || each.servesFailedProfile || each.catchUpUntil),
+  };
 }
 
 export function rolloutLines(response: Extra<ListRolloutsResponse>): StyledText[] {
   if (response instanceof CommandError) return [unknownLine(response)];
   return (response?.rollouts ?? []).flatMap((rollout) => {
-    const { id, operation, state, failed, untouched, stopMessage, servesFailedProfile } = rollout;
+    const {
+      id,
+      operation,
+      state,
+      failed,
+      untouched,
+      stopMessage,
+      stopReason,
+      servesFailedProfile,
+      absent = 0,
+      catchUpUntil,
+    } = rollout;
     const title = `${enumName(RolloutOperation, operation)} ${id} ${enumName(RolloutState, state)}`;
     const summary = `${title.toLowerCase()}: ${failed} failed, ${untouched} untouched`;
+    const mayResume =
+      state === RolloutState.STOPPED &&
+      failed === 0 &&
+      !servesFailedProfile &&
+      stopReason !== 'PROFILES_CHANGED';
+    const style = catchUpUntil && !servesFailedProfile ? 'busy' : 'bad';
     return [
-      printable(summary + (stopMessage && `; ${stopMessage}`)),
+      printable(summary + (stopMessage && `; cause: ${stopMessage}`)),
+      ...(mayResume ? [`To continue, run: slipway rollout resume ${printable(id)}`] : []),
+      ...(catchUpUntil ? [`It waits to update ${count(absent, 'absent node')}.`] : []),
       ...(servesFailedProfile ? [`${failedProfile.title} ${failedProfile.text}`] : []),
-    ].map((text): StyledText => ({ text, style: 'bad' }));
+    ].map((text): StyledText => ({ text, style }));
   });
 }
 

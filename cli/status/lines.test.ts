@@ -146,3 +146,14 @@ test('shows the problems of nodes, a missing member, and a failed rollout', () =
   expect(text).toMatch(/problems +9 nodes outdated: a and 8 more\s+not included: b is down/);
   expect(text).toMatch(/rollouts +update r1 stopped: 1 failed, 0 untouched\s+New machines still receive/);
 });
+
+test('shows how to resume a paused rollout, and a rollout that waits for absent nodes', () => {
+  const rollouts = [
+    Rollout.create({ id: 'r1', state: RolloutState.STOPPED, stopReason: 'NOT_READY' }),
+    Rollout.create({ absent: 2, catchUpUntil: new Date() }),
+  ];
+  const text = statusLines(GetStatusResponse.create(healthy), plainView, { rollouts: { rollouts } }).join(
+    '\n',
+  );
+  expect(text).toMatch(/slipway rollout resume r1.*waits to update 2 absent nodes/s);
+});

@@ -48,6 +48,26 @@ describe('a failed profile', () => {
     expect(await isServed()).toBe(false);
   });
 
+  it('is reported if the node fails after a stop', async () => {
+    const site = new RolloutSite();
+    const { start, rollouts, attention } = site.member();
+    const id = await start('UPDATE');
+    await site.clock.advance(100);
+    await rollouts.stop(id, 'bob');
+    await site.end(id);
+    expect(await attention.list()).toMatchObject([{ servesFailedProfile: false }]);
+    site.change('a', {
+      profile: 'web',
+      update: {
+        runId: newRunId(),
+        state: 'FAILED',
+        reason: 'ACTIVATION_FAILED',
+        rollout: id,
+      } as RecordedUpdate,
+    });
+    expect(await attention.list()).toMatchObject([{ servesFailedProfile: true }]);
+  });
+
   it('outlasts a cancelled update, but not a successful one', async () => {
     const { site, isServed } = await failedUpdate();
     site.change('b', {

@@ -45,8 +45,11 @@ export class RolloutAttention {
 
   /** Returns true if a profile still gives a node the content with which its update failed. */
   async servesFailedProfile(rollout: Rollout): Promise<boolean> {
-    if (rollout.operation !== 'UPDATE' || rollout.counts.FAILED === 0) return false;
-    const failures = await this.#failuresOf(rollout);
+    if (rollout.operation !== 'UPDATE') return false;
+    const failures = new Map([
+      ...(await this.#failuresOf(rollout)),
+      ...(await this.#failuresAfterStop(rollout)),
+    ]);
     for (const record of await this.#confirmed([...failures.keys()])) {
       const fingerprint = failures.get(record.identity);
       const planned = parseFingerprint(fingerprint);
@@ -74,6 +77,7 @@ export class RolloutAttention {
   /** Returns a sample of the failed nodes, with their planned fingerprints. */
   async #failuresOf(rollout: Rollout): Promise<ReadonlyMap<string, string | undefined>> {
     const { store } = this.#site;
+    if (rollout.counts.FAILED === 0) return new Map();
     const key = `${rollout.id} ${rollout.counts.FAILED}`;
     const cached = this.#failures.get(key);
     if (cached) return cached;
@@ -88,6 +92,19 @@ export class RolloutAttention {
     const failures = new Map<string, string | undefined>();
     for (const name of sample(found)) failures.set(name, await store.fingerprintOf(rollout, name));
     this.#failures.set(key, failures);
+    return failures;
+  }
+
+  /** A node that a stop has left unfinished has its result only in its record. */
+  async #failuresAfterStop(rollout: Rollout): Promise<Map<string, string | undefined>> {
+    const { store } = this.#site;
+    const failures = new Map<string, string | undefined>();
+    const unfinished = await this.#confirmed(
+      await store.identities(rollout.id, sample(rollout.abandoned ?? [])),
+    );
+    for (const { identity, update } of unfinished)
+      if (update?.rollout === rollout.id && update.state === 'FAILED' && concernsContent(update.reason))
+        failures.set(identity, await store.fingerprintOf(rollout, identity));
     return failures;
   }
 
