@@ -114,6 +114,7 @@ export async function createApp(
       database: stores.database,
       recordStore: stores.records,
       keyedStore: stores.keyed,
+      copyId: stores.copyId,
       recordedEvents: recordedEvents(eventLog),
       membership: membership.isShared ? membership : undefined,
       subscribers,

@@ -1,5 +1,7 @@
 // Tests rollouts with a real provisioner, a fake discovery service and fake nodes, across a restart.
 
+import { cpSync, renameSync } from 'node:fs';
+import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { connect } from '../../client/index.js';
 import { Transport } from '../../client/transport.js';
@@ -79,4 +81,27 @@ it('continues a rollout after a restart, and lets an operator stop and resume it
   expect([(await run('rollout', 'show', 'x')).code, (await run('rollout', 'stop', boot(1))).code]).toEqual([
     2, 3,
   ]);
+});
+
+it('stops a rollout if the whole data_dir is restored from a copy', async () => {
+  const [site, discovery, nodes] = [new Site(), await startDiscovery(), await startNodes()];
+  const node = nodes.add('n1');
+  const app = await site.start([discovery.address], { token: 's3cret' });
+  const address = app.addresses.api ?? '';
+  const run = (...argv: string[]) => slipway([...argv, '--insecure', '--provisioner', address]);
+  await discovery.watched(1);
+  discovery.send(sighting(nodes, node));
+  await site.line(({ event }) => event === 'run_finished');
+  // The node never confirms, so the rollout keeps running.
+  const id = (await run('provision', '--all', '--yes', '--detach')).out.trim();
+  await app.stop();
+
+  const data = join(site.folder, 'data');
+  renameSync(data, `${data}.backup`);
+  cpSync(`${data}.backup`, data, { recursive: true, preserveTimestamps: true });
+  await site.start([discovery.address], { token: 's3cret', listen: address });
+  expect(await site.line(({ event }) => event === 'rollout_ended')).toMatchObject({
+    rollout: id,
+    reason: 'RESTORED',
+  });
 });

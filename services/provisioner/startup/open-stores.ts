@@ -13,7 +13,7 @@ import type { DatabaseHealth } from '../store/database-health.js';
 import type { KeyedStore } from '../store/keyed-store.js';
 import { HighWaterMarkWriter, readHighWaterMark } from '../store/local/high-water-mark.js';
 import { hasKeyedJournal, openKeyedJournal } from '../store/local/keyed-journal.js';
-import { hasEmbeddedLog, openStore } from '../store/local/open.js';
+import { copyIdOf, hasEmbeddedLog, openStore } from '../store/local/open.js';
 import { LocalOwnershipStore } from '../store/local/ownership.js';
 import { PauseFile } from '../store/local/pause-file.js';
 import { PauseMemo } from '../store/local/pause-memo.js';
@@ -35,6 +35,8 @@ export interface Stores {
   readonly database?: DatabaseHealth;
   readonly records: NodeRecordStore;
   readonly keyed: KeyedStore;
+  /** Set for `data_dir`. See {@link copyIdOf}. */
+  readonly copyId?: string;
   readonly ownership: OwnershipStore;
   readonly webhooks: WebhookStore;
   /** Writes buffered events and closes all stores. */
@@ -76,6 +78,7 @@ async function openEmbedded(config: StoreConfig, context: StoreContext): Promise
     records,
     keyed,
     webhooks: new WebhookFile(dataDir),
+    copyId: copyIdOf(dataDir),
     close: async () => {
       // Closing the event log releases the lock on data_dir.
       await keyed.close();

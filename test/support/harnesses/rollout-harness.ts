@@ -85,7 +85,7 @@ export class RolloutSite {
       presence: this.probe,
       planner: { fingerprint: async () => parseFingerprint(this.fingerprint) },
       revision: () => this.revision,
-      logId: () => 'log',
+      storeId: () => 'log',
       catchUpMs: 0,
       events: { publish: (event) => void this.events.push(event) },
       membership: {

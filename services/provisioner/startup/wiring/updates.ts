@@ -26,7 +26,7 @@ export function createUpdater(
 ): Updater {
   const rollouts = new RolloutStore(base.keyedStore);
   const updateChecks: UpdateChecks = {
-    mayBegin: (id, identity) => rollouts.mayBegin(id, identity, base.recordedEvents.position().logId),
+    mayBegin: (id, identity) => rollouts.mayBegin(id, identity, storeIdOf(base)),
     recheckHelper: (record, fingerprint) => recheckHelper(planner, base.clock, record, fingerprint),
   };
   return new Updater({
@@ -47,12 +47,17 @@ export function createUpdater(
   });
 }
 
+/** The log keeps its ID if the whole `data_dir` is restored. */
+function storeIdOf({ recordedEvents, copyId = '' }: Base): string {
+  return recordedEvents.position().logId + copyId;
+}
+
 export function createRolloutSite(
   base: Base,
   { dial, tunnels, timeouts }: Network,
   planner: Planner,
 ): RolloutSite {
-  const { config, records, profiles, recordedEvents, clock } = base;
+  const { config, records, profiles, clock } = base;
   return {
     store: new RolloutStore(base.keyedStore),
     records: (identities) => records.list({ identities }, '', identities.length),
@@ -60,7 +65,7 @@ export function createRolloutSite(
     presence: new PresenceProbe({ ...timeouts, dial, tunnels, clock }),
     planner,
     revision: () => profiles?.current.revision ?? '',
-    logId: () => recordedEvents.position().logId,
+    storeId: () => storeIdOf(base),
     catchUpMs: config.update_catch_up,
     events: base.events,
     clock,

@@ -2,7 +2,7 @@
 // a new log replaces it. Any other failure leaves the files untouched.
 
 import { randomUUID } from 'node:crypto';
-import { existsSync } from 'node:fs';
+import { existsSync, statSync } from 'node:fs';
 import { rename } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Clock } from '../../../../shared/async/clock.js';
@@ -166,4 +166,9 @@ async function quarantine(folder: string, { clock }: OpenOptions, cause: unknown
     throw new StartError(`${why}; renaming it also failed: ${messageOf(error)}`, { cause: error });
   }
   return aside;
+}
+
+/** Returns a text that differs in a copy of an open `data_dir`. It is a creation time, which no copy can preserve. */
+export function copyIdOf(dataDir: string): string {
+  return `/${statSync(join(dataDir, folderName), { bigint: true }).birthtimeNs}`;
 }

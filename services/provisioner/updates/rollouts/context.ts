@@ -21,8 +21,8 @@ export interface RolloutSite {
   readonly planner: Pick<Planner, 'fingerprint'>;
   /** Returns the revision of the profiles, which is empty if there are none. */
   revision(): string;
-  /** Returns the event log's ID, which changes if the store goes back in time. */
-  logId(): string;
+  /** Returns a text that changes if the store goes back in time. */
+  storeId(): string;
   /** The setting `update_catch_up`. */
   readonly catchUpMs: number;
   readonly events: EventSink;

@@ -74,7 +74,7 @@ export class Driver {
 
   async #step(): Promise<'BUSY' | 'WAITING' | 'ENDED'> {
     let rollout = await this.#save((it) => draining(it, failureStop(it)));
-    if (isRestored(rollout, this.#context.logId())) {
+    if (isRestored(rollout, this.#context.storeId())) {
       this.#window = undefined;
       rollout = await this.#save((it) => stopping(it, restored));
     }

@@ -123,10 +123,10 @@ export class RolloutStore {
   }
 
   /** Returns true if the node is open in a rollout that is neither stopping nor restored. */
-  async mayBegin(id: string, identity: string, logId: string): Promise<boolean> {
+  async mayBegin(id: string, identity: string, storeId: string): Promise<boolean> {
     const { claim } = (await this.claimOf(identity)) ?? {};
     const rollout = await this.get(id);
-    if (rollout?.state !== 'RUNNING' || rollout.stop || isRestored(rollout, logId)) return false;
+    if (rollout?.state !== 'RUNNING' || rollout.stop || isRestored(rollout, storeId)) return false;
     return claim?.rollout === id && rollout.open.includes(claim.position);
   }
 

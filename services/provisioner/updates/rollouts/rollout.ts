@@ -38,8 +38,8 @@ export const rolloutSchema = z.object({
   allowRemoval: z.boolean().optional(),
   /** True if each page of the selection has a page of fingerprints. */
   hasFingerprints: z.boolean().optional(),
-  /** The event log's ID at the start or the last resume. Another one shows that the store has gone back in time. */
-  logId: text.optional(),
+  /** The store's ID at the start or the last resume. Another one shows that the store has gone back in time. */
+  storeId: text.optional(),
   /** Until when an absent node receives the update. */
   catchUpUntil: number.optional(),
   nodes: number,
@@ -102,8 +102,8 @@ export function isActive({ state }: Rollout): boolean {
 }
 
 /** Returns true if the rollout comes from a backup, and so may lack later results or a stop. */
-export function isRestored({ logId }: Rollout, currentLogId: string): boolean {
-  return logId !== undefined && logId !== currentLogId;
+export function isRestored({ storeId }: Rollout, currentId: string): boolean {
+  return storeId !== undefined && storeId !== currentId;
 }
 
 export function absentPositions({ absent = '' }: Rollout): number[] {
@@ -116,10 +116,10 @@ export function absentPositions({ absent = '' }: Rollout): number[] {
 /** Returns until when a returning node receives the rollout's update, or undefined if none would. */
 export function catchUpDeadline(
   rollout: Rollout,
-  site: { logId(): string; readonly catchUpMs: number; readonly clock: Clock },
+  site: { storeId(): string; readonly catchUpMs: number; readonly clock: Clock },
 ): number | undefined {
   const { state, stop, startedAt, catchUpUntil = 0 } = rollout;
-  if (state === 'HIDDEN' || stop || isRestored(rollout, site.logId())) return undefined;
+  if (state === 'HIDDEN' || stop || isRestored(rollout, site.storeId())) return undefined;
   const deadline = Math.min(catchUpUntil, startedAt + site.catchUpMs);
   return site.clock.now() < deadline && absentPositions(rollout).length > 0 ? deadline : undefined;
 }

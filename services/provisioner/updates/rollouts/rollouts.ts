@@ -67,7 +67,7 @@ export class Rollouts {
       resumedBy: '',
       revision,
       hasFingerprints: fingerprints.length > 0,
-      logId: this.#context.logId(),
+      storeId: this.#context.storeId(),
       catchUpUntil: isUpdate && catchUpMs > 0 ? clock.now() + catchUpMs : undefined,
       nodes: identities.length,
       counts: { SUCCEEDED: 0, FAILED: 0, SKIPPED: 0, UNFINISHED: 0 },
@@ -112,10 +112,10 @@ export class Rollouts {
       await store.fingerprints(found, next),
     ];
     await this.#checkMayRun(found, identity, fingerprint);
-    const logId = this.#context.logId();
+    const storeId = this.#context.storeId();
     const fresh = {
-      logId,
-      catchUpUntil: isRestored(found, logId) ? undefined : found.catchUpUntil,
+      storeId,
+      catchUpUntil: isRestored(found, storeId) ? undefined : found.catchUpUntil,
       driver: membership.self.instance,
       resumedBy: by,
       failures: 0,

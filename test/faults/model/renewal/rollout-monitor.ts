@@ -94,10 +94,10 @@ export class RolloutMonitor {
     const row = keyedStore
       .contents()
       .rows.find(({ space, key }) => space === 'rollouts' && key === run.rollout);
-    const { state, stop, logId, batchSize }: Rollout = JSON.parse(row?.value ?? '{}');
+    const { state, stop, storeId, batchSize }: Rollout = JSON.parse(row?.value ?? '{}');
     if (state !== 'RUNNING' || stop)
       monitor.violations.add(`began in a rollout that is ${state}: ${stop?.reason}`);
-    if (logId !== storage?.logId) monitor.violations.add('began in a restored rollout');
+    if (storeId !== storage?.logId) monitor.violations.add('began in a restored rollout');
     Object.assign(run, { isChanging: true, store: keyedStore });
     // A restored store does not know the nodes that began after its backup.
     const changing = [...this.#runs.values()].filter(
