@@ -54,8 +54,8 @@ export function pathChanges({
   ];
 }
 
-/** Returns true if the node passes from a profile to the helper, and nobody has seen the helper's reply. */
-export function movesUnseen({ result, profile, previousProfile }: NodePlan): boolean {
+/** Returns true if the node passes from a profile to the helper, and the plan lacks the helper's reply. */
+export function movesToHelperWithoutDryRun({ result, profile, previousProfile }: NodePlan): boolean {
   return result === PlanResult.UNKNOWN && Boolean(previousProfile) && profile === '';
 }
 
@@ -65,7 +65,7 @@ export function effectNotes(node: NodePlan): string[] {
   const source = (name: string) => (name === '' ? 'the helper' : `profile ${printable(name)}`);
   const notes =
     previousProfile === undefined ? [] : [`Moves from ${source(previousProfile)} to ${source(profile)}.`];
-  if (movesUnseen(node))
+  if (movesToHelperWithoutDryRun(node))
     notes.push('Every file, certificate and key that the helper does not return is removed.');
   if (effects === undefined) return notes;
   const { undetermined, nodeHooks, services, possibleServices, rulesKnown } = effects;

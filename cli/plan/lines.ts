@@ -20,7 +20,7 @@ import {
   effectNotes,
   grouped,
   isListed,
-  movesUnseen,
+  movesToHelperWithoutDryRun,
   pathChanges,
   type Section,
   sectionOf,
@@ -100,7 +100,7 @@ export function planLines(plan: PlanNodesResponse, { full, selection }: PlanLayo
     plan.nodes.every(({ result }) => result === PlanResult.CHANGED || result === PlanResult.UNCHANGED);
   if (!isSafe && (hasChanges || hasUnknown))
     return [...body, summary, hasChanges ? reprovisionSingly : 'No change is known.'];
-  const unseen = plan.nodes.filter(movesUnseen).length;
+  const unseen = plan.nodes.filter(movesToHelperWithoutDryRun).length;
   if (unseen > 0)
     return [
       ...body,

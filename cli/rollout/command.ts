@@ -184,7 +184,7 @@ async function selectAndRoll(
     revision,
     fingerprints,
     allowRemoval,
-    // These do not select nodes by the plan, so they need not wait for it to see new facts.
+    // An update by ID or with --force uses the node's current facts, even if the plan had older ones.
     followFacts: isOneUpdate || force,
   };
   const { rollout = Rollout.create() } = await call(RolloutServiceService.startRollout, request).catch(

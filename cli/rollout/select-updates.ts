@@ -14,7 +14,7 @@ import { CommandError } from '../command-error.js';
 import type { Connection } from '../connection/connect.js';
 import { filterOf } from '../fleet/filter.js';
 import { fetchPlan } from '../plan/fetch.js';
-import { movesUnseen, restoreAdvice, sectionOf } from '../plan/groups.js';
+import { movesToHelperWithoutDryRun, restoreAdvice, sectionOf } from '../plan/groups.js';
 import type { Terminal } from '../terminal.js';
 
 export interface UpdateSelection {
@@ -123,7 +123,7 @@ function warnAboutNodes(
   );
   warn(
     'every file, certificate and key that the helper does not return is removed from',
-    planned(selected, movesUnseen),
+    planned(selected, movesToHelperWithoutDryRun),
   );
   warn(
     'these nodes have lost their profile, and keep their files; see slipway plan:',

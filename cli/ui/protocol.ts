@@ -326,7 +326,7 @@ export interface RolloutDetails extends RolloutRow {
   /** The first nodes that are still absent. */
   readonly absent: readonly RolloutResultRow[];
   readonly moreAbsent: number;
-  /** What happens when they return. */
+  /** Explains whether they are updated when they return. */
   readonly absentNote: string;
   readonly facts: readonly Fact[];
   /** The first nodes that failed or whose result is unknown. */

@@ -1,4 +1,4 @@
-// Defines what an agent reports so that a plan can predict its actions. installation.proto documents the properties.
+// Defines the settings and file origins that an agent reports for plans. installation.proto documents the properties.
 // Deliveries and records keep them whole, so property names are a stored format.
 
 import { hash } from 'node:crypto';
@@ -8,7 +8,7 @@ const text = z.string().regex(/^\P{Cc}*$/u);
 const texts = z.array(text);
 const links = z.array(z.object({ path: text, target: text }));
 
-/** The result is undefined for a value that is absent, invalid or too large. A plan then says that it is not known. */
+/** The result is undefined for a value that is absent, invalid or too large. A plan then lists its effects as unknown. */
 function bounded<T>(schema: z.ZodType<T>, maxBytes: number) {
   return schema
     .refine((value) => Buffer.byteLength(JSON.stringify(value)) <= maxBytes)

@@ -7,7 +7,7 @@ import type { HelperReply } from './helper.js';
 import { changedPaths, type PathChanges, replacedNames } from './update-changes.js';
 
 export interface Fingerprint {
-  /** An estimate is a profile's content that may still follow the node's facts. */
+  /** `estimate` is like `profile`, but the update also accepts content that new facts or labels have changed. */
   readonly source: 'profile' | 'estimate' | 'helper';
   /** A digest of keyed digests. Empty if there was no reply. */
   readonly digest: string;
@@ -26,7 +26,7 @@ export const failedDryRun: Fingerprint = { ...unknownHelperContent, digest: 'fai
 /** UNCERTAIN means that the content may differ, but not necessarily because of an edit. */
 export type Comparison = 'PLANNED' | 'EDITED' | 'UNCERTAIN';
 
-/** The text lists each by its index. */
+/** A fingerprint's text refers to these by index, so their order must not change. */
 const certificates: readonly CredentialKind[] = [
   'TLS_CERTIFICATE',
   'SSH_HOST_CERTIFICATE',
@@ -51,7 +51,7 @@ export function fingerprintOf(
   };
 }
 
-/** Returns true if `actual` is what was planned. A helper's unknown content matches any other from the helper. */
+/** Returns true if `actual` has the planned content. A helper's unknown content matches any other from the helper. */
 export function isPlanned(planned: Fingerprint, actual: Fingerprint): boolean {
   if ((planned.source === 'helper') !== (actual.source === 'helper')) return false;
   return (

@@ -1,4 +1,4 @@
-// Finds the losses that an update may cause only on purpose: that of a node's profile, and those of its certificates.
+// Detects that a node has lost its profile, or that an update would remove its certificates.
 
 import type { CredentialKind } from '../../../shared/model/installation.js';
 import { type Delivery, kindsOf } from './delivery.js';

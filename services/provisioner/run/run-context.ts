@@ -93,9 +93,9 @@ export interface Enrolment {
   readonly serverJwtValidityMs: number;
 }
 
-/** The questions that only an update asks. Both reject if the store fails. */
+/** The checks that apply only to updates. Both reject if the store fails. */
 export interface UpdateChecks {
-  /** Returns true if the rollout still runs, and still wants the node to change. */
+  /** Returns true if the rollout still runs, and the node is still in progress in it. */
   mayBegin(rollout: string, identity: Identity): Promise<boolean>;
   /** Compares the helper's current dry runs with the plan. */
   recheckHelper(record: NodeRecord, fingerprint: Fingerprint): Promise<Comparison>;

@@ -1,4 +1,4 @@
-// Turns the end of one attempt at an update or a renewal into its result, and names whose fault a failure is.
+// Turns the end of one attempt at an update or a renewal into its result, and attributes a failure to the node or the site.
 
 import type { EventOf } from '../model/event.js';
 import type { Outcome } from '../model/outcome.js';

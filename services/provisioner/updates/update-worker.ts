@@ -49,7 +49,7 @@ const backoff = { initialMs: 1_000, maxMs: 15_000 };
 /** About half a minute. A node that calls home is awaited until the deadline, because it may only check in. */
 const maxDialledAttempts = 6;
 
-/** A rollout calls its nodes in beforehand, and gives the slot of one that has gone to the next. */
+/** Few attempts, because an unreachable node blocks a slot of its rollout. The rollout retries the node later. */
 const maxRolloutAttempts = 3;
 
 /** Outside a rollout, the wait only limits retries, so even a wait of zero leaves this time for an attempt. */

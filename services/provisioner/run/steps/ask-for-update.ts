@@ -107,7 +107,7 @@ function checkUpgrade({ settings, inventory }: RunContext, reply: HelperReply): 
   return obstacle === undefined ? undefined : notUpdatable(obstacle);
 }
 
-/** Allows only the removals that the plan listed. A request without a fingerprint may have those that any plan would list. */
+/** Allows only the removals that the plan listed. Without a fingerprint, allows them if the installed configuration is known. */
 function checkRemovals(run: RunContext, match: DeliveryMatch, next: Delivery): UpdateVerdict | undefined {
   const { allowRemoval, fingerprint } = required(run.task.update, 'the update');
   const { installed } = match;

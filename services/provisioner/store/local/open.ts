@@ -168,7 +168,7 @@ async function quarantine(folder: string, { clock }: OpenOptions, cause: unknown
   return aside;
 }
 
-/** Returns a text that differs in a copy of an open `data_dir`. It is a creation time, which no copy can preserve. */
+/** Identifies this copy of `data_dir` by the creation time of the log's folder, which copying files does not preserve. */
 export function copyIdOf(dataDir: string): string {
   return `/${statSync(join(dataDir, folderName), { bigint: true }).birthtimeNs}`;
 }

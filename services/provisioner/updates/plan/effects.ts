@@ -1,4 +1,4 @@
-// Predicts what an agent does with an update: the paths that it refuses, the fate of dropped files, and the hooks.
+// Predicts an update's effects on a node: refused paths, the result for each dropped file, and the hooks that run.
 
 import { posix } from 'node:path';
 import {

@@ -9,7 +9,7 @@ import type { Planner } from './planner.js';
 const repeatAfterMs = 1_000;
 
 /**
- * Compares a new dry run with the plan, because a dry run may have placeholders for what the helper allocates. A reply with a
+ * Compares a new dry run with the plan, because a dry run may have placeholders for allocated values. A reply with a
  * timestamp or a random value cannot be compared, and counts as planned.
  *
  * @throws the store's error

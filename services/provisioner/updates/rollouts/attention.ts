@@ -122,12 +122,12 @@ function concernsContent(reason: string): boolean {
   const ending = endingOf(failed(reason, ''));
   return (
     ending.kind === 'RESULT' &&
-    !ending.isHarmless &&
+    !ending.isExemptFromLimit &&
     !['UNREACHABLE', 'NODE_BUSY', 'NOT_UPDATABLE'].includes(reason)
   );
 }
 
-/** The assessment of a helper's node does not show what the helper would reply now. */
+/** Returns false for a helper's node, because an assessment never calls the helper. */
 function hasCurrentProfile({ profile, assessment }: NodeRecord): boolean {
   return Boolean(profile) && (assessment?.condition === 'CURRENT' || assessment?.condition === 'MODIFIED');
 }

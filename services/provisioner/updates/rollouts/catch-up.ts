@@ -11,7 +11,7 @@ import {
   type Rollout,
   untouchedCount,
 } from './rollout.js';
-import { type SelectedNode, withReturned } from './transitions.js';
+import { type SelectedNode, withAbsenceEnded } from './transitions.js';
 
 /** A node is probed for this long after each check-in. The probe makes discovery hold the stream of the next one. */
 const recentMs = 60_000;
@@ -120,7 +120,7 @@ export class CatchUp {
     const { store, membership } = this.#context;
     let isReopened = false;
     await store.change(id, (current) => {
-      const next = this.#isWaiting(current) ? withReturned(current, node, result) : current;
+      const next = this.#isWaiting(current) ? withAbsenceEnded(current, node, result) : current;
       isReopened = next.state === 'FINISHED' && untouchedCount(next) > 0;
       return isReopened
         ? { ...next, state: 'RUNNING', driver: membership.self.instance, endedAt: undefined }

@@ -1,4 +1,4 @@
-// Defines what the rollout engine needs from the provisioner and its cluster.
+// Defines the dependencies of the rollout engine.
 
 import type { Clock } from '../../../../shared/async/clock.js';
 import type { Obstacle } from '../../../../shared/grpc/obstacle.js';

@@ -1,4 +1,4 @@
-// Decides what a refused request or a failed update means for its node and its rollout.
+// Classifies refused requests and failed updates: retry the node, give it a result, or stop the rollout.
 
 import type { NodeRecord } from '../../model/node-record.js';
 import type { Refusal } from './context.js';
@@ -6,11 +6,11 @@ import { canBeAbsent, failed, operations, skipped } from './operations.js';
 import { type NodeResult, profilesChanged, type Rollout } from './rollout.js';
 import type { End } from './transitions.js';
 
-/** The node first returns to the untouched ones once for each of `retryDelaysMs`. */
+/** An end that applies only after the node has been retried once for each of `retryDelaysMs`. */
 export type Ending = End & { readonly retryDelaysMs?: readonly number[] };
 
 /** Returns the node's ending, or else why the request is repeated. */
-export function meaningOf(
+export function classifyRefusal(
   refusal: Refusal,
   operation: Rollout['operation'],
   record: NodeRecord | undefined,
@@ -39,7 +39,7 @@ export function meaningOf(
 export function endingOf(result: NodeResult): Ending {
   const { reason, message } = result;
   switch (reason) {
-    // The next probe shows whether the node is absent. The last delay outlasts the stream of a machine without power.
+    // The next probe shows whether the node is absent. Discovery needs up to a minute to notice a dead stream.
     case 'UNREACHABLE':
       return { kind: 'RESULT', result, retryDelaysMs: [2_000, 60_000] };
     case 'SITE_UNAVAILABLE':
@@ -51,7 +51,7 @@ export function endingOf(result: NodeResult): Ending {
     case 'PLAN_CHANGED':
     case 'PROFILE_LOST':
     case 'REMOVAL_NOT_PLANNED':
-      return { kind: 'RESULT', result, isHarmless: true };
+      return { kind: 'RESULT', result, isExemptFromLimit: true };
     default:
       return { kind: 'RESULT', result };
   }

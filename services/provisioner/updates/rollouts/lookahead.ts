@@ -24,7 +24,7 @@ interface Candidate extends SelectedNode {
   missingSince: number;
 }
 
-/** With check-ins every five minutes, this many nodes supply three a second. It is half of the default `max_streams`. */
+/** With check-ins every five minutes, about three of these nodes connect each second. It is half of the default `max_streams`. */
 export const lookaheadSize = 1_000;
 const probeIntervalMs = 1_000;
 /** A node keeps its turn for this long while its first probe runs. */

@@ -1,4 +1,4 @@
-// Checks that a node of an update would still receive what was planned.
+// Checks that a node of an update would still receive its planned content.
 
 import { type Comparison, comparePlans, parseFingerprint } from '../../model/fingerprint.js';
 import type { NodeRecord } from '../../model/node-record.js';

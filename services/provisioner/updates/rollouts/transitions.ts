@@ -10,8 +10,8 @@ export interface SelectedNode {
 }
 
 export type End =
-  /** `isHarmless` marks a failure that says nothing about the change, and so does not count towards the limit. */
-  | { readonly kind: 'RESULT'; readonly result: NodeResult; readonly isHarmless?: boolean }
+  /** `isExemptFromLimit` marks a failure that the change did not cause. It does not count towards `maxFailures`. */
+  | { readonly kind: 'RESULT'; readonly result: NodeResult; readonly isExemptFromLimit?: boolean }
   | { readonly kind: 'UNTOUCHED'; readonly stop?: Stop };
 
 export const maxMessageBytes = 1_024;
@@ -81,7 +81,7 @@ export function withEnd(before: Rollout, node: SelectedNode, end: End): Rollout 
     rollout.operation === 'UPDATE' && (end.result.result === 'UNFINISHED' || end.result.reason === 'TIMEOUT');
   const abandoned = mayBeChanging ? [...(rollout.abandoned ?? []), position] : rollout.abandoned;
   const next = withResult({ ...rollout, abandoned }, node, end.result);
-  if (end.result.result !== 'FAILED' || end.isHarmless) return next;
+  if (end.result.result !== 'FAILED' || end.isExemptFromLimit) return next;
   const failing = { ...next, failures: next.failures + 1 };
   return draining(failing, failureStop(failing));
 }
@@ -102,7 +102,11 @@ export function withAbsent(rollout: Rollout, node: SelectedNode, message: string
 }
 
 /** Gives an absent node its final result or, without one, makes it untouched again. */
-export function withReturned(rollout: Rollout, node: SelectedNode, result: NodeResult | undefined): Rollout {
+export function withAbsenceEnded(
+  rollout: Rollout,
+  node: SelectedNode,
+  result: NodeResult | undefined,
+): Rollout {
   const cleared = withAbsentBit(rollout, node.position, false);
   if (cleared.absent === rollout.absent) return rollout;
   const next = { ...cleared, counts: { ...rollout.counts, UNFINISHED: rollout.counts.UNFINISHED - 1 } };

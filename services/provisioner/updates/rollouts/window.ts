@@ -4,7 +4,7 @@ import { formatDuration } from '../../../../shared/config/durations.js';
 import { messageOf } from '../../../../shared/errors.js';
 import { isOpen, type NodeRecord } from '../../model/node-record.js';
 import type { Refusal, RolloutContext } from './context.js';
-import { type Ending, endingOf, meaningOf } from './endings.js';
+import { classifyRefusal, type Ending, endingOf } from './endings.js';
 import { baselineOf, failed, operations, skipped } from './operations.js';
 import { checkProfiles } from './planned.js';
 import { type Claim, isActive, profilesChanged, type Rollout } from './rollout.js';
@@ -239,7 +239,7 @@ export class Window {
 
   #refused(task: Task, refusal: Refusal, record: NodeRecord | undefined): void {
     const { operation } = this.#rollout;
-    const meaning = meaningOf(refusal, operation, record);
+    const meaning = classifyRefusal(refusal, operation, record);
     task.refusal = refusal;
     task.dueAt = this.#context.clock.monotonic() + (meaning === 'BUSY' ? claimRetryMs : recordLagMs);
     if (meaning === 'UNANSWERED') task.state = 'UNANSWERED';

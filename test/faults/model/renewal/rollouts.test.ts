@@ -10,7 +10,7 @@ import {
 } from '../../../../services/provisioner/updates/rollouts/rollout.js';
 import type { RolloutRequest } from '../../../../services/provisioner/updates/rollouts/rollouts.js';
 import { newAuthority } from '../../simulation/issuer.js';
-import { paths, readText } from './disk.js';
+import { paths, readDisk, readText } from './disk.js';
 import { complete, openScene, type SceneOptions } from './scene.js';
 import { hourMs, identities, minuteMs, SiteConfiguration } from './site-configuration.js';
 
@@ -413,6 +413,18 @@ describe('absent nodes', () => {
     expect((await later()).updated).toBe('-+++');
     delete site.overrides[n1];
     expect((await later()).updated).toBe('++++');
+  });
+
+  test('receive the update and new credentials if they return after their expiry', async () => {
+    const { site, simulation, node, roll, end } = await open({
+      pollMs: 30_000,
+      settings: { update_catch_up: 24 * hourMs },
+    });
+    node(n1).crash({ downMs: 5 * hourMs });
+    expect(await roll()).toMatchObject({ updated: '-+++', absent: 1 });
+    await simulation.advance(5.5 * hourMs);
+    expect(await end()).toMatchObject({ end: 'FINISHED', updated: '++++', unfinished: 0 });
+    expect(readDisk(node(n1), site, simulation.clock.now()).problems).toEqual([]);
   });
 
   test('wait for the end of a pause', async () => {

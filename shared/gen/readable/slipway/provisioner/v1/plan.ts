@@ -51,7 +51,7 @@ export interface NodePlan {
   added: string[];
   /** For CHANGED: the paths whose content, mode, owner or group would change, sorted. */
   changed: string[];
-  /** For CHANGED: the paths that the configuration no longer has, sorted. `effects` says what happens to them. */
+  /** For CHANGED: the paths that the configuration no longer has, sorted. `effects` has the result for each. */
   removed: string[];
   /**
    * For FAILED: a failure reason from host.proto, NOT_UPDATABLE, PROFILE_LOST or PATH_NOT_ALLOWED.
