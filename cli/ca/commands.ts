@@ -16,9 +16,10 @@ import { isSelfSigned, parseCertificates } from '../../shared/tls/certificate-ch
 import { createSiteAuthority } from '../certs/development.js';
 import { CommandError } from '../command-error.js';
 import { createAuthorities } from '../init/authorities.js';
-import { sitePaths, systemDirectory } from '../init/layout.js';
+import { siteFile } from '../site/files.js';
+import { findSite, type SiteChoice } from '../site/find.js';
+import { sitePaths, systemDirectory } from '../site/layout.js';
 import type { Terminal } from '../terminal.js';
-import { findSite, type SiteChoice } from '../user-data/site.js';
 import { defineStatus } from './status.js';
 import { defineTrust } from './trust.js';
 
@@ -73,7 +74,7 @@ function configFileOf({ config, ...choice }: Options, env: Terminal['env']): str
   const isInEnvironment = Object.keys(env).some((name) => /^SLIPWAY_(?:CONFIG$|CERTIFICATES_)/.test(name));
   if (config !== undefined || (isInEnvironment && (choice.site ?? choice.context) === undefined))
     return config;
-  return join(findSite(choice, env), sitePaths.provisioner);
+  return siteFile(findSite(choice, env), sitePaths.provisioner);
 }
 
 async function knownHostsLine({ ssh_ca_key: path }: CertificateSettings): Promise<string> {

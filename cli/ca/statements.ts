@@ -1,6 +1,5 @@
 // Finds and reads a site's CA statements file.
 
-import { join } from 'node:path';
 import type { Command } from 'commander';
 import { messageOf } from '../../shared/errors.js';
 import { expandHome } from '../../shared/files/home.js';
@@ -9,9 +8,10 @@ import { keySha256 } from '../../shared/trust/ca-pin.js';
 import { type CaStatement, maxStatementsBytes, parseStatements } from '../../shared/trust/ca-statement.js';
 import { UsageError } from '../command-error.js';
 import { readText } from '../files/read.js';
-import { caStatementsFile } from '../init/layout.js';
+import { siteFile } from '../site/files.js';
+import { findSite, type SiteChoice } from '../site/find.js';
+import { caStatementsFile } from '../site/layout.js';
 import type { Terminal } from '../terminal.js';
-import { findSite, type SiteChoice } from '../user-data/site.js';
 
 export interface StatementsChoice extends SiteChoice {
   readonly statements?: string;
@@ -26,7 +26,7 @@ export function addStatementsOptions(command: Command): Command {
 /** @throws UsageError if no file is named and there is no site */
 export function statementsPath({ statements, ...choice }: StatementsChoice, { env }: Terminal): string {
   return statements === undefined
-    ? join(findSite(choice, env), caStatementsFile)
+    ? siteFile(findSite(choice, env), caStatementsFile)
     : expandHome(statements, env);
 }
 

@@ -20,7 +20,7 @@ import { pathsOf } from '../certs/inspect.js';
 import { CommandError, UsageError } from '../command-error.js';
 import { readText } from '../files/read.js';
 import { writeAtomically } from '../files/write.js';
-import { sitePaths } from '../init/layout.js';
+import { sitePaths } from '../site/layout.js';
 import type { Terminal } from '../terminal.js';
 import { wholeNumberParser } from '../text/option-parsers.js';
 import {

@@ -1,9 +1,9 @@
 // The `slipway certs` commands, which create development certificates.
 
 import { type Command, InvalidArgumentError } from 'commander';
+import { parseHost } from '../site/hosts.js';
 import type { Terminal } from '../terminal.js';
 import { certificateFiles, makeDevelopmentCertificates } from './development.js';
-import { parseHost } from './hosts.js';
 import { report } from './report.js';
 
 const defaultDays = 365;

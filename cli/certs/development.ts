@@ -9,7 +9,7 @@ import {
 } from '../../shared/trust/issue-certificate.js';
 import { CommandError } from '../command-error.js';
 import { writeAtomically } from '../files/write.js';
-import { parseHost } from './hosts.js';
+import { parseHost } from '../site/hosts.js';
 import { inspectAuthority, inspectCertificate, namesOf, pathsOf } from './inspect.js';
 
 export interface DevelopmentOptions {

@@ -1,12 +1,14 @@
 // Reads and validates the existing certificates and keys in a folder.
 
 import { createPrivateKey, type X509Certificate } from 'node:crypto';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { errorCode } from '../../shared/errors.js';
 import { maxFileBytes, readTextFileAsync } from '../../shared/files/text-file.js';
 import { pemCertificates, tryParseCertificate } from '../../shared/tls/certificate-chain.js';
 import type { IssuedCertificate } from '../../shared/trust/issue-certificate.js';
-import { parseHost } from './hosts.js';
+import { layoutOf, siteFile } from '../site/files.js';
+import { parseHost } from '../site/hosts.js';
+import { sitePaths } from '../site/layout.js';
 
 /** The CA in a folder. All fields are undefined if there is none. */
 export interface ExistingAuthority {
@@ -104,9 +106,13 @@ export async function namesOf(directory: string, name: string): Promise<string[]
   return entries.flatMap((entry) => /^(?:DNS|IP Address):(.+)$/.exec(entry)?.[1] ?? []);
 }
 
-/** Returns the paths of a certificate and its key. */
+/** Returns the paths of a certificate and its key. A compose site keeps some of its certs/ in the mounts. */
 export function pathsOf(directory: string, name: string): { certificate: string; key: string } {
-  return { certificate: join(directory, `${name}.pem`), key: join(directory, `${name}-key.pem`) };
+  const site = resolve(directory, '..');
+  const isSplit = resolve(directory) === join(site, sitePaths.certificates) && layoutOf(site) === 'compose';
+  const path = (file: string) =>
+    isSplit ? siteFile(site, join(sitePaths.certificates, file)) : join(directory, file);
+  return { certificate: path(`${name}.pem`), key: path(`${name}-key.pem`) };
 }
 
 async function readPair(directory: string, name: string): Promise<[string | undefined, string | undefined]> {

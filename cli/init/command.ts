@@ -5,13 +5,13 @@ import { join, resolve } from 'node:path';
 import { type Command, InvalidArgumentError } from 'commander';
 import { contextNameRule, isContextName } from '../../client/contexts.js';
 import { parseIp } from '../../shared/net/addresses.js';
-import { type Host, parseHost } from '../certs/hosts.js';
 import { UsageError } from '../command-error.js';
 import { quoteWord } from '../launch/quote.js';
+import { type Host, parseHost } from '../site/hosts.js';
+import { profilesFile, type SiteNetwork, siteNetwork, sitePaths } from '../site/layout.js';
 import type { Terminal } from '../terminal.js';
 import { operatorContext, type SavedContext, type SiteContext, saveSiteContext } from './context.js';
 import { createSite, tokenValidityDays, validityDays } from './create-site.js';
-import { profilesFile, type SiteNetwork, siteNetwork, sitePaths } from './layout.js';
 import { assertSystemdSite, startUnderSystemd } from './systemd.js';
 
 interface Options {

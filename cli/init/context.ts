@@ -6,7 +6,7 @@ import { SettingsError } from '../../client/settings-error.js';
 import { formatHostPort } from '../../shared/net/addresses.js';
 import { CommandError } from '../command-error.js';
 import { saveContext } from '../context/store.js';
-import { ports, type SiteNetwork, sitePaths } from './layout.js';
+import { ports, type SiteNetwork, sitePaths } from '../site/layout.js';
 
 export type SiteContext = Required<Omit<Context, 'insecure'>>;
 

@@ -13,12 +13,12 @@ import { emptyRevocationList } from '../../shared/trust/revoked-tokens.js';
 import { Secret } from '../../shared/trust/secret.js';
 import { parseSigningKey, type SigningKey } from '../../shared/trust/signing-key.js';
 import { certificateFiles, makeDevelopmentCertificates } from '../certs/development.js';
-import type { Host } from '../certs/hosts.js';
 import { CommandError } from '../command-error.js';
 import { writeAtomically } from '../files/write.js';
 import { newKeyPair } from '../keys/key-pair.js';
+import type { Host } from '../site/hosts.js';
+import { caStatementsFile, profilesFile, siteNetwork, sitePaths } from '../site/layout.js';
 import { createAuthorities } from './authorities.js';
-import { caStatementsFile, profilesFile, siteNetwork, sitePaths } from './layout.js';
 import {
   agentYaml,
   discoveryYaml,
@@ -39,7 +39,7 @@ export interface SiteOptions {
   readonly now: Date;
 }
 
-/** Lifetime of the certificates and the provisioning token. */
+/** Lifetime of the certificates. */
 export const validityDays = 365;
 
 /** A node needs the token to renew an expired server token, so it must last much longer than one. */

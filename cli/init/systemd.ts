@@ -8,8 +8,8 @@ import { messageOf } from '../../shared/errors.js';
 import { CommandError, UsageError } from '../command-error.js';
 import { writeAtomically } from '../files/write.js';
 import { projectRoot } from '../launch/project.js';
+import { sitePaths, systemDirectory } from '../site/layout.js';
 import { authorityFiles } from './authorities.js';
-import { sitePaths, systemDirectory } from './layout.js';
 
 /** The private files of each service, by the name of its unit and user. */
 const privateFiles = {

@@ -3,8 +3,8 @@
 import { join } from 'node:path';
 import { formatHostPort } from '../../shared/net/addresses.js';
 import { quoteWord } from '../launch/quote.js';
+import { caStatementsFile, ports, profilesFile, type SiteNetwork, sitePaths } from '../site/layout.js';
 import { authorityFiles } from './authorities.js';
-import { caStatementsFile, ports, profilesFile, type SiteNetwork, sitePaths } from './layout.js';
 
 /** Returns discovery.yaml. */
 export function discoveryYaml(network: SiteNetwork): string {

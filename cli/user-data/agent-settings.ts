@@ -4,7 +4,7 @@ import { stringify } from 'yaml';
 import { type AgentConfig, loadAgentConfig } from '../../services/agent/config.js';
 import { parseConfig, readConfigFile } from '../../shared/config/config-file.js';
 import { UsageError } from '../command-error.js';
-import { systemDirectory } from '../init/layout.js';
+import { systemDirectory } from '../site/layout.js';
 import { readReportAddress } from './site.js';
 
 export interface AgentSettings {

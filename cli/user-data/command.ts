@@ -9,7 +9,9 @@ import { formatUnixTime } from '../../shared/trust/claims.js';
 import { mintProvisioningToken } from '../../shared/trust/mint-provisioning-token.js';
 import { maxTokenUses, readProvisioningToken } from '../../shared/trust/provisioning-token.js';
 import { UsageError } from '../command-error.js';
-import { sitePaths, systemDirectory } from '../init/layout.js';
+import { siteFile } from '../site/files.js';
+import { findSite, type SiteChoice } from '../site/find.js';
+import { sitePaths, systemDirectory } from '../site/layout.js';
 import type { Terminal } from '../terminal.js';
 import { wholeNumberParser } from '../text/option-parsers.js';
 import { readAuthorityPin } from '../token/authority-hash.js';
@@ -23,7 +25,7 @@ import {
 import { agentSettings } from './agent-settings.js';
 import { packageHash } from './package-hash.js';
 import { renderers, type UserData } from './render.js';
-import { findSite, readSite, type SiteChoice } from './site.js';
+import { readSite } from './site.js';
 
 interface Options extends SiteChoice {
   readonly uses: number;
@@ -92,7 +94,10 @@ async function printUserData(options: Options, terminal: Terminal): Promise<void
   const site = findSite(options, env);
   const { secret, ca, cert } = readSite(site, env);
   const agent = agentSettings(site, options.agentConfig && expandHome(options.agentConfig, env));
-  const signingKey = await readSigningKey(options.signingKey ?? join(site, sitePaths.signingKey), terminal);
+  const signingKey = await readSigningKey(
+    options.signingKey ?? siteFile(site, sitePaths.signingKey),
+    terminal,
+  );
   const pin = await readAuthorityPin(options.ca ?? ca, terminal, options.ca === undefined ? cert : undefined);
   const agentPackage = await agentPackageOf(options, env);
 

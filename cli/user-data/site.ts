@@ -1,44 +1,13 @@
-// Finds a site that `slipway init` created, and reads what user data needs from it.
+// Reads the settings of a site that user data needs.
 
-import { existsSync } from 'node:fs';
-import { join, resolve } from 'node:path';
-import { Contexts, type Environment } from '../../client/contexts.js';
+import { join } from 'node:path';
+import type { Environment } from '../../client/contexts.js';
 import { loadProvisionerConfig } from '../../services/provisioner/config.js';
 import { readConfigFile } from '../../shared/config/config-file.js';
-import { expandHome } from '../../shared/files/home.js';
 import type { Secret } from '../../shared/trust/secret.js';
 import { UsageError } from '../command-error.js';
-import { sitePaths, systemDirectory } from '../init/layout.js';
-
-export interface SiteChoice {
-  readonly site?: string;
-  readonly context?: string | undefined;
-}
-
-/**
- * Returns the absolute path of the named site. Otherwise tries the working directory, the selected context's
- * directory and /etc/slipway.
- *
- * @throws UsageError if there is none; SettingsError if the context is unusable
- */
-export function findSite({ site, context }: SiteChoice, env: Environment): string {
-  const isSite = (directory: string) => existsSync(join(directory, sitePaths.provisioner));
-  const choose = (): string => {
-    if (site !== undefined) return resolve(expandHome(site, env));
-    if (context === undefined && isSite('.')) return resolve();
-    const name = context ?? (env.SLIPWAY_CONTEXT?.trim() || Contexts.of(env)?.currentName());
-    if (name === undefined) return systemDirectory;
-    const { tls_ca: ca } = Contexts.required(env).read(name);
-    if (ca === undefined)
-      throw new UsageError(`the context ${name} does not lead to a site. Pass --site DIR.`);
-    return resolve(ca, '../..');
-  };
-  const directory = choose();
-  if (isSite(directory)) return directory;
-  throw new UsageError(
-    `found no site: ${directory} has no ${sitePaths.provisioner}. Pass --site with the directory that "slipway init" created.`,
-  );
-}
+import { siteFile } from '../site/files.js';
+import { sitePaths } from '../site/layout.js';
 
 /**
  * Returns the newest provisioning secret, and the paths of the services' CA and the provisioner's certificate.
@@ -49,7 +18,7 @@ export function readSite(
   directory: string,
   { HOME, SLIPWAY_NODE_KEYS }: Environment,
 ): { secret: Secret; ca: string; cert: string | undefined } {
-  const file = join(directory, sitePaths.provisioner);
+  const file = siteFile(directory, sitePaths.provisioner);
   // The other SLIPWAY_ variables in an operator's shell are meant for the CLI.
   const { config } = loadProvisionerConfig({ file, env: { HOME, SLIPWAY_NODE_KEYS } });
   if (config.node_keys === 'off') {
@@ -61,7 +30,7 @@ export function readSite(
   if (secret === undefined) throw new UsageError(`${file} has no provisioning secret. Set token_file there.`);
   return {
     secret,
-    ca: config.tls.ca ?? join(directory, sitePaths.certificates, 'ca.pem'),
+    ca: config.tls.ca ?? siteFile(directory, 'certs/ca.pem'),
     cert: config.tls.cert,
   };
 }

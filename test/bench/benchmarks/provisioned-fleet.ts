@@ -5,7 +5,7 @@ import { appendFileSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
-import { profilesFile } from '../../../cli/init/layout.js';
+import { profilesFile } from '../../../cli/site/layout.js';
 import type { BenchOptions } from '../options.js';
 import { lowerPriority } from '../process/priority.js';
 import { type Usage, UsageMeter } from '../process/usage.js';

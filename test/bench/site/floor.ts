@@ -3,7 +3,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { MethodDefinition } from '@grpc/grpc-js';
-import { sitePaths } from '../../../cli/init/layout.js';
+import { sitePaths } from '../../../cli/site/layout.js';
 import { useGroups } from '../../../shared/tls/groups.js';
 import type { Site } from './site.js';
 

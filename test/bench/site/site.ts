@@ -5,12 +5,12 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { parseDocument } from 'yaml';
-import { sitePaths } from '../../../cli/init/layout.js';
 import { freePorts } from '../../../cli/launch/ports.js';
 import { builtFile, type ServiceName } from '../../../cli/launch/project.js';
 import { isReady, scrape } from '../../../cli/launch/scrape.js';
 import { launch, ServiceEndedError, type ServiceProcess } from '../../../cli/launch/service-process.js';
 import { until } from '../../../cli/launch/until.js';
+import { sitePaths } from '../../../cli/site/layout.js';
 import type { Components } from '../process/usage.js';
 import { roundTimeoutMs } from '../sides/side.js';
 

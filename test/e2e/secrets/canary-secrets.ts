@@ -4,8 +4,8 @@ import { createPrivateKey, generateKeyPairSync, type KeyObject } from 'node:cryp
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { authorityFiles } from '../../../cli/init/authorities.js';
-import { sitePaths } from '../../../cli/init/layout.js';
 import type { Trust } from '../../../cli/launch/trust.js';
+import { sitePaths } from '../../../cli/site/layout.js';
 import {
   mintProvisioningToken,
   type NewProvisioningToken,

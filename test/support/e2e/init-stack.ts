@@ -5,10 +5,10 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parse, stringify } from 'yaml';
 import { createAuthorities } from '../../../cli/init/authorities.js';
-import { caStatementsFile, profilesFile, siteNetwork, sitePaths } from '../../../cli/init/layout.js';
 import { discoveryYaml, helperScript, provisionerYaml } from '../../../cli/init/templates.js';
 import type { StackOptions } from '../../../cli/launch/configuration.js';
 import { Stack } from '../../../cli/launch/stack.js';
+import { caStatementsFile, profilesFile, siteNetwork, sitePaths } from '../../../cli/site/layout.js';
 import { formatStatements } from '../../../shared/trust/ca-statement.js';
 
 const routeFlags = {

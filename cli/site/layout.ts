@@ -2,7 +2,7 @@
 
 import { isIPv6 } from 'node:net';
 import { formatHostPort, parseIp } from '../../shared/net/addresses.js';
-import type { Host } from '../certs/hosts.js';
+import type { Host } from './hosts.js';
 
 /** Paths relative to the site directory. */
 export const sitePaths = {
