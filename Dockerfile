@@ -23,8 +23,8 @@ RUN npm run build
 FROM node:24-bookworm-slim AS runtime
 ENV NODE_ENV=production
 WORKDIR /slipway
-# A new volume mounted here inherits this owner, which is the user that the services run as.
-RUN install -d -o node -g node /var/lib/slipway
+# A new volume mounted here inherits this owner and mode. A container with another user joins the group.
+RUN install -d -o node -g node -m 775 /var/lib/slipway
 COPY --from=dependencies /slipway/node_modules node_modules
 COPY package.json ./
 COPY proto proto
@@ -55,6 +55,8 @@ ENTRYPOINT ["node", "dist/services/mock-node/main.js"]
 
 FROM runtime AS cli
 USER root
+# "slipway profiles diff" reads git revisions.
+RUN apt-get update && apt-get install --yes --no-install-recommends git && rm -rf /var/lib/apt/lists/*
 # Mount points for the volumes in docker-compose.yml.
 RUN install -d -o node -g node -m 700 /trust/authority /trust/discovery /trust/provisioner /trust/nodes /trust/dashboard
 USER node

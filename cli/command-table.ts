@@ -177,7 +177,7 @@ export const commandTable: readonly CommandGroup[] = [
       entry('ca', 'Show, create and replace CAs', async () => (await import('./ca/commands.js')).defineCa),
       entry(
         'certs',
-        'Create development certificates',
+        "Renew a site's certificates, or create development ones",
         async () => (await import('./certs/commands.js')).defineCerts,
       ),
       entry(

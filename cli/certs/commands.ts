@@ -1,9 +1,12 @@
-// The `slipway certs` commands, which create development certificates.
+// The `slipway certs` commands, which create and renew certificates.
 
+import { X509Certificate } from 'node:crypto';
 import { type Command, InvalidArgumentError } from 'commander';
-import { parseHost } from '../site/hosts.js';
+import { collectHost } from '../site/hosts.js';
 import type { Terminal } from '../terminal.js';
 import { certificateFiles, makeDevelopmentCertificates } from './development.js';
+import { dayMs, periodOf } from './lifetimes.js';
+import { defineRenew } from './renew-command.js';
 import { report } from './report.js';
 
 const defaultDays = 365;
@@ -11,6 +14,7 @@ const defaultDays = 365;
 const maxDays = 3650;
 
 export function defineCerts(certs: Command, terminal: Terminal): void {
+  defineRenew(certs, terminal);
   certs
     .command('dev')
     .description(
@@ -18,11 +22,7 @@ export function defineCerts(certs: Command, terminal: Terminal): void {
     )
     .argument('<DIR>', 'output directory, created if missing')
     .option('--days <N>', 'validity of the certificates in days', parseDays, defaultDays)
-    .option(
-      '--host <NAME>',
-      'additional host name or IP address of the services (repeatable)',
-      (name: string, before: readonly string[] = []) => [...before, validateHost(name)],
-    )
+    .option('--host <NAME>', 'additional host name or IP address of the services (repeatable)', collectHost)
     .option(
       '--operator <NAME>',
       'additional operator certificate, such as one for the dashboard (repeatable)',
@@ -40,6 +40,14 @@ export function defineCerts(certs: Command, terminal: Terminal): void {
         now: terminal.now(),
       });
       terminal.out(report(made));
+      const { until } = periodOf(new X509Certificate(made.authority.certificatePem));
+      if (
+        made.members.some(({ state }) => state === 'renewed') &&
+        until < terminal.now().getTime() + (options.days - 1) * dayMs
+      )
+        terminal.err(
+          `The certificates end early, because their CA does. Extend it with "slipway certs renew ${directory}".\n`,
+        );
     });
 }
 
@@ -55,13 +63,12 @@ Existing files are kept, and only missing ones are created. If an existing certi
 in DIR or does not cover every --host, the command fails without changes.
 
 --force renews all certificates and keys, which services reload without a restart. It never replaces the CA,
-because provisioning tokens pin it. To create a new CA, remove ca.pem and ca-key.pem and use --force.
+because provisioning tokens pin it. "slipway certs renew" extends the CA, and "slipway ca rotate" replaces it.
 If ca.pem has several certificates, the one that matches ca-key.pem issues.
 A renewed certificate keeps its host names. To drop one, remove the certificate first.
 An additional operator certificate is renewed only if --operator names it again.
 
-Anyone with ca-key.pem can issue a certificate for any role. Use these certificates for development and tests,
-and your own CA in production.
+Anyone with ca-key.pem can issue a certificate for any role. To create a site, use "slipway init".
 `;
 
 function parseDays(text: string): number {
@@ -79,10 +86,5 @@ function validateOperator(name: string): string {
     );
   if (certificateFiles('.').includes(`${name}.pem`))
     throw new InvalidArgumentError('One of the standard certificates has that name.');
-  return name;
-}
-
-function validateHost(name: string): string {
-  if (parseHost(name) === undefined) throw new InvalidArgumentError('Expected a host name or an IP address.');
   return name;
 }

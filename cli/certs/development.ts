@@ -11,11 +11,12 @@ import { CommandError } from '../command-error.js';
 import { writeAtomically } from '../files/write.js';
 import { parseHost } from '../site/hosts.js';
 import { inspectAuthority, inspectCertificate, namesOf, pathsOf } from './inspect.js';
+import { lifetimeDays, validity } from './lifetimes.js';
 
 export interface DevelopmentOptions {
   readonly directory: string;
-  /** Certificate validity, capped at the expiry of the CA. */
-  readonly days: number;
+  /** Certificate validity, capped at the expiry of the CA. Defaults to that of a site. */
+  readonly days?: number;
   /** Host names and IP addresses of the services, in addition to localhost and their certificates' current names. */
   readonly hosts: readonly string[];
   /** Names of additional certificates with the operator role. */
@@ -38,13 +39,8 @@ export interface DevelopmentCertificates {
   readonly members: readonly DevelopmentFile[];
 }
 
-const dayMs = 86_400_000;
-/** Allows for clock skew between machines. */
-const backdatedMs = 5 * 60_000;
-const authorityDays = 3650;
-
 /** The certificates to issue. Services get server and client usage; the others are clients only. */
-const members = [
+export const members = [
   { name: 'discovery', isService: true },
   { name: 'provisioner', isService: true },
   { name: 'operator', isService: false },
@@ -127,7 +123,7 @@ export async function createSiteAuthority({
   const issued = await issueCertificate({
     // A unique name keeps clients that look up issuers by name from confusing two development CAs.
     commonName: `Slipway development CA ${randomBytes(4).toString('hex')}`,
-    ...validity(now, authorityDays),
+    ...validity(now, lifetimeDays.authority),
     ca: true,
   });
   await writePair(directory, 'ca', issued, false);
@@ -137,29 +133,19 @@ export async function createSiteAuthority({
 function certificateRequest(
   { name, isService, role = name }: Member,
   issuer: IssuedCertificate,
-  { hosts, days, now }: DevelopmentOptions,
+  { hosts, days = isService ? lifetimeDays.service : lifetimeDays.client, now }: DevelopmentOptions,
 ): NewCertificate {
-  const wanted = { commonName: name, ...validity(now, days, issuer), uris: [`slipway:role:${role}`] };
+  const wanted = {
+    commonName: name,
+    ...validity(now, days, new X509Certificate(issuer.certificatePem)),
+    uris: [`slipway:role:${role}`],
+  };
   if (!isService) return { ...wanted, usages: ['clientAuth'] };
   const all = ['localhost', name, '127.0.0.1', '::1', ...hosts].map(parseHost);
   const ofKind = (kind: 'DNS' | 'IP') => [
     ...new Set(all.flatMap((host) => (host?.kind === kind ? [host.name] : []))),
   ];
   return { ...wanted, dns: ofKind('DNS'), ips: ofKind('IP'), usages: ['serverAuth', 'clientAuth'] };
-}
-
-function validity(
-  now: Date,
-  days: number,
-  issuer?: IssuedCertificate,
-): Pick<NewCertificate, 'notBefore' | 'notAfter'> {
-  const notAfter = now.getTime() + days * dayMs;
-  const latest =
-    issuer === undefined ? notAfter : Date.parse(new X509Certificate(issuer.certificatePem).validTo);
-  return {
-    notBefore: new Date(now.getTime() - backdatedMs),
-    notAfter: new Date(Math.min(notAfter, latest)),
-  };
 }
 
 /** Writes the key first, so that a service that watches the certificate finds the matching key. */

@@ -9,6 +9,7 @@ import type { IssuedCertificate } from '../../shared/trust/issue-certificate.js'
 import { layoutOf, siteFile } from '../site/files.js';
 import { parseHost } from '../site/hosts.js';
 import { sitePaths } from '../site/layout.js';
+import { newestOf } from './lifetimes.js';
 
 /** The CA in a folder. All fields are undefined if there is none. */
 export interface ExistingAuthority {
@@ -36,23 +37,22 @@ export async function inspectAuthority(directory: string, now: Date): Promise<Ex
   const paths = pathsOf(directory, 'ca');
   const [bundle, keyPem] = await readPair(directory, 'ca');
   // While the CA is being replaced, the file has two certificates, and the key selects the one that issues.
-  const certificatePem =
-    pemCertificates(bundle ?? '')
-      .find((pem) => matchesKey(tryParseCertificate(pem), keyPem ?? ''))
-      ?.concat('\n') ?? bundle;
+  const copies = pemCertificates(bundle ?? '')
+    .flatMap((pem) => tryParseCertificate(pem) ?? [])
+    .filter((each) => matchesKey(each, keyPem ?? ''));
+  const certificatePem = newestOf(copies, now)?.toString() ?? bundle;
   if (certificatePem === undefined && keyPem === undefined) {
     return { certificatePem, issuer: undefined, problem: undefined };
   }
   const unusable = (problem: string) => ({ certificatePem, issuer: undefined, problem });
   if (keyPem === undefined) {
     return unusable(
-      `${paths.key} is missing, so the CA cannot issue certificates: restore the key, or remove ` +
-        `${paths.certificate} to create a new CA`,
+      `${paths.key} is missing, so the CA cannot issue certificates: restore the key from its offline storage or from a backup`,
     );
   }
   if (certificatePem === undefined) {
     return unusable(
-      `${paths.key} exists without ${paths.certificate}: restore the certificate, or remove the key`,
+      `${paths.key} exists without ${paths.certificate}: restore the certificate from a backup`,
     );
   }
   const certificate = tryParseCertificate(certificatePem);
@@ -61,7 +61,9 @@ export async function inspectAuthority(directory: string, now: Date): Promise<Ex
   }
   if (!certificate.ca) return unusable(`${paths.certificate} is not a CA certificate`);
   if (new Date(certificate.validTo) <= now) {
-    return unusable(`${paths.certificate} expired on ${certificate.validTo}: remove it and ${paths.key}`);
+    return unusable(
+      `${paths.certificate} expired on ${certificate.validTo}: run "slipway certs renew ${directory}", which renews it with the same key`,
+    );
   }
   return { certificatePem, issuer: { certificatePem, keyPem }, problem: undefined };
 }
@@ -120,7 +122,8 @@ async function readPair(directory: string, name: string): Promise<[string | unde
   return [await readIfExists(certificate), await readIfExists(key)];
 }
 
-async function readIfExists(path: string): Promise<string | undefined> {
+/** Throws the system error if the file exists but cannot be read. */
+export async function readIfExists(path: string): Promise<string | undefined> {
   try {
     return await readTextFileAsync(path, maxFileBytes.tls);
   } catch (error) {
@@ -129,7 +132,7 @@ async function readIfExists(path: string): Promise<string | undefined> {
   }
 }
 
-function matchesKey(certificate: X509Certificate | undefined, keyPem: string): boolean {
+export function matchesKey(certificate: X509Certificate | undefined, keyPem: string): boolean {
   try {
     return certificate?.checkPrivateKey(createPrivateKey(keyPem)) === true;
   } catch {
@@ -137,14 +140,14 @@ function matchesKey(certificate: X509Certificate | undefined, keyPem: string): b
   }
 }
 
-function isIssuedBy(certificate: X509Certificate, authorityPem: string | undefined): boolean {
+export function isIssuedBy(certificate: X509Certificate, authorityPem: string | undefined): boolean {
   const authority = authorityPem === undefined ? undefined : tryParseCertificate(authorityPem);
   return (
     authority !== undefined && certificate.checkIssued(authority) && certificate.verify(authority.publicKey)
   );
 }
 
-function coversHost(certificate: X509Certificate, host: string): boolean {
+export function coversHost(certificate: X509Certificate, host: string): boolean {
   const parsed = parseHost(host);
   if (parsed === undefined) return false;
   return parsed.kind === 'IP'

@@ -4,8 +4,8 @@ import { generateKeyPairSync, randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { clockSkewMs } from '../../services/provisioner/credentials/certificates/signer.js';
 import { issueCertificate } from '../../shared/trust/issue-certificate.js';
+import { lifetimeDays, validity } from '../certs/lifetimes.js';
 import { CommandError } from '../command-error.js';
 import { writeAtomically } from '../files/write.js';
 
@@ -15,8 +15,6 @@ export const authorityFiles = {
   ca_key: 'node-ca-key.pem',
   ssh_ca_key: 'ssh-ca-key.pem',
 } as const;
-
-const validityMs = 3_650 * 86_400_000;
 
 /**
  * Writes the {@link authorityFiles} to a directory. An existing CA is always kept.
@@ -28,9 +26,7 @@ export async function createAuthorities(directory: string, now: Date): Promise<s
   const pathOf = (key: keyof typeof authorityFiles) => join(directory, authorityFiles[key]);
   const [certificate, key, sshKey] = [pathOf('ca_cert'), pathOf('ca_key'), pathOf('ssh_ca_key')];
   if (existsSync(certificate) !== existsSync(key)) {
-    throw new CommandError(
-      `only one of ${certificate} and ${key} exists; restore the other, or remove it for a new CA`,
-    );
+    throw new CommandError(`only one of ${certificate} and ${key} exists; restore the other from a backup`);
   }
   const written: string[] = [];
   const write = async (path: string, text: string) => {
@@ -41,8 +37,7 @@ export async function createAuthorities(directory: string, now: Date): Promise<s
   if (!existsSync(key)) {
     const { certificatePem, keyPem } = await issueCertificate({
       commonName: `Slipway node CA ${randomBytes(4).toString('hex')}`,
-      notBefore: new Date(now.getTime() - clockSkewMs),
-      notAfter: new Date(now.getTime() + validityMs),
+      ...validity(now, lifetimeDays.authority),
       ca: true,
     });
     await write(key, keyPem);

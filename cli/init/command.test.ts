@@ -270,3 +270,33 @@ describe('slipway init --force', () => {
     expect(snapshot(site.directory)).toEqual(before);
   });
 });
+
+describe('slipway init on an existing site', () => {
+  test('keeps a copy of each edited file, and of no other', async () => {
+    const site = await createdSite();
+    for (const text of ['first', 'second', undefined]) {
+      if (text) writeFileSync(site.path('helper.sh'), text);
+      await slipway(['init', site.directory, '--host', '127.0.0.1', '--force']);
+    }
+    expect(Object.values(snapshot(site.path('replaced'))).toSorted()).toEqual(['first', 'second']);
+  });
+
+  test('keeps the layout and the volume of a compose site', async () => {
+    const directory = newDirectory();
+    const compose = () => parse(readFileSync(join(directory, 'docker-compose.yml'), 'utf8'));
+    await slipway(['init', directory, '--host', '127.0.0.1', '--compose']);
+    const { name } = compose().volumes.data;
+    await slipway(['init', directory, '--host', 'site.example.net', '--force']);
+    expect(compose().volumes.data).toEqual({ name: expect.stringMatching(name) });
+    expect(compose().services.discovery.ports).toContain('7410:7410');
+    expect(existsSync(join(directory, 'provisioner.yaml'))).toBe(false);
+  });
+
+  test('refuses to move it into containers, which would abandon its data', async () => {
+    const { directory } = await createdSite();
+    const before = snapshot(directory);
+    const result = await slipway(['init', directory, '--host', '127.0.0.1', '--compose', '--force']);
+    expect(result).toMatchObject({ code: 1, err: expect.stringContaining('slipway restore') });
+    expect(snapshot(directory)).toEqual(before);
+  });
+});

@@ -1,30 +1,34 @@
 // The `slipway init` command.
 
 import { existsSync } from 'node:fs';
-import { join, resolve } from 'node:path';
-import { type Command, InvalidArgumentError } from 'commander';
+import { resolve } from 'node:path';
+import { type Command, InvalidArgumentError, Option } from 'commander';
 import { contextNameRule, isContextName } from '../../client/contexts.js';
 import { parseIp } from '../../shared/net/addresses.js';
+import { lifetimeDays } from '../certs/lifetimes.js';
 import { UsageError } from '../command-error.js';
 import { quoteWord } from '../launch/quote.js';
+import { layoutOf, siteFile } from '../site/files.js';
 import { type Host, parseHost } from '../site/hosts.js';
 import { profilesFile, type SiteNetwork, siteNetwork, sitePaths } from '../site/layout.js';
 import type { Terminal } from '../terminal.js';
 import { operatorContext, type SavedContext, type SiteContext, saveSiteContext } from './context.js';
-import { createSite, tokenValidityDays, validityDays } from './create-site.js';
-import { assertSystemdSite, startUnderSystemd } from './systemd.js';
+import { createSite } from './create-site.js';
+import { installRuntime, type Runtime } from './runtime.js';
+import { assertSystemdSite } from './systemd.js';
 
 interface Options {
   readonly host: Host;
   readonly force?: true;
   readonly systemd?: true;
+  readonly compose?: true;
   readonly context?: string | false;
 }
 
 const forceHelp = `
 --force overwrites the configuration files and the helper, and renews the certificates and the token. It keeps the CAs,
 the signing key and the provisioning secret, so tokens that were issued earlier stay valid. It also keeps profiles.yaml,
-node_keys and data_dir.
+node_keys and data_dir. Each edited file is first copied to DIR/replaced.
 `;
 
 /** Adds the options and the action of `slipway init DIR`. */
@@ -40,32 +44,43 @@ export function defineInit(init: Command, terminal: Terminal): void {
       '--systemd',
       'also install and start the services as systemd units; needs root, and /etc/slipway as DIR',
     )
+    .addOption(
+      new Option('--compose', 'also write a compose file that runs the services as two containers').conflicts(
+        'systemd',
+      ),
+    )
     .option('--context <NAME>', "name of the operator's context (default: the name of DIR)", parseContextName)
     .option('--no-context', 'do not save a context')
     .addHelpText('after', forceHelp)
-    .action(async (directory: string, { host, force, systemd, context: wanted }: Options) => {
+    .action(async (directory: string, { host, force, systemd, compose, context: wanted }: Options) => {
       if (directory === '') throw new UsageError('DIR is empty. Pass "." for the current directory.');
       if (systemd) assertSystemdSite(directory);
-      const isReplaced = existsSync(join(directory, sitePaths.provisioner));
-      await createSite({
+      const runtime = systemd
+        ? 'systemd'
+        : compose || layoutOf(directory) === 'compose'
+          ? 'compose'
+          : 'manual';
+      const isReplaced = existsSync(siteFile(directory, sitePaths.provisioner));
+      const copies = await createSite({
         directory,
         host,
         force: force === true,
-        systemd: systemd === true,
+        runtime,
         now: terminal.now(),
       });
-      if (systemd) await startUnderSystemd();
+      await installRuntime(directory, runtime);
       const [site, network] = [resolve(directory), siteNetwork(host)];
       const context = operatorContext(site, network);
       const saved =
         wanted === false
           ? undefined
           : await saveSiteContext(context, { directory: site, wanted, env: terminal.env });
-      terminal.out(nextSteps(site, network, connectionSteps(context, saved), systemd === true));
+      terminal.out(nextSteps(site, network, connectionSteps(context, saved), runtime));
       if (isReplaced)
         terminal.out(
           '\nThe settings files and the helper were replaced. Repeat your edits, then restart the services.\n',
         );
+      for (const copy of copies) terminal.out(`Kept the old version as ${copy}\n`);
     });
 }
 
@@ -103,8 +118,8 @@ function connectionSteps(context: SiteContext, saved: SavedContext | undefined):
   export SLIPWAY_PROVISIONER=${shellWord(context.provisioner)} SLIPWAY_DISCOVERY=${shellWord(context.discovery)}`;
 }
 
-function nextSteps(directory: string, network: SiteNetwork, connection: string, isStarted: boolean): string {
-  const path = (...names: string[]) => shellWord(join(directory, ...names));
+function nextSteps(directory: string, network: SiteNetwork, connection: string, runtime: Runtime): string {
+  const path = (name: string) => shellWord(siteFile(directory, name));
   const otherMachines = network.isLoopback
     ? 'This site listens on loopback only. To provision other machines, create a site with a --host that they can reach.'
     : `To provision another machine, boot it with user data that has a limited token. Add --package-url if its image lacks the agent:
@@ -112,14 +127,20 @@ function nextSteps(directory: string, network: SiteNetwork, connection: string, 
   slipway user-data --site ${shellWord(directory)}
 
 Once every agent has a node key, set "node_keys: required" in ${path(sitePaths.provisioner)}.`;
-  const services = isStarted
-    ? 'The units slipway-discovery and slipway-provisioner are enabled and starting. Their logs are in the journal.'
-    : `Start the services, and an agent for this machine, each in its own terminal:
+  const services = {
+    compose: `Start the services:
+
+  cd ${shellWord(directory)}
+  docker compose up -d`,
+    systemd:
+      'The units slipway-discovery and slipway-provisioner are enabled and starting. Their logs are in the journal.',
+    manual: `Start the services, and an agent for this machine, each in its own terminal:
 
   slipway discovery --config ${path(sitePaths.discovery)}
   slipway provisioner --config ${path(sitePaths.provisioner)}
-  slipway agent --config ${path(sitePaths.agent)}`;
-  return `Created a site in ${directory}. Its certificates are valid for ${validityDays} days, and its token for ${tokenValidityDays} days.
+  slipway agent --config ${path(sitePaths.agent)}`,
+  }[runtime];
+  return `Created a site in ${directory}. Its certificates are valid for ${lifetimeDays.service / 365} years; "slipway certs renew" extends them.
 
 ${services}
 

@@ -6,6 +6,7 @@ import { SettingsError } from '../../client/settings-error.js';
 import { formatHostPort } from '../../shared/net/addresses.js';
 import { CommandError } from '../command-error.js';
 import { saveContext } from '../context/store.js';
+import { siteFile } from '../site/files.js';
 import { ports, type SiteNetwork, sitePaths } from '../site/layout.js';
 
 export type SiteContext = Required<Omit<Context, 'insecure'>>;
@@ -16,7 +17,7 @@ export type SavedContext =
 
 /** @param directory the site's absolute path */
 export function operatorContext(directory: string, { localHost }: SiteNetwork): SiteContext {
-  const file = (name: string) => join(directory, sitePaths.certificates, name);
+  const file = (name: string) => siteFile(directory, join(sitePaths.certificates, name));
   return {
     provisioner: formatHostPort(localHost, ports.provisioner),
     discovery: formatHostPort(localHost, ports.discovery),

@@ -1,10 +1,11 @@
 // Creates the credentials and configuration files of a site.
 
 import { randomBytes, X509Certificate } from 'node:crypto';
-import { chownSync, existsSync, lstatSync, statSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { chownSync, existsSync, lstatSync, mkdirSync, statSync } from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
 import { readConfigFile } from '../../shared/config/config-file.js';
 import { maxFileBytes, readTextFileAsync } from '../../shared/files/text-file.js';
+import { formatHostPort } from '../../shared/net/addresses.js';
 import { pinOf } from '../../shared/trust/ca-pin.js';
 import { formatStatements } from '../../shared/trust/ca-statement.js';
 import { mintProvisioningToken } from '../../shared/trust/mint-provisioning-token.js';
@@ -13,12 +14,26 @@ import { emptyRevocationList } from '../../shared/trust/revoked-tokens.js';
 import { Secret } from '../../shared/trust/secret.js';
 import { parseSigningKey, type SigningKey } from '../../shared/trust/signing-key.js';
 import { certificateFiles, makeDevelopmentCertificates } from '../certs/development.js';
+import { lifetimeDays } from '../certs/lifetimes.js';
 import { CommandError } from '../command-error.js';
 import { writeAtomically } from '../files/write.js';
 import { newKeyPair } from '../keys/key-pair.js';
+import { composeFile, layoutOf, mounts, placeOf, type SiteLayout, siteFile } from '../site/files.js';
 import type { Host } from '../site/hosts.js';
-import { caStatementsFile, profilesFile, siteNetwork, sitePaths } from '../site/layout.js';
+import {
+  caStatementsFile,
+  ports,
+  profilesFile,
+  siteNetwork,
+  sitePaths,
+  systemDirectory,
+} from '../site/layout.js';
 import { createAuthorities } from './authorities.js';
+import { composeYaml } from './compose.js';
+import { keepEdits } from './keep-edits.js';
+import type { Runtime } from './runtime.js';
+import { type Program, SettingsFile } from './settings-file.js';
+import { unitFiles } from './systemd.js';
 import {
   agentYaml,
   discoveryYaml,
@@ -34,34 +49,32 @@ export interface SiteOptions {
   readonly host: Host;
   /** Replaces existing files, except the CAs, the signing key, the secret, the profiles and the revocation list. */
   readonly force: boolean;
-  /** Prepares the site for the systemd units, which keep the provisioner's data in its default directory. */
-  readonly systemd: boolean;
+  readonly runtime: Runtime;
   readonly now: Date;
 }
-
-/** Lifetime of the certificates. */
-export const validityDays = 365;
-
-/** A node needs the token to renew an expired server token, so it must last much longer than one. */
-export const tokenValidityDays = 3_650;
 
 /**
  * Writes a site. Existing CAs, the signing key and the secret are reused, because deployed nodes depend on them.
  *
+ * @returns the paths of the copies of replaced files
  * @throws CommandError before anything is written, if a file is in the way or an existing key is unusable
  */
-export async function createSite({ directory, host, force, systemd, now }: SiteOptions): Promise<void> {
-  const path = (name: keyof typeof sitePaths) => join(directory, sitePaths[name]);
-  refuseConflicts(directory, force);
+export async function createSite({ directory, host, force, runtime, now }: SiteOptions): Promise<string[]> {
+  const layout = runtime === 'compose' ? 'compose' : 'flat';
+  const path = (name: keyof typeof sitePaths) => siteFile(directory, sitePaths[name], layout);
+  refuseConflicts(directory, layout, force);
   const seed = (await readIfExists(path('signingKey'))) ?? newKeyPair().seed.reveal();
   const signingKey = parseSiteKey(seed, path('signingKey'));
   const secrets = (await readIfExists(path('secret'))) ?? `${randomBytes(32).toString('base64url')}\n`;
   const secret = newestSecret(secrets, path('secret'));
 
-  for (const file of await createAuthorities(directory, now)) copyOwner(path('signingKey'), file);
+  if (layout === 'compose')
+    for (const mount of mounts) mkdirSync(join(directory, mount), { recursive: true });
+  for (const file of await createAuthorities(dirname(path('provisioner')), now))
+    copyOwner(path('signingKey'), file);
   const { authority } = await makeDevelopmentCertificates({
     directory: path('certificates'),
-    days: validityDays,
+
     hosts: [host.name],
     force,
     now,
@@ -71,7 +84,7 @@ export async function createSite({ directory, host, force, systemd, now }: SiteO
     {
       secret,
       ...pinOf(new X509Certificate(authority.certificatePem)),
-      expiresAt: nowSeconds + tokenValidityDays * 86_400,
+      expiresAt: nowSeconds + lifetimeDays.token * 86_400,
     },
     signingKey,
     nowSeconds,
@@ -83,31 +96,63 @@ export async function createSite({ directory, host, force, systemd, now }: SiteO
     { path: path('secret'), text: secrets, isPrivate: true },
     { path: path('digestKey'), text: `${randomBytes(32).toString('hex')}\n`, isPrivate: true },
     { path: path('revokedTokens'), text: emptyRevocationList, isPrivate: false },
-    { path: join(directory, profilesFile), text: profilesYaml, isPrivate: false },
-    { path: join(directory, caStatementsFile), text: formatStatements([]), isPrivate: false },
+    { path: siteFile(directory, profilesFile), text: profilesYaml, isPrivate: false },
+    { path: siteFile(directory, caStatementsFile), text: formatStatements([]), isPrivate: false },
   ].filter((file) => !existsSync(file.path));
+  const settings = (program: Program, text: string) => ({
+    path: path(program),
+    text: layout === 'flat' ? text : forContainer(program, text),
+    isPrivate: false,
+  });
+  const helperDirectory = layout === 'flat' ? resolve(directory) : join(systemDirectory, 'provisioner');
   const files = [
     ...keptIfPresent,
     { path: path('publicKey'), text: rawPublicKey(signingKey.key).toString('hex'), isPrivate: false },
     { path: path('token'), text: token, isPrivate: true },
     { path: path('userData'), text: userData(network, token), isPrivate: true },
-    { path: path('discovery'), text: discoveryYaml(network), isPrivate: false },
-    {
-      path: path('provisioner'),
-      text: provisionerYaml(network, resolve(directory), keptSettings(path('provisioner'), systemd)),
-      isPrivate: false,
-    },
-    { path: path('agent'), text: agentYaml(network), isPrivate: false },
+    settings('discovery', discoveryYaml(network)),
+    settings(
+      'provisioner',
+      provisionerYaml(network, helperDirectory, keptSettings(path('provisioner'), runtime)),
+    ),
+    settings('agent', agentYaml(network)),
     { path: path('helper'), text: helperScript, isPrivate: false, isProgram: true },
   ];
+  if (layout === 'compose') {
+    const at = (port: number) => formatHostPort(network.listenHost, port);
+    const published = {
+      reports: at(ports.reports),
+      discovery: at(ports.discovery),
+      provisioner: at(ports.provisioner),
+    };
+    files.push({
+      path: join(directory, composeFile),
+      text: composeYaml(directory, published),
+      isPrivate: false,
+    });
+  }
+  const copies = keepEdits(directory, [...files, ...(runtime === 'systemd' ? unitFiles() : [])], now);
   for (const file of files) await writeAtomically(file, force);
-  copyOwner(path('signingKey'), path('digestKey'));
+  for (const name of ['digestKey', 'token'] as const) copyOwner(path('signingKey'), path(name));
+  return copies;
 }
 
-function refuseConflicts(directory: string, force: boolean): void {
+function forContainer(program: Program, text: string): string {
+  const file = new SettingsFile(program, text, systemDirectory, 'flat');
+  file.moveReferences('compose', (name) => placeOf(name, 'compose'));
+  file.useContainer();
+  return String(file);
+}
+
+function refuseConflicts(directory: string, layout: SiteLayout, force: boolean): void {
+  if (layoutOf(directory) !== layout && existsSync(siteFile(directory, sitePaths.provisioner)))
+    throw new CommandError(
+      `${directory} has a site that ${layout === 'flat' ? 'runs' : 'does not run'} in containers. Nothing was changed. To move it with its data, use "slipway backup", and "slipway restore" with --compose or --systemd.`,
+    );
   const { certificates, ...others } = sitePaths;
   const existing = [
-    ...Object.values(others).map((name) => join(directory, name)),
+    ...Object.values(others).map((name) => siteFile(directory, name, layout)),
+    ...(layout === 'compose' ? [join(directory, composeFile)] : []),
     ...certificateFiles(join(directory, certificates)),
   ].filter((path) => lstatSync(path, { throwIfNoEntry: false }) !== undefined);
   const folder = existing.find((path) => lstatSync(path).isDirectory());
@@ -120,14 +165,14 @@ function refuseConflicts(directory: string, force: boolean): void {
       ? 'already exists'
       : `and ${existing.length - 1} more of the site's files already exist`;
   throw new CommandError(
-    `${existing[0]} ${subject}. Nothing was changed. Choose another directory, or pass --force to replace ` +
-      'everything except the CAs, the profiles, the signing key and the provisioning secret. Revoked tokens stay revoked.',
+    `${existing[0]} ${subject}. Nothing was changed. To renew certificates or add a host name, use "slipway certs renew". ` +
+      'Otherwise choose another directory, or pass --force to replace the settings and the helper, keeping a copy of each.',
   );
 }
 
 /** An existing site keeps these settings: a change could lock its nodes out, or give their names away. */
-function keptSettings(path: string, systemd: boolean): KeptSettings {
-  const fresh = { nodeKeys: 'optional', dataDir: systemd ? undefined : 'data' };
+function keptSettings(path: string, runtime: Runtime): KeptSettings {
+  const fresh = { nodeKeys: 'optional', dataDir: runtime === 'manual' ? 'data' : undefined };
   try {
     if (!existsSync(path)) return fresh;
     const { node_keys: mode = 'off', data_dir: dataDir } = readConfigFile({
@@ -161,7 +206,7 @@ function parseSiteKey(text: string, path: string): SigningKey {
   } catch (error) {
     cause = error;
   }
-  throw new CommandError(`${path} is not an ed25519 key. Restore it, or delete it to create a new one.`, {
+  throw new CommandError(`${path} is not an ed25519 key. Restore it from a backup.`, {
     cause,
   });
 }
@@ -169,7 +214,6 @@ function parseSiteKey(text: string, path: string): SigningKey {
 /** During a rotation the file has one secret per line, newest first. */
 function newestSecret(text: string, path: string): Secret {
   const [first = ''] = text.trim().split('\n');
-  if (first === '')
-    throw new CommandError(`${path} is empty. Restore it, or delete it to create a new secret.`);
+  if (first === '') throw new CommandError(`${path} is empty. Restore it from a backup.`);
   return new Secret(first.trim());
 }

@@ -1,15 +1,17 @@
 // Runs a site's discovery and provisioner under systemd, each as a user of its own.
 
 import { execFile } from 'node:child_process';
-import { chmodSync, existsSync, readFileSync } from 'node:fs';
+import { chmodSync, existsSync, readFileSync, statSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { messageOf } from '../../shared/errors.js';
+import { maxFileBytes, readTextFile } from '../../shared/files/text-file.js';
 import { CommandError, UsageError } from '../command-error.js';
-import { writeAtomically } from '../files/write.js';
+import { type NewFile, writeAtomically } from '../files/write.js';
 import { projectRoot } from '../launch/project.js';
 import { sitePaths, systemDirectory } from '../site/layout.js';
 import { authorityFiles } from './authorities.js';
+import { SettingsFile } from './settings-file.js';
 
 /** The private files of each service, by the name of its unit and user. */
 const privateFiles = {
@@ -18,11 +20,14 @@ const privateFiles = {
     `${sitePaths.certificates}/provisioner-key.pem`,
     sitePaths.signingKey,
     sitePaths.secret,
+    sitePaths.token,
     sitePaths.digestKey,
     authorityFiles.ca_key,
     authorityFiles.ssh_ca_key,
   ],
 };
+
+const dataDirectory = '/var/lib/slipway';
 
 /** @throws UsageError if the units could not run a site in this directory */
 export function assertSystemdSite(directory: string): void {
@@ -51,12 +56,33 @@ export async function startUnderSystemd(): Promise<void> {
   for (const directory of ['.', sitePaths.certificates]) chmodSync(join(systemDirectory, directory), 0o755);
   for (const [name, files] of Object.entries(privateFiles)) {
     await run('id', name).catch(() => run('useradd', '--system', '--shell', '/usr/sbin/nologin', name));
-    await run('chown', name, ...files);
-    const text = readFileSync(join(projectRoot(), `deploy/systemd/${name}.service`), 'utf8');
-    await writeAtomically({ path: `/etc/systemd/system/${name}.service`, text, isPrivate: false }, true);
+    const present = [...files, ...namedFiles(name)].filter((file) => existsSync(join(systemDirectory, file)));
+    await run('chown', '--', name, ...present);
   }
+  if (existsSync(dataDirectory)) await run('chown', '-hR', 'slipway-provisioner:', dataDirectory);
+  for (const unit of unitFiles()) await writeAtomically(unit, true);
   await run('systemctl', 'daemon-reload');
   for (const action of ['enable', 'restart']) await run('systemctl', action, ...Object.keys(privateFiles));
+}
+
+/** Returns the units as they are installed. */
+export function unitFiles(): NewFile[] {
+  return Object.keys(privateFiles).map((name) => ({
+    path: `/etc/systemd/system/${name}.service`,
+    text: readFileSync(join(projectRoot(), `deploy/systemd/${name}.service`), 'utf8'),
+    isPrivate: false,
+  }));
+}
+
+/** Returns the files that a service's settings name and only root can read, such as a restored webhook secret. */
+function namedFiles(unit: string): string[] {
+  const program = unit === 'slipway-discovery' ? 'discovery' : 'provisioner';
+  const text = readTextFile(join(systemDirectory, sitePaths[program]), maxFileBytes.configuration);
+  const { references } = new SettingsFile(program, text, systemDirectory, 'flat');
+  return [sitePaths[program], ...references.map(({ file }) => file)].filter((file) => {
+    const stats = statSync(join(systemDirectory, file), { throwIfNoEntry: false });
+    return stats?.uid === 0 && stats.gid === 0 && (stats.mode & 0o004) === 0;
+  });
 }
 
 async function run(program: string, ...args: readonly string[]): Promise<void> {

@@ -26,7 +26,7 @@ export interface KeptSettings {
 /**
  * Returns provisioner.yaml.
  *
- * @param directory the absolute path of the site
+ * @param directory the absolute path of the helper's directory
  */
 export function provisionerYaml(
   network: SiteNetwork,

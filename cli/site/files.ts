@@ -9,6 +9,9 @@ export type SiteLayout = 'flat' | 'compose';
 
 export const composeFile = 'docker-compose.yml';
 
+/** Holds the copies of files that a command has replaced. */
+export const replacedDirectory = 'replaced';
+
 /** The directories of a compose site. Both containers mount `public`. */
 export const mounts = ['public', 'discovery', 'provisioner'] as const;
 
@@ -33,6 +36,7 @@ const unmounted: readonly string[] = [
   sitePaths.agent,
   sitePaths.userData,
   composeFile,
+  replacedDirectory,
 ];
 
 /** A directory that has no site yet counts as flat. */

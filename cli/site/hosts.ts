@@ -1,6 +1,7 @@
 // Parses the host names and IP addresses that go into a certificate.
 
 import { isIP } from 'node:net';
+import { InvalidArgumentError } from 'commander';
 import { unmapIp } from '../../shared/net/addresses.js';
 
 export interface Host {
@@ -18,4 +19,11 @@ export function parseHost(text: string): Host | undefined {
   // A name whose last label is numeric is a malformed IP address.
   if (name.length > 253 || /(^|\.)\d+$/.test(name)) return undefined;
   return name.split('.').every((part) => label.test(part)) ? { kind: 'DNS', name } : undefined;
+}
+
+/** Parses one value of a repeatable `--host` option. */
+export function collectHost(text: string, before: readonly string[] = []): string[] {
+  const host = parseHost(text);
+  if (host === undefined) throw new InvalidArgumentError('Expected a host name or an IP address.');
+  return [...new Set([...before, host.name])];
 }

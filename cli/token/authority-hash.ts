@@ -6,7 +6,7 @@ import {
   pemCertificates,
   tryParseCertificate,
 } from '../../shared/tls/certificate-chain.js';
-import { pinOf } from '../../shared/trust/ca-pin.js';
+import { keySha256, pinOf } from '../../shared/trust/ca-pin.js';
 import { UsageError } from '../command-error.js';
 import { readText } from '../files/read.js';
 import type { Terminal } from '../terminal.js';
@@ -14,7 +14,7 @@ import type { Terminal } from '../terminal.js';
 /**
  * @param issuedFile a certificate whose CA is selected if the file has several, as while the CA is being replaced
  * @returns the hex SHA-256 of the certificate and of its public key
- * @throws UsageError unless the file contains exactly one CA certificate, or that of `issuedFile`
+ * @throws UsageError unless the file contains exactly one CA, or that of `issuedFile`
  */
 export async function readAuthorityPin(
   path: string,
@@ -23,7 +23,11 @@ export async function readAuthorityPin(
 ): Promise<ReturnType<typeof pinOf>> {
   const pem = await readText(path, 'the CA certificate', terminal);
   const count = pem.split('-----BEGIN CERTIFICATE-----').length - 1;
-  if (count > 1) {
+  // A renewed CA has several certificates with one key.
+  const keys = [...new Set(pemCertificates(pem))]
+    .flatMap((each) => tryParseCertificate(each) ?? [])
+    .map(keySha256);
+  if (count > 1 && (keys.length < count || new Set(keys).size > 1)) {
     const root = issuedFile && rootOf(await readText(issuedFile, 'a certificate', terminal), pem);
     if (root) return pinOf(root);
     throw new UsageError(

@@ -1,6 +1,7 @@
-// Generates keys and certificates for boots and for the development CA.
+// Generates and renews certificates for boots and for a site's own CAs.
 
-import { createPrivateKey, randomBytes, webcrypto } from 'node:crypto';
+import { createPrivateKey, type KeyObject, randomBytes, webcrypto } from 'node:crypto';
+import { isIP } from 'node:net';
 import {
   AuthorityKeyIdentifierExtension,
   BasicConstraintsExtension,
@@ -37,11 +38,25 @@ export interface IssuedCertificate {
 
 const algorithm = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };
 
+/** A CA's key in the form that the certificate generator takes. */
+export interface CertificateSigningKey {
+  readonly signingKey: webcrypto.CryptoKey;
+  readonly signingAlgorithm: { readonly name: string; readonly hash?: string; readonly namedCurve?: string };
+}
+
+const algorithms: Readonly<Record<string, CertificateSigningKey['signingAlgorithm']>> = {
+  rsa: { name: 'RSASSA-PKCS1-v1_5', hash: 'SHA-256' },
+  prime256v1: algorithm,
+  secp384r1: { name: 'ECDSA', namedCurve: 'P-384', hash: 'SHA-384' },
+  secp521r1: { name: 'ECDSA', namedCurve: 'P-521', hash: 'SHA-512' },
+  ed25519: { name: 'Ed25519' },
+};
+
 /**
  * Generates a key pair and a certificate for it.
  *
  * @param issuer undefined for a self-signed certificate
- * @throws Error if the issuer's key is not ECDSA P-256
+ * @throws Error if the issuer's key is unsuitable
  */
 export async function issueCertificate(
   request: NewCertificate,
@@ -57,8 +72,9 @@ export async function issueCertificate(
     notBefore: request.notBefore,
     notAfter: request.notAfter,
     publicKey: pair.publicKey,
-    signingKey: issuer === undefined ? pair.privateKey : await importKey(issuer.keyPem),
-    signingAlgorithm: algorithm,
+    ...(issuer === undefined
+      ? { signingKey: pair.privateKey, signingAlgorithm: algorithm }
+      : await importSigningKey(createPrivateKey(issuer.keyPem))),
     extensions: [
       ...extensionsOf(request),
       await SubjectKeyIdentifierExtension.create(pair.publicKey),
@@ -83,10 +99,54 @@ export function newSerial(): string {
   return bytes.toString('hex');
 }
 
-/** Imports the issuer's private key for signing. */
-function importKey(pem: string): Promise<webcrypto.CryptoKey> {
-  const pkcs8 = createPrivateKey(pem).export({ format: 'der', type: 'pkcs8' });
-  return webcrypto.subtle.importKey('pkcs8', pkcs8, algorithm, false, ['sign']);
+/**
+ * Signs a certificate again with new dates. It keeps its key, subject and extensions.
+ *
+ * @param issuer the certificate itself, if it is self-signed
+ * @throws Error if the issuer's key is unsuitable
+ */
+export async function renewCertificate(
+  pem: string,
+  {
+    hosts = [],
+    ...dates
+  }: Pick<NewCertificate, 'notBefore' | 'notAfter'> & { readonly hosts?: readonly string[] },
+  issuer: IssuedCertificate,
+): Promise<string> {
+  const [old, authority] = [new X509Certificate(pem), new X509Certificate(issuer.certificatePem)];
+  const names = old.getExtension(SubjectAlternativeNameExtension);
+  const added = hosts.map((value): JsonGeneralName => ({ type: isIP(value) === 0 ? 'dns' : 'ip', value }));
+  const changed = [await authorityKeyIdOf(authority)];
+  if (added.length > 0)
+    changed.push(
+      new SubjectAlternativeNameExtension([...(names?.names.toJSON() ?? []), ...added], names?.critical),
+    );
+  const certificate = await X509CertificateGenerator.create({
+    serialNumber: newSerial(),
+    subject: old.subjectName,
+    issuer: authority.subjectName,
+    ...dates,
+    publicKey: old.publicKey,
+    ...(await importSigningKey(createPrivateKey(issuer.keyPem))),
+    extensions: [
+      ...old.extensions.filter(({ type }) => !changed.some((each) => each.type === type)),
+      ...changed,
+    ],
+  });
+  return `${certificate.toString('pem').trimEnd()}\n`;
+}
+
+/** @throws Error if the key's type or size is unsuitable for a CA */
+export async function importSigningKey(key: KeyObject): Promise<CertificateSigningKey> {
+  const { namedCurve, modulusLength = 2048 } = key.asymmetricKeyDetails ?? {};
+  const signingAlgorithm = algorithms[namedCurve ?? key.asymmetricKeyType ?? ''];
+  if (signingAlgorithm === undefined || modulusLength < 2048)
+    throw new Error('the key must be RSA with 2048 bits or more, ECDSA P-256, P-384 or P-521, or Ed25519');
+  const pkcs8 = key.export({ format: 'der', type: 'pkcs8' });
+  return {
+    signingKey: await webcrypto.subtle.importKey('pkcs8', pkcs8, signingAlgorithm, false, ['sign']),
+    signingAlgorithm,
+  };
 }
 
 function extensionsOf({ ca = false, ...request }: NewCertificate): Extension[] {

@@ -1,0 +1,79 @@
+import {
+  appendFileSync,
+  cpSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  writeFileSync,
+} from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { loadDiscoveryConfig } from '../../services/discovery/config.js';
+import { loadProvisionerConfig } from '../../services/provisioner/config.js';
+import { slipway, testFolder } from '../../test/support/fakes/fake-terminal.js';
+import { siteFile } from '../site/files.js';
+import { relocateSite } from './relocate.js';
+
+const provisionerOf = (site: string) =>
+  loadProvisionerConfig({ file: siteFile(site, 'provisioner.yaml'), env: {} }).config;
+const discoveryOf = (site: string) =>
+  loadDiscoveryConfig({ file: siteFile(site, 'discovery.yaml'), env: {} }).config;
+
+async function editedSite() {
+  const site = join(testFolder(), `an "old" $site`);
+  await slipway(['init', site, '--host', '127.0.0.1']);
+  mkdirSync(join(site, 'templates'));
+  for (const file of ['templates/motd', 'certs/tpms.csv']) writeFileSync(join(site, file), '');
+  cpSync(join(site, 'certs/ca-key.pem'), join(site, 'spare.pem'));
+  appendFileSync(
+    join(site, 'provisioner.yaml'),
+    `# Our list.\r\nattestation: { tpm: '${site}/certs/tpms.csv' }\r\n`,
+  );
+  return site;
+}
+
+test('points the settings at a new directory, and keeps their comments', async () => {
+  const [from, to] = [await editedSite(), testFolder()];
+  cpSync(from, to, { recursive: true });
+  relocateSite(to, { from, to, runtime: 'manual' });
+  expect(provisionerOf(to)).toMatchObject({
+    helper: [`${to}/helper.sh`],
+    data_dir: `${to}/data`,
+    attestation: { tpm: `${to}/certs/tpms.csv` },
+  });
+  expect(readFileSync(join(to, 'provisioner.yaml'), 'utf8')).toContain('# Our list.');
+});
+
+test('converts a site for containers and back', async () => {
+  const site = await editedSite();
+  const files = () =>
+    readdirSync(site, { recursive: true })
+      .filter((name) => name !== 'docker-compose.yml.old')
+      .sort();
+  const state = () => [
+    files(),
+    ...[provisionerOf(site), discoveryOf(site)].map((each) => ({ ...each, node_networks: [] })),
+  ];
+  const before = state();
+
+  relocateSite(site, { from: site, to: site, runtime: 'compose' });
+  expect(provisionerOf(site)).toMatchObject({
+    helper: ['/etc/slipway/provisioner/helper.sh'],
+    data_dir: '/var/lib/slipway',
+    discovery: ['discovery:7412'],
+    tls: { ca: `${site}/public/ca.pem` },
+    attestation: { tpm: `${site}/provisioner/certs/tpms.csv` },
+  });
+  for (const file of [
+    'spare.pem',
+    'certs/ca-key.pem',
+    'provisioner/templates/motd',
+    'provisioner/certs/tpms.csv',
+  ])
+    expect(existsSync(join(site, file)), file).toBe(true);
+  expect(readFileSync(join(site, 'docker-compose.yml'), 'utf8')).toContain('"127.0.0.1:7410:7410"');
+
+  relocateSite(site, { from: site, to: site, runtime: 'manual' });
+  expect(state()).toEqual(before);
+});

@@ -1,0 +1,147 @@
+// Adapts a copy of a site to another directory, layout or runtime.
+
+import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { dirname, join, relative } from 'node:path';
+import { splitWords } from '../../services/provisioner/configuration/helper/words.js';
+import { maxFileBytes, readTextFile } from '../../shared/files/text-file.js';
+import { CommandError } from '../command-error.js';
+import { quoteWord } from '../launch/quote.js';
+import {
+  composeFile,
+  layoutOf,
+  mountedFiles,
+  mounts,
+  placeOf,
+  type SiteLayout,
+  siteFile,
+} from '../site/files.js';
+import { ports, sitePaths, systemDirectory } from '../site/layout.js';
+import { composeYaml, type PublishedPorts, readPublishedPorts } from './compose.js';
+import type { Runtime } from './runtime.js';
+import { type Program, SettingsFile } from './settings-file.js';
+
+export interface Relocation {
+  /** The site's old and new absolute paths. */
+  readonly from: string;
+  readonly to: string;
+  readonly runtime: Runtime;
+}
+
+type Settings = Partial<Record<Program, SettingsFile>>;
+
+/** Maps a file's old path in the site to its new one. */
+type Place = (file: string) => string;
+
+const standardFiles = Object.values(mountedFiles).flat();
+
+/**
+ * Moves the files in `staging` to the runtime's layout, and rewrites the settings that depend on the site's place.
+ *
+ * @throws CommandError if a settings file is invalid, or two files would get the same path
+ */
+export function relocateSite(staging: string, { from, to, runtime }: Relocation): void {
+  const before = layoutOf(staging);
+  const after: SiteLayout = runtime === 'compose' ? 'compose' : 'flat';
+  if (before === after && (after === 'compose' || (from === to && runtime === 'manual'))) return;
+  const oldRoot = before === 'compose' ? systemDirectory : from;
+  const settings: Settings = {};
+  for (const program of ['discovery', 'provisioner', 'agent'] as const) {
+    const path = siteFile(staging, sitePaths[program]);
+    if (existsSync(path))
+      settings[program] = new SettingsFile(
+        program,
+        readTextFile(path, maxFileBytes.configuration),
+        oldRoot,
+        before,
+      );
+  }
+  const files = listFiles(staging);
+  const place: Place =
+    before === after ? (file) => file : after === 'flat' ? flatPlace : composePlace(staging, files, settings);
+  for (const each of Object.values(settings)) each.moveReferences(after, place);
+  moveHelper(settings, oldRoot, (file) => join(after === 'compose' ? systemDirectory : to, place(file)));
+  if (runtime === 'manual') settings.provisioner?.document.set('data_dir', 'data');
+  else settings.provisioner?.document.delete('data_dir');
+  moveFiles(staging, files, place);
+
+  if (after === 'compose') {
+    for (const mount of mounts) mkdirSync(join(staging, mount), { recursive: true });
+    // A flat site's own compose file would mount the wrong directories.
+    moveFiles(staging, files, (file) => (file === composeFile ? `${file}.old` : file));
+    writeFileSync(join(staging, composeFile), composeYaml(staging, listenAddresses(settings)));
+    for (const each of Object.values(settings)) each.useContainer();
+  } else if (before === 'compose') {
+    useHost(settings, readPublishedPorts(staging));
+    moveFiles(staging, files, (file) => (file === composeFile ? `${file}.old` : file));
+    for (const mount of mounts.map((name) => join(staging, name)))
+      if (listFiles(mount).length === 0) rmSync(mount, { recursive: true });
+  }
+  for (const [program, each] of Object.entries(settings))
+    writeFileSync(siteFile(staging, sitePaths[program as Program], after), String(each));
+}
+
+function flatPlace(file: string): string {
+  const [top, ...rest] = file.split('/');
+  const standard = standardFiles.find((name) => placeOf(name, 'compose') === file);
+  return standard ?? (mounts.some((mount) => mount === top) ? rest.join('/') : file);
+}
+
+/** A file goes to the services whose settings name it. A stray copy of a key in certs/ stays outside the mounts. */
+function composePlace(staging: string, files: readonly string[], settings: Settings): Place {
+  const read = (file: string) => readFileSync(join(staging, file), 'latin1');
+  const keys = files.filter((file) => /^certs\/.*-key\.pem$/.test(file)).map(read);
+  return (file) => {
+    if (standardFiles.includes(file)) return placeOf(file, 'compose');
+    const [user, other] = (['discovery', 'provisioner'] as const).filter((name) =>
+      settings[name]?.references.some((each) => each.file === file),
+    );
+    if (user !== undefined) return join(other === undefined ? user : 'public', file);
+    return files.includes(file) && keys.includes(read(file)) ? file : placeOf(file, 'compose');
+  };
+}
+
+function moveHelper({ provisioner }: Settings, oldRoot: string, place: Place): void {
+  const command = provisioner?.document.get('helper');
+  if (typeof command !== 'string') return;
+  const words = splitWords(command).map((word) =>
+    word.startsWith(`${oldRoot}/`) ? place(relative(oldRoot, word)) : word,
+  );
+  provisioner?.document.set('helper', words.map(quoteWord).join(' '));
+}
+
+function listenAddresses({ discovery, provisioner }: Settings): PublishedPorts {
+  const address = (file: SettingsFile | undefined, setting: string, port: number) =>
+    String(file?.document.get(setting) ?? port)
+      .replace(/^localhost:/, '127.0.0.1:')
+      .replace(/^:/, '');
+  return {
+    reports: address(discovery, 'listen_nodes', ports.reports),
+    discovery: address(discovery, 'listen', ports.discovery),
+    provisioner: address(provisioner, 'listen', ports.provisioner),
+  };
+}
+
+function useHost({ discovery, provisioner }: Settings, published: PublishedPorts): void {
+  discovery?.document.set('listen_nodes', published.reports);
+  discovery?.document.set('listen', published.discovery);
+  provisioner?.document.set('listen', published.provisioner);
+  provisioner?.document.set('discovery', published.discovery.replace(/^0\.0\.0\.0:/, '127.0.0.1:'));
+  for (const each of [discovery, provisioner]) each?.document.set('monitor_host', '127.0.0.1');
+}
+
+function listFiles(directory: string): string[] {
+  return readdirSync(directory, { recursive: true, withFileTypes: true })
+    .filter((entry) => entry.isFile())
+    .map(({ parentPath, name }) => relative(directory, join(parentPath, name)));
+}
+
+function moveFiles(staging: string, files: readonly string[], place: Place): void {
+  for (const [file, moved] of files.map((each) => [each, place(each)] as const)) {
+    if (moved === file) continue;
+    const target = join(staging, moved);
+    if (existsSync(target))
+      throw new CommandError(`cannot move ${file} to ${moved}: the site has another file there`);
+    mkdirSync(dirname(target), { recursive: true });
+    renameSync(join(staging, file), target);
+  }
+}
