@@ -1,3 +1,4 @@
+# A trial site. For a real one, use "slipway init DIR --compose" (docs/guides/deploy.md).
 # Runs discovery, the provisioner, the dashboard and five mock nodes:
 #
 #   docker compose up --build        (or docker-compose up --build)
@@ -97,11 +98,19 @@ services:
       SLIPWAY_TOKEN_FILE: /etc/slipway/trust/provisioning.jwt.secret
       # "optional" also serves older agents, which have no node key.
       SLIPWAY_NODE_KEYS: optional
+      SLIPWAY_PROFILES: /etc/slipway/profiles/profiles.yaml
+      SLIPWAY_FEATURES_FILES: "true"
+      # The CAs that sign the nodes' certificates. "docker compose exec provisioner slipway ca show" prints the root.
+      SLIPWAY_CERTIFICATES_CA_CERT: /etc/slipway/trust/node-ca.pem
+      SLIPWAY_CERTIFICATES_CA_KEY: /etc/slipway/trust/node-ca-key.pem
+      SLIPWAY_CERTIFICATES_SSH_CA_KEY: /etc/slipway/trust/ssh-ca-key.pem
+      # Runs for nodes that match no profile.
       SLIPWAY_HELPER: sh /etc/slipway/helpers/org-issuer.sh
       ORG_ISSUER_FILE: /etc/slipway/trust/site.public
     volumes:
       - provisioner-data:/var/lib/slipway
       - provisioner-trust:/etc/slipway/trust:ro
+      - ./deploy/compose/profiles:/etc/slipway/profiles:ro
       # Mount your own helper here.
       - ./examples/helpers:/etc/slipway/helpers:ro
     ports:

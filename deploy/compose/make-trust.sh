@@ -1,5 +1,5 @@
 #!/bin/sh
-# Generates the credentials for docker-compose.yml: a development CA, certificates, the token signing key, the
+# Generates the credentials for docker-compose.yml: the CAs, certificates, the token signing key, the
 # provisioning token and the dashboard's token. Each service gets only the files that it needs, in its own volume, so
 # nodes never see the CA key.
 # Existing credentials are kept. To regenerate them, run "docker-compose down --volumes".
@@ -9,6 +9,7 @@ umask 077
 cd /trust/authority
 
 slipway certs dev certs --operator dashboard
+[ -e node-cas ] || slipway ca create node-cas
 [ -s dashboard.token ] || od -An -N32 -tx1 -v -w32 /dev/urandom | tr -d ' ' >dashboard.token
 [ -e site.public ] || slipway keys new site.seed --public site.public --force
 [ -e provisioning.jwt ] ||
@@ -30,6 +31,6 @@ distribute() {
 }
 distribute discovery certs/ca.pem certs/discovery.pem certs/discovery-key.pem site.public
 distribute provisioner certs/ca.pem certs/provisioner.pem certs/provisioner-key.pem site.public site.seed \
-  provisioning.jwt.secret
+  provisioning.jwt.secret node-cas/node-ca.pem node-cas/node-ca-key.pem node-cas/ssh-ca-key.pem
 distribute nodes mock/provisioning.jwt
 distribute dashboard certs/ca.pem certs/dashboard.pem certs/dashboard-key.pem dashboard.token

@@ -1,5 +1,6 @@
 // Builds the images and tests docker-compose.yml: start-up, file permissions, restarts and teardown.
 
+import { X509Certificate } from 'node:crypto';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { until } from '../../cli/launch/until.js';
 import { ComposeProject, type ComposeService, dashboardPort, findCompose } from './compose.js';
@@ -37,6 +38,25 @@ describe.skipIf(command === undefined)('docker-compose.yml', () => {
     expect((await project.metrics('provisioner'))?.sum('slipway_provisioner_bindings')).toBe(nodes);
   });
 
+  test('gives a node with a profile a certificate from the CA that `slipway ca show` prints', async () => {
+    const root = new X509Certificate(
+      await project.compose('exec', '-T', 'provisioner', 'slipway', 'ca', 'show'),
+    );
+    const find = [
+      'find',
+      '/var/lib/slipway/node-00001.swarm.local',
+      '-name',
+      'cert.pem',
+      '-exec',
+      'cat',
+      '{}',
+      ';',
+    ];
+    expect(
+      new X509Certificate(await project.compose('exec', '-T', 'nodes', ...find)).verify(root.publicKey),
+    ).toBe(true);
+  });
+
   test('runs every service as a non-root user', async () => {
     for (const service of ['discovery', 'provisioner', 'nodes', 'dashboard'] as const) {
       expect(await project.inspect(service, '{{.Config.User}}')).toBe('node');
@@ -52,11 +72,14 @@ describe.skipIf(command === undefined)('docker-compose.yml', () => {
     ]);
     expect(await trustFiles('provisioner')).toEqual([
       'ca.pem 644',
+      'node-ca-key.pem 600',
+      'node-ca.pem 644',
       'provisioner-key.pem 600',
       'provisioner.pem 644',
       'provisioning.jwt.secret 600',
       'site.public 644',
       'site.seed 600',
+      'ssh-ca-key.pem 600',
     ]);
     expect(await trustFiles('nodes')).toEqual(['provisioning.jwt 600']);
     expect(await trustFiles('dashboard')).toEqual([
