@@ -28,6 +28,7 @@ plugins:
     types:
       - slipway.provisioner.v1.ProvisionerService
       - slipway.provisioner.v1.IdentityService
+      - slipway.provisioner.v1.OperatorService
       - slipway.provisioner.v1.FleetService
       - slipway.provisioner.v1.InspectionService
       - slipway.provisioner.v1.PlanService

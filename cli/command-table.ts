@@ -164,6 +164,11 @@ export const commandTable: readonly CommandGroup[] = [
         async () => (await import('./context/commands.js')).defineContext,
       ),
       entry(
+        'operator',
+        'Add, list and revoke operators and viewers',
+        async () => (await import('./operator/commands.js')).defineOperator,
+      ),
+      entry(
         'profiles',
         'Check profiles and show what they give a node',
         async () => (await import('./profiles/commands.js')).defineProfiles,

@@ -5,6 +5,7 @@ import type * as events from '../shared/gen/readable/slipway/provisioner/v1/even
 import type * as fleet from '../shared/gen/readable/slipway/provisioner/v1/fleet.js';
 import type * as identity from '../shared/gen/readable/slipway/provisioner/v1/identity.js';
 import type * as inspection from '../shared/gen/readable/slipway/provisioner/v1/inspection.js';
+import type * as operators from '../shared/gen/readable/slipway/provisioner/v1/operators.js';
 import type * as plan from '../shared/gen/readable/slipway/provisioner/v1/plan.js';
 import type * as provisioner from '../shared/gen/readable/slipway/provisioner/v1/provisioner.js';
 import type * as rollouts from '../shared/gen/readable/slipway/provisioner/v1/rollouts.js';
@@ -176,6 +177,10 @@ export interface Client {
   ): Promise<identity.AllowRebindResponse>;
   /** Lets new nodes enrol again after a restore or a failover. */
   openEnrolment(): Promise<identity.OpenEnrolmentResponse>;
+  /** Permanently revokes operators' or viewers' keys. The revocation is complete if `unconfirmed` is empty. */
+  revokeOperator(keyHashes: readonly string[], name?: string): Promise<operators.RevokeOperatorResponse>;
+  /** Lists the revoked keys. */
+  revokedOperators(): Promise<operators.ListRevokedOperatorsResponse>;
   /** Predicts what an update would change on each confirmed node, ordered by identity. */
   plan(
     filter?: NodeFilter,

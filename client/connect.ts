@@ -18,6 +18,7 @@ import {
 import { HostState } from '../shared/gen/slipway/provisioner/v1/host.js';
 import { IdentityServiceService as identities } from '../shared/gen/slipway/provisioner/v1/identity.js';
 import { InspectionServiceService as inspection } from '../shared/gen/slipway/provisioner/v1/inspection.js';
+import { OperatorServiceService as operators } from '../shared/gen/slipway/provisioner/v1/operators.js';
 import { PlanServiceService as plans } from '../shared/gen/slipway/provisioner/v1/plan.js';
 import { ProvisionerServiceService as provisioner } from '../shared/gen/slipway/provisioner/v1/provisioner.js';
 import {
@@ -222,6 +223,9 @@ export function connect(options: ConnectOptions = {}): Client {
       });
     },
     openEnrolment: () => call(identities.openEnrolment, {}),
+    revokeOperator: (keyHashes, name = '') =>
+      call(operators.revokeOperator, { keyHashes: [keyHashes].flat(), name }),
+    revokedOperators: () => call(operators.listRevokedOperators, {}),
     status: () => call(provisioner.getStatus, {}),
     async totals(given) {
       const filter = nodeFilter(given);

@@ -6,6 +6,7 @@ import { RefusalServiceService } from '../../shared/gen/slipway/discovery/v1/ref
 import { ProvisioningEventServiceService } from '../../shared/gen/slipway/provisioner/v1/events.js';
 import { FleetServiceService } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { IdentityServiceService } from '../../shared/gen/slipway/provisioner/v1/identity.js';
+import { OperatorServiceService } from '../../shared/gen/slipway/provisioner/v1/operators.js';
 import { ProvisionerServiceService } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { WebhookServiceService } from '../../shared/gen/slipway/provisioner/v1/webhooks.js';
 import { RpcError } from '../../shared/grpc/errors.js';
@@ -29,6 +30,7 @@ export const withFleet = connector(FleetServiceService, 'provisioner');
 export const withEvents = connector(ProvisioningEventServiceService, 'provisioner');
 export const withWebhooks = connector(WebhookServiceService, 'provisioner');
 export const withIdentities = connector(IdentityServiceService, 'provisioner');
+export const withOperators = connector(OperatorServiceService, 'provisioner');
 export const withDiscovery = connector(NodeDiscoveryServiceService, 'discovery');
 export const withRefusals = {
   provisioner: connector(RefusalServiceService, 'provisioner'),

@@ -43,11 +43,18 @@ export function defineContext(command: Command, terminal: Terminal): void {
     .action(async (name: string, options: GivenSettings & { provisioner: string; force?: true }) => {
       const context = contextOf(options, terminal);
       const isCurrent = await saveContext(Contexts.required(terminal.env), name, context, !!options.force);
-      const next = isCurrent
-        ? 'It is the current context.'
-        : `To select it, run: slipway context use ${name}`;
-      terminal.out(`Saved context ${name}. ${next}\n`);
-      if (isCurrent) warnAboutVariables(terminal);
+      reportSaved(name, isCurrent, terminal);
+    });
+  command
+    .command('import <FILE>')
+    .description('Save a file from "slipway operator add" as a context ("-" for standard input)')
+    .option('--name <NAME>', "the context's name (default: the operator's)")
+    .option('--force', 'replace a context that has another address or holder')
+    .action(async (file: string, options: { name?: string; force?: true }) => {
+      // The certificate code would slow down the other commands.
+      const { importAccessFile } = await import('./access-file.js');
+      const { name, isCurrent } = await importAccessFile(file, options, terminal);
+      reportSaved(name, isCurrent, terminal);
     });
   command
     .command('use <CONTEXT>')
@@ -71,6 +78,12 @@ export function defineContext(command: Command, terminal: Terminal): void {
       await removeContext(Contexts.required(terminal.env), name);
       terminal.out(`Removed context ${name}.\n`);
     });
+}
+
+function reportSaved(name: string, isCurrent: boolean, terminal: Terminal): void {
+  const next = isCurrent ? 'It is the current context.' : `To select it, run: slipway context use ${name}`;
+  terminal.out(`Saved context ${name}. ${next}\n`);
+  if (isCurrent) warnAboutVariables(terminal);
 }
 
 function contextOf(options: GivenSettings & { provisioner: string }, { env }: Terminal): Context {

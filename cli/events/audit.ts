@@ -17,6 +17,7 @@ const types = [
   EventType.UPDATE_STARTED,
   EventType.BINDING_CHANGED,
   EventType.ENROLMENT_OPENED,
+  EventType.OPERATOR_REVOKED,
   EventType.WEBHOOK_SKIPPED,
   EventType.PAUSED,
   EventType.RESUMED,

@@ -99,6 +99,10 @@ export function describeEvent({ details }: Event, view: View): string {
         `${verb} by ${by}: ${operation.toLowerCase()} of ${count(nodes, 'node')}, rollout ${rollout}`,
       );
     }
+    case 'operatorRevoked': {
+      const { holder, by, keyHash } = details.value;
+      return printable(`${holder || 'a key'} revoked by ${by}: ${keyHash}`);
+    }
     case 'enrolmentOpened':
       return `by ${printable(details.value.by)}`;
     case 'updateStarted': {

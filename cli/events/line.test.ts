@@ -166,6 +166,11 @@ const events: readonly (readonly [keyof typeof EventType, Details, string])[] = 
     'stop by eve: update of 3 nodes, rollout r1',
   ],
   ['ENROLMENT_OPENED', { $case: 'enrolmentOpened', value: { by: 'eve' } }, 'by eve'],
+  [
+    'OPERATOR_REVOKED',
+    { $case: 'operatorRevoked', value: { by: 'ops-1', holder: 'ops-2', keyHash: 'ab' } },
+    'ops-2 revoked by ops-1: ab',
+  ],
   ['UPDATE_STARTED', { $case: 'updateStarted', value: { by: 'eve', force: true } }, 'update --force by eve'],
   [
     'UPDATE_FINISHED',

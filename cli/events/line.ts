@@ -76,6 +76,7 @@ export function eventStyle({ type, details }: Event): Style | undefined {
     case EventType.ROLLOUT_COMMAND:
     case EventType.WEBHOOK_SKIPPED:
     case EventType.ENROLMENT_OPENED:
+    case EventType.OPERATOR_REVOKED:
     case EventType.PAUSED:
     case EventType.RESUMED:
       return 'busy';

@@ -57,7 +57,7 @@ async function revoke(files: readonly string[], options: Options, terminal: Term
   const lines = [...labels]
     .filter(([entry]) => !listed.has(entry))
     .map(([entry, label]) => `${entry}  # ${date} ${label.replaceAll(/\s/g, ' ')}\n`);
-  if (lines.length > 0) await append(path, (isNew ? emptyRevocationList : '') + lines.join(''));
+  if (lines.length > 0) await appendToList(path, (isNew ? emptyRevocationList : '') + lines.join(''));
   for (const [entry, label] of labels) {
     terminal.out(`${label}  ${listed.has(entry) ? 'already revoked' : 'revoked'} as ${entry}\n`);
   }
@@ -97,7 +97,7 @@ function entryOfId(id: string): string {
 }
 
 /** Writes in place, which keeps the file's owner and bind mounts, and lets concurrent commands both append. */
-async function append(path: string, lines: string): Promise<void> {
+export async function appendToList(path: string, lines: string): Promise<void> {
   try {
     const bytes = existsSync(path) ? await readFile(path) : Buffer.of();
     const text = decodeText(bytes);

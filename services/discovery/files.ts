@@ -35,7 +35,7 @@ export async function openFiles(config: DiscoveryConfig, options: FilesOptions):
   const problems: Problem[] = [];
   const revoked = await collectProblems(problems, RevokedTokens.open(config.revoked_tokens, options));
   const [tls, tokens] = await Promise.all([
-    collectProblems(problems, loadTls(config.tls, { service: 'discovery', ...options })),
+    collectProblems(problems, loadTls(config.tls, { service: 'discovery', ...options }, revoked)),
     collectProblems(problems, openTokens(config.jwt_verify_cert, revoked, options)),
     collectProblems(problems, checkTargets(config.targets, options)),
   ]);

@@ -15,6 +15,7 @@ import { provisioningEventService } from './api/events-service.js';
 import { fleetService } from './api/fleet-service.js';
 import { identityService } from './api/identity-service.js';
 import { inspectionService } from './api/inspection-service.js';
+import { operatorService } from './api/operator-service.js';
 import { planService } from './api/plan-service.js';
 import { provisionerService } from './api/provisioner-service.js';
 import { createHistoryLoader, recordedEvents } from './api/recorded-events.js';
@@ -156,6 +157,8 @@ export async function createApp(
     await webhooks.register();
     // Restore the pause before the API can change it.
     await waitForDatabase(() => provisioner.pause.restore(), config, context);
+    await waitForDatabase(() => provisioner.revocations.sync(), config, context);
+    provisioner.revocations.watch(stopping.signal);
     const services = cluster.serve(
       [
         provisionerService({
@@ -193,6 +196,7 @@ export async function createApp(
         }),
         events,
         webhookService(webhooks, provisioner.events, log),
+        operatorService(provisioner.revocations, trust.tls, config.member?.name, log),
         refusalService(provisioner.refusals, log),
       ],
       provisioner.pause,

@@ -16,6 +16,7 @@ import { isCheckIn } from './model/node-event.js';
 import { createNodeMetrics } from './monitoring/metrics/nodes.js';
 import type { Overview } from './monitoring/status/overview.js';
 import type { OperatorControl } from './operator/operator-control.js';
+import { Revocations } from './operator/revocations.js';
 import { createBase, type Dependencies, type Later, type Overrides } from './startup/wiring/base.js';
 import { createFleet, createIntake, createPause, createWork } from './startup/wiring/fleet.js';
 import { createStatus } from './startup/wiring/monitoring.js';
@@ -48,6 +49,7 @@ export interface Provisioner {
   readonly refusals: SiteRefusals;
   readonly nodeKeys: NodeKeys;
   readonly bindingCommands: BindingCommands;
+  readonly revocations: Revocations;
   /** Publishes an event to the log and every other sink. */
   readonly events: EventSink;
   /** The caller closes them, after the API and before the stores. */
@@ -124,6 +126,13 @@ export function createProvisioner(
     refusals: network.refusals,
     nodeKeys,
     bindingCommands,
+    revocations: new Revocations({
+      store: base.keyedStore,
+      keys: base.trust.tls?.revoked,
+      discovery: network.sightings,
+      events,
+      clock,
+    }),
     events,
     records,
     readiness,

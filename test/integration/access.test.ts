@@ -47,6 +47,7 @@ const agent = 'slipway.node.v1.NodeAgentService';
 const events = 'slipway.provisioner.v1.ProvisioningEventService';
 const fleet = 'slipway.provisioner.v1.FleetService';
 const identities = 'slipway.provisioner.v1.IdentityService';
+const operatorService = 'slipway.provisioner.v1.OperatorService';
 const inspection = 'slipway.provisioner.v1.InspectionService';
 const peers = 'slipway.provisioner.v1.PeerService';
 const plans = 'slipway.provisioner.v1.PlanService';
@@ -65,6 +66,7 @@ const table: Readonly<Record<string, Requirement>> = {
   [`${tunnels}/ReleaseStream`]: ['provisioner'],
   [`${tunnels}/CallInNodes`]: ['provisioner'],
   [`${bindings}/SetBindings`]: ['provisioner'],
+  [`${bindings}/AddRevokedKeys`]: ['provisioner'],
   [`${agent}/Identify`]: 'OPEN',
   [`${agent}/GetJwt`]: 'PROOF',
   [`${agent}/GenerateEd25519Key`]: 'PROOF',
@@ -96,6 +98,8 @@ const table: Readonly<Record<string, Requirement>> = {
   [`${identities}/ForgetIdentity`]: operators,
   [`${identities}/AllowRebind`]: operators,
   [`${identities}/OpenEnrolment`]: operators,
+  [`${operatorService}/RevokeOperator`]: operators,
+  [`${operatorService}/ListRevokedOperators`]: readers,
   [`${peers}/Forward`]: ['provisioner'],
   [`${peers}/GetSettings`]: ['provisioner'],
   [`${provisioner}/GetStatus`]: readers,

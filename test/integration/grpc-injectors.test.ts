@@ -136,7 +136,7 @@ test('released credentials leave no HTTP/2 server or session behind', async () =
     server,
     systemClock,
     silentLogger(),
-    new AuthorisedStreams(systemClock, silentLogger()),
+    new AuthorisedStreams(systemClock, silentLogger(), () => {}),
   );
   let next = ServerCredentials.createInsecure();
   const listener = createServer({ pauseOnConnect: true }, (socket: Socket) => injectors.inject(socket, next));

@@ -111,6 +111,7 @@ export function sampleEvents(
       nodes: 3,
     },
     ENROLMENT_OPENED: { type: 'ENROLMENT_OPENED', by: 'operator' },
+    OPERATOR_REVOKED: { type: 'OPERATOR_REVOKED', by: 'operator', holder: 'ops-2', keyHash: 'ab'.repeat(32) },
     UPDATE_STARTED: {
       type: 'UPDATE_STARTED',
       fingerprint: 'helper...',

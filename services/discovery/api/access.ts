@@ -10,7 +10,7 @@ export const discoveryAccess: AccessTable = {
 };
 
 /** Access rules for slipway.discovery.v1.BindingService. */
-export const bindingAccess: AccessTable = { SetBindings: ['provisioner'] };
+export const bindingAccess: AccessTable = { SetBindings: ['provisioner'], AddRevokedKeys: ['provisioner'] };
 
 /** NodeRegistryService is open: nodes have no site certificate, so each report is authenticated on its own. */
 export const registryAccess: AccessTable = { Report: 'OPEN' };

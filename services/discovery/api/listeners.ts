@@ -139,9 +139,12 @@ export class Listeners {
         },
         {
           definition: BindingServiceService,
-          implementation: bindingService((binding) => discovery.bind(binding), log),
+          implementation: bindingService((binding) => discovery.bind(binding), tls?.revoked, log),
           access: bindingAccess,
-          limits: { SetBindings: { maxRequestBytes: 128 << 10 } },
+          limits: {
+            SetBindings: { maxRequestBytes: 128 << 10 },
+            AddRevokedKeys: { maxRequestBytes: 2 << 20 },
+          },
         },
         refusalService(discovery.recentRefusals, log),
         {

@@ -173,6 +173,11 @@ function detailsOf(event: ProvisioningEvent, at: number): Details {
       return { $case: 'rolloutCommand', value: { ...event, by: truncate(event.by) } };
     case 'ENROLMENT_OPENED':
       return { $case: 'enrolmentOpened', value: { by: event.by } };
+    case 'OPERATOR_REVOKED':
+      return {
+        $case: 'operatorRevoked',
+        value: { by: event.by, holder: event.holder, keyHash: event.keyHash },
+      };
     case 'PAUSED':
       return { $case: 'paused', value: { by: truncate(event.by), message: truncate(event.message) } };
     case 'RESUMED':

@@ -7,6 +7,7 @@ import { ProvisioningEventServiceService } from '../../../shared/gen/slipway/pro
 import { FleetServiceService } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { IdentityServiceService } from '../../../shared/gen/slipway/provisioner/v1/identity.js';
 import { InspectionServiceService } from '../../../shared/gen/slipway/provisioner/v1/inspection.js';
+import { OperatorServiceService } from '../../../shared/gen/slipway/provisioner/v1/operators.js';
 import { PlanServiceService } from '../../../shared/gen/slipway/provisioner/v1/plan.js';
 import { ProvisionerServiceService } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { RolloutServiceService } from '../../../shared/gen/slipway/provisioner/v1/rollouts.js';
@@ -20,7 +21,10 @@ export type Route<Request, Response = unknown> =
   /** The member that received the call answers it, from the shared stores. */
   | { readonly to: 'ANY' }
   /** Every member takes part, and `merge` names the function that coordinates them. */
-  | { readonly to: 'ALL'; readonly merge: 'STATUS' | 'HOSTS' | 'PAUSE' | 'WEBHOOKS' | 'PENDING' | 'PROBLEMS' }
+  | {
+      readonly to: 'ALL';
+      readonly merge: 'STATUS' | 'HOSTS' | 'PAUSE' | 'WEBHOOKS' | 'PENDING' | 'PROBLEMS' | 'REVOKE';
+    }
   /**
    * The host's owner executes the call. A call that `changes` something needs the owner's lease, and is not repeated
    * if it may have been executed. If `identity` returns undefined, any member answers.
@@ -122,6 +126,10 @@ export const rpcs: ReadonlyMap<string, Rpc> = new Map([
     forgetIdentity: { access: operators, limits: dialling, route: change },
     allowRebind: { access: operators, limits: dialling, route: change },
     openEnrolment: { access: operators, limits: dialling, route: any },
+  }),
+  ...declare(OperatorServiceService, {
+    revokeOperator: { access: operators, limits: dialling, route: { to: 'ALL', merge: 'REVOKE' } },
+    listRevokedOperators: { access: readers, limits: paged, route: any },
   }),
   ...declare(ProvisioningEventServiceService, {
     watchEvents: { access: readers, limits: { maxCalls: maxWatches, reason: 'WATCHES_LIMIT' }, route: any },

@@ -283,6 +283,12 @@ export type ProvisioningEvent =
       readonly nodes: number;
     }
   | { readonly type: 'ENROLMENT_OPENED'; readonly by: string }
+  | {
+      readonly type: 'OPERATOR_REVOKED';
+      readonly by: string;
+      readonly holder: string;
+      readonly keyHash: string;
+    }
   | { readonly type: 'PAUSED'; readonly by: string; readonly message: string }
   | { readonly type: 'RESUMED'; readonly by: string; readonly message: string }
   | {

@@ -74,7 +74,8 @@ export function openCluster(config: ProvisionerConfig, context: ClusterContext):
     peerSettings,
     config.webhooks.map((webhook) => webhook.name),
   );
-  const cluster = { membership, webhooks, peers, peerSettings, digestSettings: digest, clock };
+  const revoked = trust.tls?.revoked;
+  const cluster = { membership, webhooks, peers, revoked, peerSettings, digestSettings: digest, clock };
   return {
     membership,
     webhooks,

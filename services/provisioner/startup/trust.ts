@@ -34,6 +34,7 @@ export interface Trust {
   readonly tokens: () => readonly Secret[];
   /** Returns undefined if nodes need no provisioning token. */
   readonly verificationKey: () => Promise<VerificationKey | undefined>;
+  /** Returns the entries of revoked_tokens that must be in every member's file. */
   readonly revoked: () => RevocationList;
   readonly enrolment: Enrolment;
   /** The files for signing server tokens; undefined if features.ed25519 is off. */
@@ -71,7 +72,7 @@ export async function openTrust(config: ProvisionerConfig, options: TrustOptions
   const revoked = await collectProblems(problems, RevokedTokens.open(config.revoked_tokens, options));
   const caStatements = await collectProblems(problems, openStatementFile(config.ca_statements, options));
   const [tls, key, signing] = await Promise.all([
-    collectProblems(problems, loadTls(config.tls, { service: 'provisioner', ...options })),
+    collectProblems(problems, loadTls(config.tls, { service: 'provisioner', ...options }, revoked)),
     collectProblems(problems, openVerificationKey(config, options)),
     collectProblems(problems, openSigning(config, options)),
     collectProblems(problems, checkSecretFiles(config.webhooks, options.log)),
@@ -108,7 +109,7 @@ export async function openTrust(config: ProvisionerConfig, options: TrustOptions
     tls,
     tokens: () => tokenFile?.current ?? config.tokens,
     verificationKey: async () => key?.current(),
-    revoked: () => revoked?.entries ?? new Set(),
+    revoked: () => tls?.revoked.onlyInFile ?? revoked?.entries ?? new Set(),
     enrolment: {
       ...(tokens && { tokens }),
       ...(signing && { signing }),

@@ -51,10 +51,16 @@ export class AccessByPath {
   interceptor(authenticator: Authenticator, log: Logger, streams: AuthorisedStreams): ServerInterceptor {
     return ({ path, requestStream, responseStream }, call) => {
       const access = this.#access.get(path);
-      const error = checkAccess(path, access, () => call.getAuthContext(), authenticator);
+      let context: AuthContext | undefined;
+      const contextOf = () => {
+        context ??= call.getAuthContext();
+        return context;
+      };
+      const check = () => checkAccess(path, access, contextOf, authenticator);
+      const error = check();
       if (error === undefined) {
         const isAuthorisedStream = access !== 'OPEN' && (requestStream || responseStream);
-        return isAuthorisedStream ? streams.track(call) : new ServerInterceptingCall(call);
+        return isAuthorisedStream ? streams.track(call, check) : new ServerInterceptingCall(call);
       }
       const errorStatus = toStatus(error);
       log.debug(

@@ -3,6 +3,7 @@ import { status } from '@grpc/grpc-js';
 import { describe, expect, it } from 'vitest';
 import { dayMs, makeCertificate, type TestCertificateOptions } from '../../../test/support/certificates.js';
 import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
+import { keyHashOf, RevokedKeys } from '../../tls/revoked-keys.js';
 import { defaultRolePatterns } from '../../tls/roles.js';
 import { certificateAuthenticator } from './certificate-authenticator.js';
 import type { AuthContext } from './peer-name.js';
@@ -31,6 +32,19 @@ describe('a client certificate', () => {
       dns: ['a.example.net'],
     });
     expect(authenticator().rolesOf(context)).toEqual(new Set(['viewer']));
+  });
+
+  it('loses every role but provisioner when its key is revoked, even if it is cached', async () => {
+    const revoked = new RevokedKeys();
+    const { rolesOf } = certificateAuthenticator(defaultRolePatterns, new FakeClock(Date.now()), revoked);
+    const afterRevoking = async (...uris: string[]) => {
+      const context = await contextWith({ usages: ['clientAuth'], uris });
+      expect(rolesOf(context)).toContain('viewer');
+      revoked.published.add(keyHashOf(new X509Certificate(context.sslPeerCertificate?.raw ?? '')));
+      return rolesOf(context);
+    };
+    await expect(afterRevoking(viewer)).rejects.toMatchObject({ reason: 'CERTIFICATE_REVOKED' });
+    expect(await afterRevoking(viewer, 'slipway:role:provisioner')).toEqual(new Set(['provisioner']));
   });
 
   it('grants no roles if no name matches', async () => {

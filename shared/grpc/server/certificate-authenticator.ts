@@ -1,10 +1,12 @@
-// Derives roles from client certificates. The TLS handshake verifies the chain. Validity is checked again on
-// every call, because a connection can outlive its certificate.
+// Derives roles from client certificates. The TLS handshake verifies the chain. Validity and revocation are
+// checked on every call, because a connection can outlive its certificate.
 
+import { X509Certificate } from 'node:crypto';
 import { status } from '@grpc/grpc-js';
 import { LRUCache } from 'lru-cache';
 import type { Clock } from '../../async/clock.js';
 import { type CertificateFacts, readCertificate } from '../../tls/certificate-facts.js';
+import { keyHashOf, type RevokedKeys } from '../../tls/revoked-keys.js';
 import { compileRoles, type Role, type RolePatterns } from '../../tls/roles.js';
 import { RpcError } from '../errors.js';
 import type { Authenticator } from './access.js';
@@ -12,6 +14,7 @@ import type { AuthContext } from './peer-name.js';
 
 interface CachedCertificate extends CertificateFacts {
   readonly roles: ReadonlySet<Role>;
+  readonly keyHash: string;
 }
 
 /** Only a few services and operators have certificates. */
@@ -23,7 +26,11 @@ const maxCachedCertificates = 100;
  *
  * @throws Error if a role pattern is invalid
  */
-export function certificateAuthenticator(patterns: RolePatterns, clock: Clock): Authenticator {
+export function certificateAuthenticator(
+  patterns: RolePatterns,
+  clock: Clock,
+  revoked?: RevokedKeys,
+): Authenticator {
   const rolesOf = compileRoles(patterns);
   const cache = new LRUCache<string, CachedCertificate>({ max: maxCachedCertificates });
 
@@ -52,14 +59,23 @@ export function certificateAuthenticator(patterns: RolePatterns, clock: Clock): 
           `the certificate is not valid before ${new Date(facts.notBefore).toISOString()}`,
         );
       }
-      return facts.roles;
+      if (!revoked?.has(facts.keyHash)) return facts.roles;
+      // Otherwise an operator could permanently cut the provisioners off from discovery and from each other.
+      if (facts.roles.has('provisioner')) return new Set<Role>(['provisioner']);
+      throw certificateRevoked();
     },
   };
 }
 
-function parseCertificate(der: Buffer): CertificateFacts {
+/** Returns the error for a caller whose key is revoked. */
+export function certificateRevoked(): RpcError {
+  const message = 'the certificate has been revoked; ask an operator of the site for a new one';
+  return new RpcError(status.UNAUTHENTICATED, message, { reason: 'CERTIFICATE_REVOKED' });
+}
+
+function parseCertificate(der: Buffer): Omit<CachedCertificate, 'roles'> {
   try {
-    return readCertificate(der);
+    return { ...readCertificate(der), keyHash: keyHashOf(new X509Certificate(der)) };
   } catch {
     throw unauthenticated('the certificate cannot be read');
   }

@@ -7,9 +7,11 @@ import { ConfigError } from '../../config-error.js';
 import type { Logger } from '../../telemetry/logger.js';
 import { pemCertificates } from '../../tls/certificate-chain.js';
 import { readCertificate } from '../../tls/certificate-facts.js';
+import { RevokedKeys } from '../../tls/revoked-keys.js';
 import type { TlsConfig } from '../../tls/tls-config.js';
 import { TlsFiles } from '../../tls/tls-files.js';
 import { certificateSha256 } from '../../trust/report-envelope.js';
+import type { RevokedTokens } from '../../trust/revoked-tokens.js';
 import type { Authenticator } from './access.js';
 import { certificateAuthenticator } from './certificate-authenticator.js';
 import { mutualServerCredentials } from './server-credentials.js';
@@ -21,6 +23,8 @@ export interface Tls {
   readonly serverCredentials: ServerCredentials;
   /** Reads roles from those certificates. */
   readonly authenticator: Authenticator;
+  /** The keys that the authenticator refuses. */
+  readonly revoked: RevokedKeys;
 }
 
 /**
@@ -32,6 +36,7 @@ export interface Tls {
 export async function loadTls(
   config: TlsConfig,
   options: { readonly service: 'discovery' | 'provisioner'; readonly clock: Clock; readonly log: Logger },
+  revokedTokens?: RevokedTokens,
 ): Promise<Tls | undefined> {
   const { mode, cert, key, ca, roles } = config;
   if (mode === 'insecure') return undefined;
@@ -39,7 +44,8 @@ export async function loadTls(
     throw new ConfigError('the tls settings', [{ path: 'tls', message: 'cert, key and ca are required' }]);
   }
   const { service, clock, log } = options;
-  const authenticator = certificateAuthenticator(roles, clock);
+  const revoked = new RevokedKeys(revokedTokens);
+  const authenticator = certificateAuthenticator(roles, clock, revoked);
   const files = await TlsFiles.open({ cert, key, ca }, { clock, log, usages: ['serverAuth', 'clientAuth'] });
   const uri = `slipway:role:${service}`;
   const checkRoleUri = () => {
@@ -53,7 +59,7 @@ export async function loadTls(
   checkRoleUri();
   files.onChange(checkRoleUri);
   if (service === 'discovery') warnOfDroppedAuthorities(files, log);
-  return { files, serverCredentials: mutualServerCredentials(files), authenticator };
+  return { files, serverCredentials: mutualServerCredentials(files), authenticator, revoked };
 }
 
 /** Nodes find their CA by its hash in discovery's chain, so dropping a certificate from it can lock them out. */

@@ -144,7 +144,9 @@ export async function startServer(options: StartServerOptions): Promise<RunningS
   const { services, log, clock = systemClock } = options;
   const { authenticator } = options;
   const access = new AccessByPath();
-  const streams = new AuthorisedStreams(clock, log);
+  const streams: AuthorisedStreams = new AuthorisedStreams(clock, log, (matches) =>
+    injectors.disconnect(matches),
+  );
   const anonymous = authenticator === undefined ? defaultQuotas.authenticated : defaultQuotas.anonymous;
   const limiter =
     listenAt === undefined

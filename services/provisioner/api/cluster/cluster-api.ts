@@ -9,6 +9,7 @@ import { type Route, rpcs } from '../rpcs.js';
 import { listClusterHosts } from './cluster-hosts.js';
 import { listClusterPending, listClusterProblems } from './cluster-lists.js';
 import { changeClusterPause, pauseFollower } from './cluster-pause.js';
+import { revokeInCluster } from './cluster-revocation.js';
 import { getClusterStatus } from './cluster-status.js';
 import { listClusterWebhooks } from './cluster-webhooks.js';
 import type { LocalMethod } from './local-method.js';
@@ -20,6 +21,7 @@ const mergers = {
   STATUS: getClusterStatus,
   HOSTS: listClusterHosts,
   PAUSE: changeClusterPause,
+  REVOKE: revokeInCluster,
   WEBHOOKS: listClusterWebhooks,
   PENDING: listClusterPending,
   PROBLEMS: listClusterProblems,

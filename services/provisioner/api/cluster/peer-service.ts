@@ -10,6 +10,7 @@ import {
   PeerServiceService,
 } from '../../../../shared/gen/slipway/provisioner/v1/cluster.js';
 import { invalidField, RpcError } from '../../../../shared/grpc/errors.js';
+import { certificateRevoked } from '../../../../shared/grpc/server/certificate-authenticator.js';
 import { unary } from '../../../../shared/grpc/server/handler.js';
 import type { ServedService } from '../../../../shared/grpc/server/server.js';
 import { encodeDetails } from '../../../../shared/grpc/status-details.js';
@@ -38,7 +39,8 @@ export function peerService(
       throw new RpcError(status.UNAVAILABLE, message, { reason: 'WRONG_MEMBER' });
     }
   };
-  const execute = async ({ peerToken, caller, path, request: bytes }: ForwardRequest, call: Carrier) => {
+  const execute = async (forwarded: ForwardRequest, call: Carrier) => {
+    const { peerToken, caller, callerKeyHash = '', path, request: bytes } = forwarded;
     checkToken(peerToken);
     const method = methods.get(path);
     if (method === undefined) throw invalidField('path', 'is not an RPC that is forwarded');
@@ -49,6 +51,9 @@ export function peerService(
       throw new RpcError(status.UNAVAILABLE, message, { reason: 'NOT_OWNER' });
     }
     try {
+      // The first member has already applied a revocation, which may be of the caller's own key.
+      const isRevocation = route.to === 'ALL' && route.merge === 'REVOKE';
+      if (!isRevocation && cluster.revoked?.has(callerKeyHash)) throw certificateRevoked();
       const response = await callLocally(method, request, call, printable(clip(caller, maxCallerBytes)));
       return { ...ForwardResponse.create(), response: method.definition.responseSerialize(response) };
     } catch (error) {

@@ -31,6 +31,7 @@ export interface PeerCall {
   readonly path: string;
   readonly request: Buffer;
   readonly caller: string;
+  readonly callerKeyHash?: string | undefined;
   readonly timeoutMs: number;
   readonly signal: AbortSignal;
 }

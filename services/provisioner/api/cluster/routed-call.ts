@@ -1,8 +1,10 @@
 // One API call that may be executed on any member, and retried while partitions move.
 
+import { X509Certificate } from 'node:crypto';
 import type { ServerUnaryCall } from '@grpc/grpc-js';
 import { type Clock, sleep } from '../../../../shared/async/clock.js';
 import type { CallContext } from '../../../../shared/grpc/server/handler.js';
+import { keyHashOf, type RevokedKeys } from '../../../../shared/tls/revoked-keys.js';
 import type { Membership } from '../../cluster/membership.js';
 import type { PeerSettings, SettingDigests } from '../../cluster/peer-settings.js';
 import type { WebhookOwners } from '../../cluster/webhook-owners.js';
@@ -15,6 +17,7 @@ export interface Cluster {
   readonly membership: Membership;
   readonly webhooks: WebhookOwners;
   readonly peers: Pick<Peers, 'call'>;
+  readonly revoked?: RevokedKeys | undefined;
   readonly peerSettings: Pick<PeerSettings, 'differences'>;
   readonly digestSettings: (peerToken: string) => Promise<SettingDigests>;
   readonly clock: Clock;
@@ -67,10 +70,12 @@ export class RoutedCall<Response = unknown> {
   /** @throws RpcError from the member's handler; PeerError */
   async at(member: Member, timeoutMs = this.leftMs): Promise<Response> {
     const { path, requestSerialize, responseDeserialize } = this.#method.definition;
+    const certificate = this.#context.auth.sslPeerCertificate;
     const response = await this.cluster.peers.call(member, {
       path,
       request: requestSerialize(this.request),
       caller: callerOf(this.#context),
+      callerKeyHash: certificate && keyHashOf(new X509Certificate(certificate.raw)),
       timeoutMs,
       signal: this.#context.signal,
     });

@@ -44,6 +44,7 @@ const levels: Readonly<Record<EventType, 'debug' | 'info' | 'warn' | 'error'>> =
   NODE_CONFLICT: 'warn',
   BINDING_CHANGED: 'info',
   ENROLMENT_OPENED: 'info',
+  OPERATOR_REVOKED: 'info',
   UPDATE_STARTED: 'info',
   UPDATE_FINISHED: 'info',
   UPDATE_CONFIRMED: 'info',
@@ -86,6 +87,8 @@ function messageOf(event: LoggedEvent): string {
       return `binding changed: ${event.change}`;
     case 'ENROLMENT_OPENED':
       return 'enrolment opened by an operator';
+    case 'OPERATOR_REVOKED':
+      return 'the key of an operator or a viewer was revoked';
     case 'UPDATE_STARTED':
       return `${kindOf(event)} started`;
     case 'UPDATE_FINISHED':

@@ -97,6 +97,11 @@ export class DiscoveryClient {
     );
   }
 
+  /** @throws RpcError */
+  async addRevokedKeys(keyHashes: string[], timeoutMs: number): Promise<void> {
+    await callUnary(this.#bindings.addRevokedKeys.bind(this.#bindings), { keyHashes }, { timeoutMs });
+  }
+
   close(): void {
     this.#client.close();
   }

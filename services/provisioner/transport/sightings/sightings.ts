@@ -9,7 +9,15 @@ export interface SightingsOptions extends Omit<ServiceWatchesOptions, 'discovery
   readonly discoveries: readonly string[];
 }
 
+/** The services that enforce a revocation, and the others with the cause. */
+export interface RevocationReach {
+  readonly enforcedBy: string[];
+  readonly unconfirmed: string[];
+}
+
 const discoverTimeoutMs = 10_000;
+/** Less than one member waits for another. */
+const revokeTimeoutMs = 2_000;
 
 export class Sightings {
   readonly #services: readonly ServiceWatches[];
@@ -60,6 +68,21 @@ export class Sightings {
         }
       }),
     );
+  }
+
+  /** Sends every instance the keys that it lacks, from an append-only list. Never rejects. */
+  async sendRevokedKeys(keyHashes: readonly string[]): Promise<RevocationReach> {
+    const reach: RevocationReach = { enforcedBy: [], unconfirmed: [] };
+    const sending = this.statuses.map(async ({ discovery, address = discovery, lastError }) => {
+      const watch = this.#watches.find(
+        (each) => each.discovery === discovery && each.status.address === address,
+      );
+      const why = watch ? await watch.sendRevokedKeys(keyHashes, revokeTimeoutMs) : lastError;
+      if (why === undefined) reach.enforcedBy.push(`discovery ${address}`);
+      else reach.unconfirmed.push(`discovery ${address}: ${why}`);
+    });
+    await Promise.all(sending);
+    return reach;
   }
 
   /** Stops the watches and waits for them to end. */

@@ -38,7 +38,7 @@ export interface WatchListener {
 
 /** One connection to a discovery service. */
 export type DiscoveryConnection = Pick<DiscoveryClient, 'watch' | 'discover' | 'close'> &
-  Partial<Pick<DiscoveryClient, 'setBindings'>>;
+  Partial<Pick<DiscoveryClient, 'setBindings' | 'addRevokedKeys'>>;
 
 /** Keeps a discovery instance's copy of the bindings current. */
 export interface BindingFeed {
@@ -101,6 +101,8 @@ export class Watch {
   readonly #stop = new AbortController();
   readonly #address: string;
   #client: DiscoveryConnection | undefined;
+  /** The number of revoked keys that each connection has acknowledged. */
+  readonly #sentKeys = new WeakMap<DiscoveryConnection, number>();
   #followedEpoch: string | undefined;
   #isDuplicate = false;
   #position: Position | undefined;
@@ -183,6 +185,23 @@ export class Watch {
    */
   async discover(timeoutMs: number): Promise<void> {
     if (this.#synced) await this.#client?.discover(timeoutMs);
+  }
+
+  /** Sends the keys that the connection lacks, from an append-only list. Returns the cause if that fails. */
+  async sendRevokedKeys(keyHashes: readonly string[], timeoutMs: number): Promise<string | undefined> {
+    const client = this.#client;
+    if (client === undefined) return this.#lastError || 'not connected';
+    const unsent = keyHashes.slice(this.#sentKeys.get(client));
+    try {
+      if (unsent.length > 0) await client.addRevokedKeys?.(unsent, timeoutMs);
+      this.#sentKeys.set(client, keyHashes.length);
+      return undefined;
+    } catch (error) {
+      const isOld = error instanceof RpcError && error.code === status.UNIMPLEMENTED;
+      return isOld
+        ? 'it is too old to enforce revocations; upgrade it'
+        : describeCallFailure(messageOf(error));
+    }
   }
 
   async #waitForOtherWatch(): Promise<void> {

@@ -51,6 +51,16 @@ export interface NameBinding {
 export interface SetBindingsResponse {
 }
 
+/** The request for AddRevokedKeys. */
+export interface AddRevokedKeysRequest {
+  /** The SHA-256 of each public key, in lower-case hex. Discovery holds at most 20,000. */
+  keyHashes: string[];
+}
+
+/** Acknowledges that the keys are refused. */
+export interface AddRevokedKeysResponse {
+}
+
 function createBaseSetBindingsRequest(): SetBindingsRequest {
   return { bindings: [] };
 }
@@ -268,6 +278,104 @@ export const SetBindingsResponse: MessageFns<SetBindingsResponse> = {
   },
 };
 
+function createBaseAddRevokedKeysRequest(): AddRevokedKeysRequest {
+  return { keyHashes: [] };
+}
+
+export const AddRevokedKeysRequest: MessageFns<AddRevokedKeysRequest> = {
+  encode(message: AddRevokedKeysRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.keyHashes ?? []) {
+      writer.uint32(10).string(v!);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): AddRevokedKeysRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseAddRevokedKeysRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.keyHashes.push(reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<AddRevokedKeysRequest>): AddRevokedKeysRequest {
+    return AddRevokedKeysRequest.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<AddRevokedKeysRequest>): AddRevokedKeysRequest {
+    const message = createBaseAddRevokedKeysRequest();
+    message.keyHashes = object.keyHashes?.map((e) => e) || [];
+    return message;
+  },
+};
+
+function createBaseAddRevokedKeysResponse(): AddRevokedKeysResponse {
+  return {};
+}
+
+export const AddRevokedKeysResponse: MessageFns<AddRevokedKeysResponse> = {
+  encode(_: AddRevokedKeysResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): AddRevokedKeysResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseAddRevokedKeysResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<AddRevokedKeysResponse>): AddRevokedKeysResponse {
+    return AddRevokedKeysResponse.fromPartial(base ?? {});
+  },
+  fromPartial(_: DeepPartial<AddRevokedKeysResponse>): AddRevokedKeysResponse {
+    const message = createBaseAddRevokedKeysResponse();
+    return message;
+  },
+};
+
 /** Served by discovery on its API port. */
 export type BindingServiceService = typeof BindingServiceService;
 export const BindingServiceService = {
@@ -284,6 +392,21 @@ export const BindingServiceService = {
     responseSerialize: (value: SetBindingsResponse): Buffer => Buffer.from(SetBindingsResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): SetBindingsResponse => SetBindingsResponse.decode(value),
   },
+  /**
+   * Denies the operator and viewer roles to certificates with these keys, until discovery restarts. Requires the
+   * provisioner role.
+   */
+  addRevokedKeys: {
+    path: "/slipway.discovery.v1.BindingService/AddRevokedKeys" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: AddRevokedKeysRequest): Buffer =>
+      Buffer.from(AddRevokedKeysRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): AddRevokedKeysRequest => AddRevokedKeysRequest.decode(value),
+    responseSerialize: (value: AddRevokedKeysResponse): Buffer =>
+      Buffer.from(AddRevokedKeysResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): AddRevokedKeysResponse => AddRevokedKeysResponse.decode(value),
+  },
 } as const;
 
 export interface BindingServiceServer extends UntypedServiceImplementation {
@@ -292,6 +415,11 @@ export interface BindingServiceServer extends UntypedServiceImplementation {
    * that contradict them. An entry expires after an hour. Requires the provisioner role.
    */
   setBindings: handleUnaryCall<SetBindingsRequest, SetBindingsResponse>;
+  /**
+   * Denies the operator and viewer roles to certificates with these keys, until discovery restarts. Requires the
+   * provisioner role.
+   */
+  addRevokedKeys: handleUnaryCall<AddRevokedKeysRequest, AddRevokedKeysResponse>;
 }
 
 export interface BindingServiceClient extends Client {
@@ -313,6 +441,25 @@ export interface BindingServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: SetBindingsResponse) => void,
+  ): ClientUnaryCall;
+  /**
+   * Denies the operator and viewer roles to certificates with these keys, until discovery restarts. Requires the
+   * provisioner role.
+   */
+  addRevokedKeys(
+    request: AddRevokedKeysRequest,
+    callback: (error: ServiceError | null, response: AddRevokedKeysResponse) => void,
+  ): ClientUnaryCall;
+  addRevokedKeys(
+    request: AddRevokedKeysRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: AddRevokedKeysResponse) => void,
+  ): ClientUnaryCall;
+  addRevokedKeys(
+    request: AddRevokedKeysRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: AddRevokedKeysResponse) => void,
   ): ClientUnaryCall;
 }
 

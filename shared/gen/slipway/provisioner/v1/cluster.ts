@@ -82,6 +82,8 @@ export interface ForwardRequest {
   path: string;
   /** The encoded request. */
   request: Buffer;
+  /** The hash of the original caller's public key. The receiving member refuses a revoked one. */
+  callerKeyHash?: string | undefined;
 }
 
 /** The response to Forward. */
@@ -352,7 +354,7 @@ export const GetSettingsResponse_DigestsEntry: MessageFns<GetSettingsResponse_Di
 };
 
 function createBaseForwardRequest(): ForwardRequest {
-  return { peerToken: "", caller: "", path: "", request: Buffer.alloc(0) };
+  return { peerToken: "", caller: "", path: "", request: Buffer.alloc(0), callerKeyHash: undefined };
 }
 
 export const ForwardRequest: MessageFns<ForwardRequest> = {
@@ -368,6 +370,9 @@ export const ForwardRequest: MessageFns<ForwardRequest> = {
     }
     if (message.request !== undefined && message.request.length !== 0) {
       writer.uint32(34).bytes(message.request);
+    }
+    if (message.callerKeyHash !== undefined) {
+      writer.uint32(42).string(message.callerKeyHash);
     }
     return writer;
   },
@@ -417,6 +422,14 @@ export const ForwardRequest: MessageFns<ForwardRequest> = {
             message.request = Buffer.from(reader.bytes());
             continue;
           }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.callerKeyHash = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -438,6 +451,7 @@ export const ForwardRequest: MessageFns<ForwardRequest> = {
     message.caller = object.caller ?? "";
     message.path = object.path ?? "";
     message.request = object.request ?? Buffer.alloc(0);
+    message.callerKeyHash = object.callerKeyHash ?? undefined;
     return message;
   },
 };

@@ -109,6 +109,8 @@ export const EventType = {
   BINDING_CHANGED: 22,
   /** ENROLMENT_OPENED - An operator opened enrolment after a restore or a failover. */
   ENROLMENT_OPENED: 23,
+  /** OPERATOR_REVOKED - The key of an operator or a viewer was revoked. */
+  OPERATOR_REVOKED: 31,
   /** UPDATE_STARTED - An update or a renewal of a configured node was requested. Such a run emits only the four UPDATE types. */
   UPDATE_STARTED: 24,
   /** UPDATE_FINISHED - The provisioner's part of an update or a renewal has ended. */
@@ -149,6 +151,7 @@ export namespace EventType {
   export type WEBHOOK_SKIPPED = typeof EventType.WEBHOOK_SKIPPED;
   export type BINDING_CHANGED = typeof EventType.BINDING_CHANGED;
   export type ENROLMENT_OPENED = typeof EventType.ENROLMENT_OPENED;
+  export type OPERATOR_REVOKED = typeof EventType.OPERATOR_REVOKED;
   export type UPDATE_STARTED = typeof EventType.UPDATE_STARTED;
   export type UPDATE_FINISHED = typeof EventType.UPDATE_FINISHED;
   export type UPDATE_CONFIRMED = typeof EventType.UPDATE_CONFIRMED;
@@ -541,6 +544,9 @@ export interface Event {
     /** For ENROLMENT_OPENED. */
     { $case: "enrolmentOpened"; value: EnrolmentOpened }
     | //
+    /** For OPERATOR_REVOKED. */
+    { $case: "operatorRevoked"; value: OperatorRevoked }
+    | //
     /** Set if the type is UPDATE_STARTED. */
     { $case: "updateStarted"; value: UpdateStarted }
     | //
@@ -860,6 +866,16 @@ export interface BindingChanged {
 export interface EnrolmentOpened {
   /** The caller's name, as in OperatorCommand. */
   by: string;
+}
+
+/** The key of an operator or a viewer was revoked. Emitted again if the revocation is written back after a restore. */
+export interface OperatorRevoked {
+  /** The caller's name, as in OperatorCommand. */
+  by: string;
+  /** The name of the key's holder, as the caller gave it. It may be empty. */
+  holder: string;
+  /** The SHA-256 of the public key, in hex. */
+  keyHash: string;
 }
 
 /** An update or a renewal was requested. */
@@ -1978,6 +1994,9 @@ export const Event: MessageFns<Event> = {
       case "enrolmentOpened":
         EnrolmentOpened.encode(message.details.value, writer.uint32(306).fork()).join();
         break;
+      case "operatorRevoked":
+        OperatorRevoked.encode(message.details.value, writer.uint32(370).fork()).join();
+        break;
       case "updateStarted":
         UpdateStarted.encode(message.details.value, writer.uint32(314).fork()).join();
         break;
@@ -2261,6 +2280,14 @@ export const Event: MessageFns<Event> = {
             message.details = { $case: "enrolmentOpened", value: EnrolmentOpened.decode(reader, reader.uint32()) };
             continue;
           }
+          case 46: {
+            if (tag !== 370) {
+              break;
+            }
+
+            message.details = { $case: "operatorRevoked", value: OperatorRevoked.decode(reader, reader.uint32()) };
+            continue;
+          }
           case 39: {
             if (tag !== 314) {
               break;
@@ -2465,6 +2492,12 @@ export const Event: MessageFns<Event> = {
       case "enrolmentOpened": {
         if (object.details?.value !== undefined && object.details?.value !== null) {
           message.details = { $case: "enrolmentOpened", value: EnrolmentOpened.fromPartial(object.details.value) };
+        }
+        break;
+      }
+      case "operatorRevoked": {
+        if (object.details?.value !== undefined && object.details?.value !== null) {
+          message.details = { $case: "operatorRevoked", value: OperatorRevoked.fromPartial(object.details.value) };
         }
         break;
       }
@@ -4353,6 +4386,85 @@ export const EnrolmentOpened: MessageFns<EnrolmentOpened> = {
   fromPartial(object: DeepPartial<EnrolmentOpened>): EnrolmentOpened {
     const message = createBaseEnrolmentOpened();
     message.by = object.by ?? "";
+    return message;
+  },
+};
+
+function createBaseOperatorRevoked(): OperatorRevoked {
+  return { by: "", holder: "", keyHash: "" };
+}
+
+export const OperatorRevoked: MessageFns<OperatorRevoked> = {
+  encode(message: OperatorRevoked, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.by !== undefined && message.by !== "") {
+      writer.uint32(10).string(message.by);
+    }
+    if (message.holder !== undefined && message.holder !== "") {
+      writer.uint32(18).string(message.holder);
+    }
+    if (message.keyHash !== undefined && message.keyHash !== "") {
+      writer.uint32(26).string(message.keyHash);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): OperatorRevoked {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseOperatorRevoked();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.by = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.holder = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.keyHash = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<OperatorRevoked>): OperatorRevoked {
+    return OperatorRevoked.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<OperatorRevoked>): OperatorRevoked {
+    const message = createBaseOperatorRevoked();
+    message.by = object.by ?? "";
+    message.holder = object.holder ?? "";
+    message.keyHash = object.keyHash ?? "";
     return message;
   },
 };

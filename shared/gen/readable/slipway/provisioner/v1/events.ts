@@ -89,6 +89,8 @@ export const EventType = {
   BINDING_CHANGED: "BINDING_CHANGED",
   /** ENROLMENT_OPENED - An operator opened enrolment after a restore or a failover. */
   ENROLMENT_OPENED: "ENROLMENT_OPENED",
+  /** OPERATOR_REVOKED - The key of an operator or a viewer was revoked. */
+  OPERATOR_REVOKED: "OPERATOR_REVOKED",
   /** UPDATE_STARTED - An update or a renewal of a configured node was requested. Such a run emits only the four UPDATE types. */
   UPDATE_STARTED: "UPDATE_STARTED",
   /** UPDATE_FINISHED - The provisioner's part of an update or a renewal has ended. */
@@ -129,6 +131,7 @@ export namespace EventType {
   export type WEBHOOK_SKIPPED = typeof EventType.WEBHOOK_SKIPPED;
   export type BINDING_CHANGED = typeof EventType.BINDING_CHANGED;
   export type ENROLMENT_OPENED = typeof EventType.ENROLMENT_OPENED;
+  export type OPERATOR_REVOKED = typeof EventType.OPERATOR_REVOKED;
   export type UPDATE_STARTED = typeof EventType.UPDATE_STARTED;
   export type UPDATE_FINISHED = typeof EventType.UPDATE_FINISHED;
   export type UPDATE_CONFIRMED = typeof EventType.UPDATE_CONFIRMED;
@@ -539,6 +542,10 @@ export interface Event {
   enrolmentOpened?:
     | EnrolmentOpened
     | undefined;
+  /** For OPERATOR_REVOKED. */
+  operatorRevoked?:
+    | OperatorRevoked
+    | undefined;
   /** Set if the type is UPDATE_STARTED. */
   updateStarted?:
     | UpdateStarted
@@ -861,6 +868,16 @@ export interface BindingChanged {
 export interface EnrolmentOpened {
   /** The caller's name, as in OperatorCommand. */
   by: string;
+}
+
+/** The key of an operator or a viewer was revoked. Emitted again if the revocation is written back after a restore. */
+export interface OperatorRevoked {
+  /** The caller's name, as in OperatorCommand. */
+  by: string;
+  /** The name of the key's holder, as the caller gave it. It may be empty. */
+  holder: string;
+  /** The SHA-256 of the public key, in hex. */
+  keyHash: string;
 }
 
 /** An update or a renewal was requested. */

@@ -1,0 +1,28 @@
+// RevokeOperator for a cluster: repeats the call at every member, so that it needs neither a poll nor the database.
+
+import { messageOf } from '../../../../shared/errors.js';
+import type { RevokeOperatorResponse } from '../../../../shared/gen/slipway/provisioner/v1/operators.js';
+import { memberTimeoutMs, type RoutedCall } from './routed-call.js';
+
+export async function revokeInCluster(
+  call: RoutedCall<RevokeOperatorResponse>,
+): Promise<RevokeOperatorResponse> {
+  const own = await call.here();
+  const { view, self } = call.membership;
+  // A member that is down may have lost only its database, and still serve the API.
+  const others = view.members.filter(({ instance }) => instance !== self.instance);
+  const answers = others.map((member) =>
+    call.at(member, memberTimeoutMs(call)).catch((error: unknown) => {
+      const why = messageOf(error);
+      // Released members give no reason code for an RPC that they do not know.
+      const isOld = why.includes('is not an RPC that is forwarded');
+      const tooOld = `member ${member.name}: it is too old to enforce revocations; upgrade it`;
+      return { enforcedBy: [], unconfirmed: [isOld ? tooOld : why] };
+    }),
+  );
+  const all: RevokeOperatorResponse[] = [own, ...(await Promise.all(answers))];
+  return {
+    enforcedBy: [...new Set(all.flatMap((each) => each.enforcedBy))].sort(),
+    unconfirmed: [...new Set(all.flatMap((each) => each.unconfirmed))],
+  };
+}

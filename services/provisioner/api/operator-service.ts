@@ -1,0 +1,62 @@
+// Implements slipway.provisioner.v1.OperatorService.
+
+import { X509Certificate } from 'node:crypto';
+import { status } from '@grpc/grpc-js';
+import { z } from 'zod';
+import {
+  type OperatorServiceServer,
+  OperatorServiceService,
+} from '../../../shared/gen/slipway/provisioner/v1/operators.js';
+import { RpcError } from '../../../shared/grpc/errors.js';
+import { unary } from '../../../shared/grpc/server/handler.js';
+import type { Tls } from '../../../shared/grpc/server/load-tls.js';
+import type { ServedService } from '../../../shared/grpc/server/server.js';
+import type { Logger } from '../../../shared/telemetry/logger.js';
+import { keyHashOf, keyHashPattern, maxRevokedKeys } from '../../../shared/tls/revoked-keys.js';
+import { storableText } from '../history/records/storable-text.js';
+import type { Revocations } from '../operator/revocations.js';
+import { choices, parseRequest } from './arguments.js';
+import { callerOf } from './control-status.js';
+import { served } from './rpcs.js';
+
+const keyHashArgument = z.string().toLowerCase().regex(keyHashPattern, 'expected 64 hex digits');
+const revokeSchema = z.object({
+  keyHashes: choices(keyHashArgument, 500).refine((list) => list.length > 0, 'is empty'),
+  name: z.string().transform((name) => storableText(name, 255)),
+});
+
+/** @param member this provisioner's name in its cluster, if it has one */
+export function operatorService(
+  revocations: Revocations,
+  tls: Tls | undefined,
+  member: string | undefined,
+  log: Logger,
+): ServedService {
+  const implementation: OperatorServiceServer = {
+    revokeOperator: unary(log, async (request: unknown, context) => {
+      const { keyHashes, name } = parseRequest(revokeSchema, request);
+      if (tls === undefined) {
+        const message = 'cannot revoke a certificate: tls.mode is insecure, so callers need none';
+        throw new RpcError(status.FAILED_PRECONDITION, message, { reason: 'TLS_OFF' });
+      }
+      if (keyHashes.includes(keyHashOf(new X509Certificate(tls.files.current.certificatePem)))) {
+        const message = "cannot revoke the provisioner's own key; to withdraw it, replace the site CA";
+        throw new RpcError(status.FAILED_PRECONDITION, message, { reason: 'SERVICE_KEY' });
+      }
+      if (new Set([...revocations.all.keys(), ...keyHashes]).size > maxRevokedKeys) {
+        const message = `cannot store more than ${maxRevokedKeys} revoked keys; use the revoked_tokens file`;
+        throw new RpcError(status.RESOURCE_EXHAUSTED, message, { reason: 'REVOCATIONS_LIMIT' });
+      }
+      const reach = await revocations.revoke(keyHashes, name, storableText(callerOf(context), 255));
+      return { ...reach, enforcedBy: [member ? `member ${member}` : 'the provisioner', ...reach.enforcedBy] };
+    }),
+    listRevokedOperators: unary(log, () => ({
+      revoked: [...revocations.all].map(([keyHash, { at, ...who }]) => ({
+        keyHash,
+        ...who,
+        time: new Date(at),
+      })),
+    })),
+  };
+  return served(OperatorServiceService, implementation);
+}

@@ -1,0 +1,43 @@
+import { expect, it, vi } from 'vitest';
+import { systemClock } from '../../../shared/async/clock.js';
+import { RevokedKeys } from '../../../shared/tls/revoked-keys.js';
+import { MemoryKeyedStore } from '../store/local/memory-keyed-store.js';
+import { Revocations } from './revocations.js';
+
+const [space, key] = ['revoked-operators', 'ab'.repeat(32)];
+
+function member(store: MemoryKeyedStore, publish = vi.fn()) {
+  const keys = new RevokedKeys();
+  const discovery = { sendRevokedKeys: async () => ({ enforcedBy: [], unconfirmed: [] }) };
+  return {
+    keys,
+    revocations: new Revocations({ store, keys, discovery, events: { publish }, clock: systemClock }),
+  };
+}
+
+it('enforces a revocation during an outage, and stores it afterwards with one event', async () => {
+  const [store, publish] = [new MemoryKeyedStore(), vi.fn()];
+  const members = [member(store, publish), member(store, publish)];
+  const outage = vi.spyOn(store, 'list').mockRejectedValue(new Error('down'));
+  for (const { revocations, keys } of members) {
+    expect((await revocations.revoke([key], 'ops-2', 'ops-1')).unconfirmed).toHaveLength(1);
+    expect(keys.has(key)).toBe(true);
+  }
+  outage.mockRestore();
+  await Promise.all(members.map(({ revocations }) => revocations.sync()));
+  expect(publish.mock.calls).toEqual([
+    [{ type: 'OPERATOR_REVOKED', by: 'ops-1', holder: 'ops-2', keyHash: key }],
+  ]);
+});
+
+it("loads another member's revocation, and writes it back after a restore", async () => {
+  const store = new MemoryKeyedStore();
+  await member(store).revocations.revoke([key], 'ops-2', 'ops-1');
+  const { revocations, keys } = member(store);
+  await revocations.sync();
+  const before = await store.get(space, key);
+  await store.delete(space, key, before?.version ?? '');
+  await revocations.sync();
+  expect(keys.has(key)).toBe(true);
+  expect((await store.get(space, key))?.value).toEqual(before?.value);
+});

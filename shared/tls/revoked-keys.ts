@@ -1,0 +1,44 @@
+// Identifies client certificates by their public key, and holds the keys that a service refuses.
+
+import { hash, type KeyObject } from 'node:crypto';
+import type { RevocationList, RevokedTokens } from '../trust/revoked-tokens.js';
+
+/** The most keys that a site can revoke through the API. */
+export const maxRevokedKeys = 10_000;
+
+/** Members that revoke at the same time, or write keys back after a restore, can exceed {@link maxRevokedKeys}. */
+export const revokedKeysCapacity = 2 * maxRevokedKeys;
+
+export const keyHashPattern = /^[0-9a-f]{64}$/;
+
+/** Returns the SHA-256 of the SubjectPublicKeyInfo. A holder can alter a certificate's own hash, but not this one. */
+export function keyHashOf({ publicKey }: { readonly publicKey: KeyObject }): string {
+  return hash('sha256', publicKey.export({ type: 'spki', format: 'der' }));
+}
+
+export class RevokedKeys {
+  /** The keys that were revoked through the API. None is ever removed. */
+  readonly published = new Set<string>();
+  readonly #file: Pick<RevokedTokens, 'entries'> | undefined;
+  #filtered: { entries: RevocationList | undefined; size: number; rest: RevocationList } | undefined;
+
+  /** @param file `revoked_tokens`, which works while no provisioner is running */
+  constructor(file?: Pick<RevokedTokens, 'entries'>) {
+    this.#file = file;
+  }
+
+  /** The file's other entries. Members share the published keys, so their files may differ in those. */
+  get onlyInFile(): RevocationList {
+    const [entries, { size }] = [this.#file?.entries, this.published];
+    if (this.#filtered?.size !== size || this.#filtered.entries !== entries) {
+      const rest = new Set(entries);
+      for (const keyHash of this.published) rest.delete(`sha256:${keyHash}`);
+      this.#filtered = { entries, size, rest };
+    }
+    return this.#filtered.rest;
+  }
+
+  has(keyHash: string): boolean {
+    return this.published.has(keyHash) || this.#file?.entries.has(`sha256:${keyHash}`) === true;
+  }
+}

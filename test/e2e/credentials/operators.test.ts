@@ -1,0 +1,53 @@
+// Adds an operator to running services, and revokes it.
+
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { withDiscovery } from '../../../cli/connection/connect.js';
+import { WatchNodesRequest } from '../../../shared/gen/slipway/discovery/v1/discovery.js';
+import { operate } from '../../support/e2e/fleet-command.js';
+import { prepareStack } from '../../support/e2e/workspace.js';
+import { slipway, testFolder } from '../../support/fakes/fake-terminal.js';
+
+test('a revoked operator loses its streams and calls on both services, also after restarts', async () => {
+  const stack = await prepareStack({ nodes: 1 });
+  await Promise.all([stack.start('discovery'), stack.start('provisioner')]);
+  const env = { HOME: testFolder() };
+  const [site, file] = [['--site', stack.directory], join(env.HOME, 'access.json')];
+  const flags = [
+    '--key',
+    `${stack.trust?.certificates}/ca-key.pem`,
+    '--provisioner',
+    `127.0.0.1:${stack.ports.provisioner}`,
+  ];
+  expect(
+    await operate(stack, ['operator', 'add', 'ops-2', ...site, ...flags, '--output', file]),
+  ).toMatchObject({ code: 0 });
+  const colleague = async (...argv: string[]) => (await slipway(argv, { env })).code;
+  expect([await colleague('context', 'import', file), await colleague('pause')]).toEqual([0, 0]);
+
+  const [onOut, onNodes, stop] = [vi.fn(), vi.fn(), new AbortController()];
+  onTestFinished(() => stop.abort());
+  const events = slipway(['events', '--earliest', '--follow'], { env, onOut, stop: stop.signal });
+  const nodes = withDiscovery({ timeout: 30_000 }, { env, err: () => {} }, ({ transport, client }) =>
+    transport.stream(transport.address, client.watchNodes, WatchNodesRequest.create()).forEach(onNodes),
+  ).catch((error: unknown) => error);
+  for (const each of [onOut, onNodes]) await vi.waitFor(() => expect(each).toHaveBeenCalled(), 30_000);
+  // On a busy machine, discovery may confirm too late for the first attempt.
+  const revoke = async () => (await operate(stack, ['operator', 'revoke', 'ops-2', ...site])).code;
+  await expect.poll(revoke, { timeout: 30_000 }).toBe(0);
+  expect(await events).toMatchObject({ code: 5, err: expect.stringContaining('revoked') });
+  expect(await nodes).toMatchObject({ code: 16 });
+  expect((await operate(stack, ['events', '--earliest', '--audit'])).out).toContain(
+    'ops-2 revoked by operator',
+  );
+
+  await stack.endAll();
+  await stack.start('discovery');
+  expect(await colleague('nodes')).toBe(5);
+  writeFileSync(join(stack.directory, 'revoked-tokens.txt'), '');
+  await expect.poll(() => colleague('nodes'), { timeout: 30_000, interval: 500 }).toBe(0);
+  await stack.start('provisioner');
+  expect(await colleague('resume')).toBe(5);
+  await expect.poll(() => colleague('nodes'), { timeout: 30_000, interval: 500 }).toBe(5);
+}, 180_000);
