@@ -14,5 +14,5 @@ export async function confirm(plan: string, terminal: Terminal): Promise<void> {
     );
   }
   const answer = await terminal.ask(`${plan.charAt(0).toUpperCase()}${plan.slice(1)}? [y/N] `);
-  if (!/^y(es)?$/i.test(answer.trim())) throw new CommandError('cancelled; no node was changed');
+  if (!/^y(es)?$/i.test(answer.trim())) throw new CommandError('cancelled; nothing was changed');
 }

@@ -3,7 +3,7 @@ import { slipway, testFolder } from '../../test/support/fakes/fake-terminal.js';
 
 test.each([
   ['con', ['context', 'config']],
-  ['context ', ['add', 'use', 'list', 'remove']],
+  ['context ', ['add', 'import', 'use', 'list', 'remove']],
   ['context use ', ['prod']],
   ['help token v', ['view', 'verify']],
   ['events --f', ['--follow']],

@@ -53,7 +53,7 @@ export async function revokeOperator(who: string, options: RevokeOptions, termin
           code === status.UNIMPLEMENTED
             ? 'the provisioner is too old to enforce it; upgrade it'
             : error.message;
-        return { enforcedBy: [], unconfirmed: [`any service or the store: ${why}`] };
+        return { enforcedBy: [], unconfirmed: [`the services: ${why}`] };
       });
     },
   );
