@@ -1,7 +1,11 @@
 // Creates or renews a development CA and its certificates. Validates all existing files before writing any.
 
 import { randomBytes, X509Certificate } from 'node:crypto';
+import { existsSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { tryParseCertificate } from '../../shared/tls/certificate-chain.js';
+import { keySha256 } from '../../shared/trust/ca-pin.js';
 import {
   type IssuedCertificate,
   issueCertificate,
@@ -9,8 +13,10 @@ import {
 } from '../../shared/trust/issue-certificate.js';
 import { CommandError } from '../command-error.js';
 import { writeAtomically } from '../files/write.js';
+import { siteFile } from '../site/files.js';
 import { parseHost } from '../site/hosts.js';
-import { inspectAuthority, inspectCertificate, namesOf, pathsOf } from './inspect.js';
+import { issuedDirectory, sitePaths } from '../site/layout.js';
+import { inspectAuthority, inspectCertificate, namesOf, pathsOf, readIfExists } from './inspect.js';
 import { lifetimeDays, validity } from './lifetimes.js';
 
 export interface DevelopmentOptions {
@@ -95,6 +101,7 @@ export async function makeDevelopmentCertificates(
   await mkdir(directory, { recursive: true });
   const issuer =
     authority.certificatePem === undefined ? await createSiteAuthority(options) : authority.issuer;
+  const isSite = existsSync(siteFile(join(directory, '..'), sitePaths.provisioner));
   const results: DevelopmentFile[] = [];
   for (const { member, names, existing } of inspected) {
     if (existing.kind === 'VALID' && !force) {
@@ -105,6 +112,10 @@ export async function makeDevelopmentCertificates(
         certificateRequest(member, issuer, { ...options, hosts }),
         issuer,
       );
+      const replaced =
+        isSite && !member.isService && (await readIfExists(pathsOf(directory, member.name).certificate));
+      if (replaced && tryParseCertificate(replaced))
+        await recordCertificate(directory, member.name, replaced);
       await writePair(directory, member.name, issued, true);
       const state = existing.kind === 'MISSING' ? 'new' : 'renewed';
       results.push({ name: member.name, state, certificatePem: issued.certificatePem });
@@ -113,6 +124,18 @@ export async function makeDevelopmentCertificates(
   const certificatePem = authority.certificatePem ?? issuer?.certificatePem ?? '';
   const state = authority.certificatePem === undefined ? 'new' : 'kept';
   return { directory, authority: { name: 'ca', state, certificatePem }, members: results };
+}
+
+/** Keeps a client's certificate, so that it can be revoked by name. Returns the copy's path. */
+export async function recordCertificate(directory: string, name: string, pem: string): Promise<string> {
+  const path = join(
+    directory,
+    issuedDirectory,
+    `${name}.${keySha256(new X509Certificate(pem)).slice(0, 16)}.pem`,
+  );
+  await mkdir(dirname(path), { recursive: true });
+  await writeAtomically({ path, text: pem, isPrivate: false }, true);
+  return path;
 }
 
 /** Writes ca.pem and ca-key.pem. @throws CommandError if either exists */

@@ -1,17 +1,24 @@
 // Implements `slipway operator add`, which issues a certificate and writes its access file.
 
-import { createPrivateKey, createPublicKey, X509Certificate } from 'node:crypto';
+import { X509Certificate } from 'node:crypto';
 import { existsSync, realpathSync } from 'node:fs';
-import { chmod, mkdir, rm } from 'node:fs/promises';
+import { chmod, rm } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 import { contextNameRule, isContextName } from '../../client/contexts.js';
 import { type Peer, parseAddresses } from '../../client/settings.js';
-import { ignoreErrors } from '../../shared/errors.js';
+import { parsePrivateKey } from '../../services/provisioner/credentials/certificates/local-signer.js';
+import { ignoreErrors, messageOf } from '../../shared/errors.js';
 import { expandHome } from '../../shared/files/home.js';
 import { maxFileBytes, readTextFile } from '../../shared/files/text-file.js';
 import { formatHostPort, parseHostPort } from '../../shared/net/addresses.js';
-import { keyHashOf } from '../../shared/tls/revoked-keys.js';
-import { issueCertificate } from '../../shared/trust/issue-certificate.js';
+import {
+  type IssuedCertificate,
+  importSigningKey,
+  issueCertificate,
+} from '../../shared/trust/issue-certificate.js';
+import { recordCertificate } from '../certs/development.js';
+import { matchesKey } from '../certs/inspect.js';
+import { newestOf, validity } from '../certs/lifetimes.js';
 import { CommandError, UsageError } from '../command-error.js';
 import { type AccessFile, parseAccessFile } from '../context/access-file.js';
 import { readText } from '../files/read.js';
@@ -20,19 +27,15 @@ import { jsonDocument } from '../json/print.js';
 import { quoteWord } from '../launch/quote.js';
 import { layoutOf, mounts, siteFile } from '../site/files.js';
 import type { SiteChoice } from '../site/find.js';
-import { ports } from '../site/layout.js';
+import { ports, sitePaths } from '../site/layout.js';
 import type { Terminal } from '../terminal.js';
 import { readReportAddress } from '../user-data/site.js';
-import { certificatesIn, issuedDirectory, type OperatorSite, openSite } from './site.js';
+import { certificatesIn, type OperatorSite, openSite } from './site.js';
 
 export interface AddOptions extends SiteChoice, Partial<Record<Peer | 'output' | 'key', string>> {
   readonly viewer?: true;
   readonly days: number;
 }
-
-const dayMs = 86_400_000;
-/** Allows for clock skew between machines. */
-const backdatedMs = 5 * 60_000;
 
 /** Validates everything before it writes a file. */
 export async function addOperator(name: string, options: AddOptions, terminal: Terminal): Promise<void> {
@@ -47,13 +50,13 @@ export async function addOperator(name: string, options: AddOptions, terminal: T
   const addresses = addressesOf(site, options);
   const output = resolve(expandHome(options.output ?? `${name}.slipway.json`, terminal.env));
   const replaces = checkOutput(output, { name, ...addresses }, site);
-  const { expiresAt, ...issuer } = await readIssuer(site, options.key, terminal);
+  const issuer = await readIssuer(site, options.key, terminal);
 
-  const now = terminal.now().getTime();
-  const [notBefore, notAfter] = [
-    new Date(now - backdatedMs),
-    new Date(Math.min(now + options.days * dayMs, expiresAt)),
-  ];
+  const { notBefore, notAfter } = validity(
+    terminal.now(),
+    options.days,
+    new X509Certificate(issuer.certificatePem),
+  );
   const request = { commonName: name, notBefore, notAfter, uris: [uri], usages: ['clientAuth'] } as const;
   const { certificatePem: cert, keyPem: key } = await issueCertificate(request, issuer);
   const access: AccessFile = {
@@ -65,13 +68,7 @@ export async function addOperator(name: string, options: AddOptions, terminal: T
     key,
   };
   // The record comes first, so that no usable certificate escapes a revocation by name.
-  const record = join(
-    site.directory,
-    issuedDirectory,
-    `${name}.${keyHashOf(new X509Certificate(cert)).slice(0, 16)}.pem`,
-  );
-  await mkdir(dirname(record), { recursive: true });
-  await writeAtomically({ path: record, text: cert, isPrivate: false }, false);
+  const record = await recordCertificate(join(site.directory, sitePaths.certificates), name, cert);
   try {
     if (replaces) await chmod(output, 0o600);
     await writeAtomically({ path: output, text: jsonDocument(access), isPrivate: true }, replaces);
@@ -119,24 +116,25 @@ async function readIssuer(
   { directory, caFile }: OperatorSite,
   keyFile: string | undefined,
   terminal: Terminal,
-) {
+): Promise<IssuedCertificate> {
   const path = keyFile ?? siteFile(directory, 'certs/ca-key.pem');
   if (keyFile === undefined && !existsSync(path))
     throw new CommandError(
       `cannot sign: ${path} is missing. If the site CA's key is offline, pass --key FILE.`,
     );
-  const text = await readText(path, "the site CA's key", terminal);
-  const key = ignoreErrors(() => createPrivateKey({ key: text, passphrase: '' }));
-  if (key?.asymmetricKeyDetails?.namedCurve !== 'prime256v1')
-    throw new CommandError(`cannot sign: ${path} is not an unencrypted ECDSA P-256 private key in PEM`);
-  // The file has several CAs during a rotation, and several copies of a renewed one.
-  const [issuer] = certificatesIn(caFile)
-    .filter((each) => keyHashOf(each) === keyHashOf({ publicKey: createPublicKey(key) }))
-    .map((each) => ({ certificatePem: String(each), expiresAt: Date.parse(each.validTo) }))
-    .sort((one, other) => other.expiresAt - one.expiresAt);
+  const keyPem = await readText(path, "the site CA's key", terminal);
+  try {
+    await importSigningKey(parsePrivateKey(keyPem, path));
+  } catch (cause) {
+    throw new CommandError(`cannot sign: ${messageOf(cause)}`, { cause });
+  }
+  const issuer = newestOf(
+    certificatesIn(caFile).filter((each) => matchesKey(each, keyPem)),
+    terminal.now(),
+  );
   if (issuer === undefined)
     throw new CommandError(`cannot sign: ${path} is not the key of a CA in ${caFile}`);
-  if (issuer.expiresAt <= terminal.now().getTime())
+  if (new Date(issuer.validTo) <= terminal.now())
     throw new CommandError(`cannot sign: the CA in ${caFile} has expired; run "slipway certs renew"`);
-  return { ...issuer, keyPem: String(key.export({ type: 'pkcs8', format: 'pem' })) };
+  return { certificatePem: String(issuer), keyPem };
 }

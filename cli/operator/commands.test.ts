@@ -92,3 +92,12 @@ it('lists each state, and revokes all certificates of a name while the provision
     'ops-2 operator revoked',
   ]);
 });
+
+it('revokes a name together with its key that was replaced', async () => {
+  const { site, run, list } = await newSite();
+  await run('certs', 'dev', join(site, 'certs'), '--force');
+  await run('operator', 'revoke', 'viewer');
+  expect((await list()).filter((line) => line.startsWith('viewer'))).toEqual(
+    Array(2).fill('viewer viewer revoked'),
+  );
+});

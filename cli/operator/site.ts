@@ -11,14 +11,14 @@ import { maxFileBytes, readTextFile } from '../../shared/files/text-file.js';
 import { printable } from '../../shared/telemetry/printable.js';
 import { parseCertificates } from '../../shared/tls/certificate-chain.js';
 import { readCertificate } from '../../shared/tls/certificate-facts.js';
-import { keyHashOf } from '../../shared/tls/revoked-keys.js';
 import { compileRoles, defaultRolePatterns, type RolesOf } from '../../shared/tls/roles.js';
+import { keySha256 } from '../../shared/trust/ca-pin.js';
 import { pathsOf } from '../certs/inspect.js';
 import { UsageError } from '../command-error.js';
 import { type ConnectionOptions, type Peer, resolveTarget } from '../connection/options.js';
 import { layoutOf, siteFile } from '../site/files.js';
 import { findSite, type SiteChoice } from '../site/find.js';
-import { sitePaths } from '../site/layout.js';
+import { issuedDirectory, sitePaths } from '../site/layout.js';
 
 export interface Holder {
   readonly name: string;
@@ -37,9 +37,6 @@ export interface OperatorSite {
   /** The files that the services' `revoked_tokens` settings name. */
   readonly revocationFiles: readonly string[];
 }
-
-/** Holds the public certificates from `operator add`, relative to the site. */
-export const issuedDirectory = join(sitePaths.certificates, 'operators');
 
 // The services' own loaders would need their secrets, and paths that exist only in a container.
 const text = z.string().min(1).optional().catch(undefined);
@@ -87,8 +84,8 @@ export function connectedSite(
   const ca = ignoreErrors(() => resolveTarget('provisioner', options, { env, err: () => {} }))?.tls?.ca;
   const open = (choice: SiteChoice) => {
     const site = openSite(choice, env);
-    const keys = certificatesIn(site.caFile).map(keyHashOf);
-    if (ca === undefined || certificatesIn(ca).some((each) => keys.includes(keyHashOf(each)))) return site;
+    const keys = certificatesIn(site.caFile).map(keySha256);
+    if (ca === undefined || certificatesIn(ca).some((each) => keys.includes(keySha256(each)))) return site;
     throw new UsageError(
       `${site.caFile} shares no CA with the connection's ${ca}; select this site's --context`,
     );
@@ -113,7 +110,7 @@ export function holdersOf({ directory, rolesOf }: OperatorSite, warn: (text: str
   const standard = ['ca', 'discovery', 'provisioner', 'operator', 'viewer'].map(
     (name) => pathsOf(certs, name).certificate,
   );
-  const listed = [certs, join(directory, issuedDirectory)]
+  const listed = [certs, join(certs, issuedDirectory)]
     .filter(existsSync)
     .flatMap((folder) => readdirSync(folder).map((file) => join(folder, file)))
     .filter((path) => /(?<!-key)\.(?:pem|crt)$/.test(path));
@@ -145,7 +142,7 @@ export function holderOf(
     name: /^CN=(.*)$/m.exec(certificate.subject ?? '')?.[1] ?? '',
     role: (['operator', 'viewer'] as const).find((role) => roles.has(role)) ?? '',
     ...(isService && { role: 'service' }),
-    keyHash: keyHashOf(certificate),
+    keyHash: keySha256(certificate),
     certificate,
     intermediates: chain.filter(({ ca }) => ca),
   };

@@ -26,6 +26,9 @@ export const profilesFile = 'profiles.yaml';
 /** Like the profiles, it is never replaced. */
 export const caStatementsFile = 'ca-statements.json';
 
+/** The directory in certs/ with the public certificates of colleagues, and those whose key was replaced. */
+export const issuedDirectory = 'operators';
+
 /** The directory from which the systemd units read their settings. */
 export const systemDirectory = '/etc/slipway';
 

@@ -1,6 +1,5 @@
-// Identifies client certificates by their public key, and holds the keys that a service refuses.
+// Holds the client keys that a service refuses. A holder can alter a certificate's hash, but not that of its key.
 
-import { hash, type KeyObject } from 'node:crypto';
 import type { RevocationList, RevokedTokens } from '../trust/revoked-tokens.js';
 
 /** The most keys that a site can revoke through the API. */
@@ -10,11 +9,6 @@ export const maxRevokedKeys = 10_000;
 export const revokedKeysCapacity = 2 * maxRevokedKeys;
 
 export const keyHashPattern = /^[0-9a-f]{64}$/;
-
-/** Returns the SHA-256 of the SubjectPublicKeyInfo. A holder can alter a certificate's own hash, but not this one. */
-export function keyHashOf({ publicKey }: { readonly publicKey: KeyObject }): string {
-  return hash('sha256', publicKey.export({ type: 'spki', format: 'der' }));
-}
 
 export class RevokedKeys {
   /** The keys that were revoked through the API. None is ever removed. */

@@ -12,7 +12,8 @@ import { unary } from '../../../shared/grpc/server/handler.js';
 import type { Tls } from '../../../shared/grpc/server/load-tls.js';
 import type { ServedService } from '../../../shared/grpc/server/server.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
-import { keyHashOf, keyHashPattern, maxRevokedKeys } from '../../../shared/tls/revoked-keys.js';
+import { keyHashPattern, maxRevokedKeys } from '../../../shared/tls/revoked-keys.js';
+import { keySha256 } from '../../../shared/trust/ca-pin.js';
 import { storableText } from '../history/records/storable-text.js';
 import type { Revocations } from '../operator/revocations.js';
 import { choices, parseRequest } from './arguments.js';
@@ -39,7 +40,7 @@ export function operatorService(
         const message = 'cannot revoke a certificate: tls.mode is insecure, so callers need none';
         throw new RpcError(status.FAILED_PRECONDITION, message, { reason: 'TLS_OFF' });
       }
-      if (keyHashes.includes(keyHashOf(new X509Certificate(tls.files.current.certificatePem)))) {
+      if (keyHashes.includes(keySha256(new X509Certificate(tls.files.current.certificatePem)))) {
         const message = "cannot revoke the provisioner's own key; to withdraw it, replace the site CA";
         throw new RpcError(status.FAILED_PRECONDITION, message, { reason: 'SERVICE_KEY' });
       }

@@ -3,8 +3,9 @@ import { status } from '@grpc/grpc-js';
 import { describe, expect, it } from 'vitest';
 import { dayMs, makeCertificate, type TestCertificateOptions } from '../../../test/support/certificates.js';
 import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
-import { keyHashOf, RevokedKeys } from '../../tls/revoked-keys.js';
+import { RevokedKeys } from '../../tls/revoked-keys.js';
 import { defaultRolePatterns } from '../../tls/roles.js';
+import { keySha256 } from '../../trust/ca-pin.js';
 import { certificateAuthenticator } from './certificate-authenticator.js';
 import type { AuthContext } from './peer-name.js';
 
@@ -40,7 +41,7 @@ describe('a client certificate', () => {
     const afterRevoking = async (...uris: string[]) => {
       const context = await contextWith({ usages: ['clientAuth'], uris });
       expect(rolesOf(context)).toContain('viewer');
-      revoked.published.add(keyHashOf(new X509Certificate(context.sslPeerCertificate?.raw ?? '')));
+      revoked.published.add(keySha256(new X509Certificate(context.sslPeerCertificate?.raw ?? '')));
       return rolesOf(context);
     };
     await expect(afterRevoking(viewer)).rejects.toMatchObject({ reason: 'CERTIFICATE_REVOKED' });

@@ -6,8 +6,9 @@ import { status } from '@grpc/grpc-js';
 import { LRUCache } from 'lru-cache';
 import type { Clock } from '../../async/clock.js';
 import { type CertificateFacts, readCertificate } from '../../tls/certificate-facts.js';
-import { keyHashOf, type RevokedKeys } from '../../tls/revoked-keys.js';
+import type { RevokedKeys } from '../../tls/revoked-keys.js';
 import { compileRoles, type Role, type RolePatterns } from '../../tls/roles.js';
+import { keySha256 } from '../../trust/ca-pin.js';
 import { RpcError } from '../errors.js';
 import type { Authenticator } from './access.js';
 import type { AuthContext } from './peer-name.js';
@@ -75,7 +76,7 @@ export function certificateRevoked(): RpcError {
 
 function parseCertificate(der: Buffer): Omit<CachedCertificate, 'roles'> {
   try {
-    return { ...readCertificate(der), keyHash: keyHashOf(new X509Certificate(der)) };
+    return { ...readCertificate(der), keyHash: keySha256(new X509Certificate(der)) };
   } catch {
     throw unauthenticated('the certificate cannot be read');
   }

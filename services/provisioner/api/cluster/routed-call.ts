@@ -4,7 +4,8 @@ import { X509Certificate } from 'node:crypto';
 import type { ServerUnaryCall } from '@grpc/grpc-js';
 import { type Clock, sleep } from '../../../../shared/async/clock.js';
 import type { CallContext } from '../../../../shared/grpc/server/handler.js';
-import { keyHashOf, type RevokedKeys } from '../../../../shared/tls/revoked-keys.js';
+import type { RevokedKeys } from '../../../../shared/tls/revoked-keys.js';
+import { keySha256 } from '../../../../shared/trust/ca-pin.js';
 import type { Membership } from '../../cluster/membership.js';
 import type { PeerSettings, SettingDigests } from '../../cluster/peer-settings.js';
 import type { WebhookOwners } from '../../cluster/webhook-owners.js';
@@ -75,7 +76,7 @@ export class RoutedCall<Response = unknown> {
       path,
       request: requestSerialize(this.request),
       caller: callerOf(this.#context),
-      callerKeyHash: certificate && keyHashOf(new X509Certificate(certificate.raw)),
+      callerKeyHash: certificate && keySha256(new X509Certificate(certificate.raw)),
       timeoutMs,
       signal: this.#context.signal,
     });
