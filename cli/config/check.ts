@@ -55,7 +55,8 @@ export async function checkService(
       const problems = message === undefined ? [] : [{ path: 'data_dir', message }];
       if (config.profiles !== undefined)
         problems.push(...(await checkProfiles(config.profiles, siteFeatures(config), warn)));
-      await finishCheck(service, openTrust(config, dependencies), config, problems, warn);
+      const opening = openTrust(config, { ...dependencies, strict: true });
+      await finishCheck(service, opening, config, problems, warn);
       const { tracingEndpoint } = await import(
         '../../services/provisioner/monitoring/tracing/open-tracer.js'
       );

@@ -2,11 +2,13 @@
 
 import type { X509Certificate } from 'node:crypto';
 import {
-  buildCertificatePath,
+  hasKeyOf,
+  latestFirst,
   pemCertificates,
+  servicePath,
   tryParseCertificate,
 } from '../../shared/tls/certificate-chain.js';
-import { keySha256, pinOf } from '../../shared/trust/ca-pin.js';
+import { pinOf } from '../../shared/trust/ca-pin.js';
 import { UsageError } from '../command-error.js';
 import { readText } from '../files/read.js';
 import type { Terminal } from '../terminal.js';
@@ -23,13 +25,15 @@ export async function readAuthorityPin(
 ): Promise<ReturnType<typeof pinOf>> {
   const pem = await readText(path, 'the CA certificate', terminal);
   const count = pem.split('-----BEGIN CERTIFICATE-----').length - 1;
-  // A renewed CA has several certificates with one key.
-  const keys = [...new Set(pemCertificates(pem))]
-    .flatMap((each) => tryParseCertificate(each) ?? [])
-    .map(keySha256);
-  if (count > 1 && (keys.length < count || new Set(keys).size > 1)) {
-    const root = issuedFile && rootOf(await readText(issuedFile, 'a certificate', terminal), pem);
+  if (count > 1) {
+    const root =
+      issuedFile && rootOf(await readText(issuedFile, 'a certificate', terminal), pem, terminal.now());
     if (root) return pinOf(root);
+    // A renewed CA has several certificates with one key.
+    const copies = latestFirst(pemCertificates(pem).flatMap((each) => tryParseCertificate(each) ?? []));
+    const [newest] = copies;
+    if (newest?.ca && copies.filter((each) => hasKeyOf(each, [newest])).length === count)
+      return pinOf(newest);
     throw new UsageError(
       `${path} contains ${count} certificates: pass a file with only the root CA of discovery's certificate`,
     );
@@ -40,9 +44,7 @@ export async function readAuthorityPin(
   return pinOf(certificate);
 }
 
-function rootOf(chainPem: string, bundlePem: string): X509Certificate | undefined {
-  const [leaf, ...issuers] = pemCertificates(chainPem + bundlePem).flatMap(
-    (pem) => tryParseCertificate(pem) ?? [],
-  );
-  return leaf && buildCertificatePath(leaf, issuers).slice(1).at(-1);
+function rootOf(chainPem: string, bundlePem: string, now: Date): X509Certificate | undefined {
+  const parse = (text: string) => pemCertificates(text).flatMap((pem) => tryParseCertificate(pem) ?? []);
+  return servicePath(parse(chainPem), parse(bundlePem), now.getTime()).slice(1).at(-1);
 }

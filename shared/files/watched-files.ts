@@ -12,6 +12,8 @@ export interface WatchedFilesOptions<T> {
   readonly paths: readonly string[];
   /** Receives the content of each file. */
   readonly parse: (texts: readonly string[]) => T | Promise<T>;
+  /** Returns true if unchanged files must be parsed again, because the value depends on the time. */
+  isStale?(current: T): boolean;
   /** The value's name in "the previous ... stays in use", and the `event` of each log line. */
   readonly logAs: { readonly noun: string; readonly reloaded: string; readonly failed: string };
   readonly clock: Clock;
@@ -39,10 +41,10 @@ export class WatchedFiles<T> extends FilePoller {
   }
 
   protected async poll(): Promise<void> {
-    const { setting, paths, parse, logAs, log } = this.#options;
+    const { setting, paths, parse, isStale, logAs, log } = this.#options;
     try {
       const texts = await readAll(paths);
-      if (texts.some((text, index) => text !== this.#texts[index])) {
+      if (isStale?.(this.current) || texts.some((text, index) => text !== this.#texts[index])) {
         this.current = await parse(texts);
         this.#texts = texts;
         log.info({ event: logAs.reloaded }, `${setting} has changed and was read again`);

@@ -1,7 +1,12 @@
 import { X509Certificate } from 'node:crypto';
 import { beforeAll, expect, test } from 'vitest';
-import { makeAuthority, makeCertificate, type TestCertificate } from '../../test/support/certificates.js';
-import { buildCertificatePath, containsAuthority } from './certificate-chain.js';
+import {
+  dayMs,
+  makeAuthority,
+  makeCertificate,
+  type TestCertificate,
+} from '../../test/support/certificates.js';
+import { buildCertificatePath, containsAuthority, servicePath } from './certificate-chain.js';
 
 let ca: TestCertificate;
 let leaf: X509Certificate;
@@ -29,4 +34,20 @@ test('ignores a CA with an unknown key type', () => {
   der[der.indexOf(ecKey) + ecKey.length - 1] = 0x7f;
   const unknownKeyCa = new X509Certificate(der);
   expect(buildCertificatePath(leaf, [unknownKeyCa])).toEqual([leaf]);
+});
+
+test("selects a service's longest-lived valid path to tls.ca in any order", async () => {
+  const day = (count: number) => new Date(Date.now() + count * dayMs);
+  const old = await makeAuthority({ name: 'services', issuer: ca, notAfter: day(2) });
+  const copy = (changes: object) =>
+    makeAuthority({ name: 'services', keys: old.keys, issuer: ca, ...changes });
+  const renewed = await copy({ notAfter: day(9) });
+  const foreign = await makeAuthority({ name: 'foreign', key: 'ED25519' });
+  const copies = [old, await copy({ notBefore: day(1) }), renewed, await copy({ issuer: foreign }), foreign];
+  const service = await makeCertificate({ issuer: old });
+  const parse = (...all: TestCertificate[]) => all.map((each) => new X509Certificate(each.certificatePem));
+  for (const order of [copies, copies.toReversed()])
+    expect(servicePath(parse(service, ...order), parse(ca), Date.now()).join()).toBe(
+      parse(service, renewed, ca).join(),
+    );
 });

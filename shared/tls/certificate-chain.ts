@@ -1,27 +1,88 @@
-// Builds issuer chains, for diagnostics and for revoking access. Only OpenSSL's verification grants access.
+// Builds and selects issuer chains. Only OpenSSL's verification grants access.
 
 import { hash, X509Certificate } from 'node:crypto';
 import { ignoreErrors } from '../errors.js';
+import { isSameKey } from '../trust/same-key.js';
+
+type Path = readonly X509Certificate[];
+
+/** CAs that cross-sign each other can form exponentially many paths. */
+const maxPaths = 256;
 
 /**
- * Builds a chain by matching names, key identifiers and signatures.
+ * Builds every chain by matching names, key identifiers and signatures, in the order of the candidates.
  *
- * @returns the certificate followed by its issuers, up to a self-signed one or the last one among the
- *   candidates
+ * @returns at least one path: the certificate followed by its issuers, up to a self-signed one or the last one among
+ *   the candidates
  */
-export function buildCertificatePath(
-  certificate: X509Certificate,
-  candidates: readonly X509Certificate[],
-): X509Certificate[] {
-  const path = [certificate];
-  let last = certificate;
-  while (!isSelfSigned(last)) {
-    const issuer = candidates.find((candidate) => hasIssued(candidate, last));
-    if (issuer === undefined || path.includes(issuer)) break;
-    path.push(issuer);
-    last = issuer;
-  }
-  return path;
+export function certificatePaths(certificate: X509Certificate, candidates: Path): X509Certificate[][] {
+  const paths: X509Certificate[][] = [];
+  const issuersOf = new Map<X509Certificate, Path>();
+  const extend = (below: Path, last: X509Certificate) => {
+    const path = [...below, last];
+    const issuers =
+      issuersOf.get(last) ?? (isSelfSigned(last) ? [] : candidates.filter((each) => hasIssued(each, last)));
+    issuersOf.set(last, issuers);
+    const unvisited = issuers.filter((issuer) => !path.some((each) => isCopy(each, issuer)));
+    if (unvisited.length === 0) paths.push(path);
+    for (const issuer of unvisited) if (paths.length < maxPaths) extend(path, issuer);
+  };
+  extend([], certificate);
+  return paths;
+}
+
+/** Returns the path that takes the first matching candidate at each step. */
+export function buildCertificatePath(certificate: X509Certificate, candidates: Path): X509Certificate[] {
+  return certificatePaths(certificate, candidates)[0] ?? [certificate];
+}
+
+/** Removes duplicates and sorts by expiry, latest first, so that the order in a file decides nothing. */
+export function latestFirst(certificates: Path): X509Certificate[] {
+  return [...new Map(certificates.map((each) => [each.fingerprint256, each])).values()].sort(
+    (a, b) => expiryOf([b]) - expiryOf([a]) || (a.fingerprint256 < b.fingerprint256 ? -1 : 1),
+  );
+}
+
+/** Returns the path with the highest scores, which are compared in order. A tie goes to the earlier path. */
+export function bestPath(paths: readonly Path[], scores: (path: Path) => (number | boolean)[]): Path {
+  const compare = (a: Path, b: Path) => {
+    const others = scores(a);
+    return (
+      scores(b)
+        .map((score, index) => Number(score) - Number(others[index]))
+        .find(Boolean) ?? 0
+    );
+  };
+  return paths.toSorted(compare)[0] ?? [];
+}
+
+/** Returns the best path from the first certificate of tls.cert to tls.ca. It can be incomplete or expired. */
+export function servicePath([leaf, ...given]: Path, authorities: Path, now: number): Path {
+  return bestPath(leaf ? certificatePaths(leaf, latestFirst([...given, ...authorities])) : [], (path) => [
+    containsAuthority(path, authorities),
+    path.slice(1).every((each) => Date.parse(each.validFrom) <= now && now <= expiryOf([each])),
+    path.some(isSelfSigned),
+    // A cross-signed root in tls.cert is there for peers that trust only its issuer.
+    path.filter(
+      (each) => !isSelfSigned(each) && given.some((other) => isCopy(each, other) && !isSelfSigned(other)),
+    ).length,
+    expiryOf(path.slice(1)),
+  ]);
+}
+
+/** Returns when the first of the certificates expires, in Unix milliseconds. */
+export function expiryOf(certificates: Path): number {
+  return Math.min(...certificates.map(({ validTo }) => Date.parse(validTo)));
+}
+
+/** Returns whether both have the same subject and key, as a renewed or cross-signed CA does. */
+function isCopy(one: X509Certificate, other: X509Certificate): boolean {
+  return one.subject === other.subject && hasKeyOf(one, [other]);
+}
+
+/** Returns whether one of the others has the certificate's key. An unreadable key matches none. */
+export function hasKeyOf(certificate: X509Certificate, others: Path): boolean {
+  return others.some((each) => ignoreErrors(() => isSameKey(each.publicKey, certificate.publicKey)));
 }
 
 /** Returns whether the path contains one of the authorities. */
@@ -36,7 +97,8 @@ export function isSelfSigned(certificate: X509Certificate): boolean {
   return certificate.checkIssued(certificate);
 }
 
-function hasIssued(issuer: X509Certificate, certificate: X509Certificate): boolean {
+/** Checks the names, key identifiers and signature, but not the dates. */
+export function hasIssued(issuer: X509Certificate, certificate: X509Certificate): boolean {
   return issuer.ca && certificate.checkIssued(issuer) && certificate.verify(issuer.publicKey);
 }
 

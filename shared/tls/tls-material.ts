@@ -7,10 +7,11 @@ import type { Problem } from '../config-error.js';
 import { ConfigError } from '../config-error.js';
 import { messageOf } from '../errors.js';
 import {
-  buildCertificatePath,
   containsAuthority,
+  hasKeyOf,
   isSelfSigned,
   pemCertificates,
+  servicePath,
 } from './certificate-chain.js';
 import { readCertificate, type Usage } from './certificate-facts.js';
 import { minVersion } from './handshake.js';
@@ -65,7 +66,7 @@ export function checkTlsTexts(texts: TlsTexts, now: number, usages: readonly Usa
     if (key !== undefined) attempt('key', () => checkKeyMatches(leaf, key));
     const chain = authorities && attempt('cert', () => chainOf(certificates, authorities, now));
     if (problems.length === 0 && chain !== undefined) {
-      const material = materialOf(leaf, chain, [...certificates, ...(authorities ?? [])], texts);
+      const material = materialOf(leaf, chain, [...certificates, ...(authorities ?? [])], texts, now);
       attempt('cert', () => checkOpenSsl(material));
       if (problems.length === 0) return material;
     }
@@ -152,19 +153,11 @@ function checkKeyMatches(leaf: X509Certificate, key: KeyObject): void {
 
 /** Returns the certificate and its issuers, ending with the root if the files contain it. */
 function chainOf(
-  [leaf, ...intermediates]: readonly X509Certificate[],
+  certificates: readonly X509Certificate[],
   authorities: readonly X509Certificate[],
   now: number,
-): X509Certificate[] {
-  if (leaf === undefined) return [];
-  const isValid = (each: X509Certificate) => Number(validityProblem(each, now) === undefined);
-  const validFirst = (candidates: X509Certificate[]) =>
-    candidates.toSorted((one, other) => isValid(other) - isValid(one));
-  // A CA that was renewed with the same key can appear twice, in either order.
-  const asGiven = buildCertificatePath(leaf, validFirst([...intermediates, ...authorities]));
-  const chain = containsAuthority(asGiven, authorities)
-    ? asGiven
-    : buildCertificatePath(leaf, validFirst([...authorities, ...intermediates]));
+): readonly X509Certificate[] {
+  const chain = servicePath(certificates, authorities, now);
   for (const issuer of chain.slice(1)) {
     checkDates(issuer, now, `the issuer certificate ${nameOf(issuer.subject)}`);
   }
@@ -177,15 +170,18 @@ function chainOf(
 
 function materialOf(
   leaf: X509Certificate,
-  chain: X509Certificate[],
+  chain: readonly X509Certificate[],
   available: readonly X509Certificate[],
   texts: TlsTexts,
+  now: number,
 ): TlsMaterial {
-  const renewals = available.filter(
-    (each) => each.ca && chain.some(({ publicKey }) => publicKey.equals(each.publicKey)),
-  );
+  const renewals = available.filter((each) => each.ca && hasKeyOf(each, chain));
   const { notBefore, notAfter } = readCertificate(leaf.raw);
-  const sent = chain.filter((certificate, index) => index === 0 || !isSelfSigned(certificate));
+  // Peers switch to these copies when the current ones expire, without a reload here.
+  const future = renewals.filter(({ validFrom }) => Date.parse(validFrom) > now);
+  const sent = [...chain, ...future].filter(
+    (certificate, index) => index === 0 || !isSelfSigned(certificate),
+  );
   return {
     certificatePem: sent.join(''),
     chainToRootPem: [...new Set([...chain, ...renewals].map(String))].join(''),

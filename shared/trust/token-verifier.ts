@@ -5,6 +5,7 @@ import { LRUCache } from 'lru-cache';
 import { checkTimes } from './claims.js';
 import { type ProvisioningClaims, verifyProvisioningToken } from './provisioning-token.js';
 import type { RevokedTokens } from './revoked-tokens.js';
+import { isSameKey } from './same-key.js';
 import { isSignedBySeed } from './signed-by-seed.js';
 import { TrustError } from './trust-error.js';
 import type { VerificationKey } from './verification-key.js';
@@ -56,7 +57,7 @@ export class TokenVerifier {
     if (now >= (claims.expiresAt ?? Number.POSITIVE_INFINITY) || this.#revoked?.has(claims)) return true;
     const used = this.#verifiedBy.get(claims)?.key;
     const active = this.#activeKey?.key;
-    return used !== active && (used === undefined || active?.equals(used) !== true);
+    return used !== active && !(used && active && isSameKey(active, used));
   }
 
   async #verifyCached(token: string, now: number): Promise<ProvisioningClaims> {

@@ -13,6 +13,7 @@ import {
   type OpenOptions,
   openCertificates,
 } from '../../services/provisioner/credentials/certificates/open.js';
+import { VaultSigner } from '../../services/provisioner/credentials/certificates/vault-signer.js';
 import { parseDenyList } from '../../services/provisioner/credentials/csr/deny-list.js';
 import { certificatesFields } from '../../services/provisioner/settings/certificates.js';
 import { newCsr } from '../../shared/agent/core/own-keys.js';
@@ -20,8 +21,9 @@ import { parseCredential } from '../../shared/agent/state/parse-credential.js';
 import { systemClock } from '../../shared/async/clock.js';
 import type { Identity } from '../../shared/model/identity.js';
 import { silentLogger } from '../../shared/telemetry/logger.js';
-import { parseCertificates } from '../../shared/tls/certificate-chain.js';
+import { expiryOf, parseCertificates } from '../../shared/tls/certificate-chain.js';
 import { parseSshKey } from '../../shared/trust/ssh.js';
+import { dayMs, makeAuthority } from '../support/certificates.js';
 import { temporaryDirectory } from '../support/temporary-directory.js';
 
 const identity = 'web1.example.net' as Identity;
@@ -30,9 +32,13 @@ const { csrPem } = await newCsr({ ...subject, commonName: identity }, undefined,
 const isMissing = (program: string) => spawnSync(program, ['-?']).error !== undefined;
 const run = (program: string, ...args: string[]) => execFileSync(program, args, { encoding: 'utf8' });
 
-async function open(settings: object, trusted: OpenOptions['trusted'] = () => []) {
+async function open(
+  settings: object,
+  trusted: OpenOptions['trusted'] = () => [],
+  changes: Partial<OpenOptions> = {},
+) {
   const policy = { denyList: parseDenyList([]), guard: undefined, serviceHosts: () => [], trusted };
-  const options = { ...policy, clock: systemClock, log: silentLogger() };
+  const options = { ...policy, clock: systemClock, log: silentLogger(), ...changes };
   const certificates = await openCertificates(certificatesFields.parse(settings), options);
   onTestFinished(certificates.close);
   const issue = (names?: string[]) => {
@@ -263,4 +269,89 @@ test("identifies Vault's root or intermediate as the agent does, also after a ro
     vault(`write ${mount}/config/issuers default=${create(`${mount}-2`)}`);
     await expectNewAuthority();
   }
+});
+
+test('starts with an expired CA, and uses a renewed copy as soon as it is valid', async () => {
+  let now = Date.now();
+  const dates = (from: number, to: number) => ({
+    notBefore: new Date(now + from * dayMs),
+    notAfter: new Date(now + to * dayMs),
+  });
+  const old = await makeAuthority(dates(-9, -1));
+  const copy = async (from: number, to: number) =>
+    (await makeAuthority({ keys: old.keys, ...dates(from, to) })).certificatePem;
+  const settings = { ca_cert: fileWith(old.certificatePem), ca_key: fileWith(old.keyPem) };
+  await expect(open(settings, undefined, { strict: true })).rejects.toThrow('has expired');
+  const { issue, issuer, states } = await open(settings, undefined, {
+    clock: { ...systemClock, now: () => now },
+  });
+  expect(states()[0]?.problem).toContain('has expired');
+  expect(await issue()).toEqual(unavailable('has expired'));
+  writeFileSync(settings.ca_cert, old.certificatePem + (await copy(1, 9)) + (await copy(-1, 2)));
+  for (const days of [0, 3]) {
+    now += days * dayMs;
+    await issuer.reload();
+    expect([states()[0]?.problem, (await issue()).kind]).toEqual([undefined, 'ISSUED']);
+  }
+});
+
+test("follows the issuer of Vault's role to its end, and probes the token", async ({ skip }) => {
+  skip(isMissing('vault'), 'vault is not on the PATH; conda-forge has it');
+  const { vault, url, ca_file } = await startVault();
+  const newRoot = (name: string, ttl: string) =>
+    vault(
+      `write -field=certificate pki/root/generate/internal common_name=${name} issuer_name=${name} key_type=ec ttl=${ttl}`,
+    );
+  newRoot('first', '48h');
+  const second = parseCertificates(newRoot('second', '30m'));
+  const role = 'issuer_ref=second allowed_domains=example.net allow_subdomains=true key_type=ec';
+  vault(`write pki/roles/nodes ${role} require_cn=false`);
+  vault(`write pki/roles/named ${role}`);
+  vault(`policy write sign ${fileWith('path "pki/sign/*" { capabilities = ["update"] }')}`);
+  const token = vault('token create -policy=sign -no-default-policy -field=token');
+  const settings = { url, ca_file, role: 'nodes', token_file: fileWith(token) };
+  const chainWith = (changes: object) =>
+    new VaultSigner(certificatesFields.parse({ vault: { ...settings, ...changes } }).vault)
+      .authorities()
+      .then(String);
+  expect(await chainWith({})).toBe(String(second));
+  expect(await chainWith({ role: 'named', token_file: fileWith('root') })).toBe(String(second));
+  await expect(chainWith({ role: 'named' })).rejects.toThrow('read pki/roles/named');
+  expect(await (await open({ vault: { ...settings, role: 'named' } })).issue()).toMatchObject({
+    kind: 'ISSUED',
+  });
+
+  const clock = {
+    ...systemClock,
+    setTimer: (_: number, call: () => void) => systemClock.setTimer(200, call),
+  };
+  const { issue, issuer, states } = await open({ vault: settings }, undefined, { clock });
+  const result = await issue();
+  const credential = ('credentials' in result && result.credentials[0]) || expect.fail();
+  expect([credential.expiresAt, issuer.endsWithCa(credential)]).toEqual([expiryOf(second), true]);
+
+  writeFileSync(settings.token_file, 'wrong');
+  await expect.poll(() => states()[0]?.problem).toContain('HTTP 403');
+  await expect(open({ vault: settings }, undefined, { strict: true })).rejects.toThrow('HTTP 403');
+  writeFileSync(settings.token_file, token);
+  await expect.poll(() => states()[0]?.problem).toBeUndefined();
+
+  // A cross-signed copy gives the same key a longer chain, but Vault still stops at the end of the role's issuer.
+  const keyId = vault('read -field=key_id pki/issuer/second');
+  const csr = vault(`write -field=csr pki/intermediate/cross-sign key_ref=${keyId} common_name=second`);
+  const cross = vault(
+    `write -field=certificate pki/issuer/first/sign-intermediate csr=@${fileWith(csr)} common_name=second ttl=24h`,
+  );
+  vault(`write pki/intermediate/set-signed certificate=@${fileWith(cross)}`);
+  const crossed = await open({ vault: settings });
+  const again = await crossed.issue();
+  expect(crossed.states()[0]?.expiresAt).toBe(expiryOf(second));
+  expect('credentials' in again && again.credentials.map((each) => crossed.issuer.endsWithCa(each))).toEqual([
+    true,
+  ]);
+
+  vault('patch pki/roles/nodes issuer_ref=first');
+  await issuer.reload();
+  await expect.poll(() => states()[0]?.expiresAt).toBeGreaterThan(expiryOf(second));
+  expect(issuer.endsWithCa(credential)).toBe(false);
 });

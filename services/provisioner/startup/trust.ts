@@ -56,6 +56,8 @@ const source = 'the configuration of provisioner';
 export interface TrustOptions {
   readonly clock: Clock;
   readonly log: Logger;
+  /** Also rejects the faults of the node CA with which a service still starts. */
+  readonly strict?: boolean;
 }
 
 /**

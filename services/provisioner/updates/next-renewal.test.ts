@@ -113,3 +113,13 @@ test('limits early renewals for each node and for the fleet, without delaying re
   ]);
   expect(admitted(all, hourMs, 'REGULAR')).toBe(100);
 });
+
+test('renews a certificate that ends with its CA only if it is unusable', () => {
+  const renewed = (record: NodeRecord, hours: number) =>
+    nextRenewal(record, { renewalDue: true }, hour(hours), ({ kind }) => kind === tls)?.credentials;
+  const record = recordWith();
+  expect(renewed(record, 60)).toEqual([ssh]);
+  expect(renewed(recordWith('MISSING'), 60)).toEqual([tls, ssh]);
+  Object.assign(record.installation?.credentials[1] ?? {}, { issuedAt: hour(60), expiresAt: hour(160) });
+  expect([renewed(record, 61), renewed(record, 99)]).toEqual([undefined, undefined]);
+});

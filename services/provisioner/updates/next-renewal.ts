@@ -35,8 +35,12 @@ export function nextRenewal(
   record: NodeRecord,
   { renewalDue: isRequested, outsideValidity }: Pick<CheckIn, 'renewalDue' | 'outsideValidity'>,
   now: number,
+  endsWithCa: (credential: Credential) => boolean = () => false,
 ): Renewal | undefined {
-  const all = record.installation?.credentials ?? [];
+  const installed = record.installation?.credentials ?? [];
+  // A renewal could not extend such a certificate, and would halve the time until the next one.
+  const awaitsCa = (each: Credential) => isRenewable(each, now) && !faultOf(each, now) && endsWithCa(each);
+  const all = installed.filter((each) => !awaitsCa(each));
   const failureOf = (credential: Credential) => renewalFailureOf(record, credential, now);
   const isWanted = (each: Credential) =>
     faultOf(each, now) ||
@@ -57,7 +61,7 @@ export function nextRenewal(
     remainingMs: (earliestExpiry(due) ?? record.credentialExpiresAt ?? now) - now,
   });
 
-  if (isRequested && all.length > 0 && !all.some(isWanted)) return renewalOf([], all, 'REQUESTED');
+  if (isRequested && all.length > 0 && !installed.some(isWanted)) return renewalOf([], all, 'REQUESTED');
 
   // Credentials that have failed are renewed one by one, so that none holds back another.
   const attemptsOf = (credential: Credential) => failureOf(credential)?.attempts ?? 0;

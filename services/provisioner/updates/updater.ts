@@ -7,6 +7,7 @@ import { activationReason } from '../../../shared/model/activation-failure.js';
 import type { CheckIn } from '../../../shared/model/check-in.js';
 import type { BootId, Identity, RunId } from '../../../shared/model/identity.js';
 import { newRunId } from '../../../shared/model/identity.js';
+import type { Credential } from '../../../shared/model/installation.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
 import { ThrottledWarning } from '../../../shared/telemetry/throttled-warning.js';
 import { checkedIn } from '../history/records/apply-update-event.js';
@@ -31,6 +32,7 @@ export interface UpdaterOptions extends Omit<UpdateWorkerOptions, 'recordOf' | '
   readonly tracker: Pick<InstallationTracker, 'follow' | 'checkedIn'>;
   /** Returns when the profiles last changed, in Unix milliseconds. */
   readonly profilesLoadedAt: () => number;
+  readonly endsWithCa?: (credential: Credential) => boolean;
   /** The limit for updates, and separately for renewals. */
   readonly concurrency: number;
   readonly log: Pick<Logger, 'warn' | 'error'>;
@@ -191,7 +193,7 @@ export class Updater {
     const { records, isPaused, clock } = this.#options;
     const { identity } = record;
     if (isOpen(record.update) || isOpen(record.renewal) || isPaused() || this.#isStopped) return;
-    const renewal = nextRenewal(record, checkIn, clock.now());
+    const renewal = nextRenewal(record, checkIn, clock.now(), this.#options.endsWithCa);
     if (renewal === undefined) return;
     const { credentials, cause, timing } = renewal;
     if (this.#pacer.admit(identity, renewal, records.size, clock.monotonic())) {

@@ -7,7 +7,7 @@ import { ignoreErrors } from '../../../../shared/errors.js';
 import { memoizeLast } from '../../../../shared/memoize-last.js';
 import { parseIp } from '../../../../shared/net/addresses.js';
 import {
-  buildCertificatePath,
+  certificatePaths,
   containsAuthority,
   isSelfSigned,
   pemCertificates,
@@ -76,12 +76,12 @@ function findViolation(delivered: readonly Delivered[], site: Site): string | un
       ...site.intermediates,
       ...delivered.flatMap((each) => tryParseCertificate(each.der) ?? []),
     ];
-    const path = buildCertificatePath(certificate, issuers);
+    const paths = certificatePaths(certificate, issuers);
     const subject = `the helper's reply (field ${field}) contains a certificate that ${power}`;
-    if (containsAuthority(path, site.authorities))
+    if (containsAuthority(paths.flat(), site.authorities))
       return `${subject} in this site; nothing was sent to the node`;
     // The node could get the missing intermediate elsewhere.
-    if (isOwn && !path.some(isSelfSigned)) {
+    if (isOwn && !paths.flat().some(isSelfSigned)) {
       return `${subject} if it chains to tls.ca; if another CA issued it, return its whole chain in ca`;
     }
   }

@@ -4,7 +4,7 @@ import type { X509Certificate } from 'node:crypto';
 import { setTimeout } from 'node:timers/promises';
 import type { Clock } from '../../../../shared/async/clock.js';
 import { memoizeLast } from '../../../../shared/memoize-last.js';
-import { authorityDigest, buildCertificatePath } from '../../../../shared/tls/certificate-chain.js';
+import { authorityDigest } from '../../../../shared/tls/certificate-chain.js';
 import type { Signer } from './signer.js';
 
 /** A slow server must not hold up a plan or an update. */
@@ -13,9 +13,7 @@ const maxWaitMs = 1_500;
 export class CurrentAuthority {
   readonly #signer: Signer;
   readonly #clock: Pick<Clock, 'now'>;
-  #digest: string | undefined;
-  /** The digest of the CA that the signer last announced. */
-  #announced: string | undefined;
+  #chain: readonly X509Certificate[] | undefined;
   #lookup: { readonly at: number; readonly done: Promise<unknown> } | undefined;
 
   constructor(signer: Signer, clock: Pick<Clock, 'now'>) {
@@ -37,29 +35,17 @@ export class CurrentAuthority {
         done: Promise.race([this.#lookUp(), setTimeout(maxWaitMs, undefined, { ref: false })]),
       };
     await this.#lookup?.done;
-    return this.#digest;
+    const chain = this.#signer.chain ?? this.#chain;
+    return chain?.length ? this.digestOf(chain) : undefined;
   }
 
-  /** Returns the `authority` of a new certificate. A Vault role can use another CA than the one that Vault announces. */
-  issuedBy(issuers: readonly X509Certificate[]): string {
-    const digest = this.#digestOf(issuers);
-    if (this.#signer.isRemote) this.#digest = digest;
-    return digest;
-  }
-
-  async #lookUp(): Promise<void> {
-    // An outage is reported when a certificate is needed.
-    const announced = await this.#signer.authorities().then(this.#digestOfUnordered, () => undefined);
-    if (announced === undefined || announced === this.#announced) return;
-    this.#announced = announced;
-    this.#digest = announced;
-  }
-
-  readonly #digestOfUnordered = memoizeLast(
-    (all: readonly X509Certificate[]) => all[0] && this.#digestOf(buildCertificatePath(all[0], all)),
+  /** Returns the `authority` of a certificate with these issuers. */
+  readonly digestOf = memoizeLast((chain: readonly X509Certificate[]): string =>
+    authorityDigest([...chain, ...(this.#signer.otherRoots ?? [])].map(String)),
   );
 
-  #digestOf(chain: readonly X509Certificate[]): string {
-    return authorityDigest([...chain, ...(this.#signer.otherRoots ?? [])].map(String));
+  async #lookUp(): Promise<void> {
+    // The periodic probe reports an outage.
+    this.#chain = await this.#signer.authorities().catch(() => this.#chain);
   }
 }

@@ -9,6 +9,7 @@ import type { Identity } from '../../../../shared/model/identity.js';
 import type { Credential } from '../../../../shared/model/installation.js';
 import type { NodeFile } from '../../../../shared/model/node-files.js';
 import { clip } from '../../../../shared/text.js';
+import { expiryOf } from '../../../../shared/tls/certificate-chain.js';
 import { sshFile, tlsFiles, tlsKeyFile } from '../../model/certificate-files.js';
 import { canonicalName } from '../../model/certificate-name.js';
 import type {
@@ -24,16 +25,17 @@ import type { DenyList } from '../csr/deny-list.js';
 import type { CertificateGuard } from './certificate-guard.js';
 import { isRemoteHost } from './certificate-guard.js';
 import { CurrentAuthority } from './current-authority.js';
+import { nameProblem } from './path-rules.js';
 import { type Signer, SignerError } from './signer.js';
 import { signHostKey, sshFingerprintOf } from './ssh-authority.js';
-import { expiryOf, verifyIssued } from './verify.js';
+import { verifyIssued } from './verify.js';
 
 export interface IssuerOptions {
   /** Undefined if the site has no node CA. */
   readonly signer: Signer | undefined;
   /** Undefined if the site has no SSH host CA. */
   readonly sshAuthority: { readonly current: KeyObject } | undefined;
-  /** The files of the authorities. */
+  /** The files and caches of the authorities. */
   readonly files?: readonly Pick<FilePoller, 'refresh'>[];
   readonly denyList: DenyList;
   readonly guard: CertificateGuard | undefined;
@@ -57,15 +59,16 @@ export type IssueResult =
   | IssueFailure;
 
 /** The part of the issuer that runs and dry runs use. */
-export type Issuer = Pick<CertificateIssuer, 'check' | 'issue' | 'denyHosts' | 'authorities' | 'reload'>;
+export type Issuer = Pick<
+  CertificateIssuer,
+  'check' | 'issue' | 'denyHosts' | 'authorities' | 'reload' | 'endsWithCa'
+>;
 
 const maxMessageBytes = 1_000;
 
 export class CertificateIssuer {
-  /** Why the last request found the signer unavailable. Undefined if it did not. */
+  /** Why the last request or probe found the signer unavailable. Undefined if it did not. */
   outage: string | undefined;
-  /** When the chain of the last TLS certificate expires, in Unix milliseconds. */
-  authorityExpiresAt: number | undefined;
   readonly #options: IssuerOptions;
   readonly #tlsAuthority: CurrentAuthority | undefined;
   readonly #sshFingerprintOf = memoizeLast(sshFingerprintOf);
@@ -91,6 +94,13 @@ export class CertificateIssuer {
     };
   }
 
+  /** Returns true for a TLS certificate whose replacement would have the same CAs and the same expiry. */
+  endsWithCa({ kind, expiresAt, authority }: Credential): boolean {
+    const chain = this.#options.signer?.chain;
+    if (kind !== 'TLS_CERTIFICATE' || chain === undefined || expiresAt !== expiryOf(chain)) return false;
+    return authority === undefined || authority === this.#tlsAuthority?.digestOf(chain);
+  }
+
   /** Adds the hosts of a cluster's members to the services' own names. */
   denyHosts(hosts: () => readonly string[]): void {
     this.#memberHosts = hosts;
@@ -110,10 +120,15 @@ export class CertificateIssuer {
         'SIGNING_FAILED',
         'an SSH certificate was requested, but certificates.ssh_ca_key is not set',
       );
-    for (const name of [...(tls ? (tls.names ?? [identity]) : []), ...(ssh ? [identity] : [])]) {
-      const why = this.#denial(name);
+    const tlsNames = tls ? (tls.names ?? [identity]) : [];
+    for (const name of [...tlsNames, ...(ssh ? [identity] : [])]) {
+      const why =
+        this.#denial(name) ?? nameProblem(name, tlsNames.includes(name) ? (signer?.chain ?? []) : []);
       if (why !== undefined)
-        return failed('CERTIFICATE_DENIED', `no certificate is issued for ${name}: ${why}`);
+        return failed(
+          'CERTIFICATE_DENIED',
+          clip(`no certificate is issued for ${name}: ${why}`, maxMessageBytes),
+        );
     }
     return undefined;
   }
@@ -176,7 +191,6 @@ export class CertificateIssuer {
     const request = { csrPem, publicKeyPem, names: tls.names ?? [identity], lifetimeMs: tls.lifetimeMs };
     const chain = verifyIssued(await signer.sign(request), request, trusted(), clock.now());
     this.outage = undefined;
-    this.authorityExpiresAt = expiryOf(chain.slice(1));
     const certificate = chain.slice(0, -1).join('');
     const ca = [...chain.slice(-1), ...(signer.otherRoots ?? [])].join('');
     const violation = guard?.({ certificate, ca });
@@ -187,7 +201,7 @@ export class CertificateIssuer {
       state: 'INTACT',
       path: files[0]?.path,
       expiresAt: expiryOf(chain),
-      authority: this.#tlsAuthority?.issuedBy(chain.slice(1)),
+      authority: this.#tlsAuthority?.digestOf(chain.slice(1)),
     };
     return { kind: 'ISSUED', files, tlsKey: tlsKeyFile(tls, publicKeyPem), credentials: [credential] };
   }

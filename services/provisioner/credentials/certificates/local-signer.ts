@@ -3,17 +3,20 @@
 import { createPrivateKey, type KeyObject, webcrypto, X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
 import type { Clock } from '../../../../shared/async/clock.js';
-import { isSelfSigned, parseCertificates } from '../../../../shared/tls/certificate-chain.js';
+import { expiryOf, hasKeyOf, parseCertificates } from '../../../../shared/tls/certificate-chain.js';
 import { authorityKeyIdOf, newSerial } from '../../../../shared/trust/issue-certificate.js';
 import * as x509 from '../../../../shared/trust/x509.js';
-import { clockSkewMs, type Signer, type SigningRequest } from './signer.js';
-import { expiryOf, verifyAuthority } from './verify.js';
+import { allowsUsage, restrictsSubjects, supportedKeys } from './path-rules.js';
+import { clockSkewMs, type Signer, SignerError, type SigningRequest } from './signer.js';
+import { datesProblem, otherRootsOf, selectChain } from './verify.js';
 
 export interface LocalAuthority {
   /** The CA's certificate, then its issuers. */
   readonly chain: readonly X509Certificate[];
   /** The file's other roots, which nodes must trust while the CA is being replaced. */
   readonly otherRoots: readonly X509Certificate[];
+  /** When another certificate in the file becomes valid, and may give a better chain. Unix milliseconds. */
+  readonly staleAt: number;
   readonly name: x509.Name;
   /** The authority key identifier of the certificates that it signs. */
   readonly keyId: x509.Extension;
@@ -43,6 +46,7 @@ const { digitalSignature, keyEncipherment } = x509.KeyUsageFlags;
 const noAuthority = new x509.BasicConstraintsExtension(false, undefined, true);
 const signingUsage = new x509.KeyUsagesExtension(digitalSignature, true);
 const rsaUsage = new x509.KeyUsagesExtension(digitalSignature | keyEncipherment, true);
+const serverOnly = new x509.ExtendedKeyUsageExtension([x509.ExtendedKeyUsage.serverAuth]);
 const serverAndClient = new x509.ExtendedKeyUsageExtension([
   x509.ExtendedKeyUsage.serverAuth,
   x509.ExtendedKeyUsage.clientAuth,
@@ -51,12 +55,14 @@ const serverAndClient = new x509.ExtendedKeyUsageExtension([
 /**
  * @param certificatesPem the CA's certificate and its issuers, in any order
  * @param trusted the certificates of tls.ca
+ * @param mustBeValid whether to reject a CA that has expired or is not valid yet
  * @throws Error if the files do not form a usable CA
  */
 export async function parseAuthority(
   [certificatesPem = '', keyPem = '']: readonly string[],
   trusted: readonly X509Certificate[],
   now: number,
+  mustBeValid = true,
 ): Promise<LocalAuthority> {
   const certificates = parseCertificates(certificatesPem);
   if (certificates.length === 0) throw new Error('the file has no PEM certificate');
@@ -65,16 +71,21 @@ export async function parseAuthority(
   if (own === undefined) throw new Error('no certificate in the file matches certificates.ca_key');
   const { namedCurve, modulusLength = 2048 } = key.asymmetricKeyDetails ?? {};
   const algorithm = algorithms[namedCurve ?? key.asymmetricKeyType ?? ''];
-  if (algorithm === undefined || modulusLength < 2048)
-    throw new Error('the key must be RSA with 2048 bits or more, ECDSA P-256, P-384 or P-521, or Ed25519');
+  if (algorithm === undefined || modulusLength < 2048) throw new Error(`the key must be ${supportedKeys}`);
   const pkcs8 = key.export({ format: 'der', type: 'pkcs8' });
-  const chain = verifyAuthority([own, ...certificates], trusted, now);
-  const isOther = (root: X509Certificate) =>
-    ![...chain, ...trusted].some(({ publicKey }) => publicKey.equals(root.publicKey));
-  const parsed = new x509.X509Certificate(own.raw);
+  const chain = selectChain(
+    certificates.filter((each) => hasKeyOf(each, [own])),
+    certificates,
+    trusted,
+    now,
+  );
+  const problem = mustBeValid && datesProblem(chain, now);
+  if (problem) throw new Error(problem);
+  const parsed = new x509.X509Certificate((chain[0] ?? own).raw);
   return {
     chain,
-    otherRoots: certificates.filter((each) => each.ca && isSelfSigned(each) && isOther(each)),
+    otherRoots: otherRootsOf(certificates, [...chain, ...trusted]),
+    staleAt: Math.min(...certificates.map(({ validFrom }) => Date.parse(validFrom)).filter((at) => at > now)),
     name: parsed.subjectName,
     keyId: await authorityKeyIdOf(parsed),
     key: await webcrypto.subtle.importKey('pkcs8', pkcs8, algorithm, false, ['sign']),
@@ -107,15 +118,23 @@ export class LocalSigner implements Signer {
     return this.#authority.current.otherRoots;
   }
 
-  async authorities(): Promise<readonly X509Certificate[]> {
+  get chain(): readonly X509Certificate[] {
     return this.#authority.current.chain;
+  }
+
+  async authorities(): Promise<readonly X509Certificate[]> {
+    return this.chain;
   }
 
   async sign({ publicKeyPem, names, lifetimeMs }: SigningRequest): Promise<readonly X509Certificate[]> {
     const { chain, name: issuer, keyId, key, algorithm } = this.#authority.current;
     const now = this.#clock.now();
+    const problem = datesProblem(chain, now);
+    if (problem !== undefined) throw new SignerError('UNAVAILABLE', problem);
     const publicKey = new x509.PublicKey(publicKeyPem);
-    const commonName = names.find((name) => isIP(name) === 0 && name.length <= maxCommonNameLength);
+    const commonName = restrictsSubjects(chain)
+      ? undefined
+      : names.find((name) => isIP(name) === 0 && name.length <= maxCommonNameLength);
     const issued = await x509.X509CertificateGenerator.create({
       serialNumber: newSerial(),
       subject: commonName === undefined ? [] : [{ CN: [commonName] }],
@@ -128,7 +147,7 @@ export class LocalSigner implements Signer {
       extensions: [
         noAuthority,
         publicKey.algorithm.name.startsWith('RSA') ? rsaUsage : signingUsage,
-        serverAndClient,
+        allowsUsage(chain, 'clientAuth') ? serverAndClient : serverOnly,
         // RFC 5280 requires the extension to be critical if the subject is empty.
         new x509.SubjectAlternativeNameExtension(
           names.map((value): x509.JsonGeneralName => ({ type: isIP(value) === 0 ? 'dns' : 'ip', value })),

@@ -1,24 +1,32 @@
 // Builds the certificate issuer from the settings, and reports the state of its authorities.
 
-import type { Clock } from '../../../../shared/async/clock.js';
+import { type Clock, sleep } from '../../../../shared/async/clock.js';
 import { ConfigError, type Problem } from '../../../../shared/config-error.js';
 import { messageOf } from '../../../../shared/errors.js';
 import { WatchedFiles } from '../../../../shared/files/watched-files.js';
 import { warnIfWorldReadable } from '../../../../shared/files/world-readable.js';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
+import { expiryOf } from '../../../../shared/tls/certificate-chain.js';
 import type { CertificateSettings } from '../../model/certificate-settings.js';
 import { CertificateIssuer, type IssuerOptions } from './issuer.js';
-import { LocalSigner, parseAuthority } from './local-signer.js';
+import { type LocalAuthority, LocalSigner, parseAuthority } from './local-signer.js';
+import { allowsUsage } from './path-rules.js';
+import { isRejection, UnsuitableCaError } from './signer.js';
 import { parseSshAuthority } from './ssh-authority.js';
+import { VaultError } from './vault-client.js';
 import { VaultSigner } from './vault-signer.js';
-import { expiryOf, verifyAuthority } from './verify.js';
+import { datesProblem } from './verify.js';
 
 /** How the reloads of CA files are logged. */
 export const caLogNames = { noun: 'CA', reloaded: 'ca_reloaded', failed: 'ca_reload_failed' } as const;
 
+const probeIntervalMs = 15_000;
+
 export interface OpenOptions extends Omit<IssuerOptions, 'signer' | 'sshAuthority'> {
   readonly clock: Clock;
   readonly log: Logger;
+  /** Also rejects a CA outside its dates, and a token or role that Vault refuses. A service starts despite these. */
+  readonly strict?: boolean;
 }
 
 /** An authority never counts as unusable, because runs that need no certificate continue without it. */
@@ -35,7 +43,7 @@ export interface Certificates {
   readonly issuer: CertificateIssuer;
   /** Returns one entry for each authority that is configured. */
   states(): AuthorityState[];
-  /** Stops watching the files. */
+  /** Stops watching the files and Vault. */
   close(): void;
 }
 
@@ -45,12 +53,16 @@ export async function openCertificates(
   options: OpenOptions,
 ): Promise<Certificates> {
   const { ca_cert, ca_key, ssh_ca_key, vault: vaultSettings } = settings;
-  const { trusted, clock, log } = options;
+  const { trusted, clock, log, strict = false } = options;
   const problems: Problem[] = [];
   const attempt = <T>(path: string, opening: Promise<T>) =>
     opening.catch((error: unknown) => void problems.push({ path, message: messageOf(error) }));
-  const watch = <T>(setting: string, paths: string[], parse: (texts: readonly string[]) => T | Promise<T>) =>
-    attempt(setting, WatchedFiles.open({ setting, paths, parse, logAs: caLogNames, clock, log }));
+  const watch = <T>(
+    setting: string,
+    paths: string[],
+    parse: (texts: readonly string[]) => T | Promise<T>,
+    isStale = (_: T) => false,
+  ) => attempt(setting, WatchedFiles.open({ setting, paths, parse, isStale, logAs: caLogNames, clock, log }));
 
   for (const [key, path] of Object.entries({
     ca_key,
@@ -58,27 +70,46 @@ export async function openCertificates(
     'vault.token_file': vaultSettings.token_file,
   }))
     if (path !== undefined) await warnIfWorldReadable(`certificates.${key}`, path, log);
+  // A CA outside its dates does not prevent the start, but never replaces a loaded one.
+  let mustBeValid = strict;
   const local =
     ca_cert && ca_key
-      ? await watch('certificates.ca_cert', [ca_cert, ca_key], (texts) =>
-          parseAuthority(texts, trusted(), clock.now()),
+      ? await watch<LocalAuthority>(
+          'certificates.ca_cert',
+          [ca_cert, ca_key],
+          (texts) => parseAuthority(texts, trusted(), clock.now(), mustBeValid),
+          ({ staleAt }) => clock.now() >= staleAt,
         )
       : undefined;
+  mustBeValid = true;
   const ssh = ssh_ca_key
     ? await watch('certificates.ssh_ca_key', [ssh_ca_key], ([text = '']) => parseSshAuthority(text))
     : undefined;
-  const vault = vaultSettings.url === undefined ? undefined : new VaultSigner(vaultSettings);
+  const vault = vaultSettings.url === undefined ? undefined : new VaultSigner(vaultSettings, trusted, clock);
   const signer = local ? new LocalSigner(local, clock) : vault;
   const files = [local, ssh].flatMap((each) => each ?? []);
-  const issuer = new CertificateIssuer({ ...options, signer, sshAuthority: ssh, files });
-  if (vault) await attempt(vault.setting, probe(vault, issuer, options));
+  const issuer = new CertificateIssuer({
+    ...options,
+    signer,
+    sshAuthority: ssh,
+    files: vault ? [...files, vault] : files,
+  });
+  const stopProbe = vault && (await attempt(vault.setting, startProbe(vault, issuer, options)));
 
   const close = () => {
+    stopProbe?.();
     for (const each of files) each.close();
   };
   if (problems.length > 0) {
     close();
     throw new ConfigError('the configuration of provisioner', problems);
+  }
+  const dates = () => datesProblem(signer?.chain ?? [], clock.now());
+  if (dates()) warnUnavailable(log, `${signer?.setting}: ${dates()}`);
+  if (!allowsUsage(signer?.chain ?? [], 'clientAuth')) {
+    const why =
+      "the chain's extended key usage lacks clientAuth, so nodes' certificates work only for servers";
+    log.warn({ event: 'ca_server_only' }, `${signer?.setting}: ${why}`);
   }
   const state = (
     key: string,
@@ -91,28 +122,56 @@ export async function openCertificates(
     ...(problem && { problem }),
   });
   const states = () => [
-    ...(local ? [state('ca_cert', expiryOf(local.current.chain), local.problem)] : []),
-    ...(vault ? [state('vault', issuer.authorityExpiresAt, issuer.outage)] : []),
+    ...(local
+      ? [state('ca_cert', expiryOf(local.current.chain), [dates(), local.problem].filter(Boolean).join('; '))]
+      : []),
+    ...(vault ? [state('vault', vault.chain && expiryOf(vault.chain), dates() ?? issuer.outage)] : []),
     ...(ssh ? [state('ssh_ca_key', undefined, ssh.problem)] : []),
   ];
   return { issuer, states, close };
 }
 
-/** Rejects an unsuitable CA. An outage is only a warning, because each certificate's chain is verified again. */
-async function probe(
+/**
+ * Checks Vault now and then periodically, and returns a function that stops the checks.
+ *
+ * @throws Error if the first check finds an unsuitable CA. An outage is only a warning, because each certificate's chain
+ *   is verified again
+ */
+async function startProbe(
   vault: VaultSigner,
   issuer: CertificateIssuer,
-  { trusted, clock, log }: OpenOptions,
-): Promise<void> {
-  const warn = (error: unknown) => {
-    issuer.outage = messageOf(error);
-    log.warn(
-      { event: 'signer_unavailable' },
-      `${vault.setting}: ${issuer.outage}; nodes that need a TLS certificate are deferred`,
-    );
+  { clock, log, strict }: OpenOptions,
+): Promise<() => void> {
+  const probe = async (isFatal = (_: unknown) => false) => {
+    try {
+      // An unusable token file is reported even while the server is down.
+      await vault.authorities().finally(() => vault.client.readToken());
+      await vault.checkAccess();
+      issuer.outage = undefined;
+    } catch (error) {
+      if (isFatal(error)) throw error;
+      if (issuer.outage === undefined)
+        warnUnavailable(log, `${vault.setting}: ${messageOf(error)}`, !isRejection(error));
+      issuer.outage = messageOf(error);
+    }
   };
-  await vault.readServerCa();
-  await vault.readToken().catch(warn);
-  const chain = await vault.authorities().catch(warn);
-  if (chain) issuer.authorityExpiresAt = expiryOf(verifyAuthority(chain, trusted(), clock.now()));
+  const isRefusal = (error: unknown) => error instanceof VaultError && [400, 403, 404].includes(error.status);
+  await vault.client.readServerCa();
+  await probe((error) => error instanceof UnsuitableCaError || (strict === true && isRefusal(error)));
+  const problem = strict && datesProblem(vault.chain ?? [], clock.now());
+  if (problem) throw new Error(problem);
+  const stopped = new AbortController();
+  const repeat = (): void =>
+    void sleep(clock, probeIntervalMs, stopped.signal)
+      .then(() => probe())
+      .then(repeat, () => undefined);
+  repeat();
+  return () => stopped.abort();
+}
+
+function warnUnavailable(log: Logger, why: string, defersNodes = true): void {
+  log.warn(
+    { event: 'signer_unavailable' },
+    defersNodes ? `${why}; nodes that need a TLS certificate are deferred` : why,
+  );
 }

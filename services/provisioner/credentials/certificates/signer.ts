@@ -19,7 +19,9 @@ export interface Signer {
   readonly isRemote?: boolean;
   /** The roots that nodes receive in ca.pem after that of their own certificate. */
   readonly otherRoots?: readonly X509Certificate[];
-  /** Returns the CA's certificate, then its issuers. @throws SignerError */
+  /** The last known result of `authorities`. */
+  readonly chain?: readonly X509Certificate[] | undefined;
+  /** Returns the certificate of the CA that signs, then its issuers up to the root. @throws SignerError */
   authorities(): Promise<readonly X509Certificate[]>;
   /** Returns the new certificate, then its issuers in any order. The caller verifies them. @throws SignerError */
   sign(request: SigningRequest): Promise<readonly X509Certificate[]>;
@@ -33,6 +35,18 @@ export class SignerError extends Error {
   constructor(reason: SignerError['reason'], message: string, options?: ErrorOptions) {
     super(message, options);
     this.reason = reason;
+  }
+}
+
+/** Returns true if the signer works, but has refused one request. */
+export function isRejection(error: unknown): boolean {
+  return error instanceof SignerError && error.reason === 'REJECTED';
+}
+
+/** The CA must not sign for nodes, and waiting does not change that. */
+export class UnsuitableCaError extends SignerError {
+  constructor(message: string) {
+    super('UNAVAILABLE', message);
   }
 }
 

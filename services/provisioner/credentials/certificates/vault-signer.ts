@@ -1,149 +1,150 @@
-// Signs through the PKI secrets engine of Vault or OpenBao.
+// Signs through the PKI secrets engine of Vault or OpenBao, and finds the issuer that its role uses.
 
 import type { X509Certificate } from 'node:crypto';
-import http, { type IncomingMessage } from 'node:http';
-import https from 'node:https';
 import { isIP } from 'node:net';
-import { z } from 'zod';
-import { formatDuration } from '../../../../shared/config/durations.js';
-import { errorCode, messageOf } from '../../../../shared/errors.js';
-import { maxFileBytes, readTextFileAsync, readTextStream } from '../../../../shared/files/text-file.js';
-import { clip } from '../../../../shared/text.js';
-import { parseCertificates } from '../../../../shared/tls/certificate-chain.js';
+import { newCsr } from '../../../../shared/agent/core/own-keys.js';
+import { type Clock, systemClock } from '../../../../shared/async/clock.js';
+import { messageOf } from '../../../../shared/errors.js';
+import { containsAuthority, expiryOf } from '../../../../shared/tls/certificate-chain.js';
 import type { VaultSettings } from '../../model/certificate-settings.js';
-import { type Signer, SignerError, type SigningRequest } from './signer.js';
+import { isRejection, minRemainingMs, type Signer, SignerError, type SigningRequest } from './signer.js';
+import { VaultClient, VaultError } from './vault-client.js';
+import { datesProblem, otherRootsOf, selectChain } from './verify.js';
 
-const maxReplyBytes = 256 * 1024;
-const maxErrorBytes = 300;
+type Certificates = readonly X509Certificate[];
 
-const replySchema = z.object({
-  errors: z.array(z.string()).nullish(),
-  data: z
-    .object({
-      certificate: z.string(),
-      issuing_ca: z.string().nullish(),
-      ca_chain: z.union([z.string(), z.array(z.string())]).nullish(),
-    })
-    .nullish(),
-});
-
-const explanations: Readonly<Record<number, string>> = {
-  403: 'the token in certificates.vault.token_file has expired, or its policy does not allow this',
-  404: 'check certificates.vault.mount and namespace',
-  503: 'the server is sealed or not ready',
+/** Vault stores each test certificate, so they are rare. */
+const testIntervalMs = 10 * 60_000;
+const noSubject = {
+  commonName: '',
+  country: '',
+  province: '',
+  locality: '',
+  organization: '',
+  organizationalUnit: '',
 };
-
-/** These errors have the status of a bad request, but no node causes them. */
-const setupErrors = /unknown role|default issuer|expiration of the CA/;
 
 export class VaultSigner implements Signer {
   readonly setting = 'certificates.vault';
   readonly isRemote = true;
+  readonly client: VaultClient;
+  chain: Certificates | undefined;
+  otherRoots: Certificates = [];
   readonly #settings: VaultSettings;
+  readonly #trusted: () => Certificates;
+  readonly #clock: Pick<Clock, 'now'>;
+  /** The CAs that came with the last signed certificate. */
+  #lastIssuers: Certificates | undefined;
+  /** The time of the last test certificate, and the engine's issuers at that time. */
+  #lastTest = { at: 0, engine: '' };
 
-  constructor(settings: VaultSettings) {
+  /** @param trusted returns the certificates of tls.ca */
+  constructor(
+    settings: VaultSettings,
+    trusted: () => Certificates = () => [],
+    clock: Pick<Clock, 'now'> = systemClock,
+  ) {
+    this.client = new VaultClient(settings);
     this.#settings = settings;
+    this.#trusted = trusted;
+    this.#clock = clock;
   }
 
-  authorities(): Promise<readonly X509Certificate[]> {
-    return this.#call('cert/ca_chain');
+  /** Needs the token only if the engine has several issuers. */
+  async authorities(): Promise<Certificates> {
+    const { client } = this;
+    const byDefault = await client.certificates('cert/ca_chain').catch(ignoreStatus(400, 500));
+    // Before version 1.11, an engine had one issuer and no list.
+    const list = await client.call('issuers?list=true').catch(ignoreStatus(403, 404, 405));
+    const signers = Object.values(list?.key_info ?? {}).filter(({ key_id }) => key_id !== '');
+    if (byDefault && signers.length <= 1) return this.#adopt(byDefault);
+    const role = await client
+      .call(`roles/${this.#settings.role}`, undefined, true)
+      .catch(ignoreStatus(403, 404));
+    if (!role?.issuer_ref)
+      return this.#adopt(await this.#issuersByTest(`${JSON.stringify(list)}${byDefault}`));
+    return this.#adopt(await client.certificates(`issuer/${encodeURIComponent(role.issuer_ref)}/json`));
   }
 
-  sign({ csrPem, names, lifetimeMs }: SigningRequest): Promise<readonly X509Certificate[]> {
+  /** Makes the next `authorities` call look up the role's issuer again. */
+  async refresh(): Promise<void> {
+    this.#lastTest.at = 0;
+  }
+
+  /** Checks the token and the role without signing: Vault rejects an empty CSR only after those. @throws SignerError */
+  async checkAccess(): Promise<void> {
+    await this.#request('', [], { ttl: '1s' }).catch(ignoreRejection);
+  }
+
+  async sign({ csrPem, names, lifetimeMs }: SigningRequest): Promise<Certificates> {
+    // `not_after` overrides the role's max_ttl, so it is sent only once the TTL has proved too long.
+    const until = (end: number) =>
+      this.#request(csrPem, names, { not_after: new Date(end).toISOString().replace(/\.\d+/, '') });
+    const ttl = `${Math.floor(lifetimeMs / 1000)}s`;
+    const signed = await this.#request(csrPem, names, { ttl }).catch((error: unknown) => {
+      const end = Date.parse(/expiration of the CA certificate at (\S+Z)/.exec(messageOf(error))?.[1] ?? '');
+      if (end > this.#clock.now() + 2 * minRemainingMs) return until(end);
+      throw error;
+    });
+    const issuers = signed.slice(1);
+    if (issuers.length === 0) return signed;
+    const known = this.chain ?? [];
+    const isKnown =
+      issuers.every((each) => containsAuthority([each], known)) &&
+      containsAuthority(issuers, known.slice(0, 1));
+    const chain = isKnown ? known : this.#adopt(issuers);
+    // Vault ignores the expiry of the issuer's own issuers.
+    const outlivesChain = expiryOf(signed.slice(0, 1)) > expiryOf(chain);
+    return outlivesChain && !datesProblem(chain, this.#clock.now()) ? until(expiryOf(chain)) : signed;
+  }
+
+  /** Signs a certificate that has no name and lasts a second, unless that was done recently for the same issuers. */
+  async #issuersByTest(engine: string): Promise<Certificates> {
+    const at = this.#clock.now();
+    const hasChanged = this.#lastTest.engine !== engine;
+    if (hasChanged) this.#lastIssuers = undefined;
+    if (hasChanged || Math.abs(at - this.#lastTest.at) >= testIntervalMs) {
+      const { csrPem } = await newCsr(noSubject, undefined, 'ec');
+      await this.#request(csrPem, [], { ttl: '1s' }).catch(ignoreRejection);
+      this.#lastTest = { at, engine };
+    }
+    if (this.#lastIssuers) return this.#lastIssuers;
+    const { mount, role } = this.#settings;
+    throw new SignerError(
+      'REJECTED',
+      `cannot determine which issuer the role uses; allow the token to read ${mount}/roles/${role}, or set require_cn=false in the role`,
+    );
+  }
+
+  async #request(csr: string, names: readonly string[], validity: object): Promise<Certificates> {
     const dnsNames = names.filter((name) => isIP(name) === 0);
-    return this.#call(`sign/${this.#settings.role}`, {
-      csr: csrPem,
+    const signed = await this.client.certificates(`sign/${this.#settings.role}`, {
+      csr,
       common_name: dnsNames[0],
       alt_names: dnsNames.join(),
       ip_sans: names.filter((name) => isIP(name) !== 0).join(),
       exclude_cn_from_sans: dnsNames.length > 1,
-      ttl: `${Math.floor(lifetimeMs / 1000)}s`,
       format: 'pem',
+      ...validity,
     });
+    this.#lastIssuers = signed.slice(1);
+    return signed;
   }
 
-  /** Reads the token. @throws SignerError UNAVAILABLE, which never quotes the file */
-  async readToken(): Promise<string> {
-    const token = (await read('token_file', this.#settings.token_file ?? '')).trim();
-    if (/^[!-~]{1,8192}$/.test(token)) return token;
-    throw new SignerError('UNAVAILABLE', 'token_file must contain one token and nothing else');
-  }
-
-  /** Reads the CA of the server's own certificate, if one is set. @throws SignerError UNAVAILABLE */
-  async readServerCa(): Promise<string | undefined> {
-    const { ca_file: path } = this.#settings;
-    return path && (await read('ca_file', path));
-  }
-
-  /** Returns the certificates in the reply. Only a request with a body carries the token. */
-  async #call(path: string, body?: object): Promise<X509Certificate[]> {
-    const token = body && (await this.readToken());
-    const { status, text } = await this.#exchange(path, body, token);
-    const { data, errors } = parseReply(text);
-    if (status === 200) {
-      try {
-        const certificates = parseCertificates(
-          [data?.certificate, data?.issuing_ca, data?.ca_chain].flat().join('\n'),
-        );
-        if (certificates.length > 0) return certificates;
-      } catch {
-        // A malformed certificate is reported like a missing one.
-      }
-      throw new SignerError('UNAVAILABLE', 'the reply has no valid certificate; check url and mount');
-    }
-    const reported = (errors ?? []).join('; ').replace(/\s+/g, ' ').trim();
-    const detail = clip(token ? reported.replaceAll(token, '[token]') : reported, maxErrorBytes);
-    const isRedirect = status >= 300 && status < 400;
-    const why = isRedirect
-      ? 'redirects are not followed; set url to the active server'
-      : explanations[status];
-    const message = [why, `HTTP ${status}`, detail].filter(Boolean).join(': ');
-    const isRejected = status === 400 && !setupErrors.test(reported);
-    throw new SignerError(isRejected ? 'REJECTED' : 'UNAVAILABLE', message);
-  }
-
-  async #exchange(path: string, body: object | undefined, token: string | undefined) {
-    const { url: base = '', mount, namespace, timeout } = this.#settings;
-    const url = new URL([base, 'v1', mount, path].map((part) => part.replace(/\/+$/, '')).join('/'));
-    const ca = await this.readServerCa();
-    const signal = AbortSignal.timeout(timeout);
-    const headers = {
-      'content-type': 'application/json',
-      'x-vault-request': 'true',
-      ...(token && { 'x-vault-token': token }),
-      ...(namespace && { 'x-vault-namespace': namespace }),
-    };
-    try {
-      const response = await new Promise<IncomingMessage>((resolve, reject) => {
-        (url.protocol === 'https:' ? https : http)
-          .request(url, { method: body ? 'POST' : 'GET', headers, signal, agent: false, ca }, resolve)
-          .on('error', reject)
-          // A response with the status 101 emits neither a response nor an error.
-          .on('close', () => reject(new Error('the connection was closed')))
-          .end(body && JSON.stringify(body));
-      });
-      return { status: response.statusCode ?? 0, text: await readTextStream(response, maxReplyBytes) };
-    } catch (cause) {
-      const hint = /SELF_SIGNED|^UNABLE_TO_/.test(errorCode(cause) ?? '') ? '; set ca_file' : '';
-      const why = signal.aborted
-        ? `timed out after ${formatDuration(timeout)}`
-        : messageOf(cause) || errorCode(cause);
-      throw new SignerError('UNAVAILABLE', `no usable reply from ${url.origin}: ${why}${hint}`, { cause });
-    }
+  #adopt(certificates: Certificates): Certificates {
+    // Vault stops at the end of the issuer's own certificate, even if a copy lasts longer.
+    this.chain = selectChain(certificates.slice(0, 1), certificates, this.#trusted(), this.#clock.now());
+    this.otherRoots = otherRootsOf(certificates, [...this.chain, ...this.#trusted()]);
+    return this.chain;
   }
 }
 
-function read(setting: string, path: string): Promise<string> {
-  return readTextFileAsync(path, maxFileBytes.tls, { regularOnly: true }).catch((cause: unknown) => {
-    throw new SignerError('UNAVAILABLE', `${setting} ${path} cannot be read: ${messageOf(cause)}`, { cause });
-  });
+function ignoreStatus(...statuses: number[]): (error: unknown) => undefined {
+  return (error) => {
+    if (!(error instanceof VaultError && statuses.includes(error.status))) throw error;
+  };
 }
 
-/** A proxy's error page counts as an empty reply. */
-function parseReply(text: string): z.output<typeof replySchema> {
-  try {
-    return replySchema.parse(JSON.parse(text));
-  } catch {
-    return {};
-  }
+function ignoreRejection(error: unknown): void {
+  if (!isRejection(error)) throw error;
 }

@@ -1,51 +1,93 @@
 // Verifies a node CA's chain, and the certificates that a signer returns.
 
 import { createPublicKey, type X509Certificate } from 'node:crypto';
-import { buildCertificatePath, isSelfSigned } from '../../../../shared/tls/certificate-chain.js';
+import {
+  bestPath,
+  certificatePaths,
+  containsAuthority,
+  expiryOf,
+  hasIssued,
+  hasKeyOf,
+  isSelfSigned,
+  latestFirst,
+} from '../../../../shared/tls/certificate-chain.js';
+import { isSameKey } from '../../../../shared/trust/same-key.js';
 import {
   BasicConstraintsExtension,
   X509Certificate as ParsedCertificate,
 } from '../../../../shared/trust/x509.js';
 import { canonicalName } from '../../model/certificate-name.js';
-import { clockSkewMs, minRemainingMs, SignerError, type SigningRequest } from './signer.js';
+import { allowsUsage, leafProblem, oneLine, pathProblem } from './path-rules.js';
+import {
+  clockSkewMs,
+  minRemainingMs,
+  SignerError,
+  type SigningRequest,
+  UnsuitableCaError,
+} from './signer.js';
 
-/** Returns when the first of the certificates expires, in Unix milliseconds. */
-export function expiryOf(certificates: readonly X509Certificate[]): number {
-  return Math.min(...certificates.map(({ validTo }) => Date.parse(validTo)));
-}
+type Certificates = readonly X509Certificate[];
 
 /**
- * Returns the CA's certificate and its issuers in order, ending with the root.
+ * Returns the CA's best path to a root: the one that lasts longest among those that clients accept now. If there is no
+ * such path, the result has a {@link datesProblem}.
  *
+ * @param own the CA's certificates, with any of which the path may start
  * @param trusted the certificates of tls.ca
- * @throws SignerError UNAVAILABLE if the CA must not sign for nodes
+ * @throws UnsuitableCaError
  */
-export function verifyAuthority(
-  certificates: readonly X509Certificate[],
-  trusted: readonly X509Certificate[],
+export function selectChain(
+  own: Certificates,
+  certificates: Certificates,
+  trusted: Certificates,
   now: number,
-): X509Certificate[] {
-  const fail = (why: string) => new SignerError('UNAVAILABLE', why);
-  const [own] = certificates;
-  if (!own?.ca) throw fail('the certificate is not that of a CA that may sign certificates');
-  const path = buildCertificatePath(own, [...certificates, ...trusted]);
-  // Keys are compared, because a CA can have several certificates.
-  if (path.some((each) => trusted.some(({ publicKey }) => publicKey.equals(each.publicKey)))) {
-    throw fail(
+): Certificates {
+  const all = latestFirst([...certificates, ...trusted]);
+  const copies = all.filter((each) => each.ca && hasKeyOf(each, own));
+  const paths = copies.flatMap((each) => certificatePaths(each, all));
+  // Every path counts, because a node can present any of them.
+  if (paths.flat().some((each) => hasKeyOf(each, trusted))) {
+    throw new UnsuitableCaError(
       "the CA is, or chains to, tls.ca, so the services would trust nodes' certificates; use a separate CA",
     );
   }
-  const last = path.at(-1) ?? own;
-  if (!isSelfSigned(last))
-    throw fail(`the chain lacks its root; add the certificate of ${oneLine(last.issuer)}`);
-  for (const { subject, validFrom, validTo } of path) {
-    const [from, to] = [new Date(validFrom), new Date(validTo)];
-    if (from.getTime() > now + clockSkewMs)
-      throw fail(`${oneLine(subject)} is not valid before ${from.toISOString()}`);
-    if (to.getTime() < now + 2 * minRemainingMs)
-      throw fail(`${oneLine(subject)} has expired or is about to, at ${to.toISOString()}; replace it`);
-  }
+  const ownPaths = paths.filter((each) => containsAuthority(each.slice(0, 1), own));
+  const path = bestPath(ownPaths, (each) => [
+    each.some(isSelfSigned),
+    !pathProblem(each),
+    !datesProblem(each, now),
+    expiryOf(each),
+    -each.length,
+  ]);
+  const problem = rootProblem(path.at(-1), all) ?? pathProblem(path);
+  if (problem !== undefined) throw new UnsuitableCaError(problem);
   return path;
+}
+
+function rootProblem(last: X509Certificate | undefined, all: Certificates): string | undefined {
+  const noCa =
+    'is not that of a CA that may sign certificates; it needs CA:TRUE and the key usage keyCertSign';
+  if (last === undefined) return `the certificate ${noCa}`;
+  if (isSelfSigned(last)) return undefined;
+  return all.some(({ ca, subject }) => !ca && subject === last.issuer)
+    ? `the certificate of ${oneLine(last.issuer)} ${noCa}`
+    : `the chain lacks its root; add the certificate of ${oneLine(last.issuer)}`;
+}
+
+/** Returns why the chain's dates prevent signing at `now`. */
+export function datesProblem(chain: Certificates, now: number): string | undefined {
+  for (const { subject, validFrom, validTo } of chain) {
+    const [from, to] = [new Date(validFrom), new Date(validTo)];
+    if (from.getTime() > now) return `${oneLine(subject)} is not valid before ${from.toISOString()}`;
+    if (to.getTime() < now + 2 * minRemainingMs)
+      return `${oneLine(subject)} has expired or is about to, at ${to.toISOString()}; renew it`;
+  }
+  return undefined;
+}
+
+/** Returns the roots among the certificates, except those with the key of a `known` one. */
+export function otherRootsOf(certificates: Certificates, known: Certificates): Certificates {
+  return latestFirst(certificates).filter((each) => each.ca && !hasKeyOf(each, known) && isSelfSigned(each));
 }
 
 /**
@@ -61,15 +103,21 @@ export function verifyIssued(
 ): X509Certificate[] {
   const fail = (why: string) => new SignerError('REJECTED', `the signed certificate ${why}`);
   const [leaf] = certificates;
-  if (!leaf?.publicKey.equals(createPublicKey(request.publicKeyPem))) throw fail("is not for the node's key");
+  if (!leaf || !isSameKey(leaf.publicKey, createPublicKey(request.publicKeyPem)))
+    throw fail("is not for the node's key");
   if (isAuthority(leaf)) throw fail('is that of a CA');
   const names = namesOf(leaf);
   if (names.join() !== request.names.toSorted().join()) {
     throw fail(`is for ${names.join(', ') || 'no name'}, not for ${request.names.join(', ')}`);
   }
-  const [, issuer] = buildCertificatePath(leaf, certificates);
+  const issuer = certificates.find((each) => hasIssued(each, leaf));
   if (issuer === undefined) throw fail('was not signed by the CA that came with it');
-  const issuers = verifyAuthority([issuer, ...certificates], trusted, now);
+  const issuers = selectChain([issuer], certificates.slice(1), trusted, now);
+  const outage = datesProblem(issuers, now);
+  if (outage !== undefined) throw new SignerError('UNAVAILABLE', outage);
+  if (!allowsUsage([leaf], 'serverAuth')) throw fail('has an extended key usage without serverAuth');
+  const violation = leafProblem(leaf, issuers);
+  if (violation !== undefined) throw fail(`is invalid: ${violation}`);
   const expiresAt = expiryOf([leaf]);
   if (Date.parse(leaf.validFrom) > now + clockSkewMs) throw fail(`is not valid before ${leaf.validFrom}`);
   if (expiresAt < now + minRemainingMs) throw fail(`expires too soon, at ${leaf.validTo}`);
@@ -100,8 +148,4 @@ function namesOf({ subject = '', subjectAltName }: X509Certificate): string[] {
     .filter(([, name = '']) => !alternative.includes(canonicalName(name) ?? ''))
     .map(([entry]) => entry);
   return [...new Set([...alternative, ...common])].sort();
-}
-
-function oneLine(name = ''): string {
-  return name.replaceAll('\n', ', ');
 }

@@ -1,6 +1,7 @@
 // Checks that a node has the listed TPM, through credential activation.
 
 import { randomBytes, timingSafeEqual, type X509Certificate } from 'node:crypto';
+import { isSameKey } from '../../../../shared/trust/same-key.js';
 import {
   ekSha256,
   parseTpmPublic,
@@ -68,7 +69,7 @@ async function exchange(
   }
   const key = authorities ? certifiedKey({ ...ek, intermediates }, authorities, now) : ek.key;
   if (typeof key === 'string') return { reason: 'TPM_CERTIFICATE_INVALID', message: key };
-  if (!key.equals(ek.key))
+  if (!isSameKey(key, ek.key))
     return { reason: 'TPM_CERTIFICATE_INVALID', message: "the TPM's certificate is for another key" };
   const { name, attributes } = parseTpmPublic(attestationKey);
   if (ek.aesBits === 0 || (attributes & attestationKeyAttributes) !== attestationKeyAttributes)

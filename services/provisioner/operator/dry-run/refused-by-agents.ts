@@ -7,6 +7,7 @@ import { matchesPrivateKey } from '../../../../shared/agent/state/keys.js';
 import { enablesProvisioning, provisionKey } from '../../../../shared/agent/state/settings.js';
 import { clip } from '../../../../shared/text.js';
 import { tryParseCertificate } from '../../../../shared/tls/certificate-chain.js';
+import { isSameKey } from '../../../../shared/trust/same-key.js';
 import { plannedFiles } from '../../model/certificate-files.js';
 import type { HelperReply } from '../../model/helper.js';
 import { configurationFrom, type EncryptedKey } from '../../run/configuration.js';
@@ -84,7 +85,10 @@ function certificateProblems({ certificate: pem, key }: HelperReply, node: Agent
       : ['certificate: does not match key; agents reject this'];
   if (!node.hasCsr) return ['certificate: has no private key; return key too, or turn on features.pki'];
   try {
-    if (node.csrPublicKey === undefined || createPublicKey(pem).equals(createPublicKey(node.csrPublicKey)))
+    if (
+      node.csrPublicKey === undefined ||
+      isSameKey(createPublicKey(pem), createPublicKey(node.csrPublicKey))
+    )
       return [];
   } catch {
     // A handwritten input may have a placeholder instead of a key.

@@ -35,6 +35,7 @@ export function createUpdater(
     owns: runs.owns,
     startRun: createUpdateRunner({ ...runs.runner, updateChecks }),
     profilesLoadedAt: () => base.profiles?.status.loadedAt ?? 0,
+    endsWithCa: (credential) => runs.runner.enrolment.issuer?.endsWithCa(credential) ?? false,
     receivesReports: () => sightings.connected > 0,
     bindingOf: (identity) => nodeKeys.bindings.get(identity),
     confirmTimeoutMs: runs.resultTimeoutMs,
