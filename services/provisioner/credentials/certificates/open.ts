@@ -145,7 +145,10 @@ async function startProbe(
   const probe = async (isFatal = (_: unknown) => false) => {
     try {
       // An unusable token file is reported even while the server is down.
-      await vault.authorities().finally(() => vault.client.readToken());
+      await vault.authorities().catch(async (error: unknown) => {
+        if (!isFatal(error)) await vault.client.readToken();
+        throw error;
+      });
       await vault.checkAccess();
       issuer.outage = undefined;
     } catch (error) {
