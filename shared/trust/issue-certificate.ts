@@ -44,6 +44,8 @@ export interface CertificateSigningKey {
   readonly signingAlgorithm: { readonly name: string; readonly hash?: string; readonly namedCurve?: string };
 }
 
+export const supportedKeys = 'RSA with 2048 bits or more, ECDSA P-256, P-384 or P-521, or Ed25519';
+
 const algorithms: Readonly<Record<string, CertificateSigningKey['signingAlgorithm']>> = {
   rsa: { name: 'RSASSA-PKCS1-v1_5', hash: 'SHA-256' },
   prime256v1: algorithm,
@@ -141,7 +143,7 @@ export async function importSigningKey(key: KeyObject): Promise<CertificateSigni
   const { namedCurve, modulusLength = 2048 } = key.asymmetricKeyDetails ?? {};
   const signingAlgorithm = algorithms[namedCurve ?? key.asymmetricKeyType ?? ''];
   if (signingAlgorithm === undefined || modulusLength < 2048)
-    throw new Error('the key must be RSA with 2048 bits or more, ECDSA P-256, P-384 or P-521, or Ed25519');
+    throw new Error(`the key must be ${supportedKeys}`);
   const pkcs8 = key.export({ format: 'der', type: 'pkcs8' });
   return {
     signingKey: await webcrypto.subtle.importKey('pkcs8', pkcs8, signingAlgorithm, false, ['sign']),

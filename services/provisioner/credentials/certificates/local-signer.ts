@@ -1,12 +1,17 @@
 // The built-in signer: a root or an intermediate CA whose certificate and key are files.
 
-import { createPrivateKey, type KeyObject, webcrypto, X509Certificate } from 'node:crypto';
+import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
 import type { Clock } from '../../../../shared/async/clock.js';
 import { expiryOf, hasKeyOf, parseCertificates } from '../../../../shared/tls/certificate-chain.js';
-import { authorityKeyIdOf, newSerial } from '../../../../shared/trust/issue-certificate.js';
+import {
+  authorityKeyIdOf,
+  type CertificateSigningKey,
+  importSigningKey,
+  newSerial,
+} from '../../../../shared/trust/issue-certificate.js';
 import * as x509 from '../../../../shared/trust/x509.js';
-import { allowsUsage, restrictsSubjects, supportedKeys } from './path-rules.js';
+import { allowsUsage, restrictsSubjects } from './path-rules.js';
 import { clockSkewMs, type Signer, SignerError, type SigningRequest } from './signer.js';
 import { datesProblem, otherRootsOf, selectChain } from './verify.js';
 
@@ -20,23 +25,8 @@ export interface LocalAuthority {
   readonly name: x509.Name;
   /** The authority key identifier of the certificates that it signs. */
   readonly keyId: x509.Extension;
-  readonly key: webcrypto.CryptoKey;
-  readonly algorithm: Algorithm;
+  readonly key: CertificateSigningKey;
 }
-
-interface Algorithm {
-  readonly name: string;
-  readonly hash?: string;
-  readonly namedCurve?: string;
-}
-
-const algorithms: Readonly<Record<string, Algorithm>> = {
-  rsa: { name: 'RSASSA-PKCS1-v1_5', hash: 'SHA-256' },
-  prime256v1: { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' },
-  secp384r1: { name: 'ECDSA', namedCurve: 'P-384', hash: 'SHA-384' },
-  secp521r1: { name: 'ECDSA', namedCurve: 'P-521', hash: 'SHA-512' },
-  ed25519: { name: 'Ed25519' },
-};
 
 /** The limit of X.520. A longer name appears only as an alternative name. */
 const maxCommonNameLength = 64;
@@ -69,10 +59,7 @@ export async function parseAuthority(
   const key = parsePrivateKey(keyPem, 'certificates.ca_key');
   const own = certificates.find((each) => each.checkPrivateKey(key));
   if (own === undefined) throw new Error('no certificate in the file matches certificates.ca_key');
-  const { namedCurve, modulusLength = 2048 } = key.asymmetricKeyDetails ?? {};
-  const algorithm = algorithms[namedCurve ?? key.asymmetricKeyType ?? ''];
-  if (algorithm === undefined || modulusLength < 2048) throw new Error(`the key must be ${supportedKeys}`);
-  const pkcs8 = key.export({ format: 'der', type: 'pkcs8' });
+  const signingKey = await importSigningKey(key);
   const chain = selectChain(
     certificates.filter((each) => hasKeyOf(each, [own])),
     certificates,
@@ -88,8 +75,7 @@ export async function parseAuthority(
     staleAt: Math.min(...certificates.map(({ validFrom }) => Date.parse(validFrom)).filter((at) => at > now)),
     name: parsed.subjectName,
     keyId: await authorityKeyIdOf(parsed),
-    key: await webcrypto.subtle.importKey('pkcs8', pkcs8, algorithm, false, ['sign']),
-    algorithm,
+    key: signingKey,
   };
 }
 
@@ -127,7 +113,7 @@ export class LocalSigner implements Signer {
   }
 
   async sign({ publicKeyPem, names, lifetimeMs }: SigningRequest): Promise<readonly X509Certificate[]> {
-    const { chain, name: issuer, keyId, key, algorithm } = this.#authority.current;
+    const { chain, name: issuer, keyId, key } = this.#authority.current;
     const now = this.#clock.now();
     const problem = datesProblem(chain, now);
     if (problem !== undefined) throw new SignerError('UNAVAILABLE', problem);
@@ -142,8 +128,7 @@ export class LocalSigner implements Signer {
       notBefore: new Date(now - clockSkewMs),
       notAfter: new Date(Math.min(now + lifetimeMs, expiryOf(chain))),
       publicKey,
-      signingKey: key,
-      signingAlgorithm: algorithm,
+      ...key,
       extensions: [
         noAuthority,
         publicKey.algorithm.name.startsWith('RSA') ? rsaUsage : signingUsage,

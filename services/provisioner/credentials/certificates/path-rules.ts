@@ -5,6 +5,7 @@ import type { KeyObject, X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
 import { LRUCache } from 'lru-cache';
 import { messageOf } from '../../../../shared/errors.js';
+import { supportedKeys } from '../../../../shared/trust/issue-certificate.js';
 import * as x509 from '../../../../shared/trust/x509.js';
 import { readDer } from '../csr/der.js';
 import {
@@ -28,8 +29,6 @@ interface Facts {
 
 /** Key usages, alternative names, basic and name constraints, CRL distribution points and policies. */
 const knownExtensions = [15, 37, 17, 19, 30, 31, 32, 33, 36, 54].map((arc) => `2.5.29.${arc}`);
-
-export const supportedKeys = 'RSA with 2048 bits or more, ECDSA P-256, P-384 or P-521, or Ed25519';
 
 /** Parsing a CA takes longer than signing with it. */
 const cache = new LRUCache<string, Facts, X509Certificate>({

@@ -115,7 +115,9 @@ export function verifyIssued(
   const issuers = selectChain([issuer], certificates.slice(1), trusted, now);
   const outage = datesProblem(issuers, now);
   if (outage !== undefined) throw new SignerError('UNAVAILABLE', outage);
-  if (!allowsUsage([leaf], 'serverAuth')) throw fail('has an extended key usage without serverAuth');
+  // A Vault role can issue certificates for clients only.
+  if (!allowsUsage([leaf], 'serverAuth') && !allowsUsage([leaf, ...issuers], 'clientAuth'))
+    throw fail('has an extended key usage that allows neither a TLS server nor a client');
   const violation = leafProblem(leaf, issuers);
   if (violation !== undefined) throw fail(`is invalid: ${violation}`);
   const expiresAt = expiryOf([leaf]);
