@@ -2,6 +2,8 @@
 
 import { randomBytes, randomUUID } from 'node:crypto';
 import { newCsr } from '../../shared/agent/core/own-keys.js';
+import { CaRecovery } from '../../shared/agent/site-ca/recovery.js';
+import { SiteCa } from '../../shared/agent/site-ca/site-ca.js';
 import { diskFiles } from '../../shared/agent/state/files.js';
 import { NodeKey } from '../../shared/agent/state/node-key.js';
 import { type Clock, systemClock } from '../../shared/async/clock.js';
@@ -23,7 +25,6 @@ import type { Credentials } from './credentials.js';
 import { Lifecycle } from './lifecycle.js';
 import { LinuxPlatform } from './platform/linux-platform.js';
 import { Reporting } from './reporting.js';
-import { SiteCa } from './site-ca.js';
 import { Tpm } from './tpm/tpm.js';
 
 export interface AgentDependencies {
@@ -74,19 +75,23 @@ async function start(
   const { signal } = stopping;
 
   let lifecycle: Lifecycle | undefined;
+  ca.onChange(() => lifecycle?.current?.reporter?.reportNow());
+  const { discovery: addresses, proxy } = config;
+  const recovery = new CaRecovery({ ca, addresses, proxy, clock, random: systemRandom, log });
   const server = await listen({
     listen: config.call_home ? undefined : config.listen,
     currentBoot: () => lifecycle?.current,
     ca,
-    onCaChange: () => lifecycle?.current?.reporter?.reportNow(),
+    recovery,
     tpm: new Tpm(config.tpm_tcti, env),
     provisionerNames: config.provisioner_names,
     clock,
     log,
   });
 
+  const { accept } = server;
   const newReporting = () =>
-    new Reporting({ config, anchor: ca.anchor, token: credentials.token, accept: server.accept, clock, log });
+    new Reporting({ config, anchor: ca.anchor, token: credentials.token, recovery, accept, clock, log });
   let reporting = newReporting();
 
   const running = new Lifecycle({
@@ -113,7 +118,7 @@ async function start(
       token: credentials.token,
       secret: credentials.claims?.secret,
       provisioningByDefault: credentials.claims?.provisioningByDefault ?? false,
-      pins: ca.enrolmentPins,
+      pinsFor: (enrolment) => ca.enrolmentPins(enrolment),
       registry: reporting.forBoot(certificate),
     }),
     exitAfterUpgrade: config.exit_after_upgrade,
@@ -171,6 +176,7 @@ async function start(
     },
     stop: async () => {
       stopping.abort();
+      recovery.close();
       await done;
       reporting.close();
       await server.stop(listenerGraceMs);

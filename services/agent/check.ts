@@ -1,6 +1,7 @@
 // Checks a configuration the way the agent does at start, without changing anything.
 
 import { existsSync, statSync } from 'node:fs';
+import { readStatedTrust } from '../../shared/agent/site-ca/stated-trust.js';
 import type { ConfigSource } from '../../shared/config/load.js';
 import { ConfigError } from '../../shared/config-error.js';
 import type { Identity } from '../../shared/model/identity.js';
@@ -14,7 +15,6 @@ import { readCustomFacts } from './platform/custom-facts.js';
 import { readJournal } from './platform/journal.js';
 import { findDirectoryProblem } from './platform/paths.js';
 import { WritePolicy } from './platform/write-policy.js';
-import { readStatedTrust } from './stated-trust.js';
 
 /** @throws ConfigError */
 export async function checkAgent(source: ConfigSource, warn: (warning: string) => void): Promise<void> {

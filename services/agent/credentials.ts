@@ -1,7 +1,8 @@
 // Reads the provisioning token and the site's CA from the files that the settings name.
 
 import { X509Certificate } from 'node:crypto';
-import type { CaPins, Enrolment } from '../../shared/agent/state/node-key.js';
+import type { LocalTrust } from '../../shared/agent/site-ca/site-ca.js';
+import type { Enrolment } from '../../shared/agent/state/node-key.js';
 import { ConfigError } from '../../shared/config-error.js';
 import { errorCode, messageOf } from '../../shared/errors.js';
 import { maxFileBytes, readTextFile, TextFileError } from '../../shared/files/text-file.js';
@@ -12,15 +13,10 @@ import { type ProvisioningClaims, readProvisioningToken } from '../../shared/tru
 import { Secret } from '../../shared/trust/secret.js';
 import type { AgentConfig } from './config.js';
 
-export interface Credentials {
+export interface Credentials extends LocalTrust {
   /** Undefined if the node is enrolled and its token was deleted. */
   readonly token: Secret | undefined;
   readonly claims: ProvisioningClaims | undefined;
-  /** From the token, or else from the enrolment. */
-  readonly pin: CaPins;
-  readonly enrolment?: Enrolment | undefined;
-  /** The certificates in the `ca` file. If undefined, the token pins the CA. */
-  readonly caPem: string | undefined;
 }
 
 /**
@@ -54,7 +50,7 @@ export async function readCredentials(
     warn(`jwt_file: the token expired at ${date}; replace it and reload the agent`);
   }
   await warnIfWorldReadable('jwt_file', config.jwt_file, { warn: (_fields, message) => warn(message) });
-  return { token, claims, pin: claims, enrolment, caPem };
+  return { token, claims, pin: claims, caPem };
 }
 
 /** Sites often blank the file instead of deleting it. Any other problem is reported when the file is read. */

@@ -8,11 +8,13 @@ import type { BootCertificate } from '../../shared/agent/reports/boot-certificat
 import { RegistryClient } from '../../shared/agent/reports/registry-client.js';
 import type { Registry } from '../../shared/agent/reports/report.js';
 import { ReportFailureLog } from '../../shared/agent/reports/report-failure-log.js';
+import type { CaRecovery } from '../../shared/agent/site-ca/recovery.js';
 import type { Clock } from '../../shared/async/clock.js';
 import { systemRandom } from '../../shared/async/random.js';
 import { messageOf } from '../../shared/errors.js';
 import { describeCallFailure } from '../../shared/grpc/client/describe-failure.js';
 import { type RegistryAnchor, registryCredentials } from '../../shared/grpc/client/service-credentials.js';
+import type { RpcError } from '../../shared/grpc/errors.js';
 import type { Logger } from '../../shared/telemetry/logger.js';
 import type { Secret } from '../../shared/trust/secret.js';
 import type { AgentConfig } from './config.js';
@@ -22,6 +24,7 @@ import { FailoverRegistry } from './failover-registry.js';
 export interface ReportingOptions {
   readonly config: AgentConfig;
   readonly anchor: RegistryAnchor;
+  readonly recovery: CaRecovery;
   readonly token: Secret | undefined;
   /** Passes a tunnel to the agent's gRPC server. A tunnel has no other destination. */
   readonly accept: (socket: Socket) => void;
@@ -38,7 +41,7 @@ export class Reporting {
 
   constructor(options: ReportingOptions) {
     this.#options = options;
-    const { config, anchor, clock, log } = options;
+    const { config, anchor, recovery, clock, log } = options;
     const { proxy } = config;
     for (const address of config.discovery) {
       const failures = new ReportFailureLog(clock, (message) =>
@@ -49,7 +52,11 @@ export class Reporting {
         clock,
         proxy && ((socket) => connectThrough(socket, proxy, address, clock)),
       );
-      const common = { address, credentials, lingerMs: 0, clock, onFailure: failures.record.bind(failures) };
+      const onFailure = (error: RpcError) => {
+        failures.record(error);
+        void recovery.reportFailed(error);
+      };
+      const common = { address, credentials, lingerMs: 0, clock, onFailure };
       if (config.call_home)
         this.#callHome.push(
           new CallHomeClient({ ...common, proxyAddress: proxy?.address, streamsPerConnection: 1 }),

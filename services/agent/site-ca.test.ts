@@ -1,6 +1,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { SiteCa } from '../../shared/agent/site-ca/site-ca.js';
 import { StartError } from '../../shared/process/start-error.js';
 import { silentLogger } from '../../shared/telemetry/logger.js';
 import type { ProvisioningClaims } from '../../shared/trust/provisioning-token.js';
@@ -8,7 +9,6 @@ import { newCa, statement, type TestCa } from '../../test/support/ca-statements.
 import { temporaryDirectory } from '../../test/support/temporary-directory.js';
 import { stateEntries } from './control/state-entries.js';
 import type { Credentials } from './credentials.js';
-import { SiteCa } from './site-ca.js';
 
 const [a, b, c] = await Promise.all([newCa('a'), newCa('b'), newCa('c')]);
 const [add, drop] = [statement(1, a, a, b), statement(2, b, b)];
@@ -18,7 +18,7 @@ const enrolment = { site: 'default', isBound: true, ...a.pin };
 function credentials(token: TestCa | undefined, ...file: TestCa[]): Credentials {
   const claims = token?.pin as ProvisioningClaims | undefined;
   const caPem = file.map(({ pem }) => pem).join('') || undefined;
-  return { token: undefined, claims, pin: claims ?? enrolment, enrolment, caPem };
+  return { token: undefined, claims, pin: claims ?? enrolment, caPem };
 }
 
 /** Returns a node that has fetched its token's CA from discovery. */
@@ -66,7 +66,7 @@ test.each([
   for (const each of [ca, start(given)]) {
     expect(each.trust).toEqual({ trustedCas: [b.key], caStatement: 2 });
     expect(each.anchor.replacement?.()).toBe(b.pem);
-    expect(each.enrolmentPins).toEqual(pins);
+    expect(each.enrolmentPins(enrolment)).toEqual(pins);
   }
 });
 
@@ -74,7 +74,7 @@ test('a CA outside the history overrides the statements until it is removed', ()
   const { ca } = newNode();
   ca.apply([add, drop]);
   ca.use(credentials(c));
-  expect([ca.pem, ca.trust.caStatement, ca.enrolmentPins]).toEqual([undefined, 0, c.pin]);
+  expect([ca.pem, ca.trust.caStatement, ca.enrolmentPins(enrolment)]).toEqual([undefined, 0, c.pin]);
   ca.use(credentials(a, a, c));
   expect(ca.apply([add])).toBe(false);
   expect(ca.trust).toEqual({ trustedCas: [a.key, c.key], caStatement: 2 });
@@ -113,4 +113,21 @@ test('a damaged file stops the start, and reset --forget removes it', () => {
     expect(() => start(credentials(a))).toThrow(StartError);
   }
   expect(stateEntries(directory)).toContain(path);
+});
+
+test('finds a pinned CA in the statements, and continues after a replayed prefix', () => {
+  const all = [add, drop, statement(3, b, b, c), statement(4, c, c)];
+  for (const pin of [a.pin, { ...a.pin, caKeySha256: '' }]) {
+    const directory = temporaryDirectory();
+    const start = () => new SiteCa({ claims: pin, pin, caPem: undefined }, directory, silentLogger());
+    expect(start().apply(all.slice(1))).toBe(false);
+    expect(start().apply(all.slice(0, 2))).toBe(true);
+    expect(start().apply(all)).toBe(true);
+    expect(start().pem).toBe(c.pem);
+  }
+});
+
+test('keeps the enrolment with a token for a renewed certificate of its CA', async () => {
+  const renewed = await newCa('a', { keys: a.keys });
+  expect(newNode().start(credentials(renewed)).enrolmentPins(enrolment)).toBe(enrolment);
 });

@@ -53,7 +53,7 @@ export async function createApp(
   const discovery = new Discovery(config, dependencies, metrics, log);
   const listeners = new Listeners(config, tls, metrics, log);
   try {
-    await listeners.open(discovery, dependencies);
+    await listeners.open(discovery, dependencies, files);
     await discovery.start();
   } catch (error) {
     discovery.stop();

@@ -59,6 +59,8 @@ export const discoverySchema = z.object({
   jwt_verify_cert: verificationKey().optional(),
   /** The file that lists revoked provisioning tokens. Reloaded when it changes. */
   revoked_tokens: path().optional(),
+  /** The CA statements for nodes that cannot verify discovery. Reloaded when it changes. */
+  ca_statements: path().optional(),
 });
 
 export type DiscoveryConfig = DeepReadonly<z.output<typeof discoverySchema>>;

@@ -1,4 +1,4 @@
-// Opens the TLS files, token verification key, revocation list and target lists at startup, and reports all problems together.
+// Opens the files that the settings name at startup, and reports all problems together.
 
 import type { Clock } from '../../shared/async/clock.js';
 import { ConfigError, collectProblems, type Problem } from '../../shared/config-error.js';
@@ -6,6 +6,7 @@ import { messageOf } from '../../shared/errors.js';
 import { loadTls, type Tls } from '../../shared/grpc/server/load-tls.js';
 import { tryNormaliseAddress } from '../../shared/net/typed-address.js';
 import type { Logger } from '../../shared/telemetry/logger.js';
+import { openStatementFile, type StatementFile } from '../../shared/tls/ca-statement-file.js';
 import { RevokedTokens } from '../../shared/trust/revoked-tokens.js';
 import type { TokenVerifier } from '../../shared/trust/token-verifier.js';
 import type { DiscoveryConfig } from './config.js';
@@ -18,6 +19,7 @@ export interface Files {
   readonly tls: Tls | undefined;
   /** Undefined if tokens are not verified. */
   readonly tokens: TokenVerifier | undefined;
+  readonly caStatements: StatementFile | undefined;
   /** Stops watching the files for changes. */
   close(): void;
 }
@@ -34,16 +36,18 @@ export interface FilesOptions {
 export async function openFiles(config: DiscoveryConfig, options: FilesOptions): Promise<Files> {
   const problems: Problem[] = [];
   const revoked = await collectProblems(problems, RevokedTokens.open(config.revoked_tokens, options));
-  const [tls, tokens] = await Promise.all([
+  const [tls, tokens, caStatements] = await Promise.all([
     collectProblems(problems, loadTls(config.tls, { service: 'discovery', ...options }, revoked)),
     collectProblems(problems, openTokens(config.jwt_verify_cert, revoked, options)),
+    collectProblems(problems, openStatementFile(config.ca_statements, options)),
     collectProblems(problems, checkTargets(config.targets, options)),
   ]);
   const close = () => {
     tls?.files.close();
     revoked?.close();
+    caStatements?.close();
   };
-  if (problems.length === 0) return { tls, tokens, close };
+  if (problems.length === 0) return { tls, tokens, caStatements, close };
   close();
   throw new ConfigError('the configuration of discovery', problems);
 }

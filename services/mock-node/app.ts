@@ -1,5 +1,9 @@
 // Wires the mock node together (state directory, listeners, nodes and monitor) and stops it in order.
 
+import { join } from 'node:path';
+import { CaRecovery } from '../../shared/agent/site-ca/recovery.js';
+import { siteCaService } from '../../shared/agent/site-ca/service.js';
+import { SiteCa } from '../../shared/agent/site-ca/site-ca.js';
 import { type Clock, systemClock } from '../../shared/async/clock.js';
 import { type Random, systemRandom } from '../../shared/async/random.js';
 import { messageOf } from '../../shared/errors.js';
@@ -12,7 +16,7 @@ import { type Monitor, type Readiness, startMonitor } from '../../shared/telemet
 import { defaultRolePatterns } from '../../shared/tls/roles.js';
 import { type Listeners, startListeners } from './api/listeners.js';
 import { RefusedProofs } from './api/refused-proofs.js';
-import { bootCredentials } from './boot/boot-credentials.js';
+import { bootCredentials, noLocalTrust } from './boot/boot-credentials.js';
 import { SwarmCallHome } from './boot/call-home.js';
 import { readCredentialFiles } from './boot/credential-files.js';
 import { Registries } from './boot/registries.js';
@@ -23,7 +27,7 @@ import { createMetrics, type MockNodeMetrics } from './metrics.js';
 import { createSwarm } from './nodes.js';
 import type { AssignedPersona } from './personas/assignment.js';
 import { SwarmPersonas } from './personas/swarm-personas.js';
-import { openStateRoot, type StateRoot } from './state/root.js';
+import { openStateRoot } from './state/root.js';
 import type { Swarm } from './swarm/swarm.js';
 
 export interface MockNodeOverrides {
@@ -59,11 +63,15 @@ export async function createApp(
   const { clock = systemClock, random = systemRandom } = overrides;
   const { discovery } = config;
   let files = readCredentialFiles(config, clock, log);
-  const root = await openRoot(config.directory);
+  const { root, ca } = await openState(config, log);
+  const recovery = new CaRecovery({ ca, addresses: discovery ? [discovery] : [], clock, random, log });
   const personas = new SwarmPersonas(config.personas, random);
   if (personas.counts !== undefined)
     log.info({ event: 'personas_assigned', ...personas.counts }, 'personas assigned');
   let swarm: Swarm | undefined;
+  ca.onChange(() => {
+    for (const index of config.identities.keys()) swarm?.node(index)?.reportNow();
+  });
   let listeners: Listeners | undefined;
   let faultConfig: FaultConfig | undefined;
   try {
@@ -97,7 +105,8 @@ export async function createApp(
       nodes: config.identities.length,
       agentOf: (index) => swarm?.node(index)?.served,
       tls: config.tls,
-      authenticator: config.nodeKey && certificateAuthenticator(defaultRolePatterns, clock),
+      authenticator: config.nodeKey && recovery.observe(certificateAuthenticator(defaultRolePatterns, clock)),
+      siteCa: siteCaService(ca, log),
       credentialsOf: (index) => swarm?.node(index)?.serverCredentials,
       injector,
       // Configured faults come first, so they take precedence over a persona's if both would end the call.
@@ -116,22 +125,31 @@ export async function createApp(
     const registries =
       discovery === undefined
         ? undefined
-        : createRegistries(config, discovery, files.caPem, callHome, clock, log);
+        : createRegistries(config, discovery, recovery, callHome, clock, log);
     const { tls, shareCertificate, nodeKey } = config;
     const issuer = () =>
-      bootCredentials({ ...files, tls, shareCertificate, nodeKey, registries, release, clock });
+      bootCredentials({ ...files, ca, tls, shareCertificate, nodeKey, registries, release, clock });
     let issue = issuer();
     const newCredentials: typeof issue = (...node) => issue(...node);
     const reloadCredentials = () => {
       const previous = files;
       files = readCredentialFiles(config, clock, log);
       if (files.digest === previous.digest) return;
-      registries?.useCa(files.caPem);
       issue = issuer();
       log.info({ event: 'credentials_reloaded' }, 'the credentials have changed; rebooting the nodes');
       for (const index of config.identities.keys()) swarm?.node(index)?.crash();
     };
-    swarm = createSwarm(config, { newCredentials, root, personas, listeners, metrics, clock, random, log });
+    swarm = createSwarm(config, {
+      newCredentials,
+      ca,
+      root,
+      personas,
+      listeners,
+      metrics,
+      clock,
+      random,
+      log,
+    });
     const monitor = await startMonitorIfEnabled(config, swarm, metrics, log);
     const booting = swarm.start(config.startWithinMs);
     return asApp({
@@ -155,7 +173,7 @@ export async function createApp(
 function createRegistries(
   config: MockNodeConfig,
   discovery: string,
-  caPem: string | undefined,
+  recovery: CaRecovery,
   callHome: SwarmCallHome | undefined,
   clock: Clock,
   log: Logger,
@@ -163,7 +181,7 @@ function createRegistries(
   return new Registries({
     address: discovery,
     tls: config.tls,
-    caPem,
+    recovery,
     callHome,
     lingerMs: config.identities.length === 1 ? 0 : swarmLingerMs,
     clock,
@@ -226,9 +244,13 @@ function asApp(parts: {
   };
 }
 
-async function openRoot(directory: string | undefined): Promise<StateRoot> {
+/** The nodes share their connections to discovery, and therefore their CAs, which the first node's folder stores. */
+async function openState({ directory, identities, nodeKey }: MockNodeConfig, log: Logger) {
   try {
-    return await openStateRoot(directory);
+    const root = await openStateRoot(directory);
+    const folder = nodeKey && directory && join(directory, identities[0] ?? '');
+    if (folder) await root.files.makeDirectory(folder);
+    return { root, ca: new SiteCa(noLocalTrust, folder, log) };
   } catch (cause) {
     throw new StartError(`--dir ${directory ?? ''} cannot be used: ${messageOf(cause)}`, { cause });
   }

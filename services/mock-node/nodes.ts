@@ -4,6 +4,7 @@ import { randomBytes, randomUUID } from 'node:crypto';
 import { join } from 'node:path';
 import { setImmediate as nextIteration } from 'node:timers/promises';
 import { newCsr } from '../../shared/agent/core/own-keys.js';
+import type { SiteCa } from '../../shared/agent/site-ca/site-ca.js';
 import { NodeKey } from '../../shared/agent/state/node-key.js';
 import { NodeStore } from '../../shared/agent/state/node-store.js';
 import type { Clock } from '../../shared/async/clock.js';
@@ -37,6 +38,7 @@ const maxConcurrentKeyGenerations = 2;
 
 export interface SwarmParts {
   readonly newCredentials: (identity: Identity, index: number) => Promise<MockBootCredentials>;
+  readonly ca: SiteCa;
   readonly root: StateRoot;
   readonly personas: SwarmPersonas;
   readonly listeners: Listeners;
@@ -83,6 +85,7 @@ export function createSwarm(config: MockNodeConfig, parts: SwarmParts): Swarm {
         newCsr: (subject, signal, type) => keyGenerations.use(() => newCsr(subject, signal, type), signal),
         newStore: () => new NodeStore({ identity, directory, files, disk }),
         openNodeKey: config.nodeKey && (() => disk.use(() => NodeKey.open(files, directory, identity))),
+        caTrust: () => parts.ca.trust,
         randomBytes,
         newEventId: randomUUID,
         clock,

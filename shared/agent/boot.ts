@@ -27,8 +27,8 @@ export interface BootCredentials {
   readonly secret: Secret | undefined;
   /** The token's `chpd` claim. */
   readonly provisioningByDefault: boolean;
-  /** The token's CA pins. Undefined without a token. */
-  readonly pins?: CaPins | undefined;
+  /** Returns the CA pins that the stored enrolment must have to stay valid, or undefined without a token. */
+  readonly pinsFor?: (enrolment: CaPins | undefined) => CaPins | undefined;
   /** Undefined if the node does not report. */
   readonly registry: Registry | undefined;
 }
@@ -73,8 +73,9 @@ export async function startBoot(
   listener: BootListener,
 ): Promise<Boot> {
   const { identity, host, port, labels, platform, clock, random, log } = options;
-  const { certificate, token, secret, provisioningByDefault, pins, registry } = credentials;
+  const { certificate, token, secret, provisioningByDefault, pinsFor, registry } = credentials;
   const nodeKey = certificate && (await options.openNodeKey?.());
+  const pins = pinsFor?.(nodeKey?.enrolment);
   const enrolment = certificate && nodeKey && new BootEnrolment(nodeKey, certificate.sha256, pins);
   const isEnrolled = () => enrolment?.current?.isBound;
   const store = options.newStore();

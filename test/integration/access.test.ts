@@ -12,6 +12,7 @@ import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import {
   bindingAccess,
   callHomeAccess,
+  caStatementAccess,
   discoveryAccess,
   registryAccess,
   tunnelAccess,
@@ -41,6 +42,7 @@ const discovery = 'slipway.discovery.v1.NodeDiscoveryService';
 const refusals = 'slipway.discovery.v1.RefusalService';
 const registry = 'slipway.discovery.v1.NodeRegistryService';
 const callHome = 'slipway.discovery.v1.CallHomeService';
+const statements = 'slipway.discovery.v1.CaStatementService';
 const tunnels = 'slipway.discovery.v1.NodeTunnelService';
 const bindings = 'slipway.discovery.v1.BindingService';
 const agent = 'slipway.node.v1.NodeAgentService';
@@ -62,6 +64,7 @@ const table: Readonly<Record<string, Requirement>> = {
   [`${refusals}/ListRefusals`]: watchers,
   [`${registry}/Report`]: 'TOKEN',
   [`${callHome}/CallHome`]: 'TOKEN',
+  [`${statements}/GetCaStatements`]: 'OPEN',
   [`${tunnels}/OpenTunnel`]: ['provisioner'],
   [`${tunnels}/ReleaseStream`]: ['provisioner'],
   [`${tunnels}/CallInNodes`]: ['provisioner'],
@@ -128,7 +131,7 @@ interface Rpc {
   readonly streams: boolean;
 }
 
-/** The mock node does not serve these. The tests in test/e2e/agent check their access. */
+/** A mock node without a key does not serve these. The tests in test/e2e/agent check their access. */
 const realAgentOnly = ['SiteCaService', 'TpmService'];
 
 /** Every RPC of every contract, from the descriptors that buf builds. */
@@ -157,6 +160,7 @@ test('the access rules of the services match the table', () => {
     [refusals, refusalAccess],
     [registry, registryAccess],
     [callHome, callHomeAccess],
+    [statements, caStatementAccess],
     [tunnels, tunnelAccess],
     [bindings, bindingAccess],
     [agent, agentAccess],

@@ -11,10 +11,12 @@ import {
 } from '../../../shared/agent/api/service.js';
 import type { ServedAgent } from '../../../shared/agent/core/agent.js';
 import type { BootCertificate } from '../../../shared/agent/reports/boot-certificate.js';
+import type { CaRecovery } from '../../../shared/agent/site-ca/recovery.js';
+import { siteCaService } from '../../../shared/agent/site-ca/service.js';
+import type { SiteCa } from '../../../shared/agent/site-ca/site-ca.js';
 import type { Clock } from '../../../shared/async/clock.js';
 import { errorCode, messageOf } from '../../../shared/errors.js';
 import { NodeAgentServiceService } from '../../../shared/gen/slipway/node/v1/node.js';
-import { SiteCaServiceService } from '../../../shared/gen/slipway/node/v1/site_ca.js';
 import { TpmServiceService } from '../../../shared/gen/slipway/node/v1/tpm.js';
 import { RpcError } from '../../../shared/grpc/errors.js';
 import { certificateAuthenticator } from '../../../shared/grpc/server/certificate-authenticator.js';
@@ -24,9 +26,7 @@ import {
   verifyingServerCredentials,
 } from '../../../shared/grpc/server/server-credentials.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
-import type { SiteCa } from '../site-ca.js';
 import type { Tpm } from '../tpm/tpm.js';
-import { createSiteCaApi } from './site-ca-service.js';
 import { createTpmApi } from './tpm-service.js';
 
 /** The boot that serves calls. */
@@ -42,8 +42,7 @@ export interface ListenerOptions {
   readonly currentBoot: () => ServedBoot | undefined;
   /** While the CA is unknown, only Identify can be called. */
   readonly ca: SiteCa;
-  /** Called after the node has accepted a CA statement. */
-  readonly onCaChange: () => void;
+  readonly recovery: CaRecovery;
   readonly tpm: Tpm;
   readonly provisionerNames: readonly string[];
   readonly clock: Clock;
@@ -83,12 +82,11 @@ export async function startListener(options: ListenerOptions): Promise<RunningSe
     return cached.credentials;
   };
 
-  const onCaChange = () => {
+  options.ca.onChange(() => {
     // This closes the open connections, which a dropped CA may have verified.
     if (cached !== undefined) server.release(cached.credentials, drainMs);
     cached = undefined;
-    options.onCaChange();
-  };
+  });
 
   const server = await startServer({
     listen,
@@ -99,11 +97,7 @@ export async function startListener(options: ListenerOptions): Promise<RunningSe
         access: provisionerOnlyAccess,
         limits: agentLimits,
       },
-      {
-        definition: SiteCaServiceService,
-        implementation: createSiteCaApi(options.ca, onCaChange, log),
-        access: { ApplyCaStatements: ['provisioner'] },
-      },
+      siteCaService(options.ca, log),
       {
         definition: TpmServiceService,
         implementation: createTpmApi(options.tpm, () => currentBoot()?.agent, log),
@@ -111,9 +105,8 @@ export async function startListener(options: ListenerOptions): Promise<RunningSe
       },
     ],
     credentialsFor,
-    authenticator: certificateAuthenticator(
-      { provisioner: provisionerNames, operator: [], viewer: [] },
-      clock,
+    authenticator: options.recovery.observe(
+      certificateAuthenticator({ provisioner: provisionerNames, operator: [], viewer: [] }, clock),
     ),
     reflection: false,
     quotas,

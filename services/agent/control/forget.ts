@@ -3,11 +3,11 @@
 import { existsSync, rmSync, statSync } from 'node:fs';
 import { basename } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { syncDirectory } from '../../../shared/files/safe-fs.js';
 import { StartError } from '../../../shared/process/start-error.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { removeDeliveredCredentials, withInstalled } from '../platform/delivered-credentials.js';
 import { readJournal } from '../platform/journal.js';
-import { syncDirectory } from '../platform/safe-fs.js';
 import { type Directories, WritePolicy } from '../platform/write-policy.js';
 import { ControlSocket, send } from './socket.js';
 import { readState } from './state-dir.js';

@@ -3,10 +3,10 @@
 import { readFileSync, unlinkSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { seedFile, serverTokenFile } from '../../../shared/agent/state/layout.js';
+import { syncDirectory, withPinnedParent, withRegularFile } from '../../../shared/files/safe-fs.js';
 import { maxFileBytes } from '../../../shared/files/text-file.js';
 import type { Journal } from './journal.js';
 import { canonicalPath, lstatIfExists } from './paths.js';
-import { syncDirectory, withPinnedParent, withRegularFile } from './safe-fs.js';
 import { type Directories, WritePolicy } from './write-policy.js';
 
 const certificateName = /^(?:cert|certificate|csr)\.pem$|-cert\.pub$/;

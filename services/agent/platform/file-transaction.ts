@@ -21,10 +21,6 @@ import { stagedPath, stateDirectory } from '../../../shared/agent/state/layout.j
 import type { CommittedConfiguration, ManifestFile } from '../../../shared/agent/state/node-state.js';
 import { errorCode, messageOf } from '../../../shared/errors.js';
 import { withoutGroupAccess } from '../../../shared/files/metadata.js';
-import { defaultDirectoryMode, defaultFileMode } from '../../../shared/model/node-files.js';
-import type { Journal, Original, Transaction } from './journal.js';
-import { readOriginal } from './originals.js';
-import { isWithin, lstatIfExists, missingDirectories } from './paths.js';
 import {
   createFile,
   createSuccessor,
@@ -34,7 +30,11 @@ import {
   type Warn,
   withPinnedParent,
   withRegularFile,
-} from './safe-fs.js';
+} from '../../../shared/files/safe-fs.js';
+import { defaultDirectoryMode, defaultFileMode } from '../../../shared/model/node-files.js';
+import type { Journal, Original, Transaction } from './journal.js';
+import { readOriginal } from './originals.js';
+import { isWithin, lstatIfExists, missingDirectories } from './paths.js';
 import type { Targets } from './targets.js';
 
 /** Returns the function that receives the reasons why a file lost some of its metadata. */

@@ -4,8 +4,8 @@ import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { z } from 'zod';
 import { errorCode, messageOf } from '../../../shared/errors.js';
+import { replaceFile } from '../../../shared/files/safe-fs.js';
 import { StartError } from '../../../shared/process/start-error.js';
-import { replaceFile } from './safe-fs.js';
 
 /** A file as it was before Slipway first replaced it. */
 const originalSchema = z.object({

@@ -6,9 +6,15 @@ import { dirname, join } from 'node:path';
 import { stateDirectory } from '../../../shared/agent/state/layout.js';
 import { errorCode } from '../../../shared/errors.js';
 import { withoutGroupAccess } from '../../../shared/files/metadata.js';
+import {
+  assignableOwner,
+  createFile,
+  syncDirectory,
+  withPinnedParent,
+  withRegularFile,
+} from '../../../shared/files/safe-fs.js';
 import type { Journal, Original, Transaction } from './journal.js';
 import { lstatIfExists } from './paths.js';
-import { assignableOwner, createFile, syncDirectory, withPinnedParent, withRegularFile } from './safe-fs.js';
 import type { Targets } from './targets.js';
 
 /** For all originals of a node together. */

@@ -6,8 +6,8 @@
 
 import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { replaceFile, syncDirectory } from '../../../shared/files/safe-fs.js';
 import { readOrEmpty } from '../../../shared/files/text-file.js';
-import { replaceFile, syncDirectory } from './safe-fs.js';
 
 /** The state of hooks.activate, as read by an agent process that did not start the hook. */
 export type HookProgress =

@@ -18,6 +18,9 @@ export const registryAccess: AccessTable = { Report: 'OPEN' };
 /** CallHomeService is open for the same reason. A stream is authenticated by its first report and a nonce. */
 export const callHomeAccess: AccessTable = { CallHome: 'OPEN' };
 
+/** CaStatementService is open, because a node must not identify itself to a service that it cannot verify. */
+export const caStatementAccess: AccessTable = { GetCaStatements: 'OPEN' };
+
 /** Access rules for slipway.discovery.v1.NodeTunnelService. */
 export const tunnelAccess: AccessTable = {
   OpenTunnel: ['provisioner'],

@@ -1,6 +1,7 @@
 // Discovery's three listeners: the gRPC port for nodes, the gRPC port for consumers, and the monitor port.
 
 import { BindingServiceService } from '../../../shared/gen/slipway/discovery/v1/bindings.js';
+import { CaStatementServiceService } from '../../../shared/gen/slipway/discovery/v1/ca_statements.js';
 import {
   CallHomeServiceService,
   NodeTunnelServiceService,
@@ -21,9 +22,18 @@ import type { Metrics } from '../../../shared/telemetry/metrics.js';
 import { type Monitor, type Readiness, startMonitor } from '../../../shared/telemetry/monitor.js';
 import type { DiscoveryConfig } from '../config.js';
 import type { Dependencies, Discovery } from '../discovery.js';
+import type { Files } from '../files.js';
 import { originOf } from '../reports/source-rates.js';
-import { bindingAccess, callHomeAccess, discoveryAccess, registryAccess, tunnelAccess } from './access.js';
+import {
+  bindingAccess,
+  callHomeAccess,
+  caStatementAccess,
+  discoveryAccess,
+  registryAccess,
+  tunnelAccess,
+} from './access.js';
 import { bindingService } from './binding-service.js';
+import { caStatementService } from './ca-statement-service.js';
 import { callHomeService } from './call-home-service.js';
 import { discoveryService, discoveryServiceDefinition } from './discovery-service.js';
 import { type RegistryServiceOptions, registryService } from './registry-service.js';
@@ -84,7 +94,7 @@ export class Listeners {
   }
 
   /** @throws ListenError; listeners that were already open stay open */
-  async open(discovery: Discovery, { clock }: Pick<Dependencies, 'clock'>): Promise<void> {
+  async open(discovery: Discovery, { clock }: Pick<Dependencies, 'clock'>, files: Files): Promise<void> {
     const log = this.#log;
     const { metrics, registry, events, cycles, intake, trust, switchboard } = discovery;
     const { listen, listen_nodes, interval, monitor_host, monitor_port } = this.#config;
@@ -169,6 +179,13 @@ export class Listeners {
           access: registryAccess,
         },
         { definition: CallHomeServiceService, implementation: streams, access: callHomeAccess },
+        {
+          definition: CaStatementServiceService,
+          implementation: caStatementService(files, intake, clock, log),
+          access: caStatementAccess,
+          // A reply that is not being read holds up to 1 MiB.
+          limits: { GetCaStatements: { maxCalls: 128 } },
+        },
       ],
       {
         ...(tls && { credentials: anchoredServerCredentials(tls.files) }),
@@ -189,6 +206,10 @@ export class Listeners {
         },
       },
     );
+    // The CA may have expired too, and a node learns its renewal from a new handshake.
+    tls?.files.onExpiryChange(() => {
+      if (tls.files.expiryMessage === undefined) this.#servers[1]?.disconnect(() => true);
+    });
   }
 
   /** A listener that is not open has an empty address. */

@@ -13,7 +13,7 @@ import {
 import type { ServedAgent } from '../../../shared/agent/core/agent.js';
 import { NodeAgentServiceService } from '../../../shared/gen/slipway/node/v1/node.js';
 import type { Authenticator } from '../../../shared/grpc/server/access.js';
-import { type RunningServer, startServer } from '../../../shared/grpc/server/server.js';
+import { type RunningServer, type ServedService, startServer } from '../../../shared/grpc/server/server.js';
 import { formatHostPort, parseHostPort, unmapIp } from '../../../shared/net/addresses.js';
 import type { Quota } from '../../../shared/net/connection-limiter.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
@@ -42,6 +42,8 @@ export interface ListenersOptions {
   readonly tls: boolean;
   /** If set, callers need the provisioner's certificate. */
   readonly authenticator?: Authenticator | undefined;
+  /** SiteCaService, which is served only with an authenticator. */
+  readonly siteCa: ServedService;
   /** Returns a node's TLS credentials, or undefined if the node is down. */
   readonly credentialsOf: (index: number) => ServerCredentials | undefined;
   readonly injector: FaultInjector;
@@ -172,6 +174,7 @@ async function serve(
         access: authenticator ? provisionerOnlyAccess : agentAccess,
         limits: agentLimits,
       },
+      ...(authenticator ? [options.siteCa] : []),
     ],
     ...(tls && { credentialsFor }),
     ...(authenticator && { authenticator }),

@@ -1,11 +1,13 @@
 import { X509Certificate } from 'node:crypto';
 import type { ServerCredentials } from '@grpc/grpc-js';
 import { describe, expect, test } from 'vitest';
+import { SiteCa } from '../../../shared/agent/site-ca/site-ca.js';
 import { parseIdentity } from '../../../shared/model/identity.js';
+import { silentLogger } from '../../../shared/telemetry/logger.js';
 import { signReport, verifyReport } from '../../../shared/trust/report-envelope.js';
 import { Secret } from '../../../shared/trust/secret.js';
 import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
-import { type BootCredentialsOptions, bootCredentials } from './boot-credentials.js';
+import { type BootCredentialsOptions, bootCredentials, noLocalTrust } from './boot-credentials.js';
 
 const identity = parseIdentity('web-1.example.net') ?? expect.fail();
 const report = Buffer.from('report');
@@ -16,6 +18,7 @@ function credentialsOf(changes: Partial<BootCredentialsOptions> = {}) {
     tokenFile: undefined,
     secret: undefined,
     tls: true,
+    ca: new SiteCa(noLocalTrust, undefined, silentLogger()),
     shareCertificate: false,
     registries: undefined,
     release: (credentials) => released.push(credentials),

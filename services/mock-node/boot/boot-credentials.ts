@@ -3,15 +3,17 @@
 import type { ServerCredentials } from '@grpc/grpc-js';
 import type { BootCredentials } from '../../../shared/agent/boot.js';
 import { type BootCertificate, newBootCertificate } from '../../../shared/agent/reports/boot-certificate.js';
+import type { LocalTrust, SiteCa } from '../../../shared/agent/site-ca/site-ca.js';
 import type { Clock } from '../../../shared/async/clock.js';
 import {
   fixedServerCredentials,
   verifyingServerCredentials,
 } from '../../../shared/grpc/server/server-credentials.js';
+import { memoizeLast } from '../../../shared/memoize-last.js';
 import type { Identity } from '../../../shared/model/identity.js';
 import type { Secret } from '../../../shared/trust/secret.js';
 import type { Registries } from './registries.js';
-import type { TokenFile } from './token-file.js';
+import type { NodeToken, TokenFile } from './token-file.js';
 
 export interface MockBootCredentials extends BootCredentials {
   /** Returns undefined without TLS. */
@@ -36,6 +38,7 @@ export interface BootCredentialsOptions {
   readonly shareCertificate: boolean;
   /** If true, client certificates are verified against the site's CA. */
   readonly nodeKey?: boolean | undefined;
+  readonly ca: SiteCa;
   /** From --ca. */
   readonly caPem?: string | undefined;
   /** Undefined without --discovery. */
@@ -45,12 +48,23 @@ export interface BootCredentialsOptions {
   readonly clock: Clock;
 }
 
+/** The state of a swarm's SiteCa before the first boot. */
+export const noLocalTrust: LocalTrust = {
+  claims: undefined,
+  pin: { caSha256: '', caKeySha256: '' },
+  caPem: undefined,
+};
+
 /** Returns a function that creates the credentials for a boot of the given node. */
 export function bootCredentials(
   options: BootCredentialsOptions,
 ): (identity: Identity, index?: number) => Promise<MockBootCredentials> {
-  const { tokenFile, tls, shareCertificate, nodeKey, caPem, registries, release, clock } = options;
+  const { tokenFile, tls, shareCertificate, nodeKey, ca, caPem, registries, release, clock } = options;
   let shared: Promise<ServedCertificate> | undefined;
+  const useToken = memoizeLast((claims: NodeToken | undefined) => {
+    ca.use({ claims, pin: claims ?? noLocalTrust.pin, caPem });
+    return ca.anchor;
+  });
 
   async function certificateOf(identity: Identity): Promise<ServedCertificate | undefined> {
     if (!tls) return undefined;
@@ -63,16 +77,15 @@ export function bootCredentials(
     const served = await certificateOf(identity);
     const certificate = served?.certificate;
     const token = tokenFile?.current();
-    const pin = { caSha256: token?.caSha256 ?? '', caKeySha256: token?.caKeySha256 };
+    const anchor = useToken(token);
     return {
       certificate,
-      serverCredentials: () =>
-        served && credentialsOf(served, nodeKey ? (caPem ?? registries?.learnedCaPem) : undefined),
-      pins: token,
+      serverCredentials: () => served && credentialsOf(served, nodeKey ? ca.pem : undefined),
+      pinsFor: (enrolment) => ca.enrolmentPins(enrolment),
       token: token?.text,
       secret: token === undefined ? options.secret : token.secret,
       provisioningByDefault: token?.provisioningByDefault ?? false,
-      registry: registries?.open({ certificate, token: token?.text, index, ...pin }),
+      registry: registries?.open({ certificate, token: token?.text, index, anchor }),
       release: () => {
         if (!shareCertificate) for (const each of served?.byCa.values() ?? []) release(each);
       },

@@ -18,7 +18,6 @@ function registriesOf(changes: Partial<RegistriesOptions> = {}): Registries {
   return new Registries({
     address: '127.0.0.1:1',
     tls: true,
-    caPem: undefined,
     lingerMs: 0,
     clock: new FakeClock(),
     warn: (message) => warnings.push(message),
@@ -26,7 +25,7 @@ function registriesOf(changes: Partial<RegistriesOptions> = {}): Registries {
   });
 }
 
-const boot = { certificate: undefined, token: undefined, caSha256: '' };
+const boot = { certificate: undefined, token: undefined, anchor: { kind: 'HASH', caSha256: '' } } as const;
 
 test('a node without a trust anchor does not report, and one warning is logged', () => {
   const registries = registriesOf();
@@ -36,8 +35,12 @@ test('a node without a trust anchor does not report, and one warning is logged',
 });
 
 test('the trust anchor can come from a file or from the token', () => {
-  expect(registriesOf({ caPem: authority.certificatePem }).open(boot)).toBeDefined();
-  expect(registriesOf().open({ ...boot, caSha256: authority.sha256 })).toBeDefined();
+  expect(
+    registriesOf().open({ ...boot, anchor: { kind: 'CA', caPem: authority.certificatePem } }),
+  ).toBeDefined();
+  expect(
+    registriesOf().open({ ...boot, anchor: { kind: 'HASH', caSha256: authority.sha256 } }),
+  ).toBeDefined();
   expect(warnings).toEqual([]);
 });
 

@@ -5,19 +5,19 @@ import { CallHomeClient } from '../../../shared/agent/call-home/call-home-client
 import { RegistryClient, type ReportCredentials } from '../../../shared/agent/reports/registry-client.js';
 import type { Registry } from '../../../shared/agent/reports/report.js';
 import { ReportFailureLog } from '../../../shared/agent/reports/report-failure-log.js';
+import type { CaRecovery } from '../../../shared/agent/site-ca/recovery.js';
 import type { Clock } from '../../../shared/async/clock.js';
 import { insecureNodeCredentials } from '../../../shared/grpc/client/node-credentials.js';
 import { type RegistryAnchor, registryCredentials } from '../../../shared/grpc/client/service-credentials.js';
 import type { RpcError } from '../../../shared/grpc/errors.js';
-import { type CaPin, hasPin } from '../../../shared/trust/ca-pin.js';
+import { hasPin } from '../../../shared/trust/ca-pin.js';
 import type { SwarmCallHome } from './call-home.js';
 
 export interface RegistriesOptions {
   /** The host:port of discovery's node listener. */
   readonly address: string;
   readonly tls: boolean;
-  /** PEM from --ca. Undefined if the token identifies the CA. */
-  readonly caPem: string | undefined;
+  readonly recovery?: CaRecovery | undefined;
   /** Set if the nodes call home. */
   readonly callHome?: SwarmCallHome | undefined;
   /** How long an idle channel stays open. */
@@ -27,7 +27,9 @@ export interface RegistriesOptions {
   readonly warn: (message: string) => void;
 }
 
-export interface BootReportCredentials extends ReportCredentials, CaPin {
+export interface BootReportCredentials extends ReportCredentials {
+  /** Boots that pass the same object share a client. */
+  readonly anchor: RegistryAnchor;
   /** The node's index in the swarm. Default 0. */
   readonly index?: number;
 }
@@ -39,58 +41,48 @@ interface Client {
 
 export class Registries {
   readonly #options: RegistriesOptions;
-  readonly #clients = new Map<string, Client>();
+  readonly #clients = new Map<RegistryAnchor, Client>();
   readonly #failureLog: ReportFailureLog;
-  #caPem: string | undefined;
   #warned = false;
-  /** The CA that a token pins, once discovery has presented it. */
-  learnedCaPem: string | undefined;
 
   constructor(options: RegistriesOptions) {
     this.#options = options;
-    this.#caPem = options.caPem;
     this.#failureLog = new ReportFailureLog(options.clock, options.warn);
   }
 
   /** Returns the registry for a boot, or undefined if the boot has no trust anchor for discovery. */
   open(boot: BootReportCredentials): Registry | undefined {
     const { tls, clock } = this.#options;
-    if (!tls) return this.#clientOf('', () => insecureNodeCredentials(clock)).forBoot(boot);
-    const anchor = anchorOf(this.#caPem, boot);
-    if (anchor === undefined) {
+    const { anchor } = boot;
+    if (!tls) return this.#clientOf(anchor, () => insecureNodeCredentials(clock)).forBoot(boot);
+    if (anchor.kind === 'HASH' && !hasPin(anchor)) {
       this.#warnOnce();
       return undefined;
     }
-    const name = anchor.kind === 'CA' ? anchor.caPem : `${anchor.caSha256} ${anchor.caKeySha256}`;
-    const onLearned = (pem: string) => {
-      this.learnedCaPem = pem;
-    };
-    const learning = anchor.kind === 'HASH' ? { ...anchor, onLearned } : anchor;
-    return this.#clientOf(name, () => registryCredentials(learning, clock)).forBoot(boot);
+    return this.#clientOf(anchor, () => registryCredentials(anchor, clock)).forBoot(boot);
   }
 
-  /** Sets the CA for later boots. */
-  useCa(caPem: string | undefined): void {
-    this.#caPem = caPem;
-  }
-
-  /** Closes all channels. The next report opens a new one. */
+  /** Closes all channels, and cancels a fetch of the CA statements. */
   close(): void {
+    this.#options.recovery?.close();
     for (const client of this.#clients.values()) client.close();
   }
 
-  #clientOf(name: string, credentials: () => ReturnType<typeof registryCredentials>): Client {
-    let client = this.#clients.get(name);
+  #clientOf(anchor: RegistryAnchor, credentials: () => ReturnType<typeof registryCredentials>): Client {
+    let client = this.#clients.get(anchor);
     if (client === undefined) {
       client = this.#newClient(credentials());
-      this.#clients.set(name, client);
+      this.#clients.set(anchor, client);
     }
     return client;
   }
 
   #newClient(credentials: ReturnType<typeof registryCredentials>): Client {
-    const { address, lingerMs, callHome, clock } = this.#options;
-    const onFailure = (error: RpcError) => this.#failureLog.record(error);
+    const { address, lingerMs, callHome, recovery, clock } = this.#options;
+    const onFailure = (error: RpcError) => {
+      this.#failureLog.record(error);
+      void recovery?.reportFailed(error);
+    };
     const options = { address, credentials, lingerMs, clock, onFailure };
     if (callHome === undefined) return new RegistryClient(options);
     const { streamsPerConnection } = callHome;
@@ -111,9 +103,4 @@ export class Registries {
         'token. Pass the CA certificate with --ca, or use a token that has extensions.slipway_ca_sha256',
     );
   }
-}
-
-function anchorOf(caPem: string | undefined, pin: CaPin): RegistryAnchor | undefined {
-  if (caPem !== undefined) return { kind: 'CA', caPem };
-  return hasPin(pin) ? { kind: 'HASH', caSha256: pin.caSha256, caKeySha256: pin.caKeySha256 } : undefined;
 }

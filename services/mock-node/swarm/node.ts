@@ -105,6 +105,11 @@ export class Node {
     this.#enter('STOPPED');
   }
 
+  /** Checks in without waiting for the interval, if the node is enrolled and configured. */
+  reportNow(): void {
+    this.#boot?.reporter?.reportNow();
+  }
+
   /** Like {@link reboot}, but cuts the node's connections first. */
   crash(): void {
     if (this.#boot !== undefined) this.#options.cutConnections();

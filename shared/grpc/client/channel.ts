@@ -1,6 +1,7 @@
 // Channel options for nodes (thousands of short-lived channels) and for services (a few long-lived ones).
 
 import type { ChannelOptions } from '@grpc/grpc-js';
+import { parseHostPort } from '../../net/addresses.js';
 
 const maxServiceMessageBytes = 4 << 20;
 
@@ -35,6 +36,17 @@ export const nodeChannelOptions: Readonly<ChannelOptions> = Object.freeze({
   ...commonOptions,
   'grpc.max_receive_message_length': maxNodeMessageBytes,
 });
+
+/** Options for a node's channel to discovery's host:port. They also hold if the channel dials a proxy. */
+export function discoveryChannelOptions(address: string): ChannelOptions {
+  return {
+    ...nodeChannelOptions,
+    // Heartbeats detect a dead connection, and some proxies punish frequent pings.
+    'grpc.keepalive_time_ms': -1,
+    'grpc.default_authority': address,
+    'grpc.ssl_target_name_override': parseHostPort(address).host,
+  };
+}
 
 /** Options for a long-lived channel to a service, which reconnects automatically. */
 export const serviceChannelOptions: Readonly<ChannelOptions> = Object.freeze({

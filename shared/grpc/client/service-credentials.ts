@@ -122,6 +122,24 @@ export function registryCredentials(
   });
 }
 
+/** Returns credentials that accept any peer. Use them only to fetch public data that is signed. */
+export function unverifiedCredentials(
+  clock: Clock,
+  prepare?: (socket: Socket) => Promise<void>,
+): ChannelCredentials {
+  const secureContext = createSecureContext({ minVersion, ca: [] });
+  return new GuardedCredentials(clock, async ({ socket, host }) => {
+    await prepare?.(socket);
+    const tls = { secureContext, ...sniOptions(host), rejectUnauthorized: false };
+    // Reading the certificate clears OpenSSL's error queue, in which a failed verification can leave an entry.
+    return clientHandshake(socket, { clock, timeoutMs: handshakeTimeoutMs, tls, verify: peerCertificate });
+  });
+}
+
+function sniOptions(host: string) {
+  return host !== '' && isIP(host) === 0 ? { servername: host } : {};
+}
+
 /** Trusts only the given CAs, which may be intermediates. The system's CAs are not used. */
 function trustOptions(caPem: string) {
   return { ca: caPem, allowPartialTrustChain: true };
@@ -139,7 +157,7 @@ function verifiedHandshake(
     timeoutMs: handshakeTimeoutMs,
     tls: {
       secureContext,
-      ...(host !== '' && isIP(host) === 0 && { servername: host }),
+      ...sniOptions(host),
       // Set explicitly, because NODE_TLS_REJECT_UNAUTHORIZED can change the default.
       rejectUnauthorized: true,
       // Node.js would accept only the host name. `verify` checks the identity instead.

@@ -28,13 +28,17 @@ if (process.argv.length > 2) await start(JSON.parse(process.argv[2] ?? ''));
 async function start({ discovery, nodes, name, tls, tokenFile }: StormPlan): Promise<void> {
   const warn = (message: string) => void process.stderr.write(`${message}\n`);
   const registries = new Registries({
-    ...{ address: discovery, tls, caPem: undefined, lingerMs: 60_000 },
+    ...{ address: discovery, tls, lingerMs: 60_000 },
     ...{ clock: systemClock, warn },
   });
   const secrets = await readNodeSecrets({ tokenFile, secretFile: undefined }, systemClock, silentLogger());
   const token = await secrets.tokenFile?.current();
   const certificate = tls ? await newBootCertificate('storm', Date.now()) : undefined;
-  const registry = registries.open({ certificate, token: token?.text, caSha256: token?.caSha256 ?? '' });
+  const registry = registries.open({
+    certificate,
+    token: token?.text,
+    anchor: { kind: 'HASH', caSha256: token?.caSha256 ?? '' },
+  });
   if (registry === undefined) throw new Error('could not create a registry client for discovery');
   const reports = Array.from({ length: nodes }, (_, index) => firstReport(name, index));
 

@@ -91,6 +91,7 @@ export class Site {
       ...common,
       SLIPWAY_LISTEN: discovery,
       SLIPWAY_LISTEN_NODES: site.nodes,
+      SLIPWAY_CA_STATEMENTS: join(site.directory, 'ca-statements.json'),
       ...discoverySettings,
     });
     await site.discovery.logged(/"started"/);
@@ -116,6 +117,16 @@ export class Site {
     return this.run('agent', { SLIPWAY_DISCOVERY: this.nodes, SLIPWAY_LISTEN: '127.0.0.1:0', ...env });
   }
 
+  /** Starts an agent whose directories are NAME/state and NAME/config beside the site. */
+  namedAgent(name: string, env: Env = {}): Service {
+    return this.agent({
+      SLIPWAY_IDENTITY: name,
+      SLIPWAY_STATE_DIR: this.newDirectory(`${name}/state`),
+      SLIPWAY_CONFIG_DIR: this.newDirectory(`${name}/config`),
+      ...env,
+    });
+  }
+
   /** Runs `slipway agent COMMAND`. */
   local(...args: string[]) {
     return slipway(['agent', ...args, '--config', join(this.directory, 'agent.yaml')]);
@@ -123,13 +134,17 @@ export class Site {
 
   /** Runs a command as the operator. */
   operator(...args: string[]) {
+    return slipway(args, this.operatorEnv);
+  }
+
+  get operatorEnv(): Env {
     const file = (name: string) => join(this.directory, 'certs', name);
-    return slipway(args, {
+    return {
       SLIPWAY_PROVISIONER: this.api,
       SLIPWAY_TLS_CERT: file('operator.pem'),
       SLIPWAY_TLS_KEY: file('operator-key.pem'),
       SLIPWAY_TLS_CA: file('ca.pem'),
-    });
+    };
   }
 
   /** Replaces the helper with one that saves its input as input.json and prints this reply. */

@@ -5,21 +5,34 @@
 import type { X509Certificate } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { CaPins } from '../../shared/agent/state/node-key.js';
-import type { RegistryAnchor } from '../../shared/grpc/client/service-credentials.js';
-import type { CheckIn } from '../../shared/model/check-in.js';
-import type { Logger } from '../../shared/telemetry/logger.js';
-import { parseCertificates } from '../../shared/tls/certificate-chain.js';
-import { hasPin, keySha256, pinnedAuthorities, pinOf } from '../../shared/trust/ca-pin.js';
-import { type CaStatement, isSignedBy, keysOf, maxCas } from '../../shared/trust/ca-statement.js';
-import type { Credentials } from './credentials.js';
+import type { RegistryAnchor } from '../../grpc/client/service-credentials.js';
+import { memoizeLast } from '../../memoize-last.js';
+import type { CheckIn } from '../../model/check-in.js';
+import type { Logger } from '../../telemetry/logger.js';
+import { parseCertificates } from '../../tls/certificate-chain.js';
+import { hasPin, keySha256, pinnedAuthorities, pinOf } from '../../trust/ca-pin.js';
+import { type CaStatement, isSignedBy, keysOf, maxCas } from '../../trust/ca-statement.js';
+import type { CaPins } from '../state/node-key.js';
 import { readStatedTrust, type StatedTrust, writeStatedTrust } from './stated-trust.js';
 
+/** The CAs that the node's own files name. */
+export interface LocalTrust {
+  /** The token's pins. Undefined without a token. */
+  readonly claims: CaPins | undefined;
+  /** From the token, or else from the enrolment. */
+  readonly pin: CaPins;
+  /** The certificates in the `ca` file. If undefined, the token pins the CA. */
+  readonly caPem: string | undefined;
+}
+
+const cacheFile = 'site-ca.pem';
+
 export class SiteCa {
-  readonly #stateDir: string;
-  readonly #cacheFile: string;
+  readonly #stateDir: string | undefined;
   readonly #log: Pick<Logger, 'info' | 'warn'>;
-  #credentials: Credentials;
+  readonly #listeners: (() => void)[] = [];
+  readonly #keysOf = memoizeLast((pem: string) => keysOf(parseCertificates(pem)).slice(0, maxCas));
+  #credentials: LocalTrust;
   #stored: StatedTrust | undefined;
   /** The stored trust, unless none of the locally configured CAs is in its history, as at another site. */
   #related: StatedTrust | undefined;
@@ -27,13 +40,15 @@ export class SiteCa {
   #statedPem: string | undefined;
   #localPem: string | undefined;
 
-  /** @throws StartError if the stored trust is damaged */
-  constructor(credentials: Credentials, stateDir: string, log: Pick<Logger, 'info' | 'warn'>) {
+  /**
+   * @param stateDir if undefined, nothing is stored
+   * @throws StartError if the stored trust is damaged
+   */
+  constructor(credentials: LocalTrust, stateDir: string | undefined, log: Pick<Logger, 'info' | 'warn'>) {
     this.#stateDir = stateDir;
-    this.#cacheFile = join(stateDir, 'site-ca.pem');
     this.#log = log;
     this.#credentials = credentials;
-    this.#stored = readStatedTrust(stateDir);
+    this.#stored = stateDir === undefined ? undefined : readStatedTrust(stateDir);
     this.use(credentials);
   }
 
@@ -54,20 +69,25 @@ export class SiteCa {
 
   /** The state to report in check-ins. */
   get trust(): Pick<CheckIn, 'trustedCas' | 'caStatement'> {
-    const trustedCas = keysOf(parseCertificates(this.pem ?? '')).slice(0, maxCas);
-    return { trustedCas, caStatement: this.#related?.number ?? 0 };
+    return { trustedCas: this.#keysOf(this.pem ?? ''), caStatement: this.#related?.number ?? 0 };
   }
 
-  /** The token's pins, or the enrolment's if both are in the history, because other pins end the enrolment. */
-  get enrolmentPins(): CaPins | undefined {
-    const { claims, enrolment } = this.#credentials;
+  /** The token's pins, or the enrolment's if both name this site, because other pins end the enrolment. */
+  enrolmentPins(enrolment: CaPins | undefined): CaPins | undefined {
+    const { claims } = this.#credentials;
     const isKnown = (pin: CaPins) => !hasPin(pin) || this.#isInHistory(pin);
     const isSameSite = this.#related && claims && enrolment && isKnown(claims) && isKnown(enrolment);
-    return isSameSite ? enrolment : claims;
+    const isRenewal = claims?.caKeySha256 && claims.caKeySha256 === enrolment?.caKeySha256;
+    return isSameSite || isRenewal ? enrolment : claims;
+  }
+
+  /** Calls the listener each time that statements have been accepted. */
+  onChange(listener: () => void): void {
+    this.#listeners.push(listener);
   }
 
   /** Switches to other credentials. A CA that is outside the history overrides the statements. */
-  use(credentials: Credentials): void {
+  use(credentials: LocalTrust): void {
     this.#credentials = credentials;
     this.#localPem = credentials.caPem ?? this.#readCache();
     const configured = parseCertificates(credentials.caPem ?? '');
@@ -89,6 +109,12 @@ export class SiteCa {
   apply(statements: readonly CaStatement[]): boolean {
     let number = this.#related?.number ?? 0;
     let cas: readonly X509Certificate[] = parseCertificates(this.pem ?? '');
+    // A machine from an old image has only its pin, and discovery no longer presents that CA.
+    if (cas.length === 0)
+      cas = pinnedAuthorities(
+        statements.flatMap((each) => each.cas),
+        this.#credentials.pin,
+      );
     const pins = [this.#credentials.pin, ...cas.map(pinOf)];
     for (const statement of statements) {
       if (statement.number <= number || !isSignedBy(statement, cas)) continue;
@@ -97,13 +123,14 @@ export class SiteCa {
     }
     if (number === (this.#related?.number ?? 0)) return false;
     const history = [...new Set([...(this.#related?.history ?? []), ...pins.flatMap(hashesOf)])];
-    writeStatedTrust(this.#stateDir, { number, cas, history });
+    if (this.#stateDir !== undefined) writeStatedTrust(this.#stateDir, { number, cas, history });
     this.#stored = { number, cas, history };
     this.use(this.#credentials);
     this.#log.info(
       { event: 'ca_statement_accepted', statement: number, trusted_cas: keysOf(cas) },
       "accepted a statement that changes the site's CAs",
     );
+    for (const listener of this.#listeners) listener();
     return true;
   }
 
@@ -114,8 +141,8 @@ export class SiteCa {
   /** A missing or damaged cache, or one that belongs to another token, is a cache miss. */
   #readCache(): string | undefined {
     try {
-      const cached = parseCertificates(readFileSync(this.#cacheFile, 'utf8'));
-      return pinnedAuthorities(cached, this.#credentials.pin).join('') || undefined;
+      const pem = this.#stateDir ? readFileSync(join(this.#stateDir, cacheFile), 'utf8') : this.#localPem;
+      return pinnedAuthorities(parseCertificates(pem ?? ''), this.#credentials.pin).join('') || undefined;
     } catch {
       return undefined;
     }
@@ -124,7 +151,7 @@ export class SiteCa {
   #cache(pem: string): void {
     this.#localPem = pem;
     try {
-      writeFileSync(this.#cacheFile, pem);
+      if (this.#stateDir !== undefined) writeFileSync(join(this.#stateDir, cacheFile), pem);
     } catch (error) {
       this.#log.warn(
         { event: 'ca_cache_failed', err: error },

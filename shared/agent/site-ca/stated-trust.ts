@@ -3,10 +3,10 @@
 import { X509Certificate } from 'node:crypto';
 import { join } from 'node:path';
 import { z } from 'zod';
-import { errorCode, messageOf } from '../../shared/errors.js';
-import { maxFileBytes, readTextFile } from '../../shared/files/text-file.js';
-import { StartError } from '../../shared/process/start-error.js';
-import { replaceFile } from './platform/safe-fs.js';
+import { errorCode, messageOf } from '../../errors.js';
+import { replaceFile } from '../../files/safe-fs.js';
+import { maxFileBytes, readTextFile } from '../../files/text-file.js';
+import { StartError } from '../../process/start-error.js';
 
 export interface StatedTrust {
   /** The number of the last accepted statement. */

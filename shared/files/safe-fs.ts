@@ -19,8 +19,8 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { basename, dirname } from 'node:path';
-import { errorCode, messageOf } from '../../../shared/errors.js';
-import { copyMetadata, haveAcls, withoutGroupAccess } from '../../../shared/files/metadata.js';
+import { errorCode, messageOf } from '../errors.js';
+import { copyMetadata, haveAcls, withoutGroupAccess } from './metadata.js';
 
 export interface Attributes {
   readonly mode?: number | undefined;

@@ -1,0 +1,42 @@
+// Implements SiteCaService, through which the provisioner delivers CA statements.
+
+import { status } from '@grpc/grpc-js';
+import { messageOf } from '../../errors.js';
+import { type SiteCaServiceServer, SiteCaServiceService } from '../../gen/slipway/node/v1/site_ca.js';
+import { RpcError } from '../../grpc/errors.js';
+import { unary } from '../../grpc/server/handler.js';
+import type { ServedService } from '../../grpc/server/server.js';
+import { memoizeLast } from '../../memoize-last.js';
+import type { Logger } from '../../telemetry/logger.js';
+import { type CaStatement, parseStatements } from '../../trust/ca-statement.js';
+import type { SiteCa } from './site-ca.js';
+
+/** Returns the service, for a server that authenticates the provisioner. */
+export function siteCaService(ca: SiteCa, log: Logger): ServedService {
+  // Every node of a swarm receives the same text.
+  const parseOnce = memoizeLast(parse);
+  const implementation: SiteCaServiceServer = {
+    applyCaStatements: unary(log, async ({ statementsJson }) => {
+      store(ca, parseOnce(statementsJson));
+      return { caStatement: ca.trust.caStatement };
+    }),
+  };
+  return { definition: SiteCaServiceService, implementation, access: { ApplyCaStatements: ['provisioner'] } };
+}
+
+function parse(text: string): CaStatement[] {
+  try {
+    return parseStatements(text);
+  } catch (cause) {
+    throw new RpcError(status.INVALID_ARGUMENT, messageOf(cause), { reason: 'STATEMENTS_INVALID', cause });
+  }
+}
+
+function store(ca: SiteCa, statements: readonly CaStatement[]): void {
+  try {
+    ca.apply(statements);
+  } catch (cause) {
+    const message = `the agent cannot write to its disk: ${messageOf(cause)}`;
+    throw new RpcError(status.FAILED_PRECONDITION, message, { reason: 'STORAGE_FAILED', cause });
+  }
+}
