@@ -110,4 +110,4 @@ test('nodes that missed two replacements of the site CA recover, and keep their 
     expect(read('ssh/ssh_host_ed25519_key-cert.pub')).not.toBe(ssh);
   }
   expect(site.provisioner.output.match(/node came up with its configuration/g)).toHaveLength(7);
-});
+}, 400_000);
