@@ -1,9 +1,9 @@
 // Tests nodes with TLS: per-boot certificates, signed reports, proof binding, and verification of discovery.
 
 import { writeFileSync } from 'node:fs';
+import { createSecureServer } from 'node:http2';
 import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
-import { createServer } from 'node:tls';
 import { status } from '@grpc/grpc-js';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { loopbackHost } from '../../services/mock-node/swarm/names.js';
@@ -157,21 +157,26 @@ describe('a node', () => {
 });
 
 describe('the token is not sent', () => {
+  const standardHeader = /^(:.*|te|content-type|user-agent|grpc-timeout|(grpc-)?accept-encoding)$/;
+
   /** Starts a TLS server that poses as discovery, with a certificate from the given site. */
   async function startImpostor(issuer: TestSite, uri: string) {
-    const seen = { connections: 0, bytes: 0 };
+    const seen = { connections: 0, calls: [] as { path: string; headers: string[]; body: string }[] };
     const { certificatePem, keyPem } = await issuer.issue({
       usages: ['serverAuth'],
       uris: [uri],
       ips: ['127.0.0.1'],
     });
-    const server = createServer(
-      { cert: certificatePem + issuer.ca.certificatePem, key: keyPem, ALPNProtocols: ['h2'] },
-      (socket) => {
-        socket.on('data', (data) => {
-          seen.bytes += data.length;
+    const server = createSecureServer(
+      { cert: certificatePem + issuer.ca.certificatePem, key: keyPem },
+      (request, response) => {
+        const headers = Object.keys(request.headers).filter((name) => !standardHeader.test(name));
+        const call = { path: request.url, headers, body: '' };
+        seen.calls.push(call);
+        request.on('data', (data) => {
+          call.body += data.toString('hex');
         });
-        socket.on('error', () => {});
+        request.on('end', () => response.writeHead(404).end());
       },
     );
     server.on('connection', () => {
@@ -215,7 +220,12 @@ describe('the token is not sent', () => {
     const { address, seen } = await startImpostor(issuer, uri);
     await startMockNode({ flags: [tls, ...flags, '--discovery', address] });
     await expect.poll(() => seen.connections, pollOptions).toBeGreaterThan(2);
-    expect(seen.bytes).toBe(0);
+    // The only call is the empty request for the CA statements.
+    const path = '/slipway.discovery.v1.CaStatementService/GetCaStatements';
+    const distinct = () => [...new Set(seen.calls.map((call) => JSON.stringify(call)))];
+    await expect
+      .poll(distinct, pollOptions)
+      .toEqual([JSON.stringify({ path, headers: [], body: '0000000000' })]);
   });
 
   test('if the node has no trust anchor, which it logs', async () => {
