@@ -12,6 +12,7 @@ export type * from '../shared/gen/readable/slipway/provisioner/v1/identity.js';
 export type * from '../shared/gen/readable/slipway/provisioner/v1/inspection.js';
 export type * from '../shared/gen/readable/slipway/provisioner/v1/operators.js';
 export type * from '../shared/gen/readable/slipway/provisioner/v1/plan.js';
+export type * from '../shared/gen/readable/slipway/provisioner/v1/problems.js';
 export type * from '../shared/gen/readable/slipway/provisioner/v1/provisioner.js';
 export type * from '../shared/gen/readable/slipway/provisioner/v1/rollouts.js';
 export type * from '../shared/gen/readable/slipway/provisioner/v1/webhooks.js';

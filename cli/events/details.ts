@@ -132,6 +132,10 @@ export function describeEvent({ details }: Event, view: View): string {
       return 'this provisioner is now the leader';
     case 'leaderLost':
       return `this provisioner is no longer the leader${colon(details.value.message)}`;
+    case 'problemStarted':
+      return joinLines(`${details.value.severity} ${details.value.kind}: ${details.value.message}`);
+    case 'problemEnded':
+      return printable(`${details.value.kind}: ${details.value.subject}`);
     case 'breakerOpened': {
       const { failures, reason, message } = details.value;
       return `runs are suspended because the helper failed ${count(failures, 'time')} in a row: ${printable(reason)}${colon(message)}`;

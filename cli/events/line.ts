@@ -61,6 +61,7 @@ export function eventStyle({ type, details }: Event): Style | undefined {
     case EventType.NODE_RECONFIRMED:
     case EventType.UPDATE_CONFIRMED:
     case EventType.BREAKER_CLOSED:
+    case EventType.PROBLEM_ENDED:
       return 'good';
     case EventType.HOST_DROPPED:
     case EventType.CONFIRMATION_MISSED:
@@ -69,6 +70,7 @@ export function eventStyle({ type, details }: Event): Style | undefined {
     case EventType.PROVISION_LOOP:
     case EventType.NODE_CONFLICT:
     case EventType.BREAKER_OPENED:
+    case EventType.PROBLEM_STARTED:
     case EventType.LEADER_LOST:
       return 'bad';
     case EventType.STEP_FAILED:

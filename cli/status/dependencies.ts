@@ -1,5 +1,6 @@
-// Formats the lines of `slipway status` for the profiles, the helper, discovery, the event log and credentials.
+// Formats the lines of `slipway status` for the site's problems, the profiles, the helper, discovery, the event log and credentials.
 
+import type { SiteProblem } from '../../shared/gen/slipway/provisioner/v1/problems.js';
 import type {
   BreakerStatus,
   CredentialStatus,
@@ -13,6 +14,19 @@ import { summariseLines } from '../text/multiline.js';
 import type { StyledText } from '../text/style.js';
 import { formatSince, formatTime, formatWireDuration } from '../text/time.js';
 import type { View } from '../text/view.js';
+
+/** Describes a problem without its remedy. */
+export function problemText({ message, members }: SiteProblem): string {
+  return (
+    summariseLines(message) + (members.length > 0 ? ` (reported by ${printable(members.join(', '))})` : '')
+  );
+}
+
+export function siteProblemLine(problem: SiteProblem): StyledText {
+  const { severity, advice } = problem;
+  const text = `${printable(severity.toLowerCase())}: ${problemText(problem)}. ${printable(advice).replaceAll('`', '"')}`;
+  return { text, style: severity === 'WARNING' ? 'busy' : 'bad' };
+}
 
 export function profilesLines(status: ProfilesStatus | undefined, view: View): StyledText[] {
   if (status === undefined) return [];

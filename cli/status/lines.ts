@@ -23,7 +23,14 @@ import { colourise, type StyledText } from '../text/style.js';
 import { formatDistance, formatSince, formatWireDuration } from '../text/time.js';
 import type { View } from '../text/view.js';
 import { nonBreakingSpace } from '../text/wrap.js';
-import { breakerLine, credentialLine, discoveryLines, logLines, profilesLines } from './dependencies.js';
+import {
+  breakerLine,
+  credentialLine,
+  discoveryLines,
+  logLines,
+  profilesLines,
+  siteProblemLine,
+} from './dependencies.js';
 import { type Extra, nodesLines, problemLines, rolloutLines, webhookStatusLines } from './extras.js';
 
 export interface StatusExtras {
@@ -47,6 +54,7 @@ export function statusLines(status: GetStatusResponse, view: View, extras: Statu
 function statusFields(status: GetStatusResponse, view: View, extras: StatusExtras): Field[] {
   return [
     ['ready', readyLine(status)],
+    ['attention', status.siteProblems?.problems.map(siteProblemLine) ?? []],
     ['cluster', clusterLines(status.cluster)],
     ['paused', pauseLine(status.pause, view)],
     ['node keys', nodeKeysLine(status)],

@@ -346,6 +346,17 @@ groups:
             "slipway plan" lists the nodes with the reasons.
           manual: docs/reference/cli.md#node-conditions
 
+      - alert: SlipwaySiteProblem
+        expr: max by (site, kind) (slipway_provisioner_problems) > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Site {{ $labels.site }} has the problem {{ $labels.kind }}"
+          description: >-
+            "slipway status" describes the problem and its remedy.
+          manual: docs/guides/operate.md#problems
+
       - alert: SlipwayRolloutStopped
         expr: max by (site) (slipway_provisioner_rollouts_stopped) > 0
         for: 15m

@@ -26,6 +26,8 @@ import { ProfileSource } from './configuration/profiles/profile-source.js';
 import { siteFeatures } from './configuration/profiles/warnings.js';
 import { checkNodeKeysMode } from './identity/bindings/node-keys.js';
 import { allPartitions } from './model/partition.js';
+import { ExpiryProbe } from './monitoring/problems/expiry-probe.js';
+import { StoreProbe } from './monitoring/problems/store-probe.js';
 import { openTracer } from './monitoring/tracing/open-tracer.js';
 import { Webhooks } from './monitoring/webhooks/webhooks.js';
 import { withoutDatabasePassword } from './settings/cluster.js';
@@ -33,7 +35,9 @@ import { openCluster } from './startup/open-cluster.js';
 import { openStores } from './startup/open-stores.js';
 import { openTrust } from './startup/trust.js';
 import { waitForDatabase } from './startup/wait-for-database.js';
+import { watchProblems } from './startup/watch-problems.js';
 import { prepareDataDir } from './store/local/data-dir.js';
+import type { RolloutAttention } from './updates/rollouts/attention.js';
 import { reportRollouts } from './updates/rollouts/metrics.js';
 import type { Rollouts } from './updates/rollouts/rollouts.js';
 import { createProvisioner, type Dependencies, type Overrides, type Provisioner } from './wiring.js';
@@ -95,6 +99,9 @@ export async function createApp(
     random,
     log,
   });
+  const storeProbe = new StoreProbe(stores.keyed, stores.database ? undefined : config.data_dir);
+  const probes = { storeProbe, expiries: new ExpiryProbe(), webhooks, peerSettings: cluster.peerSettings };
+  let attention: RolloutAttention | undefined;
   let server: RunningServer | undefined;
   let rollouts: Rollouts | undefined;
   let monitor: Monitor | undefined;
@@ -114,11 +121,12 @@ export async function createApp(
       pauseStore: stores.pause,
       database: stores.database,
       recordStore: stores.records,
-      keyedStore: stores.keyed,
+      keyedStore: storeProbe.keyed,
       copyId: stores.copyId,
       recordedEvents: recordedEvents(eventLog),
       membership: membership.isShared ? membership : undefined,
       subscribers,
+      problemSources: () => ({ ...probes, rollouts: attention?.lastListed ?? [] }),
       onReadinessChange,
     },
     overrides,
@@ -203,6 +211,7 @@ export async function createApp(
     );
     const rolloutApi = rolloutService({ site: provisioner.rolloutSite, services, profiles, membership, log });
     rollouts = rolloutApi.rollouts;
+    attention = rolloutApi.attention;
     server = await startServer({
       listen: config.listen,
       services: [...services, rolloutApi],
@@ -232,6 +241,7 @@ export async function createApp(
     provisioner.start();
     void rollouts.watch();
     void reportRollouts(rolloutApi.attention, metrics, clock, stopping.signal);
+    watchProblems(config, { ...probes, provisioner, cluster, trust, clock, log }, stopping.signal);
   } catch (error) {
     await stop();
     throw error;

@@ -113,6 +113,8 @@ const fields = {
   revoked_tokens: path().optional(),
   /** The file of CA statements to send to enrolled nodes. Reloaded when it changes. */
   ca_statements: path().optional(),
+  /** Further PEM certificates and JWTs whose coming expiry is reported. Missing files are ignored. */
+  expiry_files: listOf(path()).max(100, 'expected at most 100 files').default([]),
   /** Whether each name is bound to its node's key. YAML 1.1 tools write `off` as false. */
   node_keys: z.preprocess((value) => (value === false ? 'off' : value), enumOf(nodeKeysModes)).default('off'),
   attestation: z

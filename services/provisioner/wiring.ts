@@ -92,9 +92,17 @@ export function createProvisioner(
   const caDistribution = createCaDistribution(base, network, isPaused);
   const { intake, reports } = createIntake(base, network, runs, fleet, [adoption, caDistribution, updater]);
   let stopping = false;
-  const { overview, readiness } = createStatus(base, network, runs, fleet, pause, () => stopping);
-  const control = createControl(base, network, runs, fleet, overview);
   const nodeMetrics = createNodeMetrics({ metrics, records, clock, log });
+  const { overview, readiness } = createStatus(
+    base,
+    network,
+    runs,
+    fleet,
+    pause,
+    nodeMetrics,
+    () => stopping,
+  );
+  const control = createControl(base, network, runs, fleet, overview);
   const restore = async (partitions: readonly number[]) => {
     // The records come first, because their replay must read the log before retention shortens it.
     const restored = await records.restore(partitions);

@@ -8,6 +8,7 @@ import { maxFileBytes, readTextFileAsync } from '../files/text-file.js';
 import { warnIfWorldReadable } from '../files/world-readable.js';
 import type { Logger } from '../telemetry/logger.js';
 import type { Usage } from './certificate-facts.js';
+import { expiryWarnings, tlsValidities } from './expiry.js';
 import { checkTlsTexts, problemOf, type TlsMaterial, type TlsText, type TlsTexts } from './tls-material.js';
 
 export type { TlsMaterial } from './tls-material.js';
@@ -85,6 +86,12 @@ export class TlsFiles extends FilePoller {
     if (this.#options.clock.now() <= expiresAt) return undefined;
     const when = new Date(expiresAt).toISOString();
     return `the TLS certificate ${this.#paths.cert} expired at ${when}: peers refuse it until it is replaced`;
+  }
+
+  /** Describes the certificates and CAs that expire soon, and a change that is not in use. */
+  get warning(): string | undefined {
+    const expiring = expiryWarnings(tlsValidities(this.#material), this.#options.clock.now());
+    return [...expiring.map((each) => each.message), this.problem].filter(Boolean).join('; ') || undefined;
   }
 
   /** Calls the listener within about a second after the certificate expires or an expired one is replaced. */

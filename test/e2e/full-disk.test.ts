@@ -21,8 +21,9 @@ import { startAnotherSwarm } from '../support/e2e/another-swarm.js';
 import { untilConfirmed } from '../support/e2e/confirmed.js';
 import { type Subscription, subscribe } from '../support/e2e/event-subscription.js';
 import { linesOf } from '../support/e2e/json-log.js';
-import { prepareKeylessStack, testHelper } from '../support/e2e/workspace.js';
+import { prepareKeylessStack, prepareStack, testHelper } from '../support/e2e/workspace.js';
 import { mayMount, SmallDisk } from '../support/small-disk.js';
+import { ChatRoom } from '../support/webhooks/chat-room.js';
 
 const waitMs = 60_000;
 const wave = 20;
@@ -55,7 +56,7 @@ describe.skipIf(!mayMount)('a full disk', () => {
     await moreNodes(stack, 'third');
     await untilConfirmed(stack, 3 * wave, waitMs);
     await untilUpToDate(stack, subscription);
-    expect(await readyz(stack)).toBe('ok');
+    await expect.poll(() => readyz(stack), { timeout: waitMs }).toBe('ok');
     expect(subscription.gaps).toHaveLength(1);
     const [gap] = subscription.gaps;
     expect(gap?.reason).toBe(GapReason.WRITE_FAILED);
@@ -90,6 +91,24 @@ describe.skipIf(!mayMount)('a full disk', () => {
     await untilUpToDate(stack, subscription);
     expect(subscription.fault).toBe('');
     expect(subscription.last).toBeGreaterThan(Number(last));
+  });
+
+  test('is posted to a chat room once, and so is its end', { timeout: 240_000 }, async () => {
+    const room = await ChatRoom.start();
+    const stack = await prepareStack({
+      nodes: 2,
+      provisioner: { webhooks: [room.settings('chat', { interval: '1s' })] },
+    });
+    const disk = SmallDisk.mount(join(stack.directory, 'provisioner-data'), '8m');
+    const posted = () => room.messages.join().match(/\w+(?= problem \(store)/g);
+    await stack.startAll();
+    await untilConfirmed(stack, 2, waitMs);
+    disk.fill();
+    await expect.poll(posted, { timeout: waitMs }).toEqual(['Critical']);
+    expect(await readyz(stack)).toMatch(/^ok, but .*no space/);
+    disk.empty();
+    await expect.poll(posted, { timeout: 2 * waitMs }).toEqual(['Critical', 'Resolved']);
+    expect(await readyz(stack)).toBe('ok');
   });
 
   test('prevents the first start with an error that names the folder and the cause', async () => {

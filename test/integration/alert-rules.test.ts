@@ -51,6 +51,7 @@ const healthy: Readonly<Record<string, Values>> = {
   [provisionerSeries('nodes_not_current', 'reason="PROFILE_LOST"')]: '0x296 1x4',
   [provisionerSeries('nodes_not_current', 'reason="CONDITION_UNKNOWN"')]: '0x150 9x150',
   [provisionerSeries('rollouts_stopped')]: '0x296 1x4',
+  [provisionerSeries('problems', 'kind="FILE_INVALID",severity="WARNING"')]: '0x296 1x4',
   [provisionerSeries('rollouts_with_failed_profile')]: '0x296 1x4',
   [provisionerSeries('nodes_expired')]: '0x300',
   [provisionerSeries('updates_total', 'kind="RENEWAL",result="CONFIRMED"')]: '0+1x300',
@@ -281,6 +282,11 @@ const cases: readonly Case[] = [
     title: 'a stopped rollout has needed attention for 15 minutes',
     overrides: { [provisionerSeries('rollouts_stopped')]: '0x30 1x270' },
     fires: ['RolloutStopped'],
+  },
+  {
+    title: 'a problem has lasted for 15 minutes',
+    overrides: { [provisionerSeries('problems', 'kind="FILE_INVALID",severity="WARNING"')]: '0x30 1x270' },
+    fires: ['SiteProblem'],
   },
   {
     title: 'the profile of a failed update has stayed in use for 5 minutes',

@@ -28,14 +28,14 @@ function shiftedClock() {
   return { clock, shift };
 }
 
-async function filesOf(site: TestSite, service: string) {
+async function filesOf(site: TestSite, service: string, firstLifetimeMs = hourMs) {
   const folder = new TlsFolder();
   onTestFinished(() => folder.remove());
   const renew = async (lifetimeMs: number) => {
     const notAfter = new Date(Date.now() + lifetimeMs);
     folder.put(await site.issue({ ...ofService(service), notAfter }), [site.ca]);
   };
-  await renew(hourMs);
+  await renew(firstLifetimeMs);
   return { renew, tls: { mode: 'required', ...folder.paths } };
 }
 
@@ -98,7 +98,7 @@ test('the certificate expiry metric is infinite in insecure mode', async () => {
 
 test('the provisioner is not ready while its certificate has expired', async () => {
   const site = await TestSite.create();
-  const discovery = await startDiscovery({ tls: (await filesOf(site, 'discovery')).tls });
+  const discovery = await startDiscovery({ tls: (await filesOf(site, 'discovery', 10 * hourMs)).tls });
   const { tls, renew } = await filesOf(site, 'provisioner');
   const { clock, shift } = shiftedClock();
   const settings = { tls, token: 's3cret', monitor_port: await freePort() };
@@ -114,4 +114,22 @@ test('the provisioner is not ready while its certificate has expired', async () 
   await renew(10 * hourMs);
   await vi.waitFor(async () => expect(await health()).toBe('SERVING'), pollOptions);
   expect(await readiness(monitor)).toBe('200 ok');
+});
+
+test("both services warn of the coming expiry of discovery's certificate, and stay ready", async () => {
+  const site = await TestSite.create();
+  const { clock, shift } = shiftedClock();
+  const own = { tls: (await filesOf(site, 'discovery')).tls, monitor_port: await freePort() };
+  const { consumers, monitor } = (await startDiscovery(own, silentLogger(), { clock })).addresses;
+  const { tls } = await filesOf(site, 'provisioner', 10 * hourMs);
+  const app = await new Site().start(
+    [consumers],
+    { tls, token: 's3cret', monitor_port: await freePort() },
+    clock,
+  );
+  shift(0.9 * hourMs);
+  expect(await readiness(monitor)).toMatch(/^200 ok, but tls.cert .*expires at/);
+  await expect
+    .poll(() => readiness(app.addresses.monitor), pollOptions)
+    .toMatch(/^200 ok, but tls.cert of discovery .* expires at/);
 });

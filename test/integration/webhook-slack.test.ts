@@ -9,7 +9,7 @@ import { type Clock, systemClock } from '../../shared/async/clock.js';
 import { silentLogger } from '../../shared/telemetry/logger.js';
 import { Metrics } from '../../shared/telemetry/metrics.js';
 import { identity } from '../support/node-events.js';
-import { event, sampleEvents } from '../support/provisioning-events.js';
+import { event, sampleEvents, sampleProblem } from '../support/provisioning-events.js';
 import { commit, openTestStores, times } from '../support/store-suite.js';
 import { temporaryDirectory } from '../support/temporary-directory.js';
 import { ChatRoom } from '../support/webhooks/chat-room.js';
@@ -68,9 +68,9 @@ async function setUp(maxCount?: number) {
 }
 
 /** Commits failed runs, followed by one routine event. */
-async function fail({ events }: Stores, count: number): Promise<void> {
+async function fail({ events }: Stores, count: number, prefix = 'n'): Promise<void> {
   for (let index = 0; index < count; index++) {
-    const node = identity(`n${index}`);
+    const node = identity(`${prefix}${index}`);
     events.publish(event('RUN_FINISHED', { identity: node, outcome: 'FAILED', reason: 'HELPER_EXIT' }));
   }
   await commit(events, ['a']);
@@ -97,7 +97,7 @@ it('sends one message per interval while failures trickle in', async () => {
   const { endWait } = await deliver(stores, room);
   const waited = [];
   for (const minute of [1, 2, 3]) {
-    for (const _ of times(5)) await fail(stores, 1);
+    for (const _ of times(5)) await fail(stores, 1, `m${minute}-`);
     waited.push(await endWait());
     await expect.poll(() => room.messages.length).toBe(minute);
   }
@@ -114,7 +114,7 @@ it.each([
   await fail(stores, 1);
   await first.endWait();
   await expect.poll(() => room.counts).toEqual([1]);
-  await fail(stores, 3);
+  await fail(stores, 3, 'other');
   await first.untilWaiting();
   await first.webhook.close();
   await stores.close();
@@ -135,7 +135,7 @@ it('repeats a rejected summary unchanged and whole, also after a restart', async
   await fail(stores, 300);
   await first.endWait();
   await first.untilWaiting();
-  await fail(stores, 7);
+  await fail(stores, 7, 'other');
   await first.endWait();
   await first.untilWaiting();
   await first.webhook.close();
@@ -168,6 +168,8 @@ it('sends only failures and changes of the whole site by default', async () => {
       '• Renewal failed with `ACTIVATION_FAILED`: `a.example.net`. Message: `hooks.check exited with code 1`',
       '• Provisioning paused by `ops.example.net`. Message: `maintenance`',
       '• Provisioning resumed by `ops.example.net`',
+      '• Critical problem (store unwritable) with `data_dir`. Message: `no space. Free some.`',
+      '• Resolved problem (store unwritable) with `data_dir`',
       '• Runs stopped, because the helper keeps failing with `HELPER_EXIT`. Message: `exit code 3`',
       '• The helper works again',
       '• Run finished: upgrade failed: `a.example.net`',
@@ -204,4 +206,33 @@ it('reports a replaced log, and then includes gaps in the summary', async () => 
     ['• Events are missing from the log with `GAP_REASON_LOG_REPLACED`'],
     ['• Events are missing from the log with `GAP_REASON_RETENTION`', expect.stringContaining('9 times')],
   ]);
+});
+
+it('does not post the same failure of a node again', async () => {
+  const { stores, room } = await setUp();
+  const { endWait, webhook } = await deliver(stores, room);
+  await fail(stores, 1);
+  await endWait();
+  await expect.poll(() => room.counts).toEqual([1]);
+  await fail(stores, 1);
+  await expect.poll(() => webhook.status().lagEvents).toBe(0);
+  await fail(stores, 3);
+  await endWait();
+  await expect.poll(() => room.counts).toEqual([1, 2]);
+});
+
+it.each([
+  [{}, true, [1]],
+  [{}, false, []],
+  [{ types: ['paused'] }, true, []],
+  [{ types: ['problem-started'] }, true, [1]],
+])('posts a problem directly at most once, with %j and assigned %s', async (settings, isAssigned, counts) => {
+  const { stores, room } = await setUp();
+  const { webhook } = await deliver(stores, room, settings);
+  for (const _ of times(3))
+    await webhook.postDirectly([sampleProblem], isAssigned, new AbortController().signal);
+  if (isAssigned) stores.events.publish(event('PROBLEM_STARTED', {}));
+  await commit(stores.events, ['a']);
+  await expect.poll(() => webhook.status().lagEvents).toBe(0);
+  expect(room.counts).toEqual(counts);
 });

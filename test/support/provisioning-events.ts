@@ -153,7 +153,17 @@ export function sampleEvents(
     },
     PAUSED: { type: 'PAUSED', by: 'ops.example.net', message: 'maintenance' },
     RESUMED: { type: 'RESUMED', by: 'ops.example.net', message: '' },
+    PROBLEM_STARTED: { type: 'PROBLEM_STARTED', ...sampleProblem },
+    PROBLEM_ENDED: { type: 'PROBLEM_ENDED', ...sampleProblem },
     BREAKER_OPENED: { type: 'BREAKER_OPENED', failures: 20, reason: 'HELPER_EXIT', message: 'exit code 3' },
     BREAKER_CLOSED: { type: 'BREAKER_CLOSED', afterMs: 90_000 },
   };
 }
+
+export const sampleProblem = {
+  kind: 'STORE_UNWRITABLE',
+  subject: 'data_dir',
+  severity: 'CRITICAL',
+  message: 'no space',
+  advice: 'Free some.',
+} as const;

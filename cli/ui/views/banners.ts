@@ -1,5 +1,6 @@
-// Finds the problems of the services, with their remedies.
+// Formats the problems of the services as banners, with their remedies.
 
+import type { SiteProblem } from '../../../shared/gen/slipway/provisioner/v1/problems.js';
 import type {
   GetStatusResponse,
   PauseStatus,
@@ -13,6 +14,7 @@ import {
   credentialLine,
   discoveryLines,
   logLines,
+  problemText,
   profilesLines,
 } from '../../status/dependencies.js';
 import { type Extra, webhookStatusLines } from '../../status/extras.js';
@@ -22,9 +24,24 @@ import type { View } from '../../text/view.js';
 import type { Banner, Tone } from '../protocol.js';
 import { capitalise, toned } from './tones.js';
 
-const replaceCredential = 'Replace the file. The provisioner reloads it without a restart.';
+/** The title of each kind of the site's problems. */
+const titles: Readonly<Record<string, string>> = {
+  CREDENTIAL_EXPIRY: 'A credential expires soon.',
+  STORE_UNWRITABLE: 'The store cannot be written.',
+  SIGNER_UNAVAILABLE: 'A credential is unusable.',
+  FILE_INVALID: 'A credential file is invalid.',
+  PROFILES_INVALID: 'The profiles are invalid.',
+  HELPER_FAILING: "The helper's circuit breaker is open.",
+  DISCOVERY_UNREACHABLE: 'Discovery is unreachable.',
+};
 
-/** The title and the advice of each problem. */
+/** The overview shows these kinds in more detail, with links to the affected objects. */
+const detailedKinds =
+  /^(?:NODE_CREDENTIALS|ENROLMENT_CLOSED|ROLLOUT_UNRESOLVED|WEBHOOK_FAILING|MEMBER_DOWN|MEMBERS_DIFFER)$/;
+
+const link = { label: 'How to fix it', page: 'services' } as const;
+
+/** The title and the advice of each problem that the dashboard finds itself. */
 const problems = {
   notReady: ['The provisioner is not ready.', "Run `slipway status`, and check the provisioner's log."],
   totals: ['The node totals are out of date.', 'Check that the provisioner can reach its database.'],
@@ -33,19 +50,6 @@ const problems = {
     'A cluster member has a problem.',
     'Start the member or check its log. `slipway cluster` has the details.',
   ],
-  breaker: [
-    "The helper's circuit breaker is open.",
-    'Fix the helper, and check it with `slipway helper test`. Runs resume after the next successful probe.',
-  ],
-  profiles: ['The profiles are invalid.', 'Correct the files, and check them with `slipway profiles check`.'],
-  credentialFile: ['A credential file is invalid.', replaceCredential],
-  credentialUnusable: ['A credential is unusable.', replaceCredential],
-  credentialExpiring: ['A credential expires soon.', replaceCredential],
-  discovery: [
-    'Discovery is unreachable.',
-    'Start discovery, and check that the provisioner can reach its address.',
-  ],
-  log: ['Events are not being stored.', 'Free space in `data_dir` or, in a cluster, check the database.'],
   webhook: [
     'A webhook is failing.',
     'Fix the receiver, and delivery continues by itself. If it rejects one event, run `slipway webhooks skip NAME`.',
@@ -62,40 +66,58 @@ export function bannersOf(status: GetStatusResponse, totalsError: string | undef
 export function webhookBanners(webhooks: Extra<ListWebhooksResponse>): Banner[] {
   return webhookStatusLines(webhooks)
     .filter((line) => toned(line).tone === 'bad')
-    .flatMap((line) => ifHighlighted('webhook', line));
+    .map((line) => problem('webhook', toned(line).text));
 }
 
 function statusBanners(status: GetStatusResponse, view: View): Banner[] {
-  const { pause, breaker, credentials, discoveries, log, ready, notReadyBecause } = status;
+  const { pause, siteProblems, ready, notReadyBecause } = status;
   const banners = [
     ...pauseBanner(pause, view),
     ...clusterBanners(status),
-    ...ifHighlighted('breaker', breakerLine(breaker, view)),
-    ...profilesLines(status.profiles, view).flatMap((line) => ifHighlighted('profiles', line)),
-    ...credentials.flatMap((credential) => {
-      const line = credentialLine(credential, view);
-      if (credential.usable && credential.message !== '') return ifHighlighted('credentialFile', line);
-      const isBad = toned(line).tone === 'bad';
-      return ifHighlighted(isBad ? 'credentialUnusable' : 'credentialExpiring', line);
-    }),
-    ...discoveries
-      .flatMap((discovery) => discoveryLines(discovery, view))
-      .flatMap((line) => ifHighlighted('discovery', line)),
-    ...(log?.failing ? logLines(log) : []).slice(1, 2).flatMap((line) => ifHighlighted('log', line)),
+    ...(siteProblems?.problems.flatMap(siteBanner) ?? legacyBanners(status, view)),
   ];
   if (ready || banners.some(({ tone }) => tone === 'bad')) return banners;
   return [problem('notReady', capitalise(printable(notReadyBecause))), ...banners];
 }
 
-/** `slipway status` highlights exactly the lines that need attention. */
-function ifHighlighted(kind: keyof typeof problems, line: StyledText): Banner[] {
-  const { text, tone } = toned(line);
-  return tone === 'neutral' ? [] : [problem(kind, text, tone)];
+function siteBanner(found: SiteProblem): Banner[] {
+  const { kind, severity, advice } = found;
+  if (detailedKinds.test(kind)) return [];
+  const hasExpired = kind === 'CREDENTIAL_EXPIRY' && severity === 'CRITICAL';
+  const title = hasExpired ? 'A credential has expired.' : (titles[kind] ?? 'The site has a problem.');
+  const tone = severity === 'WARNING' ? 'warning' : 'bad';
+  return [{ title, text: sentence(problemText(found)), tone, advice: printable(advice), link }];
+}
+
+/** A provisioner older than 0.4.0 lists no problems, so this uses the lines that `slipway status` highlights. */
+function legacyBanners(status: GetStatusResponse, view: View): Banner[] {
+  const { breaker, profiles, credentials, discoveries, log } = status;
+  const highlighted = (title: string | undefined, lines: readonly StyledText[]) =>
+    lines
+      .map((line) => toned(line))
+      .filter(({ tone }) => tone !== 'neutral')
+      .map(({ text, tone }) => ({
+        title: title ?? '',
+        text: sentence(text),
+        tone,
+        advice: problems.notReady[1],
+        link,
+      }));
+  return [
+    ...highlighted(titles.HELPER_FAILING, [breakerLine(breaker, view)]),
+    ...highlighted(titles.PROFILES_INVALID, profilesLines(profiles, view)),
+    ...credentials.flatMap((each) => {
+      const ifUsable = each.message === '' ? titles.CREDENTIAL_EXPIRY : titles.FILE_INVALID;
+      return highlighted(each.usable ? ifUsable : titles.SIGNER_UNAVAILABLE, [credentialLine(each, view)]);
+    }),
+    ...discoveries.flatMap((each) => highlighted(titles.DISCOVERY_UNREACHABLE, discoveryLines(each, view))),
+    ...highlighted('Events are not being stored.', log?.failing ? logLines(log).slice(1, 2) : []),
+  ];
 }
 
 function problem(kind: keyof typeof problems, text: string, tone: Tone = 'bad'): Banner {
   const [title, advice] = problems[kind];
-  return { title, text: sentence(text), tone, advice, link: { label: 'How to fix it', page: 'services' } };
+  return { title, text: sentence(text), tone, advice, link };
 }
 
 /** A member's problem is only a warning while every node has an owner. */

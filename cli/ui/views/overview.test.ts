@@ -62,6 +62,16 @@ test.each<[string, Status, string[]]>([
   ['an unusable credential', { credentials: [{ usable: false }] }, ['A credential is unusable.']],
   ['a lost discovery', { ready: false, discoveries: [{ connected: false }] }, ['Discovery is unreachable.']],
   ['a failing event log', { log: { failing: true, lost: 3n } }, ['Events are not being stored.']],
+  [
+    'the listed problems, without those that have a detailed item',
+    {
+      breaker: { open: true },
+      siteProblems: {
+        problems: [{ kind: 'HELPER_FAILING' }, { kind: 'ENROLMENT_CLOSED' }, { kind: 'FUTURE' }],
+      },
+    },
+    ["The helper's circuit breaker is open.", 'The site has a problem.'],
+  ],
   ['another cause of not being ready', { ready: false }, ['The provisioner is not ready.']],
 ])('shows the banners for %s', (_, status, titles) => {
   expect(overview(status).banners.map(({ title }) => title)).toEqual(titles);

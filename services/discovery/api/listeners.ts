@@ -237,7 +237,7 @@ export class Listeners {
 
   #readiness(): Readiness {
     const why = this.#serving ? this.#tls?.files.expiryMessage : 'discovery is starting or stopping';
-    return why === undefined ? { ready: true } : { ready: false, why };
+    return why === undefined ? { ready: true, warning: this.#tls?.files.warning } : { ready: false, why };
   }
 
   #updateHealth(): void {

@@ -10,6 +10,7 @@ import type {
   QueueStatus,
 } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { optionalTimestamp, toDuration, toTimestamp } from '../../../shared/grpc/time.js';
+import { bySeverity } from '../model/problem.js';
 import type { CredentialState } from '../monitoring/status/credentials.js';
 import type { EventLogStatus, ProvisionerStatus } from '../monitoring/status/status.js';
 import type { WatchStatus } from '../transport/sightings/watch.js';
@@ -27,6 +28,9 @@ export function toStatus(status: ProvisionerStatus): GetStatusResponse {
     startedAt: toTimestamp(status.startedAt),
     ready: readiness.ready,
     notReadyBecause: readiness.ready ? '' : readiness.why,
+    siteProblems: {
+      problems: status.problems.toSorted(bySeverity).map((each) => ({ ...each, members: [] })),
+    },
     pause: toPauseStatus(status.pause),
     queue: toQueueStatus(status),
     workers: { busy: fleet.busyWorkers, total: bounds.workers },

@@ -12,6 +12,7 @@ import type {
   RefusalReason,
   UpgradeFailureReason,
 } from './outcome.js';
+import type { SiteProblem } from './problem.js';
 
 /** The steps of a run. */
 export type StepName =
@@ -289,6 +290,8 @@ export type ProvisioningEvent =
       readonly holder: string;
       readonly keyHash: string;
     }
+  | ({ readonly type: 'PROBLEM_STARTED' } & SiteProblem)
+  | ({ readonly type: 'PROBLEM_ENDED' } & SiteProblem)
   | { readonly type: 'PAUSED'; readonly by: string; readonly message: string }
   | { readonly type: 'RESUMED'; readonly by: string; readonly message: string }
   | {

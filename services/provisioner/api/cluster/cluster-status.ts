@@ -1,6 +1,7 @@
 // GetStatus for a cluster: adds up the statuses of all members, and lists the members.
 
 import { MemberState, type MemberStatus } from '../../../../shared/gen/slipway/provisioner/v1/cluster.js';
+import type { SiteProblem } from '../../../../shared/gen/slipway/provisioner/v1/problems.js';
 import type {
   GetStatusResponse,
   OutcomeCount,
@@ -9,6 +10,7 @@ import { RpcError } from '../../../../shared/grpc/errors.js';
 import { fromDuration, optionalTimestamp, toTimestamp } from '../../../../shared/grpc/time.js';
 import type { Member } from '../../model/member.js';
 import { partitionCount } from '../../model/partition.js';
+import { bySeverity, problemKey } from '../../model/problem.js';
 import { PeerError } from './peers.js';
 import { memberTimeoutMs, type RoutedCall } from './routed-call.js';
 
@@ -43,6 +45,7 @@ export async function getClusterStatus(call: RoutedCall<GetStatusResponse>): Pro
   const others = answers.flatMap(({ status }) => (status === undefined || status === own ? [] : [status]));
   return {
     ...others.reduce(addStatus, own),
+    siteProblems: { problems: mergeProblems([{ member: self, status: own }, ...answers]) },
     cluster: {
       answeredBy: self.name,
       members,
@@ -51,6 +54,23 @@ export async function getClusterStatus(call: RoutedCall<GetStatusResponse>): Pro
       asOf: optionalTimestamp(viewAt),
     },
   };
+}
+
+/** Lists a problem once for all the members that describe it in the same way. */
+function mergeProblems(
+  answers: readonly { member: Pick<Member, 'name'>; status?: GetStatusResponse }[],
+): SiteProblem[] {
+  const merged = new Map<string, SiteProblem>();
+  for (const { member, status } of answers) {
+    for (const problem of status?.siteProblems?.problems ?? []) {
+      const key = `${problemKey(problem)} ${problem.message}`;
+      merged.set(key, {
+        ...problem,
+        members: [...new Set(merged.get(key)?.members).add(member.name)].sort(),
+      });
+    }
+  }
+  return [...merged.values()].sort(bySeverity);
 }
 
 function toMemberStatus(status: GetStatusResponse): MemberStatus {

@@ -51,6 +51,8 @@ const levels: Readonly<Record<EventType, 'debug' | 'info' | 'warn' | 'error'>> =
   UPDATE_FAILED: 'warn',
   PAUSED: 'info',
   RESUMED: 'info',
+  PROBLEM_STARTED: 'warn',
+  PROBLEM_ENDED: 'info',
   BREAKER_OPENED: 'error',
   BREAKER_CLOSED: 'info',
 };
@@ -101,6 +103,10 @@ function messageOf(event: LoggedEvent): string {
       return 'paused by an operator';
     case 'RESUMED':
       return 'resumed by an operator';
+    case 'PROBLEM_STARTED':
+      return 'a problem started or became more severe';
+    case 'PROBLEM_ENDED':
+      return 'a problem ended';
     case 'BREAKER_OPENED':
       return 'the helper fails for every node: no runs start until it works again';
     case 'BREAKER_CLOSED':

@@ -63,6 +63,7 @@ export class NodeRecords implements EventSink {
   #timer: Timer | undefined;
   #logId: string;
   #isFailing = false;
+  #writeError: string | undefined;
   #isClosed = false;
 
   constructor(options: NodeRecordsOptions) {
@@ -76,6 +77,11 @@ export class NodeRecords implements EventSink {
   /** The number of records that this process owns. */
   get size(): number {
     return this.#records.size;
+  }
+
+  /** Why the last write failed, or undefined if it succeeded. */
+  get writeError(): string | undefined {
+    return this.#writeError;
   }
 
   /** Returns the records of the nodes that this process owns. */
@@ -286,7 +292,9 @@ export class NodeRecords implements EventSink {
         if (this.#isFailing) log.info({ event: 'node_records_recovered' }, 'node records are writable again');
         this.#isFailing = false;
       }
+      this.#writeError = undefined;
     } catch (error) {
+      this.#writeError = messageOf(error);
       for (const identity of identities) this.#unwritten.add(identity);
       this.#failed(error);
     }

@@ -18,24 +18,25 @@ export interface NodeMetricsOptions {
   readonly log: Pick<Logger, 'warn'>;
 }
 
+export interface NodeMetrics extends EventSink {
+  /** Counts the nodes with overdue and expired credentials, unless the last count is younger than `maxAgeMs`. */
+  alarms(maxAgeMs: number): Readonly<Record<'EXPIRING' | 'EXPIRED', number>>;
+  close(): void;
+}
+
 /** The gauges of one scrape share one pass over the records. */
 const cacheMs = 1_000;
 const checkIntervalMs = 60_000;
 
 /** Registers the metrics, and checks for expired credentials until it is closed. */
-export function createNodeMetrics({
-  metrics,
-  records,
-  clock,
-  log,
-}: NodeMetricsOptions): EventSink & { close(): void } {
+export function createNodeMetrics({ metrics, records, clock, log }: NodeMetricsOptions): NodeMetrics {
   const warning = new ThrottledWarning(clock, (message) =>
     log.warn({ event: 'node_credentials_expired', count: cached?.EXPIRED }, message),
   );
   let cached: Tally | undefined;
   let cachedAt = 0;
-  const current = (): Tally => {
-    if (cached !== undefined && clock.monotonic() - cachedAt < cacheMs) return cached;
+  const current = (maxAgeMs = cacheMs): Tally => {
+    if (cached !== undefined && clock.monotonic() - cachedAt < maxAgeMs) return cached;
     cached = tally(records.all(), clock.now());
     cachedAt = clock.monotonic();
     if (cached.EXPIRED > 0)
@@ -97,7 +98,7 @@ export function createNodeMetrics({
       timer = schedule();
     });
   let timer = schedule();
-  return { publish: updateCounter(metrics), close: () => timer.cancel() };
+  return { publish: updateCounter(metrics), alarms: current, close: () => timer.cancel() };
 }
 
 function updateCounter(metrics: Metrics): EventSink['publish'] {

@@ -39,6 +39,7 @@ export interface OverviewOptions {
   readonly sightings: Pick<Sightings, 'statuses' | 'disconnectedReason'>;
   readonly pause: Pick<OperatorPause, 'record'>;
   readonly readiness: () => Readiness;
+  readonly problems: () => ProvisionerStatus['problems'];
   /** In a cluster, returns why this member has no valid lease. */
   readonly suspendedReason?: () => string | undefined;
   readonly log: () => EventLogStatus;
@@ -71,12 +72,13 @@ export class Overview implements EventSink {
   status(): ProvisionerStatus {
     const { about, bounds, readiness, pause, fleet, confirmations, breaker, sightings, log, credentials } =
       this.#options;
-    const { profiles, helper } = this.#options;
+    const { profiles, helper, problems } = this.#options;
     const { dropped, perSecond, outcomes, confirmed, missed } = this.#counters;
     return {
       ...about,
       bounds,
       readiness: readiness(),
+      problems: problems(),
       pause: pause.record,
       fleet: fleet.status,
       dropped,

@@ -5,6 +5,7 @@ import type { ProfilesStatus } from '../../configuration/profiles/profile-source
 import type { BreakerStatus } from '../../fleet/breaker.js';
 import type { FleetStatus } from '../../fleet/fleet.js';
 import type { EventLogStatus as LogStatus } from '../../history/events/log/status.js';
+import type { SiteProblem } from '../../model/problem.js';
 import type { PauseRecord } from '../../store/pause-store.js';
 import type { WatchStatus } from '../../transport/sightings/watch.js';
 import type { CredentialState } from './credentials.js';
@@ -35,6 +36,7 @@ export interface ProvisionerLimits {
 
 export interface ProvisionerStatus extends ProvisionerInfo {
   readonly readiness: Readiness;
+  readonly problems: readonly SiteProblem[];
   readonly pause: PauseRecord | undefined;
   readonly fleet: FleetStatus;
   readonly bounds: ProvisionerLimits;

@@ -4,6 +4,7 @@ import { createHash, randomUUID } from 'node:crypto';
 import { decodeToJson } from '../../../../shared/grpc/json.js';
 import type { LogReplaced } from '../../history/events/watch/start.js';
 import type { LogEvent, LogGap } from '../../model/log-reader.js';
+import type { SiteProblem } from '../../model/problem.js';
 
 export interface CloudEvent {
   readonly specversion: '1.0';
@@ -46,6 +47,11 @@ export function fromGap(
 /** @param now Unix milliseconds */
 export function sampleEvent(site: string, webhook: string, now: number): CloudEvent {
   return envelope(site, randomUUID(), 'test', { time: new Date(now).toISOString(), data: { site, webhook } });
+}
+
+/** Stands for a PROBLEM_STARTED that the log cannot deliver. */
+export function problemEvent(site: string, problemStarted: SiteProblem): CloudEvent {
+  return envelope(site, randomUUID(), 'problem_started', { data: { problemStarted } });
 }
 
 /** Stands for the events from `first` to the sequence number `last`. Only its text is sent. */

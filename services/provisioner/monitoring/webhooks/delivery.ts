@@ -15,6 +15,7 @@ import type { CloudEvent } from './cloud-events.js';
 import { type Message, type MessageSource, type NextMessage, nextMessage } from './next-message.js';
 import { nextSummary } from './next-summary.js';
 import type { Sender, SendResult } from './sender.js';
+import type { SlackRepeats } from './slack-repeats.js';
 
 export interface DeliveryObserver {
   attempted(result: SendResult): void;
@@ -26,6 +27,7 @@ export interface DeliveryOptions {
   readonly source: MessageSource;
   readonly store: WebhookStore;
   readonly sender: Sender;
+  readonly repeats: SlackRepeats;
   readonly observer: DeliveryObserver;
   readonly clock: Clock;
   readonly random: Random;
@@ -139,11 +141,13 @@ export class Delivery {
 
   /** Events wait in the log, and the interval starts at the stored last delivery, so both survive a restart. */
   async #summaryWhenDue(signal: AbortSignal): Promise<NextMessage> {
-    const { source, settings, clock } = this.#options;
+    const { source, settings, repeats, clock } = this.#options;
     const { pendingThrough, failures, lastDeliveredAt } = this.#cursor;
     const isRetry = pendingThrough > 0 || failures > 0;
     if (!isRetry) {
-      const next = await nextMessage(source, this.#cursor, 1);
+      // A repeated failure causes no message, but is counted in one that another event has caused.
+      const accepts = (event: CloudEvent) => source.accepts?.(event) !== false && !repeats.isRepeat(event);
+      const next = await nextMessage({ ...source, accepts }, this.#cursor, 1);
       if (next.message === undefined) return next;
       this.#update({ ...next.start, pendingSince: this.#timeOf(next.message) });
       await this.#save();
@@ -184,11 +188,12 @@ export class Delivery {
   }
 
   #delivered(message: Message): void {
-    const { observer, clock, log } = this.#options;
+    const { observer, repeats, clock, log } = this.#options;
     const { failures } = this.#cursor;
     if (failures > 0) log.info({ event: 'webhook_recovered', failures }, 'the receiver accepts events again');
     this.#advance(message);
     this.#update({ lastDeliveredAt: clock.now() });
+    repeats.markPosted(message.repeatKeys ?? []);
     observer.settled(message.counts, 'DELIVERED');
     if (this.#singles === 0) this.#skip?.finish({ kind: 'DELIVERED' });
   }

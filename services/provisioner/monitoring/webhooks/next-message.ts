@@ -16,6 +16,8 @@ export interface Message {
   readonly counts: { readonly events: number; readonly gaps: number };
   /** The position after the delivery. */
   readonly end: Position;
+  /** Identifies the recurring failures in a summary. */
+  readonly repeatKeys?: ReadonlySet<string>;
 }
 
 export interface MessageSource {

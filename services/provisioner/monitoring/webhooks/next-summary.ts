@@ -4,6 +4,7 @@ import type { WebhookCursor } from '../../model/webhook.js';
 import { summaryEvent } from './cloud-events.js';
 import { type Message, type MessageSource, type NextMessage, nextMessage } from './next-message.js';
 import { Summary } from './slack-summary.js';
+import { repeatKeyOf } from './slack-topics.js';
 
 /** The number of decoded events that are in memory at a time. */
 const pageSize = 256;
@@ -23,10 +24,12 @@ export async function nextSummary(
   if (first === undefined) return { start, message: undefined };
   const summary = new Summary(source.site);
   const counts = { events: 0, gaps: 0 };
+  const repeatKeys = new Set<string>();
   let { end } = first;
   for (let page: Message | undefined = first; page?.end.logId === end.logId; ) {
     signal.throwIfAborted();
     for (const event of page.events) summary.add(event);
+    for (const key of page.events.flatMap((event) => repeatKeyOf(event) ?? [])) repeatKeys.add(key);
     counts.events += page.counts.events;
     counts.gaps += page.counts.gaps;
     end = page.end;
@@ -35,5 +38,5 @@ export async function nextSummary(
     page = (await nextMessage(source, { ...range, ...end }, pageSize)).message;
   }
   const event = summaryEvent(source.site, first.events[0], end.sequence, summary.text());
-  return { start, message: { events: [event], counts, end } };
+  return { start, message: { events: [event], counts, end, repeatKeys } };
 }

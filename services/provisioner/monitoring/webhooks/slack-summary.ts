@@ -22,6 +22,7 @@ interface Group {
   count: number;
   /** The message of the latest event. */
   message: string;
+  readonly limit: number | undefined;
 }
 
 export class Summary {
@@ -37,11 +38,11 @@ export class Summary {
   }
 
   add(event: CloudEvent): void {
-    const { title, reason, by, message } = topicOf(event);
-    const detailed = `${title}${reason && ` with ${literal(reason, 40)}`}${by && ` by ${literal(by, 64)}`}`;
+    const { title, reason, by, message, maxLength: limit } = topicOf(event);
+    const detailed = `${title}${reason && ` with ${literal(reason, limit ?? 40)}`}${by && ` by ${literal(by, 64)}`}`;
     const hasRoom = this.#groups.has(detailed) || this.#groups.size < maxDetailedGroups;
     const heading = hasRoom ? detailed : title;
-    const group = this.#groups.get(heading) ?? { heading, names: new Set(), count: 0, message };
+    const group = this.#groups.get(heading) ?? { heading, names: new Set(), count: 0, message, limit };
     this.#groups.delete(heading);
     this.#groups.set(heading, group);
     if (event.subject !== undefined) group.names.add(event.subject);
@@ -78,12 +79,12 @@ export class Summary {
 }
 
 /** Returns the parts of a group's line, most important first. */
-function partsOf({ heading, count, names, message }: Group): readonly [string, string, string] {
+function partsOf({ heading, count, names, message, limit = 200 }: Group): readonly [string, string, string] {
   const shown = [...names].slice(0, maxNames).map((name) => literal(name, 100));
   const others = names.size > maxNames ? ` and ${counted(names.size - maxNames, 'other')}` : '';
   return [
     `• ${heading}${count > 1 ? `, ${counted(count, 'time')}` : ''}`,
     names.size === 0 ? '' : `: ${shown.join(', ')}${others}`,
-    message && `. ${count > 1 ? 'Latest message' : 'Message'}: ${literal(message, 200)}`,
+    message && `. ${count > 1 ? 'Latest message' : 'Message'}: ${literal(message, limit)}`,
   ];
 }

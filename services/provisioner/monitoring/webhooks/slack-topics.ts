@@ -1,6 +1,7 @@
 // Describes an event for a chat room, and selects the events that a Slack webhook sends if it has no filter.
 
 import { isWithdrawn } from '../../../../shared/model/withdrawn-update.js';
+import type { SiteProblem } from '../../model/problem.js';
 import type { CloudEvent } from './cloud-events.js';
 
 export interface Topic {
@@ -9,11 +10,14 @@ export interface Topic {
   readonly reason: string;
   readonly by: string;
   readonly message: string;
+  /** Replaces the usual limits on the length of the reason and the message. */
+  readonly maxLength?: number;
 }
 
 type Details = Readonly<
   Partial<Record<'outcome' | 'state' | 'action' | 'change' | 'reason' | 'by' | 'message', string>>
-> & { readonly renewal?: boolean };
+> &
+  Partial<SiteProblem> & { readonly renewal?: boolean };
 
 /** Failures, and changes that affect the whole site. */
 export const defaultTypes = [
@@ -27,17 +31,33 @@ export const defaultTypes = [
   'HOST_DROPPED',
   'BREAKER_OPENED',
   'BREAKER_CLOSED',
+  'PROBLEM_STARTED',
+  'PROBLEM_ENDED',
   'PAUSED',
   'RESUMED',
   'ENROLMENT_OPENED',
 ] as const;
 
-/** Returns false for a run or an update that finished without a failure or a refusal. */
+/** Returns false for a run or an update that finished without a failure or a refusal, and for a duplicate. */
 export function isNoteworthy(event: CloudEvent): boolean {
-  const { outcome, state, reason } = detailsOf(event);
+  const { outcome, state, reason, kind } = detailsOf(event);
+  // The breaker and the opening of enrolment have events of their own.
+  if (kind === 'HELPER_FAILING') return false;
+  if (kind === 'ENROLMENT_CLOSED') return event.type === 'slipway.problem_started';
   if (state !== undefined && isWithdrawn(reason)) return false;
   const result = outcome ?? state;
   return result === undefined || /_(?:FAILED|REFUSED)$/.test(result);
+}
+
+/** Identifies a failure that recurs without an operator's action. Returns undefined for any other event. */
+export function repeatKeyOf(event: CloudEvent): string | undefined {
+  const { type, subject } = event;
+  if (type === 'slipway.host_dropped') return type;
+  const isFailure =
+    defaultTypes.some((each) => type === `slipway.${each.toLowerCase()}`) && isNoteworthy(event);
+  if (!isFailure || subject === undefined || detailsOf(event).renewal === false) return undefined;
+  const { title, reason } = topicOf(event);
+  return `${subject} ${title} ${reason.slice(0, 40)}`;
 }
 
 /** Titles for the types whose names do not explain them. */
@@ -52,15 +72,27 @@ const titles: Readonly<Record<string, string>> = {
   'slipway.resumed': 'Provisioning resumed',
 };
 
+const problemTitles = { WARNING: 'Problem', URGENT: 'Urgent problem', CRITICAL: 'Critical problem' } as const;
+
 export function topicOf(event: CloudEvent): Topic {
   const details = detailsOf(event);
   const { reason = '', by = '', message = '' } = details;
   // The later lines of a message are a hook's output, which is too long for a chat room.
   const [firstLine = ''] = message.trim().split('\n', 1);
+  if (event.type.startsWith('slipway.problem_')) return problemTopic(event.type, details, firstLine);
   if (reason === 'ROLLBACK_FAILED')
     return { title: 'Rollback failed, so the workload may be down', reason: '', by, message: firstLine };
   const repeatsType = event.type === `slipway.${reason.toLowerCase()}`;
   return { title: titleOf(event.type, details), reason: repeatsType ? '' : reason, by, message: firstLine };
+}
+
+function problemTopic(type: string, details: Details, description: string): Topic {
+  const { kind = '', subject = '', severity = 'WARNING', advice } = details;
+  const hasEnded = type === 'slipway.problem_ended';
+  const state = hasEnded ? 'Resolved problem' : problemTitles[severity];
+  const title = `${state} (${kind.toLowerCase().replaceAll(/[^a-z]/g, ' ')})`;
+  const message = hasEnded ? '' : `${description.slice(0, 350)}. ${advice}`;
+  return { title, reason: subject, by: '', message, maxLength: 500 };
 }
 
 function titleOf(type: string, { outcome, state, action, change, renewal }: Details): string {
@@ -75,7 +107,7 @@ function titleOf(type: string, { outcome, state, action, change, renewal }: Deta
 }
 
 /** The details are in the field that is named after the type. */
-function detailsOf({ type, data }: CloudEvent): Details {
+export function detailsOf({ type, data }: CloudEvent): Details {
   const field = type.replace('slipway.', '').replaceAll(/_(.)/g, (_, letter: string) => letter.toUpperCase());
   return (data as Readonly<Record<string, Details | undefined>>)[field] ?? {};
 }

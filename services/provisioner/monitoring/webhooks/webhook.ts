@@ -5,11 +5,14 @@ import { sleep } from '../../../../shared/async/clock.js';
 import { messageOf } from '../../../../shared/errors.js';
 import { watchWorldReadable } from '../../../../shared/files/world-readable.js';
 import { printable } from '../../../../shared/telemetry/printable.js';
+import { matches } from '../../history/events/watch/filter.js';
+import type { SiteProblem } from '../../model/problem.js';
 import { newCursor, type WebhookCursor } from '../../model/webhook.js';
-import { sampleEvent } from './cloud-events.js';
+import { problemEvent, sampleEvent, summaryEvent } from './cloud-events.js';
 import { Delivery, type DeliveryOptions, type SkipResult } from './delivery.js';
 import { secretFilesOf } from './secret-files.js';
 import type { SendResult } from './sender.js';
+import { Summary } from './slack-summary.js';
 
 export interface WebhookStatus {
   readonly name: string;
@@ -32,6 +35,8 @@ export class Webhook {
   readonly #unwatchFiles: readonly (() => void)[];
   /** The last cursor that this process knows. It applies if the store has none. */
   #known: WebhookCursor;
+  /** When a failed direct post may be retried, in monotonic milliseconds. */
+  #directRetryAt = 0;
   #ownership: AbortController | undefined;
   #running: Promise<void> = Promise.resolve();
   #claiming: Promise<unknown> = Promise.resolve();
@@ -82,6 +87,31 @@ export class Webhook {
     const startedAt = clock.monotonic();
     const result = await sender.send([event], signal);
     return { ...result, eventId: event.id, durationMs: clock.monotonic() - startedAt };
+  }
+
+  /**
+   * Posts each of the current problems to a chat room once, without the event log and the cursor. A later call
+   * retries a failed request.
+   *
+   * @param isAssigned false if another member posts for this webhook
+   */
+  async postDirectly(
+    problems: readonly SiteProblem[],
+    isAssigned: boolean,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const { settings, source, sender, repeats, clock } = this.#options;
+    const header = { type: 'PROBLEM_STARTED', identity: '', runId: '', outcome: '' } as const;
+    if (settings.format !== 'slack' || !matches(source.filter, header)) return;
+    await repeats.bypass(problems, async (problem) => {
+      if (!isAssigned || clock.monotonic() < this.#directRetryAt) return false;
+      const [event, summary] = [problemEvent(source.site, problem), new Summary(source.site)];
+      summary.add(event);
+      const result = await sender.send([summaryEvent(source.site, event, 0, summary.text())], signal);
+      if (!result.delivered)
+        this.#directRetryAt = clock.monotonic() + Math.max(settings.interval, result.retryAfterMs ?? 0);
+      return result.delivered;
+    });
   }
 
   /** @param by the caller's name, for the log */

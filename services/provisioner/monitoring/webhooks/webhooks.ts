@@ -16,6 +16,7 @@ import { registerWebhookMetrics } from './metrics.js';
 import type { MessageSource } from './next-message.js';
 import { ReceiverResolver } from './resolver.js';
 import { HttpSender } from './sender.js';
+import { SlackRepeats } from './slack-repeats.js';
 import { defaultTypes, isNoteworthy } from './slack-topics.js';
 import { Webhook, type WebhookStatus } from './webhook.js';
 
@@ -52,9 +53,11 @@ export class Webhooks {
     this.#options = options;
     this.#initial = newCursor(events.logId, events.last);
     this.all = options.settings.map((settings) => {
+      const repeats = new SlackRepeats(clock);
       return new Webhook({
+        repeats,
         settings,
-        source: { log: events, site, timeSlicer, ...selectionOf(settings) },
+        source: { log: events, site, timeSlicer, ...selectionOf(settings, repeats) },
         store,
         sender: new HttpSender(settings, clock, resolver.lookup),
         observer: observerOf(settings.name),
@@ -106,12 +109,13 @@ export class Webhooks {
   }
 }
 
-function selectionOf({
-  format,
-  types,
-  outcomes,
-}: WebhookSettings): Pick<MessageSource, 'filter' | 'accepts'> {
-  if (format === 'slack' && types.length + outcomes.length === 0)
-    return { filter: { ...everyEvent, types: new Set(defaultTypes) }, accepts: isNoteworthy };
-  return { filter: { ...everyEvent, types: new Set(types), outcomes: new Set(outcomes) } };
+function selectionOf(
+  { format, types, outcomes }: WebhookSettings,
+  repeats: SlackRepeats,
+): Pick<MessageSource, 'filter' | 'accepts'> {
+  const isDefault = format === 'slack' && types.length + outcomes.length === 0;
+  return {
+    filter: { ...everyEvent, types: new Set(isDefault ? defaultTypes : types), outcomes: new Set(outcomes) },
+    accepts: (event) => !repeats.wasBypassed(event) && (!isDefault || isNoteworthy(event)),
+  };
 }

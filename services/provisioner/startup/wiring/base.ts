@@ -18,6 +18,7 @@ import { NodeRecords, type RecordedEventSource } from '../../history/records/nod
 import type { Dial, FirstContact } from '../../model/node-agent.js';
 import type { Tracer } from '../../model/trace.js';
 import { createMeters, type Meters } from '../../monitoring/metrics/metrics.js';
+import type { PolledSources } from '../../monitoring/problems/problems.js';
 import type { DatabaseHealth } from '../../store/database-health.js';
 import type { KeyedStore } from '../../store/keyed-store.js';
 import type { NodeRecordStore } from '../../store/node-record-store.js';
@@ -48,6 +49,7 @@ export interface Dependencies {
   readonly membership?: Membership | undefined;
   /** Returns the number of open WatchEvents streams. */
   readonly subscribers: () => number;
+  readonly problemSources?: () => PolledSources;
   /** Called when readiness may have changed. */
   readonly onReadinessChange: () => void;
 }

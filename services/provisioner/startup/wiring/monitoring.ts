@@ -6,9 +6,11 @@ import type { Fleet } from '../../fleet/fleet.js';
 import type { OperatorPause } from '../../fleet/pause.js';
 import { registerDatabaseMetrics } from '../../monitoring/metrics/database.js';
 import { registerGauges } from '../../monitoring/metrics/metrics.js';
+import type { NodeMetrics } from '../../monitoring/metrics/nodes.js';
+import { registerProblemMetric } from '../../monitoring/metrics/problems.js';
+import { findProblems, readinessOf } from '../../monitoring/problems/problems.js';
 import { credentialStates } from '../../monitoring/status/credentials.js';
 import { Overview } from '../../monitoring/status/overview.js';
-import { readinessOf } from '../../monitoring/status/readiness.js';
 import { secondsToExpiry } from '../trust.js';
 import type { Base } from './base.js';
 import type { Runs } from './run.js';
@@ -16,30 +18,41 @@ import type { Network } from './transport.js';
 
 export function createStatus(
   base: Base,
-  { sightings }: Network,
+  { sightings, nodeKeys }: Network,
   { confirmations, siteHelper, breaker }: Runs,
   fleet: Fleet,
   pause: OperatorPause,
+  nodeMetrics: NodeMetrics,
   isStopping: () => boolean,
 ): { readonly overview: Overview; readonly readiness: () => Readiness } {
   const { config, instance, trust, records, staleness, eventLog, database, membership } = base;
   const { subscribers, onReadinessChange, metrics, clock } = base;
   const { tls, signing } = trust;
-  const readiness = () =>
-    readinessOf({
-      stopping: isStopping(),
+  const hasSigningToken = config.jwt_signing_token !== undefined;
+  const credentials = () =>
+    credentialStates({
       certificate: tls?.files,
       signer: signing,
+      hasSigningToken,
       staleFiles: trust.staleFiles(),
-      sightings,
-      eventLog,
-      database,
-      membership,
-      breaker,
-      profiles: base.profiles,
-    });
+    }).concat(trust.authorities?.() ?? []);
+  const sources = { sightings, eventLog, records, database, membership, breaker, profiles: base.profiles };
+  const problems = () =>
+    findProblems(
+      {
+        ...sources,
+        ...base.problemSources?.(),
+        certificate: tls?.files,
+        credentials: credentials(),
+        // A millisecond for each record keeps the cost of counting independent of the fleet's size.
+        nodes: nodeMetrics.alarms(records.size),
+        isEnrolmentClosed: nodeKeys.enrolmentSwitch.isClosed,
+      },
+      clock.now(),
+    );
+  const readiness = (): Readiness =>
+    isStopping() ? { ready: false, why: 'stopping' } : readinessOf(problems());
   const logStatus = () => ({ ...eventLog.status, subscribers: subscribers() });
-  const hasSigningToken = config.jwt_signing_token !== undefined;
   const overview = new Overview({
     about: { site: config.site, provisioner: instance, version: productVersion(), startedAt: clock.now() },
     bounds: {
@@ -63,13 +76,8 @@ export function createStatus(
       membership?.suspendedReason ??
       (database?.outage && `no runs start while the database is unavailable: ${database.outage}`),
     log: logStatus,
-    credentials: () =>
-      credentialStates({
-        certificate: tls?.files,
-        signer: signing,
-        hasSigningToken,
-        staleFiles: trust.staleFiles(),
-      }).concat(trust.authorities?.() ?? []),
+    credentials,
+    problems,
     clock,
   });
   registerGauges(metrics, {
@@ -80,6 +88,7 @@ export function createStatus(
     credentialExpiry: () => secondsToExpiry(trust, clock.now()),
   });
   tls?.files.onExpiryChange(onReadinessChange);
+  registerProblemMetric(metrics, problems);
   registerDatabaseMetrics(metrics, database);
   database?.onOutageChange(onReadinessChange);
   return { overview, readiness };

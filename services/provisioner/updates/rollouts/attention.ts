@@ -21,6 +21,8 @@ const sampleSize = 50;
 
 /** Methods reject with the store's error. */
 export class RolloutAttention {
+  /** The latest result of {@link list}. */
+  lastListed: readonly ListedRollout[] = [];
   readonly #site: RolloutSite;
   readonly #failures = new LRUCache<string, ReadonlyMap<string, string | undefined>>({ max: 300 });
 
@@ -40,6 +42,7 @@ export class RolloutAttention {
         servesFailedProfile: await this.servesFailedProfile(rollout),
       });
     }
+    this.lastListed = listed;
     return listed;
   }
 

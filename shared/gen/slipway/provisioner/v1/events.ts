@@ -20,6 +20,7 @@ import {
 import { Duration } from "../../../google/protobuf/duration.js";
 import { Timestamp } from "../../../google/protobuf/timestamp.js";
 import { HostState, Outcome, Step, UpdateState } from "./host.js";
+import { SiteProblem } from "./problems.js";
 
 export const protobufPackage = "slipway.provisioner.v1";
 
@@ -121,6 +122,10 @@ export const EventType = {
   UPDATE_FAILED: 27,
   /** ROLLOUT_COMMAND - An operator started, stopped or resumed a rollout. */
   ROLLOUT_COMMAND: 28,
+  /** PROBLEM_STARTED - A problem of the site started, or its severity rose. */
+  PROBLEM_STARTED: 29,
+  /** PROBLEM_ENDED - A problem of the site ended. */
+  PROBLEM_ENDED: 30,
   UNRECOGNIZED: -1,
 } as const;
 
@@ -157,6 +162,8 @@ export namespace EventType {
   export type UPDATE_CONFIRMED = typeof EventType.UPDATE_CONFIRMED;
   export type UPDATE_FAILED = typeof EventType.UPDATE_FAILED;
   export type ROLLOUT_COMMAND = typeof EventType.ROLLOUT_COMMAND;
+  export type PROBLEM_STARTED = typeof EventType.PROBLEM_STARTED;
+  export type PROBLEM_ENDED = typeof EventType.PROBLEM_ENDED;
   export type UNRECOGNIZED = typeof EventType.UNRECOGNIZED;
 }
 
@@ -561,6 +568,12 @@ export interface Event {
     | //
     /** For ROLLOUT_COMMAND. */
     { $case: "rolloutCommand"; value: RolloutCommand }
+    | //
+    /** For PROBLEM_STARTED. */
+    { $case: "problemStarted"; value: SiteProblem }
+    | //
+    /** For PROBLEM_ENDED: the problem as in its last PROBLEM_STARTED. */
+    { $case: "problemEnded"; value: SiteProblem }
     | undefined;
 }
 
@@ -2012,6 +2025,12 @@ export const Event: MessageFns<Event> = {
       case "rolloutCommand":
         RolloutCommand.encode(message.details.value, writer.uint32(346).fork()).join();
         break;
+      case "problemStarted":
+        SiteProblem.encode(message.details.value, writer.uint32(354).fork()).join();
+        break;
+      case "problemEnded":
+        SiteProblem.encode(message.details.value, writer.uint32(362).fork()).join();
+        break;
     }
     return writer;
   },
@@ -2328,6 +2347,22 @@ export const Event: MessageFns<Event> = {
             message.details = { $case: "rolloutCommand", value: RolloutCommand.decode(reader, reader.uint32()) };
             continue;
           }
+          case 44: {
+            if (tag !== 354) {
+              break;
+            }
+
+            message.details = { $case: "problemStarted", value: SiteProblem.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 45: {
+            if (tag !== 362) {
+              break;
+            }
+
+            message.details = { $case: "problemEnded", value: SiteProblem.decode(reader, reader.uint32()) };
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2528,6 +2563,18 @@ export const Event: MessageFns<Event> = {
       case "rolloutCommand": {
         if (object.details?.value !== undefined && object.details?.value !== null) {
           message.details = { $case: "rolloutCommand", value: RolloutCommand.fromPartial(object.details.value) };
+        }
+        break;
+      }
+      case "problemStarted": {
+        if (object.details?.value !== undefined && object.details?.value !== null) {
+          message.details = { $case: "problemStarted", value: SiteProblem.fromPartial(object.details.value) };
+        }
+        break;
+      }
+      case "problemEnded": {
+        if (object.details?.value !== undefined && object.details?.value !== null) {
+          message.details = { $case: "problemEnded", value: SiteProblem.fromPartial(object.details.value) };
         }
         break;
       }

@@ -21,6 +21,7 @@ import { ClusterStatus } from "./cluster.js";
 import { NodeRecord } from "./fleet.js";
 import { HostRefusals, HostState, Outcome, RefusalSummary, Step } from "./host.js";
 import { Binding, NodeKeysStatus } from "./identity.js";
+import { SiteProblems } from "./problems.js";
 
 export const protobufPackage = "slipway.provisioner.v1";
 
@@ -195,7 +196,11 @@ export interface GetStatusResponse {
    * The profiles in use. Not set if the site has none. In a cluster, those of a member whose files are
    * invalid, if there is one.
    */
-  profiles?: ProfilesStatus | undefined;
+  profiles?:
+    | ProfilesStatus
+    | undefined;
+  /** The problems that any member reports. Not set by older provisioners. */
+  siteProblems?: SiteProblems | undefined;
 }
 
 /** The state of the provisioner's profiles. */
@@ -885,6 +890,7 @@ function createBaseGetStatusResponse(): GetStatusResponse {
     refusals: undefined,
     nodeKeys: undefined,
     profiles: undefined,
+    siteProblems: undefined,
   };
 }
 
@@ -955,6 +961,9 @@ export const GetStatusResponse: MessageFns<GetStatusResponse> = {
     }
     if (message.profiles !== undefined) {
       ProfilesStatus.encode(message.profiles, writer.uint32(306).fork()).join();
+    }
+    if (message.siteProblems !== undefined) {
+      SiteProblems.encode(message.siteProblems, writer.uint32(362).fork()).join();
     }
     return writer;
   },
@@ -1148,6 +1157,14 @@ export const GetStatusResponse: MessageFns<GetStatusResponse> = {
             message.profiles = ProfilesStatus.decode(reader, reader.uint32());
             continue;
           }
+          case 45: {
+            if (tag !== 362) {
+              break;
+            }
+
+            message.siteProblems = SiteProblems.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1208,6 +1225,9 @@ export const GetStatusResponse: MessageFns<GetStatusResponse> = {
       : undefined;
     message.profiles = (object.profiles !== undefined && object.profiles !== null)
       ? ProfilesStatus.fromPartial(object.profiles)
+      : undefined;
+    message.siteProblems = (object.siteProblems !== undefined && object.siteProblems !== null)
+      ? SiteProblems.fromPartial(object.siteProblems)
       : undefined;
     return message;
   },

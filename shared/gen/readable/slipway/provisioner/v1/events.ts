@@ -4,6 +4,7 @@
 /* eslint-disable */
 import type { Duration } from "../../../../../grpc/duration-ms.js";
 import type { HostState, Outcome, Step, UpdateState } from "./host.js";
+import type { SiteProblem } from "./problems.js";
 
 /**
  * The provisioner's event API, for other services, the CLI and dashboards.
@@ -101,6 +102,10 @@ export const EventType = {
   UPDATE_FAILED: "UPDATE_FAILED",
   /** ROLLOUT_COMMAND - An operator started, stopped or resumed a rollout. */
   ROLLOUT_COMMAND: "ROLLOUT_COMMAND",
+  /** PROBLEM_STARTED - A problem of the site started, or its severity rose. */
+  PROBLEM_STARTED: "PROBLEM_STARTED",
+  /** PROBLEM_ENDED - A problem of the site ended. */
+  PROBLEM_ENDED: "PROBLEM_ENDED",
   UNRECOGNIZED: "UNRECOGNIZED",
 } as const;
 
@@ -137,6 +142,8 @@ export namespace EventType {
   export type UPDATE_CONFIRMED = typeof EventType.UPDATE_CONFIRMED;
   export type UPDATE_FAILED = typeof EventType.UPDATE_FAILED;
   export type ROLLOUT_COMMAND = typeof EventType.ROLLOUT_COMMAND;
+  export type PROBLEM_STARTED = typeof EventType.PROBLEM_STARTED;
+  export type PROBLEM_ENDED = typeof EventType.PROBLEM_ENDED;
   export type UNRECOGNIZED = typeof EventType.UNRECOGNIZED;
 }
 
@@ -563,7 +570,15 @@ export interface Event {
     | UpdateFailed
     | undefined;
   /** For ROLLOUT_COMMAND. */
-  rolloutCommand?: RolloutCommand | undefined;
+  rolloutCommand?:
+    | RolloutCommand
+    | undefined;
+  /** For PROBLEM_STARTED. */
+  problemStarted?:
+    | SiteProblem
+    | undefined;
+  /** For PROBLEM_ENDED: the problem as in its last PROBLEM_STARTED. */
+  problemEnded?: SiteProblem | undefined;
 }
 
 /** A host was added to the queue. */

@@ -7,6 +7,7 @@ import type { ClusterStatus } from "./cluster.js";
 import type { NodeRecord } from "./fleet.js";
 import type { HostRefusals, HostState, Outcome, RefusalSummary, Step } from "./host.js";
 import type { Binding, NodeKeysStatus } from "./identity.js";
+import type { SiteProblems } from "./problems.js";
 
 /** The provisioner's status and control API for operators. */
 
@@ -177,7 +178,11 @@ export interface GetStatusResponse {
    * The profiles in use. Not set if the site has none. In a cluster, those of a member whose files are
    * invalid, if there is one.
    */
-  profiles?: ProfilesStatus | undefined;
+  profiles?:
+    | ProfilesStatus
+    | undefined;
+  /** The problems that any member reports. Not set by older provisioners. */
+  siteProblems?: SiteProblems | undefined;
 }
 
 /** The state of the provisioner's profiles. */

@@ -1,0 +1,127 @@
+// Publishes one event when a problem starts, escalates or ends. The announced problems are stored with the members that
+// see them, so that neither another member nor a restart repeats an event.
+
+import { isDeepStrictEqual } from 'node:util';
+import { z } from 'zod';
+import type { Clock } from '../../../../shared/async/clock.js';
+import { clip } from '../../../../shared/text.js';
+import type { EventSink, ProvisioningEvent } from '../../model/event.js';
+import { bySeverity, problemKey, type SiteProblem, severities } from '../../model/problem.js';
+import type { KeyedStore } from '../../store/keyed-store.js';
+import type { ProblemKind } from './kinds.js';
+
+export interface AnnouncerOptions {
+  readonly store: Pick<KeyedStore, 'get' | 'put'>;
+  readonly events: EventSink;
+  /** This member's name. Empty without a cluster. */
+  readonly member: string;
+  readonly isLive: (member: string) => boolean;
+  readonly clock: Clock;
+}
+
+/** Times are monotonic milliseconds. */
+interface Tracked {
+  readonly problem: SiteProblem;
+  readonly since: number;
+  readonly seenAt: number;
+  /** How long the problem must be absent before it ends. */
+  readonly quietMs: number;
+}
+
+const text = z.string();
+const problemSchema = z.object({
+  kind: text,
+  subject: text,
+  severity: z.enum(severities),
+  message: text,
+  advice: text,
+});
+const storedSchema = z.array(z.object({ problem: problemSchema, members: z.array(text) })).catch([]);
+
+/** A routine restart or edit causes these kinds briefly. */
+const routineKinds: readonly string[] = [
+  'DISCOVERY_UNREACHABLE',
+  'LEASE_LAPSED',
+  'MEMBER_DOWN',
+  'MEMBERS_DIFFER',
+] satisfies ProblemKind[];
+const startDelayMs = { routine: 30_000, other: 4_000 } as const;
+/** The quiet period grows each time that a problem returns within `maxMs`, which damps flapping. */
+const quiet = { initialMs: 30_000, factor: 10, maxMs: 3_600_000 } as const;
+/** A member's problems outlast its restart. */
+const absentMemberMs = 5 * 60_000;
+const maxMessageBytes = 1_024;
+
+export class ProblemAnnouncer {
+  readonly #options: AnnouncerOptions;
+  readonly #createdAt: number;
+  readonly #current = new Map<string, Tracked>();
+  readonly #ended = new Map<string, Tracked>();
+  readonly #memberSeenAt = new Map<string, number>();
+
+  constructor(options: AnnouncerOptions) {
+    this.#options = options;
+    this.#createdAt = options.clock.monotonic();
+  }
+
+  /** The problems that have lasted long enough to be announced, and have not ended. */
+  get started(): SiteProblem[] {
+    return [...this.#current.values()].filter(hasStarted).map((each) => each.problem);
+  }
+
+  /** Debounces the current problems. Call it every few seconds. */
+  observe(problems: readonly SiteProblem[]): void {
+    const now = this.#options.clock.monotonic();
+    for (const [key, { seenAt }] of this.#ended) if (now - seenAt > quiet.maxMs) this.#ended.delete(key);
+    for (const found of problems) {
+      const key = problemKey(found);
+      const problem = problemSchema.parse({ ...found, message: clip(found.message, maxMessageBytes) });
+      const last = this.#ended.get(key);
+      const quietMs = last ? Math.min(last.quietMs * quiet.factor, quiet.maxMs) : quiet.initialMs;
+      this.#current.set(key, { since: now, quietMs, ...this.#current.get(key), problem, seenAt: now });
+    }
+    for (const [key, tracked] of this.#current) {
+      if (now - tracked.seenAt <= (hasStarted(tracked) ? tracked.quietMs : 0)) continue;
+      this.#current.delete(key);
+      if (hasStarted(tracked)) this.#ended.set(key, tracked);
+    }
+  }
+
+  /** Stores and publishes the changes. After a conflict, the next call retries them. @throws the store's error */
+  async announce(): Promise<void> {
+    const { store, events, member } = this.#options;
+    const entry = await store.get('site', 'problems');
+    const before = storedSchema.parse(entry?.value);
+    const announced = new Map(before.map((each) => [problemKey(each.problem), each]));
+    const changes: ProvisioningEvent[] = [];
+    for (const problem of this.started) {
+      const known = announced.get(problemKey(problem));
+      if (known && bySeverity(known.problem, problem) <= 0) continue;
+      announced.set(problemKey(problem), { problem, members: known?.members ?? [] });
+      changes.push({ type: 'PROBLEM_STARTED', ...problem });
+    }
+    const after: typeof before = [];
+    for (const [key, { problem, members }] of announced) {
+      const seenBy = new Set(members.filter((name) => this.#mayStillSee(name)));
+      if (this.#current.has(key)) seenBy.add(member);
+      if (seenBy.size > 0) after.push({ problem, members: [...seenBy].sort() });
+      else changes.push({ type: 'PROBLEM_ENDED', ...problem });
+    }
+    if (isDeepStrictEqual(before, after)) return;
+    const { status } = await store.put('site', 'problems', after, { ifVersion: entry?.version ?? null });
+    if (status === 'OK') for (const event of changes) events.publish(event);
+  }
+
+  #mayStillSee(name: string): boolean {
+    const { member, isLive, clock } = this.#options;
+    const now = clock.monotonic();
+    // A new process needs time to find the problems of its predecessor again.
+    if (name === member) return now - this.#createdAt < quiet.initialMs;
+    if (isLive(name)) this.#memberSeenAt.set(name, now);
+    return now - (this.#memberSeenAt.get(name) ?? this.#createdAt) < absentMemberMs;
+  }
+}
+
+function hasStarted({ problem, since, seenAt }: Tracked): boolean {
+  return seenAt - since >= startDelayMs[routineKinds.includes(problem.kind) ? 'routine' : 'other'];
+}

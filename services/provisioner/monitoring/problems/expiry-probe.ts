@@ -1,0 +1,97 @@
+// Reads the validity of the certificates and tokens in files, and of discovery's certificate.
+
+import { once } from 'node:events';
+import { isIP } from 'node:net';
+import { connect } from 'node:tls';
+import { errorCode, ignoreErrors, messageOf } from '../../../../shared/errors.js';
+import { maxFileBytes, readTextFileAsync } from '../../../../shared/files/text-file.js';
+import { parseHostPort } from '../../../../shared/net/addresses.js';
+import type { Logger } from '../../../../shared/telemetry/logger.js';
+import { certificateValidities, type Validity } from '../../../../shared/tls/expiry.js';
+import type { TlsMaterial } from '../../../../shared/tls/tls-material.js';
+import { decodeToken } from '../../../../shared/trust/compact-token.js';
+import type { WatchStatus } from '../../transport/sightings/watch.js';
+import type { StaleFile } from '../status/credentials.js';
+
+const handshakeTimeoutMs = 5_000;
+
+export class ExpiryProbe {
+  invalid: readonly StaleFile[] = [];
+  /** By subject. An entry stays while its source cannot be read. */
+  readonly #validities = new Map<string, readonly Validity[]>();
+  readonly #denied = new Set<string>();
+
+  get validities(): Validity[] {
+    return [...this.#validities.values()].flat();
+  }
+
+  /** @param files each path, by its subject */
+  async readFiles(files: ReadonlyMap<string, string>, log: Pick<Logger, 'warn'>): Promise<void> {
+    const invalid: StaleFile[] = [];
+    for (const [name, path] of files) {
+      try {
+        const text = await readTextFileAsync(path, maxFileBytes.tls, { regularOnly: true });
+        this.#validities.set(name, parseValidities(name, text));
+      } catch (error) {
+        const problem = `its expiry cannot be checked: ${messageOf(error)}`;
+        if (errorCode(error) === 'ENOENT') this.#validities.delete(name);
+        else if (errorCode(error) !== 'EACCES') invalid.push({ name, problem });
+        else if (!this.#denied.has(name)) {
+          // A site may deliberately keep its operators' files from the service's user.
+          this.#denied.add(name);
+          log.warn({ event: 'expiry_file_unreadable' }, `${name}: ${problem}`);
+        }
+      }
+    }
+    this.invalid = invalid;
+  }
+
+  /** Uses new connections, because a watch keeps the certificate from its own handshake. */
+  async readDiscoveries(watches: readonly WatchStatus[], own: TlsMaterial): Promise<void> {
+    const results = await Promise.all(watches.map((watch) => presentedBy(watch, own).catch(() => [])));
+    const found = results.flat();
+    for (const { subject } of found)
+      this.#validities.set(
+        subject,
+        found.filter((each) => each.subject === subject),
+      );
+  }
+}
+
+function parseValidities(subject: string, text: string): Validity[] {
+  const certificates = certificateValidities(subject, text);
+  if (certificates.length > 0) return certificates;
+  const token = ignoreErrors(() => decodeToken(text));
+  if (token === undefined) throw new Error('it contains neither a PEM certificate nor a JWT');
+  const [validFrom, expiresAt] = [token.claims.get('iat'), token.claims.get('exp')].map((seconds) =>
+    typeof seconds === 'number' ? Math.max(seconds, 0) * 1000 : undefined,
+  );
+  return expiresAt === undefined ? [] : [{ subject, validFrom, expiresAt }];
+}
+
+/** Does not verify the peer, so that it can read an expired certificate. It sends no data, and uses only the dates. */
+async function presentedBy({ discovery, address }: WatchStatus, own: TlsMaterial): Promise<Validity> {
+  const { host } = parseHostPort(discovery);
+  const socket = connect({
+    ...parseHostPort(address ?? discovery),
+    ...(isIP(host) === 0 && { servername: host }),
+    cert: own.certificatePem,
+    key: own.keyPem,
+    ALPNProtocols: ['h2'],
+    rejectUnauthorized: false,
+  });
+  socket.unref().on('error', () => {});
+  try {
+    await once(socket, 'secureConnect', { signal: AbortSignal.timeout(handshakeTimeoutMs) });
+    const { valid_from: from, valid_to: to } = socket.getPeerCertificate();
+    return {
+      subject: `tls.cert of discovery ${discovery}`,
+      validFrom: Date.parse(from),
+      expiresAt: Date.parse(to),
+    };
+  } finally {
+    // Discovery first has to finish its side of the handshake.
+    socket.resume().end();
+    setTimeout(() => socket.destroy(), handshakeTimeoutMs).unref();
+  }
+}

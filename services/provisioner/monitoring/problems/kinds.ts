@@ -1,0 +1,40 @@
+// Lists the kinds of problem, each with its default severity and remedy.
+
+import type { SiteProblem } from '../../model/problem.js';
+
+export const problemKinds = {
+  CREDENTIAL_EXPIRY: [
+    'CRITICAL',
+    'Run `slipway certs renew` if `slipway init` created it. Otherwise renew it at its issuer.',
+  ],
+  NODE_CREDENTIALS: [
+    'WARNING',
+    'Run `slipway why` for the nodes that `slipway status` names, and retire those that are gone.',
+  ],
+  STORE_UNWRITABLE: ['CRITICAL', 'Free space in `data_dir` or, in a cluster, check the database.'],
+  SIGNER_UNAVAILABLE: ['CRITICAL', 'Repair the signer or replace its file. No restart is needed.'],
+  FILE_INVALID: ['WARNING', 'Replace the file. The provisioner reloads it without a restart.'],
+  PROFILES_INVALID: ['WARNING', 'Correct the files, and check them with `slipway profiles check`.'],
+  HELPER_FAILING: [
+    'CRITICAL',
+    'Fix the helper, and check it with `slipway helper test`. Runs resume after the next successful probe.',
+  ],
+  DISCOVERY_UNREACHABLE: [
+    'CRITICAL',
+    'Start discovery, and check that the provisioner can reach its address.',
+  ],
+  ENROLMENT_CLOSED: ['CRITICAL', 'Check the bindings, then run `slipway identity open`.'],
+  LEASE_LAPSED: ['CRITICAL', "Check the member's load and its connection to the database."],
+  MEMBER_DOWN: ['WARNING', 'Start the member or check its log. `slipway cluster` has the details.'],
+  MEMBERS_DIFFER: ['WARNING', 'Give all members the same settings and files.'],
+  ROLLOUT_UNRESOLVED: [
+    'WARNING',
+    'Resume the rollout, or fix or revert the change. `slipway status` has the cause.',
+  ],
+  WEBHOOK_FAILING: [
+    'WARNING',
+    'Fix the receiver. If it rejects one event, run `slipway webhooks skip NAME`.',
+  ],
+} as const satisfies Record<string, readonly [SiteProblem['severity'], string]>;
+
+export type ProblemKind = keyof typeof problemKinds;

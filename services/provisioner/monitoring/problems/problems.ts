@@ -1,0 +1,207 @@
+// Derives the list of the site's problems from the state of the components, and readiness from that list.
+
+import type { Readiness } from '../../../../shared/telemetry/monitor.js';
+import { count } from '../../../../shared/text.js';
+import { expiryWarnings, tlsValidities, type Validity } from '../../../../shared/tls/expiry.js';
+import type { TlsFiles } from '../../../../shared/tls/tls-files.js';
+import type { Membership } from '../../cluster/membership.js';
+import type { PeerSettings } from '../../cluster/peer-settings.js';
+import type { ProfileSource } from '../../configuration/profiles/profile-source.js';
+import type { Breaker } from '../../fleet/breaker.js';
+import type { EventStore } from '../../history/events/log/event-store.js';
+import type { NodeRecords } from '../../history/records/node-records.js';
+import type { SiteProblem } from '../../model/problem.js';
+import type { DatabaseHealth } from '../../store/database-health.js';
+import type { Sightings } from '../../transport/sightings/sightings.js';
+import type { CredentialState, StaleFile } from '../status/credentials.js';
+import type { Webhooks } from '../webhooks/webhooks.js';
+import { type ProblemKind, problemKinds } from './kinds.js';
+
+/** The sources that need I/O, which the fault simulation omits. */
+export interface PolledSources {
+  readonly expiries?: { readonly validities: readonly Validity[]; readonly invalid: readonly StaleFile[] };
+  readonly storeProbe?: { readonly error: string | undefined };
+  readonly peerSettings?: Pick<PeerSettings, 'differences'>;
+  readonly webhooks?: Pick<Webhooks, 'all'>;
+  readonly rollouts?: readonly {
+    readonly id: string;
+    readonly needsFollowUp: boolean;
+    readonly servesFailedProfile: boolean;
+  }[];
+}
+
+export interface ProblemSources extends PolledSources {
+  readonly certificate: Pick<TlsFiles, 'current' | 'expiryMessage'> | undefined;
+  readonly credentials: readonly CredentialState[];
+  readonly nodes: Readonly<Record<'EXPIRING' | 'EXPIRED', number>>;
+  readonly isEnrolmentClosed: boolean;
+  readonly sightings: Pick<Sightings, 'disconnectedReason' | 'statuses'>;
+  readonly eventLog: Pick<EventStore, 'status'>;
+  readonly records: Pick<NodeRecords, 'writeError'>;
+  readonly database: Pick<DatabaseHealth, 'outage'> | undefined;
+  readonly membership: Pick<Membership, 'suspendedReason' | 'view' | 'self'> | undefined;
+  readonly breaker: Pick<Breaker, 'status'>;
+  readonly profiles: Pick<ProfileSource, 'status'> | undefined;
+}
+
+export interface FoundProblem extends SiteProblem {
+  readonly kind: ProblemKind;
+  readonly blocksReadiness?: true;
+}
+
+const blocking = { blocksReadiness: true } as const;
+
+/** A webhook's retries cover a shorter outage. */
+const maxWebhookLagMs = 5 * 60_000;
+
+/** Returns the problems that this process sees, at most one for each kind and subject. */
+export function findProblems(sources: ProblemSources, now: number): FoundProblem[] {
+  const { certificate, database, membership, sightings } = sources;
+  const outage =
+    database?.outage === undefined ? undefined : `the database is unavailable: ${database.outage}`;
+  const all = [
+    ...problem('CREDENTIAL_EXPIRY', 'tls.cert', certificate?.expiryMessage, blocking),
+    ...problem('STORE_UNWRITABLE', 'database', outage, blocking),
+    ...problem('LEASE_LAPSED', 'cluster', !outage && membership?.suspendedReason, blocking),
+    ...problem('DISCOVERY_UNREACHABLE', 'discovery', sightings.disconnectedReason, blocking),
+    ...storeProblems(sources),
+    ...credentialProblems(sources, now),
+    ...nodeProblems(sources),
+    ...provisioningProblems(sources),
+    ...peerProblems(sources),
+  ];
+  return all.filter(
+    (each) => each === all.find(({ kind, subject }) => kind === each.kind && subject === each.subject),
+  );
+}
+
+/** The first blocking problem makes the provisioner not ready. The others are warnings. */
+export function readinessOf(problems: readonly FoundProblem[]): Readiness {
+  const why = problems.find((each) => each.blocksReadiness)?.message;
+  if (why !== undefined) return { ready: false, why };
+  return { ready: true, warning: problems.map((each) => each.message).join('; ') || undefined };
+}
+
+/** The stores share a disk or a database, so their failures are one problem. */
+function storeProblems({
+  eventLog,
+  storeProbe,
+  records,
+  webhooks,
+  database,
+}: ProblemSources): FoundProblem[] {
+  const stalled = webhooks?.all.map((each) => each.status()).find((each) => each.isStalled);
+  const errors = [
+    eventLog.status.failing && `the event log is not written: ${eventLog.status.error}`,
+    storeProbe?.error,
+    records.writeError && `the node records are not written: ${records.writeError}`,
+    stalled && `webhooks are stalled: ${stalled.cursor.lastError}`,
+  ];
+  return problem('STORE_UNWRITABLE', database ? 'database' : 'data_dir', errors.filter(Boolean).join('; '));
+}
+
+function credentialProblems(
+  { certificate, credentials, expiries }: ProblemSources,
+  now: number,
+): FoundProblem[] {
+  const authorities = credentials.flatMap(({ name, expiresAt }) =>
+    name.startsWith('certificates.') && expiresAt !== undefined ? { subject: name, expiresAt } : [],
+  );
+  const validities = [
+    ...tlsValidities(certificate?.current),
+    ...authorities,
+    ...(expiries?.validities ?? []),
+  ];
+  // An expired authority reports that as its fault too.
+  const unexpired = credentials.filter(
+    ({ name, expiresAt = now }) => name === 'tls.cert' || expiresAt >= now,
+  );
+  return [
+    ...expiryWarnings(validities, now).flatMap(({ subject, message, severity }) =>
+      problem('CREDENTIAL_EXPIRY', subject, message, { severity }),
+    ),
+    ...credentials
+      .filter(({ name }) => name !== 'tls.cert')
+      .flatMap(({ name, whyNot }) =>
+        problem(
+          'SIGNER_UNAVAILABLE',
+          name,
+          whyNot && `runs wait for ${name}, which cannot be used: ${whyNot}`,
+        ),
+      ),
+    ...[...unexpired, ...(expiries?.invalid ?? [])].flatMap(({ name, problem: why }) =>
+      problem(
+        name === 'certificates.vault' ? 'SIGNER_UNAVAILABLE' : 'FILE_INVALID',
+        name,
+        why && `${name}: ${why}`,
+      ),
+    ),
+  ];
+}
+
+function nodeProblems({ nodes: { EXPIRED, EXPIRING }, membership }: ProblemSources): FoundProblem[] {
+  const owner = membership ? ` of member ${membership.self.name}` : '';
+  const parts = [
+    EXPIRED > 0 && `the credentials of ${count(EXPIRED, 'node')}${owner} have expired`,
+    EXPIRING > 0 &&
+      `the credentials of ${count(EXPIRING, 'node')}${owner} expire soon, and their renewal is overdue`,
+  ];
+  const severity = EXPIRED > 0 ? 'CRITICAL' : 'WARNING';
+  return problem('NODE_CREDENTIALS', 'nodes', parts.filter(Boolean).join('; '), { severity });
+}
+
+function provisioningProblems(sources: ProblemSources): FoundProblem[] {
+  const { open, reason } = sources.breaker.status;
+  const invalid = sources.profiles?.status.problem;
+  const closed = sources.isEnrolmentClosed && 'enrolment is closed after a restore or a failover';
+  return [
+    ...problem('PROFILES_INVALID', 'profiles', invalid && `the previous profiles stay in use: ${invalid}`),
+    ...problem('HELPER_FAILING', 'helper', open && `the helper fails for every node: ${reason}`),
+    ...problem('ENROLMENT_CLOSED', 'enrolment', closed),
+    ...(sources.rollouts ?? []).flatMap(({ id, needsFollowUp, servesFailedProfile }) => {
+      const message = servesFailedProfile
+        ? `new machines still receive the profile with which rollout ${id} failed`
+        : needsFollowUp && `rollout ${id} has stopped with work left to do`;
+      return problem('ROLLOUT_UNRESOLVED', id, message);
+    }),
+  ];
+}
+
+/** Covers discovery instances, other members and the receivers of webhooks. */
+function peerProblems({ sightings, membership, peerSettings, webhooks }: ProblemSources): FoundProblem[] {
+  const members = membership?.view.members ?? [];
+  const lost = sightings.statuses
+    .filter((each) => !each.connected && each.lastError !== '')
+    .map(
+      ({ discovery, address = discovery, lastError }) => `discovery ${address} is not watched: ${lastError}`,
+    );
+  const differences = members.flatMap((member) => {
+    const settings = peerSettings?.differences(member).join(', ');
+    return settings
+      ? `members ${[membership?.self.name, member.name].sort().join(' and ')} differ in ${settings}`
+      : [];
+  });
+  return [
+    ...problem('DISCOVERY_UNREACHABLE', 'discovery', lost.join('; '), { severity: 'WARNING' }),
+    ...problem('MEMBERS_DIFFER', 'cluster', differences.join('; ')),
+    ...members.flatMap(({ name, state }) =>
+      problem('MEMBER_DOWN', name, state === 'DOWN' && `member ${name} is down`),
+    ),
+    ...(webhooks?.all ?? []).flatMap((webhook) => {
+      const { name, cursor, lagMs } = webhook.status();
+      const isFailing = webhook.isDelivering && cursor.failures > 0 && lagMs > maxWebhookLagMs;
+      return problem('WEBHOOK_FAILING', name, isFailing && `webhook ${name} fails: ${cursor.lastError}`);
+    }),
+  ];
+}
+
+/** Returns no problem if there is no message. */
+function problem(
+  kind: ProblemKind,
+  subject: string,
+  message: string | false | undefined,
+  overrides: Partial<FoundProblem> = {},
+): FoundProblem[] {
+  const [severity, advice] = problemKinds[kind];
+  return message ? [{ kind, subject, severity, message, advice, ...overrides }] : [];
+}

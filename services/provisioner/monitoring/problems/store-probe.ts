@@ -1,0 +1,53 @@
+// Detects a full disk and failed writes of the keyed store, and their end, even if the site is idle.
+
+import { statfs } from 'node:fs/promises';
+import type { KeyedStore } from '../../store/keyed-store.js';
+import { StoreError } from '../../store/log-store.js';
+
+/** A smaller write could fit into the file's last block on a full disk. */
+const padding = ' '.repeat(8_192);
+
+export class StoreProbe {
+  /** The keyed store, with its writes observed. */
+  readonly keyed: KeyedStore;
+  readonly #dataDir: string | undefined;
+  #writeError: string | undefined;
+  #diskError: string | undefined;
+
+  /** @param dataDir undefined if the stores are in a database */
+  constructor(store: KeyedStore, dataDir: string | undefined) {
+    const failed = (error: unknown): never => {
+      if (error instanceof StoreError) this.#writeError = error.message;
+      throw error;
+    };
+    this.#dataDir = dataDir;
+    this.keyed = {
+      get: (...args) => store.get(...args),
+      load: (...args) => store.load(...args),
+      list: (...args) => store.list(...args),
+      count: (space) => store.count(space),
+      used: (counter) => store.used(counter),
+      close: () => store.close(),
+      put: (...args) => store.put(...args).catch(failed),
+      delete: (...args) => store.delete(...args).catch(failed),
+    };
+  }
+
+  get error(): string | undefined {
+    return this.#writeError ?? this.#diskError;
+  }
+
+  /** Checks the free space and, after a failure, tries a write. @throws the store's error */
+  async poll(): Promise<void> {
+    const disk = this.#dataDir && (await statfs(this.#dataDir).catch(() => undefined));
+    // Some file systems report no size.
+    const isFull = disk && disk.blocks > 0 && disk.bavail === 0;
+    this.#diskError = isFull ? `no space is left on the disk of ${this.#dataDir}` : undefined;
+    if (this.#writeError === undefined) return;
+    const ifVersion = (await this.keyed.get('site', 'write-probe'))?.version ?? null;
+    const result = await this.keyed.put('site', 'write-probe', padding, { ifVersion });
+    if (result.status !== 'OK') return;
+    await this.keyed.delete('site', 'write-probe', result.version);
+    this.#writeError = undefined;
+  }
+}

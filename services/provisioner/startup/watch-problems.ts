@@ -1,0 +1,65 @@
+// Starts the periodic tasks that detect and announce the site's problems.
+
+import { type Clock, sleep } from '../../../shared/async/clock.js';
+import type { Logger } from '../../../shared/telemetry/logger.js';
+import type { ProvisionerConfig } from '../config.js';
+import type { EventSink } from '../model/event.js';
+import { ProblemAnnouncer } from '../monitoring/problems/announcer.js';
+import type { ExpiryProbe } from '../monitoring/problems/expiry-probe.js';
+import type { StoreProbe } from '../monitoring/problems/store-probe.js';
+import type { Overview } from '../monitoring/status/overview.js';
+import type { Webhooks } from '../monitoring/webhooks/webhooks.js';
+import { StoreError } from '../store/log-store.js';
+import type { OpenCluster } from './open-cluster.js';
+import type { Trust } from './trust.js';
+
+export interface ProblemContext {
+  readonly provisioner: { readonly overview: Overview; readonly events: EventSink };
+  readonly expiries: ExpiryProbe;
+  readonly storeProbe: StoreProbe;
+  readonly webhooks: Webhooks;
+  readonly cluster: OpenCluster;
+  readonly trust: Trust;
+  readonly clock: Clock;
+  readonly log: Logger;
+}
+
+/** Each task has its own loop until the signal is aborted, so that a hanging store or peer delays no other. */
+export function watchProblems(config: ProvisionerConfig, context: ProblemContext, signal: AbortSignal): void {
+  const { provisioner, expiries, storeProbe, webhooks, cluster, trust, clock, log } = context;
+  const { overview, events } = provisioner;
+  const every = async (intervalMs: number, task: () => Promise<unknown>) => {
+    while (!signal.aborted) {
+      await task().catch((err: unknown) => {
+        if (err instanceof StoreError || signal.aborted) return;
+        log.error({ event: 'problem_check_failed', err }, "cannot check the site's problems");
+      });
+      await sleep(clock, intervalMs, signal).catch(() => {});
+    }
+  };
+  const announcer = new ProblemAnnouncer({
+    store: storeProbe.keyed,
+    member: config.member?.name ?? '',
+    isLive: (name) =>
+      cluster.membership.view.members.some((each) => each.name === name && each.state !== 'DOWN'),
+    events,
+    clock,
+  });
+  const files = new Map(config.expiry_files.map((path) => [path, path]));
+  if (trust.signing && config.jwt_signing_token) files.set('jwt_signing_token', config.jwt_signing_token);
+  const { tls } = trust;
+  if (tls)
+    void every(15_000, () => expiries.readDiscoveries(overview.status().discoveries, tls.files.current));
+  void every(5_000, () => expiries.readFiles(files, log));
+  void every(2_000, () => storeProbe.poll());
+  void every(5_000, () => announcer.announce());
+  void every(5_000, async () => {
+    announcer.observe(overview.status().problems);
+    // In a database outage, no member has a lease, so each webhook's last owner posts.
+    const assigned = webhooks.all.filter(({ name }) => cluster.webhooks.isAssigned(name));
+    const failures = announcer.started.filter(({ kind }) => kind === 'STORE_UNWRITABLE');
+    await Promise.all(
+      webhooks.all.map((each) => each.postDirectly(failures, assigned.includes(each), signal)),
+    );
+  });
+}
