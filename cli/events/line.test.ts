@@ -11,6 +11,7 @@ import {
 } from '../../shared/gen/slipway/provisioner/v1/events.js';
 import { HostState, Outcome, Step, UpdateState } from '../../shared/gen/slipway/provisioner/v1/host.js';
 import { toDuration } from '../../shared/grpc/time.js';
+import { sampleProblem } from '../../test/support/provisioning-events.js';
 import { fromNoon, plainView } from '../../test/support/views.js';
 import { enumNames } from '../text/enum-name.js';
 import { eventLine, gapLine } from './line.js';
@@ -100,6 +101,16 @@ const events: readonly (readonly [keyof typeof EventType, Details, string])[] = 
   ],
   ['PAUSED', { $case: 'paused', value: { by: 'eve', message: 'switch' } }, 'by eve: switch'],
   ['RESUMED', { $case: 'resumed', value: { by: '', message: '' } }, ''],
+  [
+    'PROBLEM_STARTED',
+    { $case: 'problemStarted', value: { ...sampleProblem, members: [] } },
+    'CRITICAL STORE_UNWRITABLE: no space',
+  ],
+  [
+    'PROBLEM_ENDED',
+    { $case: 'problemEnded', value: { ...sampleProblem, members: [] } },
+    'STORE_UNWRITABLE: data_dir',
+  ],
   ['LEADER_WON', { $case: 'leaderWon', value: {} }, 'this provisioner is now the leader'],
   [
     'LEADER_LOST',

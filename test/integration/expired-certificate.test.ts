@@ -33,7 +33,10 @@ async function filesOf(site: TestSite, service: string, firstLifetimeMs = hourMs
   onTestFinished(() => folder.remove());
   const renew = async (lifetimeMs: number) => {
     const notAfter = new Date(Date.now() + lifetimeMs);
-    folder.put(await site.issue({ ...ofService(service), notAfter }), [site.ca]);
+    folder.put(
+      await site.issue({ ...ofService(service), notBefore: new Date(Date.now() - 60_000), notAfter }),
+      [site.ca],
+    );
   };
   await renew(firstLifetimeMs);
   return { renew, tls: { mode: 'required', ...folder.paths } };

@@ -153,8 +153,8 @@ export function sampleEvents(
     },
     PAUSED: { type: 'PAUSED', by: 'ops.example.net', message: 'maintenance' },
     RESUMED: { type: 'RESUMED', by: 'ops.example.net', message: '' },
-    PROBLEM_STARTED: { type: 'PROBLEM_STARTED', ...sampleProblem },
-    PROBLEM_ENDED: { type: 'PROBLEM_ENDED', ...sampleProblem },
+    PROBLEM_STARTED: { type: 'PROBLEM_STARTED', ...sampleProblem, members: ['a'] },
+    PROBLEM_ENDED: { type: 'PROBLEM_ENDED', ...sampleProblem, members: ['a'] },
     BREAKER_OPENED: { type: 'BREAKER_OPENED', failures: 20, reason: 'HELPER_EXIT', message: 'exit code 3' },
     BREAKER_CLOSED: { type: 'BREAKER_CLOSED', afterMs: 90_000 },
   };

@@ -183,9 +183,9 @@ function detailsOf(event: ProvisioningEvent, at: number): Details {
     case 'RESUMED':
       return { $case: 'resumed', value: { by: truncate(event.by), message: truncate(event.message) } };
     case 'PROBLEM_STARTED':
-      return { $case: 'problemStarted', value: { ...event, members: [] } };
+      return { $case: 'problemStarted', value: { ...event, members: [...event.members] } };
     case 'PROBLEM_ENDED':
-      return { $case: 'problemEnded', value: { ...event, members: [] } };
+      return { $case: 'problemEnded', value: { ...event, members: [...event.members] } };
     case 'BREAKER_OPENED': {
       const { failures, reason, message } = event;
       return { $case: 'breakerOpened', value: { failures, reason, message: truncate(message) } };

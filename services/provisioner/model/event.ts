@@ -290,8 +290,8 @@ export type ProvisioningEvent =
       readonly holder: string;
       readonly keyHash: string;
     }
-  | ({ readonly type: 'PROBLEM_STARTED' } & SiteProblem)
-  | ({ readonly type: 'PROBLEM_ENDED' } & SiteProblem)
+  | ({ readonly type: 'PROBLEM_STARTED'; readonly members: readonly string[] } & SiteProblem)
+  | ({ readonly type: 'PROBLEM_ENDED'; readonly members: readonly string[] } & SiteProblem)
   | { readonly type: 'PAUSED'; readonly by: string; readonly message: string }
   | { readonly type: 'RESUMED'; readonly by: string; readonly message: string }
   | {

@@ -44,8 +44,8 @@ it('announces the start, an escalation and the end once for all members', async 
   const run = site();
   expect(await run(600, { a: [warning], b: [warning] })).toEqual([started]);
   expect(await run(600, { a: [], b: [{ ...warning, message: 'another count' }] })).toEqual([]);
-  expect(await run(600, { a: [sampleProblem], b: [warning] })).toEqual([started]);
-  expect(await run(60, { a: [], b: [] })).toEqual([ended]);
+  expect(await run(600, { b: [warning], c: [sampleProblem] })).toEqual([started]);
+  expect(await run(60, { b: [], c: [] })).toEqual([ended]);
 });
 
 it('repeats no start after a restart, and announces an end that it missed', async () => {

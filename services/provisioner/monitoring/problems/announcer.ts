@@ -98,14 +98,14 @@ export class ProblemAnnouncer {
       const known = announced.get(problemKey(problem));
       if (known && bySeverity(known.problem, problem) <= 0) continue;
       announced.set(problemKey(problem), { problem, members: known?.members ?? [] });
-      changes.push({ type: 'PROBLEM_STARTED', ...problem });
+      changes.push({ type: 'PROBLEM_STARTED', ...problem, members: [member].filter(Boolean) });
     }
     const after: typeof before = [];
     for (const [key, { problem, members }] of announced) {
       const seenBy = new Set(members.filter((name) => this.#mayStillSee(name)));
       if (this.#current.has(key)) seenBy.add(member);
       if (seenBy.size > 0) after.push({ problem, members: [...seenBy].sort() });
-      else changes.push({ type: 'PROBLEM_ENDED', ...problem });
+      else changes.push({ type: 'PROBLEM_ENDED', ...problem, members: members.filter(Boolean) });
     }
     if (isDeepStrictEqual(before, after)) return;
     const { status } = await store.put('site', 'problems', after, { ifVersion: entry?.version ?? null });

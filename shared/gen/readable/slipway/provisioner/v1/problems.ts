@@ -17,7 +17,7 @@ export interface SiteProblem {
   message: string;
   /** The human-readable remedy. Commands and settings are in backticks. */
   advice: string;
-  /** The cluster members that report it. Empty without a cluster, and in events. */
+  /** The cluster members that report it; in an event, the first or the last to do so. Empty without a cluster. */
   members: string[];
 }
 
