@@ -32,6 +32,7 @@ plugins:
       - slipway.provisioner.v1.FleetService
       - slipway.provisioner.v1.InspectionService
       - slipway.provisioner.v1.PlanService
+      - slipway.provisioner.v1.AuthorityService
       - slipway.provisioner.v1.ProvisioningEventService
       - slipway.provisioner.v1.WebhookService
       - slipway.provisioner.v1.RolloutService

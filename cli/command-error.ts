@@ -8,6 +8,8 @@ export const exitCodes = {
   notFound: 3,
   unreachable: 4,
   notAllowed: 5,
+  /** The operation needs another call. */
+  unfinished: 6,
 } as const;
 
 export type ExitCode = (typeof exitCodes)[keyof typeof exitCodes];

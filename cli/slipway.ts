@@ -121,7 +121,8 @@ const exitCodeHelp = `
 Run "slipway COMMAND --help" for details of a command.
 
 Exit codes: 0 success, 1 failure, 2 invalid arguments or configuration,
-3 not found, 4 service or node unreachable, 5 permission denied.`;
+3 not found, 4 service or node unreachable, 5 permission denied,
+6 unfinished (ca rotate).`;
 
 /** Returns the message of an expected error, or undefined for a bug. */
 function expectedErrorMessage(error: unknown): string | undefined {

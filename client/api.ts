@@ -1,6 +1,7 @@
 // Declares the client's public interface. The declarations need no gRPC or Node.js types.
 
 import type { ListRefusalsResponse } from '../shared/gen/readable/slipway/discovery/v1/refusals.js';
+import type * as authorities from '../shared/gen/readable/slipway/provisioner/v1/authorities.js';
 import type * as events from '../shared/gen/readable/slipway/provisioner/v1/events.js';
 import type * as fleet from '../shared/gen/readable/slipway/provisioner/v1/fleet.js';
 import type * as identity from '../shared/gen/readable/slipway/provisioner/v1/identity.js';
@@ -120,6 +121,12 @@ export interface Client {
   problems(): Promise<inspection.ListNodeProblemsResponse>;
   /** Returns the paths, credential terms and facts of the last configuration that a node confirmed. */
   delivery(identity: string): Promise<inspection.GetDeliveryResponse>;
+  /** Returns the public parts of the loaded CAs. */
+  authorities(): Promise<authorities.GetAuthoritiesResponse>;
+  /** Renews the nodes whose certificates have other CAs than these loaded ones. */
+  approveAuthorities(
+    request: Partial<authorities.ApproveAuthoritiesRequest>,
+  ): Promise<authorities.ApproveAuthoritiesResponse>;
   /** Lists the stored facts, labels, token extensions and TPM of each node, ordered by identity. */
   profileInputs(filter?: NodeFilter): AsyncGenerator<inspection.NodeProfileInput, void, undefined>;
   /** Lists the bound and the retired names, ordered by identity. */

@@ -8,6 +8,10 @@ import type { ListProfileInputsResponse } from '../shared/gen/readable/slipway/p
 import type { PlanNodesResponse } from '../shared/gen/readable/slipway/provisioner/v1/plan.js';
 import type { ListHostsResponse } from '../shared/gen/readable/slipway/provisioner/v1/provisioner.js';
 import { RefusalServiceService } from '../shared/gen/slipway/discovery/v1/refusals.js';
+import {
+  ApproveAuthoritiesRequest,
+  AuthorityServiceService as authorities,
+} from '../shared/gen/slipway/provisioner/v1/authorities.js';
 import { ProvisioningEventServiceService as eventLog } from '../shared/gen/slipway/provisioner/v1/events.js';
 import {
   FleetServiceService as fleet,
@@ -207,6 +211,9 @@ export function connect(options: ConnectOptions = {}): Client {
     },
     problems: () => call(inspection.listNodeProblems, { limit: pageSize }),
     delivery: (identity) => call(inspection.getDelivery, { identity }),
+    authorities: () => call(authorities.getAuthorities, { omitNode: false, compareMembers: false }),
+    approveAuthorities: (request) =>
+      call(authorities.approveAuthorities, ApproveAuthoritiesRequest.create(request)),
     pending: () => call(identities.listPendingMachines, {}),
     approve: (identity, nodeKey = '') =>
       call(identities.approveIdentity, { identity, nodeKey, unverified: false }),

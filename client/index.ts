@@ -1,6 +1,7 @@
 // The entry point of `import ... from 'slipway'`.
 
 export type { ListRefusalsResponse } from '../shared/gen/readable/slipway/discovery/v1/refusals.js';
+export type * from '../shared/gen/readable/slipway/provisioner/v1/authorities.js';
 export type {
   BindingChange,
   EventType,

@@ -115,6 +115,8 @@ test('status counts the nodes of each CA, and says why a node lacks the statemen
     { identity: 'foreign', trustedCas: [c.key] },
     { identity: 'ahead', trustedCas: [a.key], caStatement: 4 },
     { identity: 'retired', reason: 'NODE_RETIRED' },
+    { identity: 'refused', reason: 'NODE_REFUSED' },
+    { identity: 'stranger', reason: 'TOKEN_REVOKED' },
   ].map(NodeRecord.fromPartial);
   expect(caStatus(records, [statement(1, a, a, b)])).toMatchObject({
     statement: 1,

@@ -1,8 +1,9 @@
 // The `slipway ca` commands, which show, create and replace a site's CAs.
 
 import { existsSync, readdirSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { type Command, Option } from 'commander';
+import { SettingsError } from '../../client/settings-error.js';
 import { loadCertificateSettings } from '../../services/provisioner/config.js';
 import {
   parseSshAuthority,
@@ -10,51 +11,50 @@ import {
 } from '../../services/provisioner/credentials/certificates/ssh-authority.js';
 import { VaultSigner } from '../../services/provisioner/credentials/certificates/vault-signer.js';
 import type { CertificateSettings } from '../../services/provisioner/model/certificate-settings.js';
-import { messageOf } from '../../shared/errors.js';
+import { ignoreErrors, messageOf } from '../../shared/errors.js';
 import { maxFileBytes, readTextFile } from '../../shared/files/text-file.js';
 import { isSelfSigned, parseCertificates } from '../../shared/tls/certificate-chain.js';
 import { createSiteAuthority } from '../certs/development.js';
 import { CommandError } from '../command-error.js';
+import { addConnectionOptions, type ConnectionOptions } from '../connection/options.js';
 import { createAuthorities } from '../init/authorities.js';
 import { siteFile } from '../site/files.js';
 import { findSite, type SiteChoice } from '../site/find.js';
 import { sitePaths, systemDirectory } from '../site/layout.js';
 import type { Terminal } from '../terminal.js';
+import { fetchCas } from './loaded.js';
+import { defineRotate } from './rotate.js';
+import { nameCas, readRotations } from './rotation.js';
+import { sshKeysOf } from './rotation-files.js';
 import { defineStatus } from './status.js';
 import { defineTrust } from './trust.js';
 
-interface Options extends SiteChoice {
+interface Options extends SiteChoice, ConnectionOptions {
   readonly ssh?: true;
   readonly config?: string;
 }
 
 export function defineCa(ca: Command, terminal: Terminal): void {
-  ca.command('show')
+  const show = ca
+    .command('show')
     .description("Print the root certificate of the node CA, or the SSH host CA's line for known_hosts")
     .option('--ssh', 'print the line for known_hosts')
-    .option(
-      '--site <DIR>',
-      `the site (default: the current directory, the current context's, or ${systemDirectory})`,
+    .addOption(
+      new Option(
+        '--site <DIR>',
+        `the site (default: the current directory, the current context's, or ${systemDirectory})`,
+      ).conflicts(['context', 'provisioner']),
     )
-    .addOption(new Option('--context <NAME>', 'use the site that saved this context').conflicts('site'))
     .addOption(
       new Option(
         '--config <FILE>',
         "the provisioner's configuration (default: SLIPWAY_CONFIG, or the site's)",
-      ).conflicts(['site', 'context']),
-    )
-    .action(async ({ ssh, ...options }: Options) => {
-      const settings = loadCertificateSettings({
-        file: configFileOf(options, terminal.env),
-        env: terminal.env,
-      });
-      const text = await (ssh ? knownHostsLine(settings) : rootOf(settings)).catch((cause: unknown) => {
-        throw new CommandError(`cannot show the ${ssh ? 'SSH host' : 'node'} CA: ${messageOf(cause)}`, {
-          cause,
-        });
-      });
-      terminal.out(text);
-    });
+      ).conflicts(['site', 'context', 'provisioner']),
+    );
+  addConnectionOptions(show, 'provisioner').action(async (options: Options) => {
+    terminal.out(await trustedText(options, terminal));
+  });
+  defineRotate(ca, terminal);
   ca.command('create')
     .description("Create a site CA, a node CA and an SSH host CA, with which to replace a site's")
     .argument('<DIR>', 'a new or empty directory')
@@ -69,6 +69,42 @@ export function defineCa(ca: Command, terminal: Terminal): void {
   defineStatus(ca, terminal);
 }
 
+/** Prefers the site's files, which need no running service. */
+async function trustedText(options: Options, terminal: Terminal): Promise<string> {
+  if (options.provisioner !== undefined) return fromProvisioner(options, terminal);
+  let hasSite = false;
+  try {
+    const file = configFileOf(options, terminal.env);
+    hasSite = true;
+    return await fromFiles(file, options, terminal);
+  } catch (error) {
+    if ((options.site ?? options.config) !== undefined) throw error;
+    return fromProvisioner(options, terminal).catch((remote: unknown) => {
+      const hasNoContext = remote instanceof SettingsError && remote.reason === 'CERTIFICATE_REQUIRED';
+      throw hasSite || hasNoContext ? error : remote;
+    });
+  }
+}
+
+async function fromFiles(file: string | undefined, { ssh }: Options, { env }: Terminal): Promise<string> {
+  const settings = loadCertificateSettings({ file, env });
+  return await (ssh ? sshLinesOf(settings) : rootOf(settings)).catch((cause: unknown) => {
+    throw new CommandError(`cannot show the ${ssh ? 'SSH host' : 'node'} CA: ${messageOf(cause)}`, { cause });
+  });
+}
+
+async function fromProvisioner(options: Options, terminal: Terminal): Promise<string> {
+  const kind = options.ssh ? 'ssh' : 'node';
+  const loaded = await fetchCas(options, terminal, { omitNode: kind === 'ssh', compareMembers: false });
+  const trusted = loaded[kind]?.trusted ?? [];
+  if (trusted.length === 0) throw new CommandError(`the provisioner has no ${nameCas([kind])} to show`);
+  return kind === 'ssh' ? knownHostsLines(trusted) : trusted.join('');
+}
+
+function knownHostsLines(keys: readonly string[]): string {
+  return keys.map((key) => `@cert-authority * ${key}\n`).join('');
+}
+
 /** Returns undefined if the environment has the settings or names their file, as in a container. */
 function configFileOf({ config, ...choice }: Options, env: Terminal['env']): string | undefined {
   const isInEnvironment = Object.keys(env).some((name) => /^SLIPWAY_(?:CONFIG$|CERTIFICATES_)/.test(name));
@@ -77,9 +113,12 @@ function configFileOf({ config, ...choice }: Options, env: Terminal['env']): str
   return siteFile(findSite(choice, env), sitePaths.provisioner);
 }
 
-async function knownHostsLine({ ssh_ca_key: path }: CertificateSettings): Promise<string> {
+async function sshLinesOf({ ssh_ca_key: path }: CertificateSettings): Promise<string> {
   if (path === undefined) throw new Error('certificates.ssh_ca_key is not set');
-  return `@cert-authority * ${sshPublicKeyOf(parseSshAuthority(readTextFile(path, maxFileBytes.tls)))}\n`;
+  const key = sshPublicKeyOf(parseSshAuthority(readTextFile(path, maxFileBytes.tls)));
+  const site = ignoreErrors(() => findSite({ site: dirname(path) }, {}));
+  const both = site === undefined ? [] : sshKeysOf(readRotations(site).at(-1));
+  return knownHostsLines(both.includes(key) ? both : [key]);
 }
 
 async function rootOf({ ca_cert: path, vault }: CertificateSettings): Promise<string> {

@@ -1,7 +1,7 @@
 // The `slipway ca status` command, which compares the CAs that nodes report with the statements file.
 
 import type { Command } from 'commander';
-import type { NodeRecord } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
+import { type NodeRecord, NodeState } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { count } from '../../shared/text.js';
 import { type CaStatement, keysOf, wouldAccept } from '../../shared/trust/ca-statement.js';
 import { CommandError, exitCodes, SilentExitError } from '../command-error.js';
@@ -27,7 +27,7 @@ interface Options extends ConnectionOptions, FilterOptions, StatementsChoice {
   readonly json?: true;
 }
 
-const reasons = {
+export const statementReasons = {
   PENDING: 'has not received it yet',
   NOT_REPORTING: 'cannot receive it: not configured, not enrolled, or an older agent',
   OTHER_CAS: 'trusts other CAs, and would accept no statement in the file',
@@ -51,10 +51,19 @@ export function defineStatus(ca: Command, terminal: Terminal): void {
   });
 }
 
-/** Returns the document of `--json`. Retired nodes do not count. */
+/** The failures of a machine that the site does not admit. */
+const notAdmitted = /^(TOKEN_.*|TPM_.*|IDENTITY_NOT_ALLOWED|SECRET_MISMATCH|KEY_REQUIRED|KEY_MISMATCH)$/;
+
+/** Returns true for a retired or refused machine, which will never receive a new CA. */
+export function isRejected({ state, reason, confirmedAt }: NodeRecord): boolean {
+  if (reason === 'NODE_RETIRED' || reason === 'NODE_REFUSED') return true;
+  return confirmedAt === undefined && (state === NodeState.SHUT_DOWN || notAdmitted.test(reason));
+}
+
+/** Returns the document of `--json`. Rejected machines do not count. */
 export function caStatus(records: readonly NodeRecord[], statements: readonly CaStatement[]) {
   const nodes = records
-    .filter(({ reason }) => reason !== 'NODE_RETIRED')
+    .filter((record) => !isRejected(record))
     .map(({ identity, trustedCas, caStatement = 0, lastSeenAt }) => ({
       identity,
       trustedCas,
@@ -66,7 +75,7 @@ export function caStatus(records: readonly NodeRecord[], statements: readonly Ca
   for (const key of nodes.flatMap(({ trustedCas }) => trustedCas))
     counts.set(key, (counts.get(key) ?? 0) + 1);
 
-  const reasonOf = (node: (typeof nodes)[number]): keyof typeof reasons | undefined => {
+  const reasonOf = (node: (typeof nodes)[number]): keyof typeof statementReasons | undefined => {
     if (statements.length === 0) return undefined;
     if (node.trustedCas.length === 0) return 'NOT_REPORTING';
     if (wouldAccept(statements, node)) return 'PENDING';
@@ -122,7 +131,7 @@ function textOf(
         node.identity,
         String(node.caStatement),
         formatTime(node.lastSeenAt, view) || 'never',
-        reasons[node.reason],
+        statementReasons[node.reason],
       ]),
     ),
   ].join('\n')}\n`;

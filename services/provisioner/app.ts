@@ -11,6 +11,7 @@ import { refusalService } from '../../shared/refusals/refusal-service.js';
 import type { Logger } from '../../shared/telemetry/logger.js';
 import { Metrics } from '../../shared/telemetry/metrics.js';
 import { type Monitor, startMonitor } from '../../shared/telemetry/monitor.js';
+import { authorityService } from './api/authority-service.js';
 import { provisioningEventService } from './api/events-service.js';
 import { fleetService } from './api/fleet-service.js';
 import { identityService } from './api/identity-service.js';
@@ -195,6 +196,7 @@ export async function createApp(
           log,
         }),
         planService(provisioner.planner, cluster.peerSettings, log),
+        authorityService(trust, provisioner.caApproval, cluster.peerSettings, log),
         identityService({
           ...provisioner.nodeKeys,
           commands: provisioner.bindingCommands,

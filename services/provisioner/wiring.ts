@@ -24,6 +24,7 @@ import { createBindingWork, createControl } from './startup/wiring/operator.js';
 import { createRuns } from './startup/wiring/run.js';
 import { createNetwork } from './startup/wiring/transport.js';
 import {
+  createCaApproval,
   createCaDistribution,
   createPlanner,
   createRolloutSite,
@@ -31,6 +32,7 @@ import {
   createUpdater,
 } from './startup/wiring/updates.js';
 import type { SiteRefusals } from './transport/sightings/site-refusals.js';
+import type { CaApproval } from './updates/ca-approval.js';
 import type { StoredDeliveries } from './updates/deliveries/deliveries.js';
 import type { Planner } from './updates/plan/planner.js';
 import type { RolloutSite } from './updates/rollouts/context.js';
@@ -45,6 +47,7 @@ export interface Provisioner {
   readonly updater: Updater;
   readonly deliveries: StoredDeliveries;
   readonly planner: Planner;
+  readonly caApproval: CaApproval;
   readonly rolloutSite: RolloutSite;
   readonly refusals: SiteRefusals;
   readonly nodeKeys: NodeKeys;
@@ -85,7 +88,8 @@ export function createProvisioner(
   const isPaused = () => pause.record !== undefined;
   const planner = createPlanner(base, runs);
   const { tracker, inspector, assessor } = createTracking(base, network, runs, planner);
-  const updater = createUpdater(base, network, runs, { tracker, planner }, isPaused);
+  const caApproval = createCaApproval(base);
+  const updater = createUpdater(base, network, runs, { tracker, planner, caApproval }, isPaused);
   const pause: OperatorPause = createPause(base, network, fleet, updater);
   const { nodeKeys } = network;
   const { adoption, bindingCommands } = createBindingWork(base, network, runs, fleet, isPaused);
@@ -129,6 +133,7 @@ export function createProvisioner(
     control,
     deliveries: runs.deliveries,
     planner,
+    caApproval,
     rolloutSite: createRolloutSite(base, network, planner),
     updater,
     refusals: network.refusals,
@@ -149,13 +154,14 @@ export function createProvisioner(
       nodeKeys.start();
       network.sightings.start();
       caDistribution.start();
+      void caApproval.start();
       assessor.start();
     },
     stopRuns: async (graceMs) => {
       stopping = true;
       onReadinessChange();
       intake.stop();
-      for (const each of [tracker, inspector, assessor]) each.close();
+      for (const each of [tracker, inspector, assessor, caApproval]) each.close();
       await Promise.all([fleet.stop(graceMs), updater.stop(graceMs)]);
     },
     close: async () => {

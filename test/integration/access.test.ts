@@ -88,6 +88,8 @@ const table: Readonly<Record<string, Requirement>> = {
   [`${inspection}/GetDelivery`]: readers,
   [`${inspection}/ListProfileInputs`]: operators,
   [`${plans}/PlanNodes`]: operators,
+  'slipway.provisioner.v1.AuthorityService/GetAuthorities': readers,
+  'slipway.provisioner.v1.AuthorityService/ApproveAuthorities': operators,
   [`${fleet}/ListNodeRecords`]: readers,
   [`${fleet}/GetFleetTotals`]: readers,
   [`${fleet}/RestartNode`]: operators,

@@ -28,6 +28,7 @@ export function toInstallationStatus(record: NodeRecord, now: number): Installat
       notBefore: optionalTimestamp(credential.notBefore),
       expiresAt: optionalTimestamp(credential.expiresAt),
       issuer: credential.issuer ?? '',
+      authority: credential.authority,
       renewalFailure: renewalFailureOf(record, credential, now)?.reason ?? '',
     })),
     modifiedPaths: [...(installation?.modifiedPaths ?? [])],

@@ -2,6 +2,7 @@
 
 import type { ServiceDefinition } from '@grpc/grpc-js';
 import { RefusalServiceService } from '../../../shared/gen/slipway/discovery/v1/refusals.js';
+import { AuthorityServiceService } from '../../../shared/gen/slipway/provisioner/v1/authorities.js';
 import { PeerServiceService } from '../../../shared/gen/slipway/provisioner/v1/cluster.js';
 import { ProvisioningEventServiceService } from '../../../shared/gen/slipway/provisioner/v1/events.js';
 import { FleetServiceService } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
@@ -110,6 +111,10 @@ export const rpcs: ReadonlyMap<string, Rpc> = new Map([
     listProfileInputs: { access: operators, limits: { maxCalls: 16 }, route: any },
   }),
   ...declare(PlanServiceService, { planNodes: { access: operators, limits: { maxCalls: 16 }, route: any } }),
+  ...declare(AuthorityServiceService, {
+    getAuthorities: { access: readers, limits: paged, route: any },
+    approveAuthorities: { access: operators, limits: dialling, route: any },
+  }),
   ...declare(RolloutServiceService, {
     startRollout: { access: operators, limits: { maxCalls: 64, maxRequestBytes: 16 << 20 }, route: any },
     getRollout: { access: readers, limits: paged, route: any },

@@ -71,6 +71,21 @@ export class PeerSettings {
     return [...differing].sort();
   }
 
+  /** Compares settings now. Returns a line for each live member that is not shown to have the same values. */
+  async describeDifferences(settings: readonly string[]): Promise<string[]> {
+    const { digest, fetch, membership } = this.#options;
+    const lines = this.#livePeers().map(async (member) => {
+      const theirs = await fetch(member).catch(() => undefined);
+      if (theirs === undefined) return `member ${member.name} does not answer`;
+      if (!settings.every((name) => name in theirs))
+        return `member ${member.name} runs an older release; upgrade it`;
+      const ours = await digest(member.peerToken);
+      const names = settings.filter((name) => ours[name] !== theirs[name]).join(', ');
+      return names ? `members ${membership.self.name} and ${member.name} differ in ${names}` : [];
+    });
+    return (await Promise.all(lines)).flat();
+  }
+
   #livePeers(): Member[] {
     const { view, self } = this.#options.membership;
     return view.members.filter(({ state, instance }) => state !== 'DOWN' && instance !== self.instance);

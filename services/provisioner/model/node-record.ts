@@ -94,7 +94,7 @@ export interface RenewalFailure extends Pick<RecordedUpdate, 'runId' | 'since' |
   readonly kind: CredentialKind;
   /** How often the credential has failed alone. At 0, another credential may have been the cause. */
   readonly attempts: number;
-  /** True if the node asked for the renewal before the credential was due. */
+  /** True if the node or a CA rotation asked for the renewal before the credential was due. */
   readonly wasRequested?: boolean | undefined;
 }
 

@@ -6,6 +6,7 @@ import { type SettingDigests, webhookPrefix } from '../cluster/peer-settings.js'
 import type { ProvisionerConfig } from '../config.js';
 import { readHeaders } from '../monitoring/webhooks/headers.js';
 import { readKeys } from '../monitoring/webhooks/signing.js';
+import { type CaSources, caSettings } from '../updates/loaded-cas.js';
 import type { Trust } from './trust.js';
 
 /** Capacities, timeouts and paths are left out, because they may depend on the machine. */
@@ -40,7 +41,7 @@ const unorderedSettings = [
  */
 export async function digestSettings(
   config: ProvisionerConfig,
-  trust: Pick<Trust, 'tokens' | 'verificationKey' | 'revoked' | 'tpms'>,
+  trust: Pick<Trust, 'tokens' | 'verificationKey' | 'revoked' | 'tpms'> & CaSources,
   key: string,
   profilesRevision: string | undefined,
 ): Promise<SettingDigests> {
@@ -55,6 +56,7 @@ export async function digestSettings(
       [url.reveal(), types.toSorted(), outcomes.toSorted(), keys.sort(), ...extras],
     ] as const;
   });
+  const { vault } = config.certificates;
   const values: (readonly [string, unknown])[] = [
     ...plainSettings.map((name) => [name, config[name]] as const),
     ...unorderedSettings.map((name) => [name, config[name]?.toSorted()] as const),
@@ -64,6 +66,9 @@ export async function digestSettings(
     ['profiles', profilesRevision],
     ['digest_key_file', config.digestKey?.reveal()],
     ['attestation', trust.tpms?.fingerprints],
+    ...Object.entries(await caSettings(trust)),
+    // The URL may be that of a local Vault agent.
+    ['certificates.vault', vault.url && [vault.namespace, vault.mount, vault.role]],
     ['cluster.synchronous_failover', config.cluster.synchronous_failover],
     [
       'token',

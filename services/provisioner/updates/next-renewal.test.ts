@@ -116,7 +116,7 @@ test('limits early renewals for each node and for the fleet, without delaying re
 
 test('renews a certificate that ends with its CA only if it is unusable', () => {
   const renewed = (record: NodeRecord, hours: number) =>
-    nextRenewal(record, { renewalDue: true }, hour(hours), ({ kind }) => kind === tls)?.credentials;
+    nextRenewal(record, { renewalDue: true }, hour(hours), {}, ({ kind }) => kind === tls)?.credentials;
   const record = recordWith();
   expect(renewed(record, 60)).toEqual([ssh]);
   expect(renewed(recordWith('MISSING'), 60)).toEqual([tls, ssh]);

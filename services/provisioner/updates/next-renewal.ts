@@ -9,10 +9,11 @@ import {
 } from '../../../shared/model/installation.js';
 import { type CredentialFault, faultOf, isRenewable, renewalFailureOf } from '../model/node-condition.js';
 import { concernsWholeNode, failedOnNode, type NodeRecord } from '../model/node-record.js';
+import type { ApprovedCas } from './ca-approval.js';
 
 export interface Renewal {
   readonly credentials: readonly CredentialKind[];
-  readonly cause: CredentialFault | 'DUE' | 'REQUESTED';
+  readonly cause: CredentialFault | 'DUE' | 'REQUESTED' | 'CA_ROTATED';
   /**
    * - REGULAR: the node and the provisioner agree that it is time.
    * - REPEATED: the same, but the site has just issued a newer credential than the node reports.
@@ -20,10 +21,13 @@ export interface Renewal {
    * - REQUESTED: only the node finds it due.
    * - UNREQUESTED: only the provisioner's clock calls for it.
    * - RETRY: it follows a failure, and has had its own delay.
+   * - ROTATION: an operator has approved other CAs than the node has.
    */
-  readonly timing: 'REGULAR' | 'REPEATED' | 'REPAIR' | 'REQUESTED' | 'UNREQUESTED' | 'RETRY';
+  readonly timing: 'REGULAR' | 'REPEATED' | 'REPAIR' | 'REQUESTED' | 'UNREQUESTED' | 'RETRY' | 'ROTATION';
   /** The time until the first of the credentials expires; 0 if that is unknown. */
   readonly remainingMs: number;
+  /** For ROTATION: identifies the approval. */
+  readonly approval?: string;
 }
 
 /** A node asks by two thirds of the lifetime, and the alerts start at five sixths. */
@@ -35,6 +39,7 @@ export function nextRenewal(
   record: NodeRecord,
   { renewalDue: isRequested, outsideValidity }: Pick<CheckIn, 'renewalDue' | 'outsideValidity'>,
   now: number,
+  approved: ApprovedCas = {},
   endsWithCa: (credential: Credential) => boolean = () => false,
 ): Renewal | undefined {
   const installed = record.installation?.credentials ?? [];
@@ -47,7 +52,10 @@ export function nextRenewal(
     failureOf(each) ||
     shareUsed(each, now) >= overdueShare ||
     (isRequested && isRenewable(each, now));
-  const ready = all.filter((each) => isWanted(each) && !mustWait(record, each, now));
+  const isRotated = (each: Credential) => lacksApprovedCa(record, each, approved);
+  const ready = all.filter(
+    (each) => (isWanted(each) || isRotated(each)) && !mustWait(record, each, now, isRotated(each)),
+  );
   const renewalOf = (
     due: Credential[],
     credentials: readonly Credential[],
@@ -56,12 +64,14 @@ export function nextRenewal(
     credentials: credentials.map(({ kind }) => kind),
     cause:
       due.map((each) => faultOf(each, now)).find(Boolean) ??
+      (due.some(isRotated) ? 'CA_ROTATED' : undefined) ??
       (due.some((each) => isRenewable(each, now)) ? 'DUE' : 'REQUESTED'),
     timing,
     remainingMs: (earliestExpiry(due) ?? record.credentialExpiresAt ?? now) - now,
   });
 
-  if (isRequested && all.length > 0 && !installed.some(isWanted)) return renewalOf([], all, 'REQUESTED');
+  if (isRequested && all.length > 0 && !installed.some(isWanted) && !all.some(isRotated))
+    return renewalOf([], all, 'REQUESTED');
 
   // Credentials that have failed are renewed one by one, so that none holds back another.
   const attemptsOf = (credential: Credential) => failureOf(credential)?.attempts ?? 0;
@@ -70,6 +80,9 @@ export function nextRenewal(
     const next = ready.sort((a, b) => attemptsOf(a) - attemptsOf(b)).slice(0, 1);
     return next.length === 0 ? undefined : renewalOf(next, next, 'RETRY');
   }
+  // A rotation has its own rate limit, which must not delay a credential that the node needs anyway.
+  if (due.some(isRotated) && !(isRequested && due.some(isWanted)))
+    return { ...renewalOf(due, due, 'ROTATION'), approval: JSON.stringify(approved) };
   const isUndated = (each: Credential) =>
     each.expiresAt === undefined && record.installation?.source !== 'FILES';
   const isTime = due.some((each) => shareUsed(each, now) >= 1 / 2 || isUndated(each));
@@ -84,26 +97,42 @@ export function nextRenewal(
   return renewalOf(due, credentials, isRepeated ? 'REPEATED' : 'REGULAR');
 }
 
+function lacksApprovedCa(record: NodeRecord, credential: Credential, approved: ApprovedCas): boolean {
+  // Only a new delivery shows which certificates an older agent has.
+  if (record.installation?.source === 'ESTIMATE') return Object.keys(approved).length > 0;
+  const { kind, state, authority, issuedAt = Number.POSITIVE_INFINITY } = credential;
+  const approval = approved[kind];
+  if (approval === undefined || approval.authority === authority) return false;
+  // Edited files are replaced only once, because a hook may edit them again.
+  return state === 'INTACT' || issuedAt < approval.since;
+}
+
 /** Returns 0 if the dates are unknown. */
 function shareUsed({ issuedAt, expiresAt }: Credential, now: number): number {
   if (issuedAt === undefined || expiresAt === undefined) return 0;
   return (now - issuedAt) / Math.max(expiresAt - issuedAt, 1);
 }
 
-function mustWait(record: NodeRecord, credential: Credential, now: number): boolean {
+function mustWait(record: NodeRecord, credential: Credential, now: number, isRotated: boolean): boolean {
   const { since = 0, reason } = record.renewal ?? {};
   const isBackingOff = (failedAt: number, attempts: number) =>
-    Math.abs(now - failedAt) < retryDelayMs(credential, failedAt, attempts);
+    Math.abs(now - failedAt) < retryDelayMs(credential, failedAt, attempts, isRotated);
   if (concernsWholeNode(reason) && isBackingOff(since, reason === 'NODE_REFUSED' ? 3 : 1)) return true;
   const failure = renewalFailureOf(record, credential, now);
   if (failure === undefined) return Math.abs(now - since) < delay.minMs && reason === '';
   return failure.attempts > 0 && isBackingOff(failure.since, failure.attempts);
 }
 
-/** Retries are most frequent around the expiry, and soon after a credential has become unusable. */
-function retryDelayMs(credential: Credential, failedAt: number, attempts: number): number {
+/** Retries are most frequent around the expiry, and soon after a credential has become unusable or its CA is rotated. */
+function retryDelayMs(
+  credential: Credential,
+  failedAt: number,
+  attempts: number,
+  isRotated: boolean,
+): number {
   const { expiresAt = Number.POSITIVE_INFINITY } = credential;
-  const isUrgent = credential.expiresAt === undefined || faultOf(credential, failedAt) !== undefined;
+  const isUrgent =
+    isRotated || credential.expiresAt === undefined || faultOf(credential, failedAt) !== undefined;
   const maxMs = isUrgent ? Math.min(delay.minMs * 4 ** attempts, delay.maxMs) : delay.maxMs;
   return Math.min(Math.max(Math.abs(expiresAt - failedAt) / 10, delay.minMs), maxMs);
 }

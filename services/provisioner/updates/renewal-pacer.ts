@@ -9,6 +9,7 @@ import type { Renewal } from './next-renewal.js';
 const regular = { burst: 20, drainShare: 1 / 4 };
 /** Early renewals: one per `refillMs`, or the whole fleet in `drainMs` if that is faster. */
 const earlyInFleet = {
+  ROTATION: { burst: 20, refillMs: 1_000, drainMs: 3_600_000 },
   REPAIR: { burst: 10, refillMs: 60_000, drainMs: 12 * 3_600_000 },
   REQUESTED: { burst: 10, refillMs: 600_000, drainMs: 7 * 86_400_000 },
   UNREQUESTED: { burst: 10, refillMs: 600_000, drainMs: 7 * 86_400_000 },
@@ -17,7 +18,7 @@ const earlyOnNode = { burst: 3, refillMs: 3_600_000 };
 
 export class RenewalPacer {
   readonly #inFleet = new Map<string | number, TokenBucket>();
-  readonly #earlyByNode = new LRUCache<Identity, TokenBucket>({ maxSize: 100_000, sizeCalculation: () => 1 });
+  readonly #earlyByNode = new LRUCache<string, TokenBucket>({ maxSize: 100_000, sizeCalculation: () => 1 });
 
   /**
    * Returns false if the renewal must wait for a later check-in.
@@ -28,14 +29,16 @@ export class RenewalPacer {
     // A retry has had its own delay, and must not use up the rate of other nodes.
     if (renewal.timing === 'RETRY') return true;
     if (renewal.timing === 'REGULAR') return this.#admitInFleet(renewal, fleetSize, now);
-    const own = this.#earlyByNode.get(identity) ?? new TokenBucket(earlyOnNode.burst);
+    // The steps of a rotation can follow each other within minutes, so each has its own limit.
+    const key = identity + (renewal.approval ?? '');
+    const own = this.#earlyByNode.get(key) ?? new TokenBucket(earlyOnNode.burst);
     if (!own.has(earlyOnNode.refillMs, now) || !this.#admitInFleet(renewal, fleetSize, now)) return false;
-    this.#earlyByNode.set(identity, own);
+    this.#earlyByNode.set(key, own);
     return own.take(earlyOnNode.refillMs, now);
   }
 
   #admitInFleet({ timing, remainingMs }: Renewal, fleetSize: number, now: number): boolean {
-    if (timing === 'REPAIR' || timing === 'REQUESTED' || timing === 'UNREQUESTED') {
+    if (timing === 'REPAIR' || timing === 'REQUESTED' || timing === 'UNREQUESTED' || timing === 'ROTATION') {
       const { burst, refillMs, drainMs } = earlyInFleet[timing];
       return this.#bucket(timing, burst).take(Math.min(refillMs, drainMs / fleetSize), now);
     }

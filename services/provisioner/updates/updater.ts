@@ -19,6 +19,7 @@ import type { NodeRecord, RecordedUpdate } from '../model/node-record.js';
 import { installedRun, isOpen } from '../model/node-record.js';
 import type { CancelCause } from '../model/outcome.js';
 import { ControlError, refuseIfRetired } from '../operator/control-error.js';
+import type { CaApproval } from './ca-approval.js';
 import type { InstallationTracker } from './installations/tracker.js';
 import { nextRenewal } from './next-renewal.js';
 import { RenewalPacer } from './renewal-pacer.js';
@@ -30,6 +31,7 @@ export interface UpdaterOptions extends Omit<UpdateWorkerOptions, 'recordOf' | '
   readonly records: Pick<NodeRecords, 'get' | 'update' | 'flushBriefly' | 'size'>;
   readonly bindingOf: (identity: Identity) => Binding | undefined;
   readonly tracker: Pick<InstallationTracker, 'follow' | 'checkedIn'>;
+  readonly caApproval: Pick<CaApproval, 'current'>;
   /** Returns when the profiles last changed, in Unix milliseconds. */
   readonly profilesLoadedAt: () => number;
   readonly endsWithCa?: (credential: Credential) => boolean;
@@ -190,16 +192,16 @@ export class Updater {
   }
 
   #renew(record: NodeRecord, checkIn: CheckIn): void {
-    const { records, isPaused, clock } = this.#options;
+    const { records, isPaused, caApproval, clock } = this.#options;
     const { identity } = record;
     if (isOpen(record.update) || isOpen(record.renewal) || isPaused() || this.#isStopped) return;
-    const renewal = nextRenewal(record, checkIn, clock.now(), this.#options.endsWithCa);
+    const renewal = nextRenewal(record, checkIn, clock.now(), caApproval.current, this.#options.endsWithCa);
     if (renewal === undefined) return;
     const { credentials, cause, timing } = renewal;
     if (this.#pacer.admit(identity, renewal, records.size, clock.monotonic())) {
       const deadline = clock.now() + defaultUpdateWaitMs;
       this.#start(identity, true, { by: '', force: false, revision: '', deadline, credentials, cause });
-    } else if (timing !== 'REGULAR') {
+    } else if (timing !== 'REGULAR' && timing !== 'ROTATION') {
       this.#limitWarning.record(
         () =>
           `the renewal of ${identity} (${cause}) waits for the limit on early renewals; if many nodes do, check their clocks and the provisioner's`,

@@ -61,7 +61,7 @@ export type IssueResult =
 /** The part of the issuer that runs and dry runs use. */
 export type Issuer = Pick<
   CertificateIssuer,
-  'check' | 'issue' | 'denyHosts' | 'authorities' | 'reload' | 'endsWithCa'
+  'check' | 'issue' | 'denyHosts' | 'authorities' | 'reload' | 'endsWithCa' | 'signers'
 >;
 
 const maxMessageBytes = 1_000;
@@ -99,6 +99,10 @@ export class CertificateIssuer {
     const chain = this.#options.signer?.chain;
     if (kind !== 'TLS_CERTIFICATE' || chain === undefined || expiresAt !== expiryOf(chain)) return false;
     return authority === undefined || authority === this.#tlsAuthority?.digestOf(chain);
+  }
+
+  get signers(): Pick<IssuerOptions, 'signer' | 'sshAuthority'> {
+    return this.#options;
   }
 
   /** Adds the hosts of a cluster's members to the services' own names. */

@@ -56,7 +56,7 @@ export function updated(
           !event.renewal && { ...source(event), lastDelivered: record.installation?.configurationId }),
         // The node has not confirmed the request, so there is nothing to retry.
         ...(event.state === 'UNCHANGED' &&
-          run.cause === 'REQUESTED' && {
+          isOnRequest(run) && {
             renewalFailures: record.renewalFailures?.filter(({ kind }) => !run.credentials?.includes(kind)),
           }),
       };
@@ -83,11 +83,15 @@ export function updated(
   }
 }
 
+function isOnRequest({ cause }: RecordedUpdate): boolean {
+  return cause === 'REQUESTED' || cause === 'CA_ROTATED';
+}
+
 /** Notes a failure for each credential of the renewal that needs one. */
 function renewalFailed({ installation, renewalFailures = [] }: NodeRecord, renewal: RecordedUpdate): Change {
   const { runId, since, reason, message, credentials = credentialKinds } = renewal;
   if (concernsWholeNode(reason)) return undefined;
-  const wasRequested = renewal.cause === 'REQUESTED';
+  const wasRequested = isOnRequest(renewal);
   const failures = (installation?.credentials ?? []).flatMap((credential): RenewalFailure | [] => {
     const { kind } = credential;
     const last = renewalFailures.find((each) => each.kind === kind);

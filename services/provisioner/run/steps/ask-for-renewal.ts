@@ -52,9 +52,12 @@ export async function askForRenewal(run: RunContext): Promise<StepResult> {
   // An older agent cannot confirm its request, so only the rate limits apply to it.
   const isRequested =
     cause === 'REQUESTED' && (failedOnNode(lastFailure) || run.inventory?.renewalDue !== false);
+  const cas = cause === 'CA_ROTATED' ? await run.enrolment.issuer?.authorities() : undefined;
+  const isRotated = ({ kind, authority }: Credential) =>
+    cas !== undefined && (match.source === 'ESTIMATE' || authority !== cas[kind]);
   const due = selected.filter(
     (each) =>
-      (isRequested || isRenewable(each, run.clock.now())) &&
+      (isRequested || isRotated(each) || isRenewable(each, run.clock.now())) &&
       wasReported(each, record.installation?.credentials),
   );
   if (due.length === 0) return endUpdate(run, { state: 'UNCHANGED' });

@@ -4,6 +4,7 @@ import type { Identity } from '../../../../shared/model/identity.js';
 import type { UpdateChecks } from '../../run/run-context.js';
 import { createUpdateRunner } from '../../run/runner.js';
 import { PresenceProbe } from '../../transport/presence.js';
+import { CaApproval } from '../../updates/ca-approval.js';
 import { Assessor } from '../../updates/installations/assessor.js';
 import { Inspector } from '../../updates/installations/inspector.js';
 import { InstallationTracker } from '../../updates/installations/tracker.js';
@@ -21,7 +22,11 @@ export function createUpdater(
   base: Base,
   { nodeKeys, sightings }: Network,
   runs: Runs,
-  { tracker, planner }: { readonly tracker: InstallationTracker; readonly planner: Planner },
+  {
+    tracker,
+    planner,
+    caApproval,
+  }: { readonly tracker: InstallationTracker; readonly planner: Planner; readonly caApproval: CaApproval },
   isPaused: () => boolean,
 ): Updater {
   const rollouts = new RolloutStore(base.keyedStore);
@@ -32,6 +37,7 @@ export function createUpdater(
   return new Updater({
     records: base.records,
     tracker,
+    caApproval,
     owns: runs.owns,
     startRun: createUpdateRunner({ ...runs.runner, updateChecks }),
     profilesLoadedAt: () => base.profiles?.status.loadedAt ?? 0,
@@ -106,6 +112,11 @@ export function createTracking(
 export function createPlanner(base: Base, { deliveries, helper, siteHelper }: Runs): Planner {
   const { config, trust, keyedStore, records, profiles, clock } = base;
   return new Planner({ config, trust, keyedStore, records, deliveries, profiles, helper, siteHelper, clock });
+}
+
+export function createCaApproval({ keyedStore: store, trust, overrides, clock }: Base): CaApproval {
+  const { issuer } = trust.enrolment;
+  return new CaApproval({ store, issuer, pollIntervalMs: overrides.assessmentPollMs, clock });
 }
 
 export function createCaDistribution(base: Base, network: Network, isPaused: () => boolean): CaDistribution {

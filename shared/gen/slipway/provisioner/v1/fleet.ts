@@ -313,6 +313,8 @@ export interface NodeCredential {
   issuer: string;
   /** If its last renewal failed: the reason, as in UpdateStatus. Otherwise empty. */
   renewalFailure: string;
+  /** Identifies its CAs, as in slipway.node.v1.Credential. Not set if they are unknown. */
+  authority?: string | undefined;
 }
 
 /** Two machines that run under one name. */
@@ -1376,7 +1378,16 @@ export const InstallationStatus: MessageFns<InstallationStatus> = {
 };
 
 function createBaseNodeCredential(): NodeCredential {
-  return { kind: 0, path: "", fault: "", notBefore: undefined, expiresAt: undefined, issuer: "", renewalFailure: "" };
+  return {
+    kind: 0,
+    path: "",
+    fault: "",
+    notBefore: undefined,
+    expiresAt: undefined,
+    issuer: "",
+    renewalFailure: "",
+    authority: undefined,
+  };
 }
 
 export const NodeCredential: MessageFns<NodeCredential> = {
@@ -1401,6 +1412,9 @@ export const NodeCredential: MessageFns<NodeCredential> = {
     }
     if (message.renewalFailure !== undefined && message.renewalFailure !== "") {
       writer.uint32(58).string(message.renewalFailure);
+    }
+    if (message.authority !== undefined) {
+      writer.uint32(66).string(message.authority);
     }
     return writer;
   },
@@ -1474,6 +1488,14 @@ export const NodeCredential: MessageFns<NodeCredential> = {
             message.renewalFailure = reader.string();
             continue;
           }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.authority = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1498,6 +1520,7 @@ export const NodeCredential: MessageFns<NodeCredential> = {
     message.expiresAt = object.expiresAt ?? undefined;
     message.issuer = object.issuer ?? "";
     message.renewalFailure = object.renewalFailure ?? "";
+    message.authority = object.authority ?? undefined;
     return message;
   },
 };

@@ -911,7 +911,7 @@ export interface UpdateStarted {
     | undefined;
   /** For a renewal: the kinds of credential to replace, as in DeliveredCredential. Empty means all. */
   credentials: string[];
-  /** For a renewal: DUE, EXPIRED, MISSING, KEY_MISMATCH, NOT_YET_VALID, or REQUESTED if only the node finds it due. */
+  /** For a renewal: DUE, EXPIRED, MISSING, KEY_MISMATCH, NOT_YET_VALID, CA_ROTATED, or REQUESTED if only the node finds it due. */
   cause?:
     | string
     | undefined;

@@ -295,6 +295,8 @@ export interface NodeCredential {
   issuer: string;
   /** If its last renewal failed: the reason, as in UpdateStatus. Otherwise empty. */
   renewalFailure: string;
+  /** Identifies its CAs, as in slipway.node.v1.Credential. Not set if they are unknown. */
+  authority?: string | undefined;
 }
 
 /** Two machines that run under one name. */

@@ -1,0 +1,120 @@
+// Describes what a step of a rotation needs from the operator: prepared clients, copied files and visits to nodes.
+
+import { existsSync, readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { maxFileBytes, readTextFile } from '../../shared/files/text-file.js';
+import { printable } from '../../shared/telemetry/printable.js';
+import { tryParseCertificate } from '../../shared/tls/certificate-chain.js';
+import { siteFile } from '../site/files.js';
+import { caStatementsFile, sitePaths } from '../site/layout.js';
+import { table } from '../text/table.js';
+import { formatTime } from '../text/time.js';
+import type { View } from '../text/view.js';
+import type { LaggingNode } from './next-step.js';
+import type { CaKind, Rotation, Step } from './rotation.js';
+import { caFiles, casOf } from './rotation-files.js';
+
+/** The conditions that Slipway cannot check. A step that has any needs confirmation. */
+const conditions: Partial<Record<Step, Record<CaKind, string[]>>> = {
+  switch: {
+    site: [
+      "Every discovery service, operator and API client has the site's ca.pem with both CAs.",
+      'You are ready to replace the tokens in images and user data, which pin the old CA.',
+    ],
+    node: ['TLS clients outside the fleet trust both roots from "slipway ca show".'],
+    ssh: ['SSH clients have both lines from "slipway ca show --ssh".'],
+  },
+  drop: {
+    site: [
+      'Every discovery service, operator and API client has a certificate from the new CA.',
+      'Images and user data have a new token, from provisioning.jwt or "slipway user-data".',
+    ],
+    node: ['No client or server outside the fleet still has a certificate from the old node CA.'],
+    ssh: ['No host outside the fleet still has a certificate from the old SSH host CA.'],
+  },
+};
+
+const maxListedNodes = 50;
+
+/** Returns the conditions for a step as a list, or no lines if it has none. */
+export function checklist(site: string, rotation: Rotation, step: Step): string[] {
+  const items = rotation.cas.flatMap((kind) => conditions[step]?.[kind] ?? []);
+  if (items.length === 0) return [];
+  const names = rotation.cas.includes('site') ? colleaguesOfOldCa(site, rotation).join(', ') : '';
+  if (names)
+    items.push(
+      `Between the switch and the drop, you run "slipway operator add NAME" again for those who keep access: ${names}.`,
+    );
+  return [`Before the ${step}, make sure that:`, ...items.map((item) => `  - ${item}`)];
+}
+
+function colleaguesOfOldCa(site: string, rotation: Rotation): string[] {
+  const [{ own }] = casOf(rotation, 'site');
+  const folders = ['.', 'operators'].map((name) => join(site, sitePaths.certificates, name));
+  return folders.filter(existsSync).flatMap((folder) =>
+    readdirSync(folder)
+      .filter(
+        (file) =>
+          file.endsWith('.pem') && !/^(ca|discovery|provisioner|operator|viewer|.*-key)\.pem$/.test(file),
+      )
+      .filter((file) => {
+        const certificate = tryParseCertificate(readTextFile(join(folder, file), maxFileBytes.tls));
+        return own.some(({ subject }) => subject === certificate?.issuer);
+      })
+      .map((file) => file.slice(0, -'.pem'.length)),
+  );
+}
+
+/** Lists the files that services on other machines need. The site CA's key is never among them. */
+export function filesToCopy(site: string, cas: readonly CaKind[]): string[] {
+  const ofSite = (service: string) => [
+    'certs/ca.pem',
+    caStatementsFile,
+    `certs/${service}.pem`,
+    `certs/${service}-key.pem`,
+  ];
+  const lines = (service: string, names: string[]) => [
+    `Copy these files to each ${service} that does not read them from here:`,
+    ...names.map((name) => `  ${siteFile(site, name)}`),
+  ];
+  return [
+    ...lines(
+      'provisioner',
+      cas.flatMap((kind) => (kind === 'site' ? ofSite('provisioner') : Object.values(caFiles[kind]))),
+    ),
+    ...(cas.includes('site') ? lines('discovery service', ofSite('discovery')) : []),
+  ];
+}
+
+/** Lists the nodes that were seen longest ago. */
+export function nodeTable(nodes: readonly LaggingNode[], view: View): string[] {
+  const rows = nodes
+    .toSorted((a, b) => Number(a.record.lastSeenAt ?? 0) - Number(b.record.lastSeenAt ?? 0))
+    .slice(0, maxListedNodes)
+    .map(({ record, why }) => [
+      record.identity,
+      formatTime(record.lastSeenAt, view) || 'never',
+      printable(why),
+    ]);
+  const columns = ['IDENTITY', 'LAST SEEN', 'WHY'].map((title) => ({ title }));
+  return [
+    ...table(columns, rows, view),
+    ...(nodes.length > rows.length ? [`and ${nodes.length - rows.length} more`] : []),
+  ];
+}
+
+/** Warns about the nodes that would not recover by themselves if a rotation of the site CA skipped them. */
+export function skipWarnings(site: string, nodes: readonly LaggingNode[]): string[] {
+  const names = nodes.flatMap(({ needsVisit, record }) => (needsVisit ? record.identity : [])).join(', ');
+  const settings = siteFile(site, sitePaths.discovery);
+  const warnings: string[] = [];
+  if (names)
+    warnings.push(
+      `warning: agents of 0.3.0 or older cannot fetch CA statements, and these nodes may have one: ${names}. If such a node misses the new CA, set "ca" in its settings to a file with that CA, and restart its agent.`,
+    );
+  if (!existsSync(settings) || !/^[^#\n]*\bca_statements\b/m.test(readTextFile(settings, maxFileBytes.tls)))
+    warnings.push(
+      `warning: ${settings} does not set ca_statements. A skipped node cannot recover until discovery runs with it.`,
+    );
+  return warnings;
+}

@@ -1,0 +1,86 @@
+// Implements slipway.provisioner.v1.AuthorityService.
+
+import { status } from '@grpc/grpc-js';
+import { z } from 'zod';
+import { messageOf } from '../../../shared/errors.js';
+import {
+  type ApproveAuthoritiesRequest,
+  type AuthorityServiceServer,
+  AuthorityServiceService,
+  type GetAuthoritiesRequest,
+} from '../../../shared/gen/slipway/provisioner/v1/authorities.js';
+import { RpcError } from '../../../shared/grpc/errors.js';
+import { unary } from '../../../shared/grpc/server/handler.js';
+import type { ServedService } from '../../../shared/grpc/server/server.js';
+import type { Logger } from '../../../shared/telemetry/logger.js';
+import type { PeerSettings } from '../cluster/peer-settings.js';
+import type { CaApproval } from '../updates/ca-approval.js';
+import { type CaSources, caSettings, nodeCaOf, siteCaOf, sshCaOf } from '../updates/loaded-cas.js';
+import { parseRequest } from './arguments.js';
+import { callerOf } from './control-status.js';
+import { served } from './rpcs.js';
+
+const approvalSchema = z.object({
+  nodeDigest: z.string(),
+  sshDigest: z.string(),
+  sshTrusted: z
+    .array(z.string().regex(/^ssh-ed25519 [A-Za-z0-9+/]{68}$/, 'must be an Ed25519 public key'))
+    .max(2),
+});
+
+/** Creates the authority service. */
+export function authorityService(
+  sources: CaSources,
+  approval: Pick<CaApproval, 'approve' | 'sshTrusted'>,
+  peers: Pick<PeerSettings, 'describeDifferences'>,
+  log: Logger,
+): ServedService {
+  const compare = async () => peers.describeDifferences(Object.keys(await caSettings(sources)));
+  const loadedDigests = () => sources.enrolment.issuer?.authorities(Number.POSITIVE_INFINITY);
+  const storeFailed = unavailable('STORE_UNAVAILABLE', 'cannot access the approval of the CAs');
+  const implementation: AuthorityServiceServer = {
+    getAuthorities: unary(log, async ({ omitNode, compareMembers }: GetAuthoritiesRequest) => {
+      const announced = await approval.sshTrusted().catch(storeFailed);
+      const node = omitNode
+        ? undefined
+        : await nodeCaOf(sources).catch(unavailable('SIGNER_UNAVAILABLE', 'cannot read the node CA'));
+      const digests = await loadedDigests();
+      const [site, ssh, statements] = [siteCaOf(sources), sshCaOf(sources), sources.caStatements?.current];
+      const sshDigest = digests?.SSH_HOST_CERTIFICATE ?? '';
+      return {
+        site: site && { ...site, digest: '' },
+        node: node && { ...node, digest: digests?.TLS_CERTIFICATE ?? '' },
+        ssh: ssh
+          ? { trusted: announced.includes(ssh) ? announced : [ssh], signer: ssh, digest: sshDigest }
+          : undefined,
+        caStatement: statements && (statements.at(-1)?.number ?? 0),
+        // Last, so that a reload during the call cannot pass for an agreement on the CAs above.
+        memberDifferences: compareMembers ? await compare() : [],
+      };
+    }),
+    approveAuthorities: unary(log, async (request: ApproveAuthoritiesRequest, context) => {
+      const { nodeDigest: node, sshDigest: ssh, sshTrusted } = parseRequest(approvalSchema, request);
+      const [loaded, differences] = [await loadedDigests(), await compare()];
+      if ((node && node !== loaded?.TLS_CERTIFICATE) || (ssh && ssh !== loaded?.SSH_HOST_CERTIFICATE))
+        differences.push('the provisioner has loaded other CAs');
+      if (differences.length > 0) {
+        const message = `cannot approve the CAs: ${differences.join('; ')}`;
+        throw new RpcError(status.FAILED_PRECONDITION, message, { reason: 'AUTHORITIES_DIFFER' });
+      }
+      const authorities = { TLS_CERTIFICATE: node, SSH_HOST_CERTIFICATE: ssh };
+      if (await approval.approve(authorities, sshTrusted).catch(storeFailed))
+        log.info(
+          { event: 'cas_approved', by: callerOf(context), node, ssh },
+          'an operator approved the loaded CAs',
+        );
+      return {};
+    }),
+  };
+  return served(AuthorityServiceService, implementation);
+}
+
+function unavailable(reason: string, failure: string): (cause: unknown) => never {
+  return (cause) => {
+    throw new RpcError(status.UNAVAILABLE, `${failure}: ${messageOf(cause)}`, { reason, cause });
+  };
+}
