@@ -123,3 +123,20 @@ test('renews a certificate that ends with its CA only if it is unusable', () => 
   Object.assign(record.installation?.credentials[1] ?? {}, { issuedAt: hour(60), expiresAt: hour(160) });
   expect([renewed(record, 61), renewed(record, 99)]).toEqual([undefined, undefined]);
 });
+
+test('renews for an approved CA at a limited rate, and backs off after a failure', () => {
+  const next = (record: NodeRecord, now: number, since = hour(1)) =>
+    nextRenewal(record, { renewalDue: false }, now, { [tls]: { authority: 'new', since } });
+  const renewal = next(recordWith(), hour(2)) ?? expect.fail();
+  expect(renewal).toMatchObject({ cause: 'CA_ROTATED', timing: 'ROTATION', credentials: [tls] });
+  expect(next(recordWith('EDITED'), hour(2))).toEqual(renewal);
+  expect(next(recordWith('EDITED'), hour(2), hour(-1))).toBeUndefined();
+
+  const pacer = new RenewalPacer();
+  const admitted = Array.from({ length: 100 }, (_, n) => pacer.admit(`n${n}` as Identity, renewal, 100, 0));
+  expect(admitted.filter(Boolean)).toHaveLength(20);
+
+  const record = failed(recordWith(), [tls], hour(2), 'ACTIVATION_FAILED', 'CA_ROTATED');
+  expect(next(record, hour(2) + 30_000)).toBeUndefined();
+  expect(next(record, hour(2) + 60_000)).toMatchObject({ cause: 'CA_ROTATED', timing: 'RETRY' });
+});
