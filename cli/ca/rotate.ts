@@ -96,7 +96,7 @@ export function defineRotate(ca: Command, terminal: Terminal): void {
       return terminal.out(`Nothing was changed: the ${message}\n`);
     }
     await advance({ site, cas, options, terminal }, last, open);
-    if (readRotations(site).at(-1)?.step !== 'finish' || !open)
+    if (readRotations(site).at(-1)?.step !== 'finish' || open === undefined)
       throw new SilentExitError(exitCodes.unfinished);
   });
 }
@@ -173,8 +173,15 @@ async function takeStep(call: Call, before: Rotation, step: Step): Promise<void>
   const rotation = { ...before, step, at: terminal.now().toISOString(), written: true };
   const writes = missingWrites(site, rotation);
   await saveRotation({ ...rotation, written: false });
-  for (const file of writes) await writeAtomically(file, true);
-  if (step === 'switch' && cas.includes('site')) await reissueSiteCredentials(site, terminal.now());
+  try {
+    for (const file of writes) await writeAtomically(file, true);
+    if (step === 'switch' && cas.includes('site')) await reissueSiteCredentials(site, terminal.now());
+  } catch (cause) {
+    throw new CommandError(
+      `the step is incomplete: ${messageOf(cause)}. Fix that, and run the command again`,
+      { cause },
+    );
+  }
   await saveRotation(rotation);
   print(call, [`${steps[step].done} ${nameCas(cas)}.`]);
   if (step === 'finish')
