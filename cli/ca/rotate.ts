@@ -150,6 +150,9 @@ async function synchronize(
   const files = new Map(cas.map((kind) => [kind, currentCa(site, kind)]));
   const state = { files, loaded, statements: files.has('site') ? statementsOf(site) : [] };
   if (open === undefined) for (const [kind, ca] of files) assertReplaceable(kind, ca, loaded[kind]);
+  // The provisioner would not reload a file whose signing CA has expired.
+  if (files.get('node')?.own.every(({ validTo }) => new Date(validTo) <= terminal.now()))
+    throw new CommandError('cannot rotate the node CA: it has expired. Run "slipway certs renew" first');
   if (serviceProblems(state).length === 0) {
     // Before the first step, an empty approval shows that the caller may continue the rotation.
     const digestOf = (kind: CaKind) => (open && files.has(kind) && loaded[kind]?.digest) || '';

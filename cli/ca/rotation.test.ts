@@ -8,6 +8,7 @@ import { parseCertificates } from '../../shared/tls/certificate-chain.js';
 import { keysOf } from '../../shared/trust/ca-statement.js';
 import { newCa, statement } from '../../test/support/ca-statements.js';
 import { slipway, testFolder } from '../../test/support/fakes/fake-terminal.js';
+import { siteFile } from '../site/files.js';
 import { nextStep, type SiteState } from './next-step.js';
 import { caKinds } from './rotation.js';
 import {
@@ -67,29 +68,32 @@ test('waits for lagging nodes unless they are skipped, and marks those that need
   });
 });
 
-test('continues a step after any of its writes, keeps unrelated CAs, and never overwrites an unknown key', async () => {
-  const root = testFolder();
-  const site = join(root, 'site');
-  await slipway(['init', site, '--host', '127.0.0.1'], { env: { HOME: root } });
-  const bundle = join(site, 'certs/ca.pem');
-  appendFileSync(bundle, (readFileSync(bundle, 'utf8') + a.pem).replaceAll('\n', '\r\n').trim());
-  const rotation = await createRotation(site, [...caKinds], undefined, new Date());
-  for (const step of ['add', 'switch', 'drop'] as const) {
-    for (const left of [3, 2, 1, 0]) {
-      const writes = missingWrites(site, { ...rotation, step });
-      expect(writes).toHaveLength(left);
-      if (writes[0]) writeFileSync(writes[0].path, writes[0].text);
+test.each([[[]], [['--compose']]])(
+  'continues a step after any of its writes, keeps unrelated CAs, and never overwrites an unknown key: %j',
+  async (flags) => {
+    const root = testFolder();
+    const site = join(root, 'site');
+    await slipway(['init', site, '--host', 'site.example.net', ...flags], { env: { HOME: root } });
+    const bundle = siteFile(site, 'certs/ca.pem');
+    appendFileSync(bundle, (readFileSync(bundle, 'utf8') + a.pem).replaceAll('\n', '\r\n').trim());
+    const rotation = await createRotation(site, [...caKinds], undefined, new Date());
+    for (const step of ['add', 'switch', 'drop'] as const) {
+      for (const left of [3, 2, 1, 0]) {
+        const writes = missingWrites(site, { ...rotation, step });
+        expect(writes).toHaveLength(left);
+        if (writes[0]) writeFileSync(writes[0].path, writes[0].text);
+      }
     }
-  }
-  const [old, next] = casOf(rotation, 'site').map(({ signer }) => signer);
-  expect(keysOf(currentCa(site, 'site').bundle)).toEqual([a.key, next]);
-  expect(statementsOf(site).map(({ cas }) => keysOf(cas))).toEqual([[old, next], [next]]);
+    const [old, next] = casOf(rotation, 'site').map(({ signer }) => signer);
+    expect(keysOf(currentCa(site, 'site').bundle)).toEqual([a.key, next]);
+    expect(statementsOf(site).map(({ cas }) => keysOf(cas))).toEqual([[old, next], [next]]);
 
-  await slipway(['ca', 'create', join(root, 'other')]);
-  copyFileSync(join(root, 'other/ssh-ca-key.pem'), join(site, 'ssh-ca-key.pem'));
-  expect(() => missingWrites(site, rotation)).toThrow('was replaced during the rotation');
-  for (const signer of [a.key, b.key])
-    expect(() =>
-      assertReplaceable('node', currentCa(site, 'node'), Authority.create({ signer, trusted: [a.pem] })),
-    ).toThrow('intermediate');
-});
+    await slipway(['ca', 'create', join(root, 'other')]);
+    copyFileSync(join(root, 'other/ssh-ca-key.pem'), siteFile(site, 'ssh-ca-key.pem'));
+    expect(() => missingWrites(site, rotation)).toThrow('was replaced during the rotation');
+    for (const signer of [a.key, b.key])
+      expect(() =>
+        assertReplaceable('node', currentCa(site, 'node'), Authority.create({ signer, trusted: [a.pem] })),
+      ).toThrow('intermediate');
+  },
+);

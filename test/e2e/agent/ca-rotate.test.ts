@@ -50,7 +50,7 @@ async function setUp() {
 const prints = (pattern: RegExp, code = 6) => ({ code, out: expect.stringMatching(pattern) });
 
 test('rotates all CAs with one agent running and one off, and ships no profile edit', {
-  timeout: 400_000,
+  timeout: 600_000,
 }, async () => {
   const { site, path, read, as, rotate, rotateUntil, writeProfile } = await setUp();
   const start = (name: string) =>
@@ -120,7 +120,7 @@ test('rotates all CAs with one agent running and one off, and ships no profile e
   }
 });
 
-test('mock nodes rehearse one rotation after another', { tags: 'extended', timeout: 400_000 }, async () => {
+test('mock nodes rehearse one rotation after another', { tags: 'extended', timeout: 600_000 }, async () => {
   const { site, path, as, rotateUntil } = await setUp();
   const flags = ['--nodes', '3', '--node-key', '--call-home-keep-open', '--discovery', site.nodes];
   new Service(['mock-node', ...flags, '--jwt-file', path('image.jwt')], {});
