@@ -1,10 +1,10 @@
 // Describes what a step of a rotation needs from the operator: prepared clients, copied files and visits to nodes.
 
-import { existsSync, readdirSync } from 'node:fs';
-import { join } from 'node:path';
+import { existsSync, readFileSync } from 'node:fs';
+import { ignoreErrors } from '../../shared/errors.js';
 import { maxFileBytes, readTextFile } from '../../shared/files/text-file.js';
 import { printable } from '../../shared/telemetry/printable.js';
-import { tryParseCertificate } from '../../shared/tls/certificate-chain.js';
+import { holdersOf, openSite } from '../operator/site.js';
 import { siteFile } from '../site/files.js';
 import { caStatementsFile, sitePaths } from '../site/layout.js';
 import { table } from '../text/table.js';
@@ -48,21 +48,18 @@ export function checklist(site: string, rotation: Rotation, step: Step): string[
   return [`Before the ${step}, make sure that:`, ...items.map((item) => `  - ${item}`)];
 }
 
+/** Returns the colleagues who have an unrevoked certificate from the old CA, and none from the new one. */
 function colleaguesOfOldCa(site: string, rotation: Rotation): string[] {
-  const [{ own }] = casOf(rotation, 'site');
-  const folders = ['.', 'operators'].map((name) => join(site, sitePaths.certificates, name));
-  return folders.filter(existsSync).flatMap((folder) =>
-    readdirSync(folder)
-      .filter(
-        (file) =>
-          file.endsWith('.pem') && !/^(ca|discovery|provisioner|operator|viewer|.*-key)\.pem$/.test(file),
-      )
-      .filter((file) => {
-        const certificate = tryParseCertificate(readTextFile(join(folder, file), maxFileBytes.tls));
-        return own.some(({ subject }) => subject === certificate?.issuer);
-      })
-      .map((file) => file.slice(0, -'.pem'.length)),
+  const opened = ignoreErrors(() => openSite({ site }, {}));
+  if (opened === undefined) return [];
+  const revoked = opened.revocationFiles.map((path) => ignoreErrors(() => readFileSync(path, 'utf8'))).join();
+  const holders = holdersOf(opened, () => {}).filter(
+    ({ role, name, keyHash }) => role !== 'service' && name !== role && !revoked.includes(keyHash),
   );
+  const [old = [], next = []] = casOf(rotation, 'site').map(({ own: [ca] }) =>
+    holders.filter(({ certificate }) => certificate.issuer === ca?.subject).map(({ name }) => name),
+  );
+  return [...new Set(old)].filter((name) => !next.includes(name));
 }
 
 /** Lists the files that services on other machines need. The site CA's key is never among them. */

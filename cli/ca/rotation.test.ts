@@ -19,6 +19,7 @@ import {
   missingWrites,
   statementsOf,
 } from './rotation-files.js';
+import { checklist } from './rotation-notes.js';
 
 const [a, b] = await Promise.all([newCa('a'), newCa('b')]);
 
@@ -77,6 +78,10 @@ test.each([[[]], [['--compose']]])(
     const bundle = siteFile(site, 'certs/ca.pem');
     appendFileSync(bundle, (readFileSync(bundle, 'utf8') + a.pem).replaceAll('\n', '\r\n').trim());
     const rotation = await createRotation(site, [...caKinds], undefined, new Date());
+    const addColleague = () =>
+      slipway(['operator', 'add', 'ops-2', '--site', site, '--output', join(root, 'access')]);
+    await addColleague();
+    expect(checklist(site, rotation, 'switch').at(-1)).toMatch(/: ops-2\.$/);
     for (const step of ['add', 'switch', 'drop'] as const) {
       for (const left of [3, 2, 1, 0]) {
         const writes = missingWrites(site, { ...rotation, step });
@@ -84,6 +89,8 @@ test.each([[[]], [['--compose']]])(
         if (writes[0]) writeFileSync(writes[0].path, writes[0].text);
       }
     }
+    await addColleague();
+    expect(checklist(site, rotation, 'drop').join()).not.toContain('ops-2');
     const [old, next] = casOf(rotation, 'site').map(({ signer }) => signer);
     expect(keysOf(currentCa(site, 'site').bundle)).toEqual([a.key, next]);
     expect(statementsOf(site).map(({ cas }) => keysOf(cas))).toEqual([[old, next], [next]]);
