@@ -47,7 +47,7 @@ export async function renewAuthority(
   await writeAtomically({ path, text: renewed + kept.join(''), isPrivate: false }, true);
   const note =
     kind === 'site'
-      ? 'Nodes receive it by themselves. Run "slipway operator add" again for each colleague.'
+      ? 'Nodes receive it if both services set ca_statements. Run "slipway operator add" again for each colleague.'
       : 'Nodes receive it when they renew. Give the output of "slipway ca show" to clients outside the fleet.';
   return { path, state: 'renewed', until: dates.notAfter.getTime(), note };
 }

@@ -71,8 +71,8 @@ node_keys: ${nodeKeys}
 update_catch_up: 30d
 # Nodes keep the original of each file that Slipway replaces, and restore it when their profile drops the file.
 keep_originals: true
-# Changes the CAs that enrolled nodes trust. "slipway ca trust" writes it.
-ca_statements: ${caStatementsFile}
+# Further credentials whose coming expiry is reported.
+expiry_files: [${sitePaths.token}, ${sitePaths.certificates}/operator.pem, ${sitePaths.certificates}/viewer.pem]
 # With features.pki, a node may request only its own name. List patterns here to allow more.
 cert_allowed_names: []
 `;
@@ -188,6 +188,8 @@ tls:
   ca: ${sitePaths.certificates}/ca.pem
 jwt_verify_cert: ${sitePaths.publicKey}
 revoked_tokens: ${sitePaths.revokedTokens}
+# Changes the CAs that nodes trust. "slipway ca rotate" and "slipway certs renew" write it.
+ca_statements: ${caStatementsFile}
 
 # Networks from which nodes are accepted. An empty list accepts every address except loopback.
 node_networks: ${yamlValue(network.nodeNetworks)}

@@ -11,7 +11,8 @@ import type { TlsMaterial } from './tls-material.js';
 
 export type StatementFile = WatchedFiles<readonly CaStatement[]>;
 
-const logAs = { noun: 'CA', reloaded: 'ca_reloaded', failed: 'ca_reload_failed' };
+/** How the reloads of CA files are logged. */
+export const caLogNames = { noun: 'CA', reloaded: 'ca_reloaded', failed: 'ca_reload_failed' } as const;
 
 /** @throws ConfigError */
 export async function openStatementFile(
@@ -21,7 +22,7 @@ export async function openStatementFile(
   if (path === undefined) return undefined;
   const setting = 'ca_statements';
   const parse = ([text = '']: readonly string[]) => parseStatements(text);
-  const opening = WatchedFiles.open({ ...options, setting, paths: [path], parse, logAs });
+  const opening = WatchedFiles.open({ ...options, setting, paths: [path], parse, logAs: caLogNames });
   return await opening.catch((cause: unknown) => {
     const problem = { path: setting, message: messageOf(cause) };
     throw new ConfigError('the CA statements', [problem], { cause });

@@ -4,7 +4,7 @@
 import { X509Certificate } from 'node:crypto';
 import type { TLSSocket } from 'node:tls';
 import type { Clock, Timer } from '../async/clock.js';
-import { buildCertificatePath, containsAuthority, pemCertificates } from './certificate-chain.js';
+import { certificatePaths, containsAuthority, expiryOf, parseCertificates } from './certificate-chain.js';
 import { presentedChain } from './handshake.js';
 
 export interface PeerMonitorOptions {
@@ -43,7 +43,7 @@ export class PeerMonitor {
   add(socket: TLSSocket, caPem: string): void {
     const chain = presentedChain(socket);
     const now = this.#options.clock.now();
-    const expiries = chain.map((der) => expiryOf(new X509Certificate(der))).filter((time) => time >= now);
+    const expiries = chain.map((der) => expiryOf([new X509Certificate(der)])).filter((time) => time >= now);
     const peer = { chain, caPem, nextExpiry: Math.min(...expiries) };
     this.#peers.set(socket, peer);
     socket.once('close', () => this.#remove(socket));
@@ -96,15 +96,11 @@ export class PeerMonitor {
 function trustedUntil(chain: readonly Buffer[], caPem: string): number | undefined {
   const [leaf, ...others] = chain.map((der) => new X509Certificate(der));
   if (leaf === undefined) return undefined;
-  // A CA that was renewed with the same key can be listed twice. The longer-lived certificate counts.
-  const trusted = pemCertificates(caPem)
-    .map((pem) => new X509Certificate(pem))
-    .sort((one, other) => expiryOf(other) - expiryOf(one));
-  const path = buildCertificatePath(leaf, [...trusted, ...others]);
-  const anchor = path.findIndex((certificate) => containsAuthority([certificate], trusted));
-  return anchor === -1 ? undefined : Math.min(...path.slice(0, anchor + 1).map(expiryOf));
-}
-
-function expiryOf(certificate: X509Certificate): number {
-  return Date.parse(certificate.validTo);
+  const trusted = parseCertificates(caPem);
+  // A renewed or cross-signed CA gives several paths. The one that lasts longest counts.
+  const expiries = certificatePaths(leaf, [...trusted, ...others]).flatMap((path) => {
+    const anchor = path.findIndex((certificate) => containsAuthority([certificate], trusted));
+    return anchor === -1 ? [] : expiryOf(path.slice(0, anchor + 1));
+  });
+  return expiries.length === 0 ? undefined : Math.max(...expiries);
 }

@@ -7,6 +7,7 @@ import { loadTls, type Tls } from '../../../shared/grpc/server/load-tls.js';
 import { memoizeLast } from '../../../shared/memoize-last.js';
 import { parseHostPort } from '../../../shared/net/addresses.js';
 import { type Logger, silentLogger } from '../../../shared/telemetry/logger.js';
+import { openStatementFile, type StatementFile } from '../../../shared/tls/ca-statement-file.js';
 import { parseCertificates } from '../../../shared/tls/certificate-chain.js';
 import { type RevocationList, RevokedTokens } from '../../../shared/trust/revoked-tokens.js';
 import type { Secret } from '../../../shared/trust/secret.js';
@@ -25,7 +26,6 @@ import type { CredentialName } from '../monitoring/metrics/metrics.js';
 import type { StaleFile } from '../monitoring/status/credentials.js';
 import { checkSecretFiles } from '../monitoring/webhooks/secret-files.js';
 import type { Enrolment } from '../run/run-context.js';
-import { openStatementFile, type StatementFile } from '../updates/site-ca/statement-file.js';
 
 export interface Trust {
   /** Undefined if tls.mode is insecure. */

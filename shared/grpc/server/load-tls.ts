@@ -73,7 +73,7 @@ function warnOfDroppedAuthorities(files: TlsFiles, log: Logger): void {
       log.warn(
         { event: 'tls_ca_no_longer_presented', ca_sha256: hash },
         `discovery no longer presents the CA certificate ${hash}: nodes whose token pins only that certificate ` +
-          'will reject it; if the CA was renewed with the same key, keep both certificates in tls.ca',
+          'will reject it unless they fetch a CA statement; if the CA was renewed with the same key, keep both certificates in tls.ca',
       );
     }
     before = after;

@@ -91,7 +91,6 @@ export class Site {
       ...common,
       SLIPWAY_LISTEN: discovery,
       SLIPWAY_LISTEN_NODES: site.nodes,
-      SLIPWAY_CA_STATEMENTS: join(site.directory, 'ca-statements.json'),
       ...discoverySettings,
     });
     await site.discovery.logged(/"started"/);

@@ -6,6 +6,7 @@ import { messageOf } from '../../../../shared/errors.js';
 import { WatchedFiles } from '../../../../shared/files/watched-files.js';
 import { warnIfWorldReadable } from '../../../../shared/files/world-readable.js';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
+import { caLogNames } from '../../../../shared/tls/ca-statement-file.js';
 import { expiryOf } from '../../../../shared/tls/certificate-chain.js';
 import type { CertificateSettings } from '../../model/certificate-settings.js';
 import { CertificateIssuer, type IssuerOptions } from './issuer.js';
@@ -16,9 +17,6 @@ import { parseSshAuthority } from './ssh-authority.js';
 import { VaultError } from './vault-client.js';
 import { VaultSigner } from './vault-signer.js';
 import { datesProblem } from './verify.js';
-
-/** How the reloads of CA files are logged. */
-export const caLogNames = { noun: 'CA', reloaded: 'ca_reloaded', failed: 'ca_reload_failed' } as const;
 
 const probeIntervalMs = 15_000;
 

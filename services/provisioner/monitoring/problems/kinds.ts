@@ -33,7 +33,7 @@ export const problemKinds = {
   ],
   WEBHOOK_FAILING: [
     'WARNING',
-    'Fix the receiver. If it rejects one event, run `slipway webhooks skip NAME`.',
+    '`slipway webhooks` has the error. Fix the receiver. If it rejects one event, run `slipway webhooks skip NAME`.',
   ],
 } as const satisfies Record<string, readonly [SiteProblem['severity'], string]>;
 

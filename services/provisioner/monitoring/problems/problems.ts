@@ -190,7 +190,8 @@ function peerProblems({ sightings, membership, peerSettings, webhooks }: Problem
     ...(webhooks?.all ?? []).flatMap((webhook) => {
       const { name, cursor, lagMs } = webhook.status();
       const isFailing = webhook.isDelivering && cursor.failures > 0 && lagMs > maxWebhookLagMs;
-      return problem('WEBHOOK_FAILING', name, isFailing && `webhook ${name} fails: ${cursor.lastError}`);
+      // The error can quote the receiver's reply, and /readyz is open to anyone.
+      return problem('WEBHOOK_FAILING', name, isFailing && `webhook ${name} fails`);
     }),
   ];
 }

@@ -6,6 +6,7 @@ import { Semaphore } from '../../../../shared/async/semaphore.js';
 import type { CheckIn } from '../../../../shared/model/check-in.js';
 import type { Identity } from '../../../../shared/model/identity.js';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
+import { safeStatements } from '../../../../shared/tls/ca-statement-file.js';
 import type { TlsMaterial } from '../../../../shared/tls/tls-material.js';
 import { type CaStatement, formatStatements, wouldAccept } from '../../../../shared/trust/ca-statement.js';
 import type { Bindings } from '../../identity/bindings/bindings.js';
@@ -14,7 +15,6 @@ import type { NodeEvent } from '../../model/node-event.js';
 import type { RecordOf } from '../../model/node-record.js';
 import { recordedLocation } from '../../operator/recorded-location.js';
 import { NodeTasks } from '../../run/retry/node-tasks.js';
-import { safeStatements } from './statement-file.js';
 
 export interface DistributionOptions {
   readonly trust: {
