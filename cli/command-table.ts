@@ -154,6 +154,16 @@ export const commandTable: readonly CommandGroup[] = [
         async () => (await import('./init/command.js')).defineInit,
       ),
       entry(
+        'backup <FILE>',
+        "Save a site's settings, keys, profiles and store to a file",
+        async () => (await import('./backup/backup.js')).defineBackup,
+      ),
+      entry(
+        'restore <FILE> <DIR>',
+        'Restore a site from a backup',
+        async () => (await import('./backup/restore.js')).defineRestore,
+      ),
+      entry(
         'user-data',
         'Print user data with a limited token for new machines',
         async () => (await import('./user-data/command.js')).defineUserData,

@@ -5,6 +5,7 @@ import { SettingsError } from '../client/settings-error.js';
 import { monthWarning } from '../shared/config/durations.js';
 import { suggestion } from '../shared/config/nearest.js';
 import { ConfigError } from '../shared/config-error.js';
+import { StartError } from '../shared/process/start-error.js';
 import { printable } from '../shared/telemetry/printable.js';
 import { productVersion } from '../shared/telemetry/version.js';
 import { TrustError } from '../shared/trust/trust-error.js';
@@ -128,7 +129,7 @@ Exit codes: 0 success, 1 failure, 2 invalid arguments or configuration,
 function expectedErrorMessage(error: unknown): string | undefined {
   if (error instanceof CommandError || error instanceof TrustError || error instanceof SettingsError)
     return error.message;
-  if (error instanceof ConfigError) return error.message;
+  if (error instanceof ConfigError || error instanceof StartError) return error.message;
   // System errors, such as "ENOENT: no such file or directory, open '/x'".
   if (error instanceof Error && 'syscall' in error) return error.message;
   return undefined;

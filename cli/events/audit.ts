@@ -19,6 +19,7 @@ const types = [
   EventType.ENROLMENT_OPENED,
   EventType.OPERATOR_REVOKED,
   EventType.WEBHOOK_SKIPPED,
+  EventType.STORE_EXPORTED,
   EventType.PAUSED,
   EventType.RESUMED,
 ];

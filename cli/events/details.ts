@@ -103,6 +103,7 @@ export function describeEvent({ details }: Event, view: View): string {
       const { holder, by, keyHash } = details.value;
       return printable(`${holder || 'a key'} revoked by ${by}: ${keyHash}`);
     }
+    case 'storeExported':
     case 'enrolmentOpened':
       return `by ${printable(details.value.by)}`;
     case 'updateStarted': {

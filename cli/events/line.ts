@@ -76,6 +76,7 @@ export function eventStyle({ type, details }: Event): Style | undefined {
     case EventType.STEP_FAILED:
     case EventType.OPERATOR_COMMAND:
     case EventType.ROLLOUT_COMMAND:
+    case EventType.STORE_EXPORTED:
     case EventType.WEBHOOK_SKIPPED:
     case EventType.ENROLMENT_OPENED:
     case EventType.OPERATOR_REVOKED:

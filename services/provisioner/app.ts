@@ -12,6 +12,7 @@ import type { Logger } from '../../shared/telemetry/logger.js';
 import { Metrics } from '../../shared/telemetry/metrics.js';
 import { type Monitor, startMonitor } from '../../shared/telemetry/monitor.js';
 import { authorityService } from './api/authority-service.js';
+import { backupService } from './api/backup-service.js';
 import { provisioningEventService } from './api/events-service.js';
 import { fleetService } from './api/fleet-service.js';
 import { identityService } from './api/identity-service.js';
@@ -195,6 +196,7 @@ export async function createApp(
           clock,
           log,
         }),
+        backupService({ stores, records: provisioner.records, events: provisioner.events, log }),
         planService(provisioner.planner, cluster.peerSettings, log),
         authorityService(trust, provisioner.caApproval, cluster.peerSettings, log),
         identityService({

@@ -1,6 +1,8 @@
 // The provisioner's settings: schema, defaults, validation and warnings.
 
+import { existsSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
+import { resolve } from 'node:path';
 import { z } from 'zod';
 import { commonFields, insecureWarnings } from '../../shared/config/common.js';
 import { formatDuration } from '../../shared/config/durations.js';
@@ -18,7 +20,7 @@ import {
   verificationKey,
   wholeNumber,
 } from '../../shared/config/fields.js';
-import { type ConfigSource, type Loaded, loadConfig } from '../../shared/config/load.js';
+import { type ConfigSource, chooseFile, type Loaded, loadConfig } from '../../shared/config/load.js';
 import { rule } from '../../shared/config/rule.js';
 import { ConfigError } from '../../shared/config-error.js';
 import { proxyVariableFor } from '../../shared/net/proxy-variables.js';
@@ -297,7 +299,12 @@ export type ProvisionerConfig = Settings & {
   readonly digestKey?: Secret;
   /** Set if this provisioner is a member of a cluster. */
   readonly member?: MemberConfig;
+  /** The path of the {@link pendingRestoreFolder}, if it exists. */
+  readonly pendingRestore?: string;
 };
+
+/** The folder beside the configuration file in which `slipway restore` leaves a store for the provisioner to load. */
+export const pendingRestoreFolder = 'pending-restore';
 
 function loadSettings(source: ConfigSource) {
   return loadConfig({ schema: provisionerSchema, service: 'provisioner', source, ignoredChoriaKeys });
@@ -313,8 +320,10 @@ export function loadProvisionerConfig(source: ConfigSource): Loaded<ProvisionerC
   const features = { ...settings.features, jwt: needsTokens(settings.features) };
   const member = memberConfigOf(settings.cluster);
   const digestKey = settings.digest_key_file && { digestKey: readDigestKeyFile(settings.digest_key_file) };
+  const pendingRestore = resolve(chooseFile(source, 'provisioner').path, '..', pendingRestoreFolder);
   const config = {
     ...settings,
+    ...(existsSync(pendingRestore) && { pendingRestore }),
     features,
     tokens: tokensOf(settings),
     ...digestKey,

@@ -11,6 +11,7 @@ import { logLines } from './history/events/log-lines.js';
 import type { NodeRecords } from './history/records/node-records.js';
 import type { BindingCommands } from './identity/bindings/commands.js';
 import type { NodeKeys } from './identity/bindings/node-keys.js';
+import { recordedRetirements } from './identity/bindings/recorded-retirements.js';
 import type { EventSink } from './model/event.js';
 import { isCheckIn } from './model/node-event.js';
 import { createNodeMetrics } from './monitoring/metrics/nodes.js';
@@ -110,7 +111,8 @@ export function createProvisioner(
   const restore = async (partitions: readonly number[]) => {
     // The records come first, because their replay must read the log before retention shortens it.
     const restored = await records.restore(partitions);
-    nodeKeys.publisher.restored(await nodeKeys.bindings.restore(partitions));
+    const retired = await recordedRetirements(restored, base.membership ? undefined : base.recordedEvents);
+    nodeKeys.publisher.restored(await nodeKeys.bindings.restore(partitions, retired));
     for (const record of restored) {
       runs.confirmations.resume(record);
       control.recover(record);

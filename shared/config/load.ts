@@ -81,7 +81,8 @@ export function loadConfig<S extends z.ZodObject>(
   return { config, warnings };
 }
 
-function chooseFile(source: ConfigSource, service: string): FileChoice {
+/** Returns the configuration file that a source selects. */
+export function chooseFile(source: ConfigSource, service: string): FileChoice {
   if (source.file !== undefined) return { path: expandHome(source.file, source.env), namedBy: '--config' };
   const named = source.env[configVariable];
   if (named !== undefined && named !== '')

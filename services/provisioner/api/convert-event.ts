@@ -171,6 +171,8 @@ function detailsOf(event: ProvisioningEvent, at: number): Details {
       return { $case: 'updateFailed', value: { ...event, message: truncate(event.message) } };
     case 'ROLLOUT_COMMAND':
       return { $case: 'rolloutCommand', value: { ...event, by: truncate(event.by) } };
+    case 'STORE_EXPORTED':
+      return { $case: 'storeExported', value: { by: event.by } };
     case 'ENROLMENT_OPENED':
       return { $case: 'enrolmentOpened', value: { by: event.by } };
     case 'OPERATOR_REVOKED':

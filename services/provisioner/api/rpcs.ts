@@ -3,6 +3,7 @@
 import type { ServiceDefinition } from '@grpc/grpc-js';
 import { RefusalServiceService } from '../../../shared/gen/slipway/discovery/v1/refusals.js';
 import { AuthorityServiceService } from '../../../shared/gen/slipway/provisioner/v1/authorities.js';
+import { BackupServiceService } from '../../../shared/gen/slipway/provisioner/v1/backup.js';
 import { PeerServiceService } from '../../../shared/gen/slipway/provisioner/v1/cluster.js';
 import { ProvisioningEventServiceService } from '../../../shared/gen/slipway/provisioner/v1/events.js';
 import { FleetServiceService } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
@@ -109,6 +110,9 @@ export const rpcs: ReadonlyMap<string, Rpc> = new Map([
     listNodeProblems: { access: readers, limits: paged, route: { to: 'ALL', merge: 'PROBLEMS' } },
     getDelivery: { access: readers, limits: paged, route: any },
     listProfileInputs: { access: operators, limits: { maxCalls: 16 }, route: any },
+  }),
+  ...declare(BackupServiceService, {
+    exportStore: { access: operators, limits: { maxCalls: 4 }, route: any },
   }),
   ...declare(PlanServiceService, { planNodes: { access: operators, limits: { maxCalls: 16 }, route: any } }),
   ...declare(AuthorityServiceService, {

@@ -30,8 +30,16 @@ export interface Binding {
   /** Set if a rebindable token enrolled the node. */
   readonly rebindable?: boolean | undefined;
   readonly rebindUntil?: number | undefined;
-  readonly retired?: { readonly at: number; readonly by: string } | undefined;
+  readonly retired?: Retirement | undefined;
 }
+
+export interface Retirement {
+  readonly at: number;
+  readonly by: string;
+}
+
+/** Spaces of the keyed store. A tombstone, `{changedAt}`, distinguishes a forgotten retirement from a lost one. */
+export const bindingSpaces = { bindings: 'bindings', tombstones: 'forgotten' } as const;
 
 export type BindingChange =
   | 'ENROLLED'
@@ -105,7 +113,7 @@ export function keyMismatch({ identity, nodeKey }: Machine): KeyRefusal {
   };
 }
 
-export function retiredMessage(identity: string, { at, by }: NonNullable<Binding['retired']>): string {
+export function retiredMessage(identity: string, { at, by }: Retirement): string {
   return `the name ${identity} was retired at ${new Date(at).toISOString()} by ${by}`;
 }
 

@@ -283,6 +283,7 @@ export type ProvisioningEvent =
       readonly operation: string;
       readonly nodes: number;
     }
+  | { readonly type: 'STORE_EXPORTED'; readonly by: string }
   | { readonly type: 'ENROLMENT_OPENED'; readonly by: string }
   | {
       readonly type: 'OPERATOR_REVOKED';

@@ -127,7 +127,8 @@ class UrlFile extends Secret {
   }
 }
 
-function readUrlFile(file: string, options?: TextOptions): string {
+/** Returns the validated URL. @throws ConfigError */
+export function readUrlFile(file: string, options?: TextOptions): string {
   // A URL given in place of the path must not be printed.
   if (/postgres(ql)?:\//i.test(file)) {
     throw problem('cluster.url_file', 'expected a path, got a URL; set cluster.url instead');

@@ -5,7 +5,7 @@ import type { Logger } from '../../../shared/telemetry/logger.js';
 import { eventEncoder } from '../api/convert-event.js';
 import type { ProvisionerConfig } from '../config.js';
 import { EventLog } from '../history/events/log/event-log.js';
-import type { EventStore } from '../history/events/log/event-store.js';
+import { type EventStore, flushBeforeRead } from '../history/events/log/event-store.js';
 import { SharedEventLog } from '../history/events/log/shared-event-log.js';
 import { SilentMemberGaps } from '../history/events/log/shared-gaps.js';
 import type { MemberConfig } from '../settings/cluster.js';
@@ -26,6 +26,9 @@ import { openPostgres } from '../store/postgres/open.js';
 import { PostgresOwnershipStore } from '../store/postgres/ownership.js';
 import { PauseGuard } from '../store/postgres/pause-guard.js';
 import { PostgresWebhookStore } from '../store/postgres/postgres-webhooks.js';
+import { exportDatabase, exportEmbedded } from '../store/snapshot/export.js';
+import type { SnapshotSink } from '../store/snapshot/format.js';
+import { loadPendingRestore } from '../store/snapshot/restore.js';
 import type { WebhookStore } from '../store/webhook-store.js';
 
 export interface Stores {
@@ -39,6 +42,8 @@ export interface Stores {
   readonly copyId?: string;
   readonly ownership: OwnershipStore;
   readonly webhooks: WebhookStore;
+  /** Writes a consistent snapshot for a backup. */
+  export(sink: SnapshotSink): Promise<void>;
   /** Writes buffered events and closes all stores. */
   close(): Promise<void>;
 }
@@ -51,10 +56,15 @@ export interface StoreContext {
 }
 
 type StoreConfig = Pick<ProvisionerConfig, 'data_dir' | 'site' | 'events' | 'member'> &
-  Partial<Pick<ProvisionerConfig, 'node_keys'>>;
+  Partial<Pick<ProvisionerConfig, 'node_keys' | 'pendingRestore'>>;
 
 /** @throws StartError if the storage is in use by another process, or cannot be opened */
-export function openStores(config: StoreConfig, context: StoreContext): Promise<Stores> {
+export async function openStores(config: StoreConfig, context: StoreContext): Promise<Stores> {
+  const { pendingRestore, data_dir: dataDir, site, member } = config;
+  const restored =
+    pendingRestore &&
+    (await loadPendingRestore(pendingRestore, { ...context, dataDir, site, url: member?.url }));
+  if (restored) context.log.warn({ event: 'store_restored', ...restored }, 'loaded the store from a backup');
   return config.member === undefined
     ? openEmbedded(config, context)
     : openShared(config, config.member, context);
@@ -71,14 +81,17 @@ async function openEmbedded(config: StoreConfig, context: StoreContext): Promise
   });
   const events = new EventLog({ store, ...eventLogOptions(config, context) });
   const highWaterMark = new HighWaterMarkWriter(dataDir, events, clock);
+  const pause = new PauseFile(dataDir);
   return {
     events,
-    pause: new PauseFile(dataDir),
+    pause,
     ownership: new LocalOwnershipStore(clock),
     records,
     keyed,
     webhooks: new WebhookFile(dataDir),
     copyId: copyIdOf(dataDir),
+    export: (sink) =>
+      flushBeforeRead(events, clock).then(() => exportEmbedded({ log: store, keyed, records, pause }, sink)),
     close: async () => {
       // Closing the event log releases the lock on data_dir.
       await keyed.close();
@@ -139,6 +152,7 @@ async function openShared(config: StoreConfig, member: MemberConfig, context: St
     ownership,
     webhooks: new PostgresWebhookStore(postgres.database),
     database: events.health,
+    export: (sink) => flushBeforeRead(events, clock).then(() => exportDatabase(postgres.database, sink)),
     close: async () => {
       await events.close();
       await highWaterMark.close();

@@ -8,6 +8,7 @@ import { type OpenOptions, openExistingStore } from './local/open.js';
 import { PauseFile } from './local/pause-file.js';
 import { openRecordJournal } from './local/record-journal.js';
 import { WebhookFile } from './local/webhook-file.js';
+import { readBatches } from './log-store.js';
 import { DatabaseError } from './postgres/database.js';
 import { importInto } from './postgres/import.js';
 import { openDatabase } from './postgres/open-database.js';
@@ -37,7 +38,13 @@ export async function importDataDir(url: Secret, options: OpenOptions): Promise<
     const webhooks = await new WebhookFile(dataDir).list();
     const keyed = (await openKeyedJournal(dataDir, options.log)).contents();
     const database = await openDatabase(url, site);
-    const events = await importInto(database, { log, records, pause, webhooks, keyed }).finally(() =>
+    const copied = {
+      logId: log.logId,
+      removed: log.removed,
+      last: log.last,
+      batches: readBatches(log, log.last),
+    };
+    const events = await importInto(database, { log: copied, records, pause, webhooks, keyed }).finally(() =>
       database.close(),
     );
     return {

@@ -1,7 +1,7 @@
 // The storage interface of the event log.
 
 import type { Order } from '../model/log-reader.js';
-import type { LogRecord, StoredRecord } from './record.js';
+import { type LogRecord, lastOf, type StoredRecord } from './record.js';
 
 /** An atomic change to the log. */
 export interface Change {
@@ -41,6 +41,17 @@ export interface LogStore {
    */
   write(change: Change): Promise<void>;
   close(): Promise<void>;
+}
+
+/** Yields the retained records up to a sequence number, in batches that are not empty. */
+export function* readBatches(log: LogStore, last: number): Generator<StoredRecord[]> {
+  for (let after = log.removed; after < last; ) {
+    const records = log.read(after + 1, 2_000).filter(({ item }) => lastOf(item) <= last);
+    const newest = records.at(-1);
+    if (newest === undefined) return;
+    yield records;
+    after = lastOf(newest.item);
+  }
 }
 
 /** The log could not be written. The message is human-readable. */

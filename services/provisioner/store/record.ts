@@ -65,6 +65,11 @@ export function eventRecord(
   return { kind: 'EVENT', sequence, identity, value };
 }
 
+/** Encodes a decoded record again. */
+export function toLogRecord({ at, item }: StoredRecord): LogRecord {
+  return item.kind === 'GAP' ? { ...item, at } : eventRecord(item.sequence, at, item.header, item.bytes);
+}
+
 /** Encodes a gap for storage. */
 export function gapValue({ at, last }: GapRecord): Buffer {
   const value = Buffer.alloc(gapLength);

@@ -43,6 +43,7 @@ const levels: Readonly<Record<EventType, 'debug' | 'info' | 'warn' | 'error'>> =
   PROVISION_LOOP: 'warn',
   NODE_CONFLICT: 'warn',
   BINDING_CHANGED: 'info',
+  STORE_EXPORTED: 'info',
   ENROLMENT_OPENED: 'info',
   OPERATOR_REVOKED: 'info',
   UPDATE_STARTED: 'info',
@@ -87,6 +88,8 @@ function messageOf(event: LoggedEvent): string {
       return 'two machines speak in the name of one node';
     case 'BINDING_CHANGED':
       return `binding changed: ${event.change}`;
+    case 'STORE_EXPORTED':
+      return 'store exported by an operator';
     case 'ENROLMENT_OPENED':
       return 'enrolment opened by an operator';
     case 'OPERATOR_REVOKED':

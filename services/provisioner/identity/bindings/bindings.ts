@@ -6,7 +6,7 @@ import type { Clock, Timer } from '../../../../shared/async/clock.js';
 import { messageOf } from '../../../../shared/errors.js';
 import type { Identity } from '../../../../shared/model/identity.js';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
-import type { Binding } from '../../model/binding.js';
+import { type Binding, bindingSpaces, type Retirement } from '../../model/binding.js';
 import { partitionCount, partitionOf } from '../../model/partition.js';
 import type { KeyedEntry, KeyedStore } from '../../store/keyed-store.js';
 
@@ -33,7 +33,7 @@ export interface Updated {
   readonly after: Binding | undefined;
 }
 
-const space = 'bindings';
+const { bindings: space, tombstones } = bindingSpaces;
 const repairRetryMs = 2_000;
 
 /** Unknown properties are kept, because a later release may have written them. */
@@ -51,12 +51,15 @@ const unreadable: Binding = { changedAt: 0, retired: { at: 0, by: 'an invalid en
 export class Bindings {
   readonly #options: BindingsOptions;
   readonly #bindings = new Map<Identity, Binding>();
+  /** The bindings of partitions that were given up. A restore can revoke the lease before they are written back. */
+  readonly #former = new Map<Identity, Binding>();
   readonly #partitions = new Set<number>();
   /** The last queued update of each name. */
   readonly #updates = new Map<Identity, Promise<unknown>>();
   /** Many nodes share a token, and can then share one copy of its claims. */
   readonly #claims = new LRUCache<string, string>({ max: 1_000 });
   #repairTimer: Timer | undefined;
+  #hasSeenRestore = false;
   #isClosed = false;
 
   constructor(options: BindingsOptions) {
@@ -87,22 +90,57 @@ export class Bindings {
   /**
    * Takes ownership of partitions, and returns their names that are bound or retired.
    *
+   * @param recorded retirements that are recorded outside the keyed store. They apply unless it has a later change.
    * @throws the store's error
    */
-  async restore(partitions: readonly number[]): Promise<Identity[]> {
+  async restore(
+    partitions: readonly number[],
+    recorded: ReadonlyMap<Identity, Retirement> = new Map(),
+  ): Promise<Identity[]> {
+    const { store, log } = this.#options;
     this.forget(partitions);
-    const entries = await this.#options.store.load(space, partitions);
-    for (const entry of entries) this.#remember(entry.key as Identity, toBinding(entry));
+    const loaded = new Map(
+      (await store.load(space, partitions)).map((each) => [each.key as Identity, toBinding(each)]),
+    );
+    const wanted = new Set(partitions);
+    const former = [...this.#former].filter(([identity]) => wanted.has(partitionOf(identity)));
+    const lost = new Set<Identity>();
+    const offer = async (identity: Identity, binding: Binding) => {
+      if (binding.changedAt <= (loaded.get(identity)?.changedAt ?? 0)) return;
+      const tombstone = await store.get(tombstones, identity);
+      if (tombstone !== undefined && binding.changedAt <= toBinding(tombstone).changedAt) return;
+      loaded.set(identity, binding);
+      lost.add(identity);
+    };
+    // Another owner may have forgotten an absent name. That leaves no tombstone if it was bound, or before release 0.4.
+    for (const [identity, binding] of former)
+      if (loaded.has(identity) || (binding.retired && this.#hasSeenRestore)) await offer(identity, binding);
+    for (const [identity, retired] of recorded) {
+      const current = loaded.get(identity);
+      if (current?.retired === undefined)
+        await offer(identity, { ...asRetired(current, retired), changedAt: retired.at });
+    }
+    for (const [identity] of former) this.#former.delete(identity);
+    for (const [identity, binding] of loaded) this.#remember(identity, binding);
     for (const partition of partitions) this.#partitions.add(partition);
-    return entries.map(({ key }) => key as Identity);
+    if (lost.size > 0) {
+      log.warn(
+        { event: 'bindings_reinstated', count: lost.size },
+        'the store has lost retirements or bindings that are still recorded elsewhere; writing them back',
+      );
+      await this.repair();
+    }
+    return [...loaded.keys()];
   }
 
   /** Gives up partitions. */
   forget(partitions: readonly number[]): void {
     const dropped = new Set(partitions.filter((partition) => this.#partitions.delete(partition)));
     if (dropped.size === 0) return;
-    for (const identity of this.#bindings.keys()) {
-      if (dropped.has(partitionOf(identity))) this.#bindings.delete(identity);
+    for (const [identity, binding] of this.#bindings) {
+      if (!dropped.has(partitionOf(identity))) continue;
+      this.#former.set(identity, binding);
+      this.#bindings.delete(identity);
     }
   }
 
@@ -125,6 +163,7 @@ export class Bindings {
   /** Writes back the bindings that a restore or a failover has removed from the store. Retries until it succeeds. */
   async repair(): Promise<void> {
     const { store, hasLease, clock, log } = this.#options;
+    this.#hasSeenRestore = true;
     this.#repairTimer?.cancel();
     try {
       const stored = new Map(
@@ -166,6 +205,10 @@ export class Bindings {
       const after = next === before ? before : next && { ...next, changedAt };
       if (after !== stored) {
         if (!hasLease() || !this.holds(identity)) throw new Error(`this member no longer owns ${identity}`);
+        if (after === undefined && before?.retired !== undefined) {
+          const ifVersion = (await store.get(tombstones, identity))?.version ?? null;
+          await store.put(tombstones, identity, { changedAt }, { ifVersion });
+        }
         if (!(await this.#write(identity, after, entry?.version))) continue;
       }
       if (this.holds(identity) && after?.changedAt !== known?.changedAt) {
@@ -195,6 +238,12 @@ export class Bindings {
     if (claims) this.#claims.set(claims, claims);
     this.#bindings.set(identity, { ...binding, claims });
   }
+}
+
+/** Returns the binding that retires a name. */
+export function asRetired(current: Binding | undefined, retired: Retirement): NewBinding {
+  const { nodeKey, boundAt, token, approvedBy } = current ?? {};
+  return { nodeKey, boundAt, token, approvedBy, retired };
 }
 
 /**

@@ -13,7 +13,7 @@ import type { Confirmations } from '../../run/confirmations.js';
 import type { SiteRefusals } from '../../transport/sightings/site-refusals.js';
 import type { Adoption } from './adoption.js';
 import { bindingChanged } from './binding-event.js';
-import type { Bindings, Updated } from './bindings.js';
+import { asRetired, type Bindings, type Updated } from './bindings.js';
 import { bindingsLimitMessage } from './enroller.js';
 import type { EnrolmentSwitch } from './enrolment-switch.js';
 import type { KeyRefusals, PendingMachine } from './key-refusals.js';
@@ -94,8 +94,7 @@ export class BindingCommands {
     const updated = await bindings.update(identity, (current) => {
       if (current === undefined && !isKnown) throw unknownName('retire', identity);
       if (current?.retired !== undefined) return current;
-      const { nodeKey, boundAt, token, approvedBy } = current ?? {};
-      return { nodeKey, boundAt, token, approvedBy, retired: { at: clock.now(), by } };
+      return asRetired(current, { at: clock.now(), by });
     });
     void this.#evict(identity, by);
     if (updated.before !== updated.after) events.publish(bindingChanged(identity, 'RETIRED', updated, by));

@@ -6,6 +6,7 @@ import { dirname, join } from 'node:path';
 import { messageOf } from '../../../../shared/errors.js';
 import { StartError } from '../../../../shared/process/start-error.js';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
+import type { KeyedContents } from '../keyed-rows.js';
 import { StoreError } from '../log-store.js';
 import { describeWriteError } from './disk.js';
 import { JournalFile } from './journal-file.js';
@@ -40,6 +41,20 @@ export async function openKeyedJournal(
 /** Returns true if `dataDir` has a journal, in whatever condition. */
 export function hasKeyedJournal(dataDir: string): boolean {
   return existsSync(join(dataDir, fileName));
+}
+
+/** Writes a new journal. */
+export function createKeyedJournal(dataDir: string, contents: KeyedContents): Promise<void> {
+  return new JournalFile(join(dataDir, fileName)).rewrite(entriesOf(contents));
+}
+
+/** Returns the result of the intact lines of a journal that may be damaged. */
+export function salvageKeyedJournal(dataDir: string): Promise<KeyedContents> {
+  return new KeyedJournal(join(dataDir, fileName)).salvage();
+}
+
+function entriesOf({ rows, counters }: KeyedContents): Entry[] {
+  return [{ format }, ...rows.map((entry) => ({ entry })), ...counters.map((counter) => ({ counter }))];
 }
 
 class KeyedJournal extends MemoryKeyedStore {
@@ -77,6 +92,13 @@ class KeyedJournal extends MemoryKeyedStore {
     );
   }
 
+  async salvage(): Promise<KeyedContents> {
+    await this.#file.read((entry) => {
+      if (entry !== undefined && !('format' in entry)) this.apply(entry);
+    });
+    return this.contents();
+  }
+
   protected override apply(change: KeyedChange) {
     const previous = super.apply(change);
     if (previous !== undefined) this.#obsoleteBytes += Buffer.byteLength(JSON.stringify({ entry: previous }));
@@ -97,12 +119,9 @@ class KeyedJournal extends MemoryKeyedStore {
 
   /** A disk without room for a second copy can still take appends, so a failure only postpones compaction. */
   async #compact(): Promise<void> {
-    const { rows, counters } = this.contents();
     this.#obsoleteBytes = 0;
-    await this.#file
-      .rewrite([{ format }, ...rows.map((entry) => ({ entry })), ...counters.map((counter) => ({ counter }))])
-      .catch((error: unknown) => {
-        if (this.#file.needsRewrite) throw error;
-      });
+    await this.#file.rewrite(entriesOf(this.contents())).catch((error: unknown) => {
+      if (this.#file.needsRewrite) throw error;
+    });
   }
 }

@@ -47,6 +47,12 @@ export class LmdbStore implements LogStore {
     this.read(this.#removed + 1, 1);
   }
 
+  /** Opens an empty log whose first event will follow the sequence number `removed`. */
+  static async startingAfter(removed: number, file: LmdbFile, logId: string): Promise<LmdbStore> {
+    await committed(file.root.batch(() => file.root.put('removed', Buffer.from(String(removed)))));
+    return new LmdbStore(file, logId);
+  }
+
   get removed(): number {
     return this.#removed;
   }

@@ -28,6 +28,9 @@ export interface OpenOptions {
   readonly inspect?: (folder: string, site: string) => Promise<InspectionResult>;
 }
 
+/** Another process has the log open. */
+export class LogInUseError extends StartError {}
+
 const folderName = 'events';
 /** Enough space for a new log and its first events. */
 const newLogBytes = 256 * 1024;
@@ -150,7 +153,7 @@ function openError(folder: string, error: unknown): StartError {
 }
 
 function inUseError(folder: string): StartError {
-  return new StartError(
+  return new LogInUseError(
     `the event log in ${folder} is open in another process; stop that one, or set another data_dir`,
   );
 }

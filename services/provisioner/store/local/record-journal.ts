@@ -8,7 +8,7 @@ import type { Identity } from '../../../../shared/model/identity.js';
 import { StartError } from '../../../../shared/process/start-error.js';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
 import type { NodeRecord } from '../../model/node-record.js';
-import type { LogPosition, NodeRecordStore, RecordBatch } from '../node-record-store.js';
+import type { LoadedRecords, LogPosition, NodeRecordStore, RecordBatch } from '../node-record-store.js';
 import { JournalFile } from './journal-file.js';
 import { MemoryRecordStore } from './memory-record-store.js';
 
@@ -18,6 +18,7 @@ type Entry =
   | { readonly deleted: Identity }
   | { readonly position: LogPosition; readonly partitions: readonly number[] };
 
+const fileName = 'nodes.journal';
 const format = 1;
 /** The file is rewritten when it has this many lines more than twice the number of records. */
 const spareLines = 2_000;
@@ -32,9 +33,22 @@ export async function openRecordJournal(
   dataDir: string,
   log: Pick<Logger, 'warn'>,
 ): Promise<NodeRecordStore> {
-  const journal = new RecordJournal(join(dataDir, 'nodes.journal'));
+  const journal = new RecordJournal(join(dataDir, fileName));
   await journal.read(log);
   return journal;
+}
+
+/** Writes a new journal. */
+export function createRecordJournal(dataDir: string, contents: LoadedRecords): Promise<void> {
+  return new JournalFile(join(dataDir, fileName)).rewrite(entriesOf(contents));
+}
+
+function entriesOf({ records, positions }: LoadedRecords): Entry[] {
+  return [
+    { format },
+    ...records.map((record) => ({ record })),
+    ...[...positions].map(([partition, position]) => ({ position, partitions: [partition] })),
+  ];
 }
 
 /** Memory is updated first, so reads stay current while the disk fails. */
@@ -110,10 +124,6 @@ class RecordJournal extends MemoryRecordStore {
   }
 
   #rewrite(): Promise<void> {
-    return this.#file.rewrite([
-      { format },
-      ...this.records.valuesArray().map((record) => ({ record })),
-      ...[...this.positions].map(([partition, position]) => ({ position, partitions: [partition] })),
-    ]);
+    return this.#file.rewrite(entriesOf({ records: this.records.valuesArray(), positions: this.positions }));
   }
 }

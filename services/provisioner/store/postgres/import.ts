@@ -6,7 +6,7 @@ import type { KeyedContents } from '../keyed-rows.js';
 import type { LogStore } from '../log-store.js';
 import type { LoadedRecords } from '../node-record-store.js';
 import type { PauseRecord } from '../pause-store.js';
-import { lastOf } from '../record.js';
+import { lastOf, type StoredRecord } from '../record.js';
 import type { Database, Queryable } from './database.js';
 import { toColumns, withoutNumber } from './event-rows.js';
 import { hasKeyedData, insertKeyed } from './postgres-keyed.js';
@@ -15,40 +15,43 @@ import { writeRecords } from './postgres-records.js';
 import { PostgresWebhookStore } from './postgres-webhooks.js';
 
 export interface ImportSource {
-  readonly log: Pick<LogStore, 'logId' | 'removed' | 'last' | 'read'>;
+  readonly log: Pick<LogStore, 'logId' | 'removed' | 'last'> & {
+    readonly batches: Iterable<StoredRecord[]> | AsyncIterable<StoredRecord[]>;
+  };
   readonly records: LoadedRecords;
   readonly pause: PauseRecord | undefined;
   readonly webhooks: ReadonlyMap<string, WebhookCursor>;
   readonly keyed: KeyedContents;
 }
 
-const eventsPerStatement = 2_000;
-const importLimits = { connections: 1, timeoutMs: 60_000 };
+const bulkLimits = { connections: 1, timeoutMs: 60_000 };
 
 /**
  * Returns the number of events copied, not counting gaps. If it fails, the database stays empty.
  *
  * @throws StartError if the schema has data or live members; DatabaseError
  */
-export async function importInto(database: Database, source: ImportSource): Promise<number> {
-  const pool = await database.separatePool(importLimits);
-  try {
-    return await pool.transaction(async (transaction) => {
-      await lockEmpty(transaction, database.address);
-      const events = await copyLog(transaction, source.log);
-      await copyRecords(transaction, source.records);
-      await copyWebhooks(transaction, source.webhooks);
-      await insertKeyed(transaction, source.keyed);
-      if (source.pause !== undefined) await savePause(transaction, source.pause);
-      return events;
-    });
-  } finally {
-    await pool.close();
-  }
+export function importInto(database: Database, source: ImportSource): Promise<number> {
+  return inBulkTransaction(database, async (transaction) => {
+    await lockEmpty(transaction, database.address);
+    return copyInto(transaction, source);
+  });
 }
 
-/** A member locks the head when it starts, so none can start during the import. */
-async function lockEmpty(transaction: Queryable, address: string): Promise<void> {
+/** Runs a long transaction on a connection of its own. */
+export async function inBulkTransaction<T>(
+  database: Database,
+  work: (transaction: Queryable) => Promise<T>,
+): Promise<T> {
+  const pool = await database.separatePool(bulkLimits);
+  return pool.transaction(work).finally(() => pool.close());
+}
+
+/**
+ * Locks the head, so that no member can start. Returns the names of the live members, and whether there are events or
+ * records.
+ */
+export async function lockSchema(transaction: Queryable): Promise<{ live: string | null; used: boolean }> {
   const { schema } = transaction;
   await transaction.query(`select from ${schema}.log_head for update`);
   const [found] = await transaction.query<{ live: string | null; used: boolean }>(
@@ -56,7 +59,13 @@ async function lockEmpty(transaction: Queryable, address: string): Promise<void>
             last > 0 or exists (select from ${schema}.node_records) as used
      from ${schema}.log_head`,
   );
-  if (found === undefined || found.used) {
+  return found ?? { live: null, used: true };
+}
+
+async function lockEmpty(transaction: Queryable, address: string): Promise<void> {
+  const { schema } = transaction;
+  const found = await lockSchema(transaction);
+  if (found.used) {
     throw new StartError(
       `the schema ${schema} at ${address} already has events or node records; import into an empty database`,
     );
@@ -68,27 +77,37 @@ async function lockEmpty(transaction: Queryable, address: string): Promise<void>
       `the schema ${schema} at ${address} already has keyed entries or counters; import into an empty database`,
     );
   }
+}
+
+/** Fills a schema that is locked and empty, and returns the number of events. */
+export async function copyInto(transaction: Queryable, source: ImportSource): Promise<number> {
+  const { schema } = transaction;
   // Members that were killed may still hold partitions, which would exclude their records from the import.
   await transaction.query(`delete from ${schema}.partitions`);
   // They would also cause a gap in the imported log.
   await transaction.query(`delete from ${schema}.members`);
+  const events = await copyLog(transaction, source.log);
+  await copyRecords(transaction, source.records);
+  await copyWebhooks(transaction, source.webhooks);
+  await insertKeyed(transaction, source.keyed);
+  if (source.pause !== undefined) await savePause(transaction, source.pause);
+  return events;
 }
 
 async function copyLog(transaction: Queryable, log: ImportSource['log']): Promise<number> {
   const { schema } = transaction;
-  let [copied, lastAt] = [0, 0];
-  for (let after = log.removed; after < log.last; ) {
-    const records = log.read(after + 1, eventsPerStatement);
-    const newest = records.at(-1);
-    if (newest === undefined) throw new StartError(`the event log ends at ${after} instead of ${log.last}`);
+  let [copied, lastAt, after] = [0, 0, log.removed];
+  for await (const records of log.batches) {
     await transaction.query(
       `insert into ${schema}.events select * from unnest(
          $1::bigint[], $2::bigint[], $3::float8[], $4::text[], $5::text[], $6::text[], $7::text[], $8::text[], $9::bytea[])`,
       [records.map(({ item }) => lastOf(item)), ...toColumns(records.map(withoutNumber))],
     );
     copied += records.filter(({ item }) => item.kind === 'EVENT').length;
-    [after, lastAt] = [lastOf(newest.item), newest.at];
+    const newest = records.at(-1);
+    if (newest !== undefined) [after, lastAt] = [lastOf(newest.item), newest.at];
   }
+  if (after !== log.last) throw new StartError(`the event log ends at ${after} instead of ${log.last}`);
   await transaction.query(
     `update ${schema}.log_head set log_id = $1, removed = $2, last = $3, last_at = $4, written_by = default,
             server_started = default, system_id = s.system_id, timeline = s.timeline

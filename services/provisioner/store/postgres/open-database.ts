@@ -68,7 +68,8 @@ function adviceFor({ code = '', message, isTransient }: DatabaseError): string {
   return 'check cluster.url, and that the server is running';
 }
 
-async function checkServer(database: Database): Promise<void> {
+/** @throws StartError if the server is unsuitable */
+export async function checkServer(database: Database): Promise<void> {
   const [server] = await database.query<{ version: number; encoding: string }>(
     `select current_setting('server_version_num')::int as version, current_setting('server_encoding') as encoding`,
   );
@@ -80,7 +81,8 @@ async function checkServer(database: Database): Promise<void> {
   }
 }
 
-async function migrate(transaction: Queryable, options: SchemaOptions): Promise<void> {
+/** Creates or migrates the schema, under a lock that lasts until the transaction ends. */
+export async function migrate(transaction: Queryable, options: SchemaOptions): Promise<void> {
   const { excludeReleased, steps = migrations } = options;
   const { schema } = transaction;
   await transaction.query('select pg_advisory_xact_lock(hashtextextended($1, 0))', [schema]);

@@ -1,7 +1,7 @@
 // Stores the operator's pause in PostgreSQL. The cluster is paused while the table has a row.
 
 import type { PauseRecord, PauseStore } from '../pause-store.js';
-import type { Database, Queryable } from './database.js';
+import type { Queryable } from './database.js';
 
 /** An always true condition that makes its statement's commit survive a crash of the server. */
 const durably = `(current_setting('synchronous_commit') <> 'off' or set_config('synchronous_commit', 'on', true) = 'on')`;
@@ -11,9 +11,9 @@ const lastEnded = `'00000000-0000-0000-0000-000000000000'`;
 
 export class PostgresPauseStore implements PauseStore {
   readonly pollMs = 250;
-  readonly #database: Database;
+  readonly #database: Queryable;
 
-  constructor(database: Database) {
+  constructor(database: Queryable) {
     this.#database = database;
   }
 

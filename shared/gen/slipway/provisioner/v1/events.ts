@@ -126,6 +126,8 @@ export const EventType = {
   PROBLEM_STARTED: 29,
   /** PROBLEM_ENDED - A problem of the site ended. */
   PROBLEM_ENDED: 30,
+  /** STORE_EXPORTED - An operator requested a snapshot of the store, for a backup. */
+  STORE_EXPORTED: 32,
   UNRECOGNIZED: -1,
 } as const;
 
@@ -164,6 +166,7 @@ export namespace EventType {
   export type ROLLOUT_COMMAND = typeof EventType.ROLLOUT_COMMAND;
   export type PROBLEM_STARTED = typeof EventType.PROBLEM_STARTED;
   export type PROBLEM_ENDED = typeof EventType.PROBLEM_ENDED;
+  export type STORE_EXPORTED = typeof EventType.STORE_EXPORTED;
   export type UNRECOGNIZED = typeof EventType.UNRECOGNIZED;
 }
 
@@ -574,6 +577,9 @@ export interface Event {
     | //
     /** For PROBLEM_ENDED: the problem as in its last PROBLEM_STARTED. */
     { $case: "problemEnded"; value: SiteProblem }
+    | //
+    /** For STORE_EXPORTED. */
+    { $case: "storeExported"; value: StoreExported }
     | undefined;
 }
 
@@ -872,6 +878,12 @@ export interface BindingChanged {
   /** The fingerprint of the token that enrolled the node, as in revoked_tokens. Empty if there is none. */
   token: string;
   /** The caller's name, as in OperatorCommand. Empty unless an operator made the change. */
+  by: string;
+}
+
+/** An operator requested a snapshot of the store. */
+export interface StoreExported {
+  /** The caller's name, as in OperatorCommand. */
   by: string;
 }
 
@@ -2031,6 +2043,9 @@ export const Event: MessageFns<Event> = {
       case "problemEnded":
         SiteProblem.encode(message.details.value, writer.uint32(362).fork()).join();
         break;
+      case "storeExported":
+        StoreExported.encode(message.details.value, writer.uint32(378).fork()).join();
+        break;
     }
     return writer;
   },
@@ -2363,6 +2378,14 @@ export const Event: MessageFns<Event> = {
             message.details = { $case: "problemEnded", value: SiteProblem.decode(reader, reader.uint32()) };
             continue;
           }
+          case 47: {
+            if (tag !== 378) {
+              break;
+            }
+
+            message.details = { $case: "storeExported", value: StoreExported.decode(reader, reader.uint32()) };
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2575,6 +2598,12 @@ export const Event: MessageFns<Event> = {
       case "problemEnded": {
         if (object.details?.value !== undefined && object.details?.value !== null) {
           message.details = { $case: "problemEnded", value: SiteProblem.fromPartial(object.details.value) };
+        }
+        break;
+      }
+      case "storeExported": {
+        if (object.details?.value !== undefined && object.details?.value !== null) {
+          message.details = { $case: "storeExported", value: StoreExported.fromPartial(object.details.value) };
         }
         break;
       }
@@ -4377,6 +4406,61 @@ export const BindingChanged: MessageFns<BindingChanged> = {
     message.nodeKey = object.nodeKey ?? "";
     message.previousNodeKey = object.previousNodeKey ?? "";
     message.token = object.token ?? "";
+    message.by = object.by ?? "";
+    return message;
+  },
+};
+
+function createBaseStoreExported(): StoreExported {
+  return { by: "" };
+}
+
+export const StoreExported: MessageFns<StoreExported> = {
+  encode(message: StoreExported, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.by !== undefined && message.by !== "") {
+      writer.uint32(10).string(message.by);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): StoreExported {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseStoreExported();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.by = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<StoreExported>): StoreExported {
+    return StoreExported.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<StoreExported>): StoreExported {
+    const message = createBaseStoreExported();
     message.by = object.by ?? "";
     return message;
   },

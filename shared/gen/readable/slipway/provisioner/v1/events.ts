@@ -106,6 +106,8 @@ export const EventType = {
   PROBLEM_STARTED: "PROBLEM_STARTED",
   /** PROBLEM_ENDED - A problem of the site ended. */
   PROBLEM_ENDED: "PROBLEM_ENDED",
+  /** STORE_EXPORTED - An operator requested a snapshot of the store, for a backup. */
+  STORE_EXPORTED: "STORE_EXPORTED",
   UNRECOGNIZED: "UNRECOGNIZED",
 } as const;
 
@@ -144,6 +146,7 @@ export namespace EventType {
   export type ROLLOUT_COMMAND = typeof EventType.ROLLOUT_COMMAND;
   export type PROBLEM_STARTED = typeof EventType.PROBLEM_STARTED;
   export type PROBLEM_ENDED = typeof EventType.PROBLEM_ENDED;
+  export type STORE_EXPORTED = typeof EventType.STORE_EXPORTED;
   export type UNRECOGNIZED = typeof EventType.UNRECOGNIZED;
 }
 
@@ -578,7 +581,11 @@ export interface Event {
     | SiteProblem
     | undefined;
   /** For PROBLEM_ENDED: the problem as in its last PROBLEM_STARTED. */
-  problemEnded?: SiteProblem | undefined;
+  problemEnded?:
+    | SiteProblem
+    | undefined;
+  /** For STORE_EXPORTED. */
+  storeExported?: StoreExported | undefined;
 }
 
 /** A host was added to the queue. */
@@ -876,6 +883,12 @@ export interface BindingChanged {
   /** The fingerprint of the token that enrolled the node, as in revoked_tokens. Empty if there is none. */
   token: string;
   /** The caller's name, as in OperatorCommand. Empty unless an operator made the change. */
+  by: string;
+}
+
+/** An operator requested a snapshot of the store. */
+export interface StoreExported {
+  /** The caller's name, as in OperatorCommand. */
   by: string;
 }
 

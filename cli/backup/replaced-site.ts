@@ -1,0 +1,70 @@
+// Checks that the site that a restore replaces has stopped, and keeps its revocations.
+
+import { once } from 'node:events';
+import { existsSync, writeFileSync } from 'node:fs';
+import { connect } from 'node:net';
+import { join } from 'node:path';
+import { withOldStores } from '../../services/provisioner/store/snapshot/replace-data-dir.js';
+import type { Entries } from '../../services/provisioner/store/snapshot/revocations.js';
+import { ConfigError } from '../../shared/config-error.js';
+import { readTextFile } from '../../shared/files/text-file.js';
+import { parseHostPort } from '../../shared/net/addresses.js';
+import { defaultPorts, tryNormaliseAddress } from '../../shared/net/typed-address.js';
+import { maxRevocationListBytes, parseRevocationEntry } from '../../shared/trust/revoked-tokens.js';
+import { CommandError } from '../command-error.js';
+import { layoutOf, siteFile } from '../site/files.js';
+import { sitePaths } from '../site/layout.js';
+import type { Terminal } from '../terminal.js';
+import { isWithin } from './site-contents.js';
+import { contextOf, readSettings, storeOf } from './site-settings.js';
+
+/** Returns the revocations in the site's data_dir, if it is on this host. @throws if the provisioner is running */
+export async function inspectReplacedSite(site: string, terminal: Terminal): Promise<Entries | undefined> {
+  try {
+    const store = storeOf(site, terminal);
+    if (layoutOf(site) === 'flat' && store.url === undefined)
+      return await withOldStores(store, async (found) => found);
+  } catch (error) {
+    // Damaged settings are a reason to restore.
+    if (!(error instanceof ConfigError)) throw error;
+    if (layoutOf(site) === 'flat') return undefined;
+  }
+  const address = tryNormaliseAddress(contextOf(site).provisioner, defaultPorts.provisioner);
+  if (typeof address !== 'string') return undefined;
+  const socket = connect({ ...parseHostPort(address), signal: AbortSignal.timeout(3_000) });
+  const isListening = await once(socket, 'connect').then(
+    () => true,
+    () => false,
+  );
+  socket.destroy();
+  if (isListening)
+    throw new CommandError(
+      `a provisioner is running at ${address}; stop the site first. Nothing was changed.`,
+    );
+  return undefined;
+}
+
+/** Adds the entries of the site's lists of revoked tokens to those of the staged site, with their comments. */
+export function keepRevokedTokens(site: string, staged: string): void {
+  const listsOf = (directory: string) =>
+    (['discovery', 'provisioner'] as const)
+      .flatMap((service) => readSettings(directory, service).get('revoked_tokens') ?? [])
+      .map((path) =>
+        isWithin(site, path) && !isWithin(staged, path) ? join(directory, path.slice(site.length)) : path,
+      )
+      .concat(siteFile(directory, sitePaths.revokedTokens))
+      .filter(existsSync);
+  const entriesOf = (path: string) =>
+    readTextFile(path, maxRevocationListBytes)
+      .split(/[\r\n]+/)
+      .map((line) => [parseRevocationEntry(line.replace(/#.*/, '').trim()), line] as const);
+  const revoked = new Map(listsOf(site).flatMap(entriesOf));
+  for (const path of listsOf(staged).filter((each) => isWithin(staged, each))) {
+    const listed = new Map(entriesOf(path));
+    const added = [...revoked].flatMap(([entry, line]) =>
+      entry === undefined || listed.has(entry) ? [] : line,
+    );
+    if (added.length > 0)
+      writeFileSync(path, [readTextFile(path, maxRevocationListBytes).trimEnd(), ...added, ''].join('\n'));
+  }
+}

@@ -1,0 +1,99 @@
+// The `slipway restore` command.
+
+import { existsSync, readdirSync, statSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { type Command, Option } from 'commander';
+import { expandHome } from '../../shared/files/home.js';
+import { printable } from '../../shared/telemetry/printable.js';
+import { CommandError, UsageError } from '../command-error.js';
+import { type SavedContext, saveSiteContext } from '../init/context.js';
+import { installRuntime } from '../init/runtime.js';
+import { assertSystemdSite } from '../init/systemd.js';
+import { quoteWord } from '../launch/quote.js';
+import { siteFile } from '../site/files.js';
+import { sitePaths } from '../site/layout.js';
+import type { Terminal } from '../terminal.js';
+import { type Manifest, readArchive } from './archive.js';
+import { type RestoredSite, type RestoreOptions, restoreSite } from './restore-site.js';
+import { isIncidental } from './site-contents.js';
+import { contextOf } from './site-settings.js';
+
+export function defineRestore(restore: Command, terminal: Terminal): void {
+  restore
+    .option(
+      '--systemd',
+      'also install and start the services as systemd units; needs root, and /etc/slipway as DIR',
+    )
+    .addOption(
+      new Option(
+        '--compose',
+        'prepare the site for "docker compose up" (the default for a compose site)',
+      ).conflicts('systemd'),
+    )
+    .option('--force', 'replace existing files and an existing store, and keep copies of them')
+    .option('--cluster-url-file <FILE>', 'use the PostgreSQL database whose URL is in this file')
+    .addOption(
+      new Option('--no-cluster', "use data_dir instead of the backup's database").conflicts('clusterUrlFile'),
+    )
+    .action(async (name: string, directory: string, options: RestoreOptions) => {
+      if (directory === '') throw new UsageError('DIR is empty. Pass "." for the current directory.');
+      const [file, site] = [
+        resolve(expandHome(name, terminal.env)),
+        resolve(expandHome(directory, terminal.env)),
+      ];
+      if (!statSync(file, { throwIfNoEntry: false })?.isFile())
+        throw new UsageError(`${file} does not exist, or is not a regular file`);
+      if (options.systemd) assertSystemdSite(site);
+      const manifest = await readArchive(file);
+      const present = (existsSync(site) ? readdirSync(site) : []).filter(
+        (each) => !isIncidental(each) && resolve(site, each) !== file,
+      );
+      if (present.length > 0 && !options.force)
+        throw new CommandError(
+          `${site} is not empty. Nothing was changed. Choose another directory, or pass --force to replace the site and keep a copy of it.`,
+        );
+      const restored = await restoreSite(file, site, options, terminal);
+      const context = await saveSiteContext(contextOf(site), {
+        directory: site,
+        wanted: undefined,
+        env: terminal.env,
+      });
+      await installRuntime(site, restored.runtime);
+      terminal.out(nextSteps(site, manifest, restored, context));
+    });
+}
+
+function nextSteps(
+  site: string,
+  { created, leftOut }: Manifest,
+  { runtime, store, kept }: RestoredSite,
+  context: SavedContext,
+): string {
+  const list = (lines: readonly string[]) => lines.map((line) => `  ${printable(line)}\n`).join('');
+  const start = {
+    manual: (['discovery', 'provisioner'] as const).map(
+      (name) => `slipway ${name} --config ${quoteWord(siteFile(site, sitePaths[name]))}`,
+    ),
+    compose: ["docker compose up -d --force-recreate    # in the site's directory"],
+    systemd: [],
+  }[runtime];
+  const select =
+    context.kind === 'saved' && !context.isCurrent ? [`slipway context use ${context.name}`] : [];
+  return `Restored the backup of ${created} to ${site}.
+${store === undefined ? 'The provisioner loads the store when it first starts.' : `The store is in ${store}.`}
+${context.kind === 'saved' ? `The operator's context is ${context.name}.` : `No context was saved: ${context.why}.`}
+${kept.length === 0 ? '' : `The replaced data is kept in:\n${list(kept)}`}The backup left out:
+${list(leftOut)}
+If the certificates have expired or this host has a new name, run "slipway certs renew [--host NAME]".
+${runtime === 'systemd' ? 'The units are starting. Check the site:' : 'Make sure that the old provisioner is stopped, and start the site:'}
+${list([...start, ...select, 'slipway status'])}
+Enrolment is closed and rollouts are stopped, while enrolled nodes keep renewing. Repeat your changes since ${created}:
+  approvals and retirements   slipway identity approve, retire and forget
+  token revocations           slipway token revoke, also for limited tokens that were used since then
+  operator revocations        slipway operator revoke
+  profile edits               and edits of the settings and the helper; then check "slipway plan"
+  CA rotation steps           slipway ca rotate
+Then let new nodes enrol:
+  slipway identity open
+`;
+}

@@ -1,0 +1,29 @@
+// Finds the retirements that the node records and the event log show, because a restored keyed store may lack them.
+
+import type { Identity } from '../../../../shared/model/identity.js';
+import type { RecordedEventSource } from '../../history/records/node-records.js';
+import type { Retirement } from '../../model/binding.js';
+import type { NodeRecord } from '../../model/node-record.js';
+
+/** @param events searched for the names that have no record. Omit it if the stores can only be restored together. */
+export async function recordedRetirements(
+  records: readonly NodeRecord[],
+  events: Pick<RecordedEventSource, 'after'> | undefined,
+): Promise<Map<Identity, Retirement>> {
+  const found = new Map<Identity, Retirement>();
+  for (const { identity, retiredAt: at, message } of records)
+    if (at !== undefined) found.set(identity, { at, by: /\((.*)\)$/s.exec(message)?.[1] ?? 'an operator' });
+  const recorded = new Set<string>(records.map(({ identity }) => identity));
+  try {
+    for await (const batch of events?.after(0, (identity) => !recorded.has(identity)) ?? []) {
+      for (const { event, at } of batch) {
+        if (event.type !== 'BINDING_CHANGED') continue;
+        if (event.change === 'RETIRED') found.set(event.identity, { at, by: event.by });
+        else found.delete(event.identity);
+      }
+    }
+  } catch {
+    // Provisioning does not depend on the log, which reports its own failures.
+  }
+  return found;
+}
