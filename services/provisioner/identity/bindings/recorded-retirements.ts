@@ -5,17 +5,22 @@ import type { RecordedEventSource } from '../../history/records/node-records.js'
 import type { Retirement } from '../../model/binding.js';
 import type { NodeRecord } from '../../model/node-record.js';
 
+/** The search delays every start, and few retired names lack a record. */
+const maxSearchedEvents = 50_000;
+
 /** @param events searched for the names that have no record. Omit it if the stores can only be restored together. */
 export async function recordedRetirements(
   records: readonly NodeRecord[],
-  events: Pick<RecordedEventSource, 'after'> | undefined,
+  events: Pick<RecordedEventSource, 'after' | 'position'> | undefined,
 ): Promise<Map<Identity, Retirement>> {
   const found = new Map<Identity, Retirement>();
   for (const { identity, retiredAt: at, message } of records)
     if (at !== undefined) found.set(identity, { at, by: /\((.*)\)$/s.exec(message)?.[1] ?? 'an operator' });
+  if (events === undefined) return found;
+  const start = Math.max(0, events.position().sequence - maxSearchedEvents);
   const recorded = new Set<string>(records.map(({ identity }) => identity));
   try {
-    for await (const batch of events?.after(0, (identity) => !recorded.has(identity)) ?? []) {
+    for await (const batch of events.after(start, (identity) => !recorded.has(identity))) {
       for (const { event, at } of batch) {
         if (event.type !== 'BINDING_CHANGED') continue;
         if (event.change === 'RETIRED') found.set(event.identity, { at, by: event.by });

@@ -1,0 +1,134 @@
+import {
+  appendFileSync,
+  existsSync,
+  mkdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
+import { join } from 'node:path';
+import { gunzipSync, gzipSync } from 'node:zlib';
+import { create, extract } from 'tar';
+import { expect, test, vi } from 'vitest';
+import { readArchive } from '../../cli/backup/archive.js';
+import { describeBackups, siteToBackUp, storesOf } from '../support/backup-suite.js';
+import { snapshot } from '../support/directory-snapshot.js';
+import { slipway } from '../support/fakes/fake-terminal.js';
+import { commit } from '../support/store-suite.js';
+import { temporaryDirectory } from '../support/temporary-directory.js';
+
+vi.setConfig({ testTimeout: 120_000 });
+
+describeBackups(async () => undefined);
+
+test('restores the files with their modes, and lists those that it left out', async () => {
+  const { root, site, file, ok, run } = await siteToBackUp();
+  mkdirSync(join(site, 'empty'), { mode: 0o750 });
+  writeFileSync(join(site, `@ü ${'x'.repeat(200)}`), '', { mode: 0o440 });
+  writeFileSync(join(root, 'motd'), 'hello');
+  const profile = { name: 'a', match: { identity: '*' }, files: [{ path: 'motd', source: '../motd' }] };
+  writeFileSync(join(site, 'profiles.yaml'), JSON.stringify({ profiles: [profile] }));
+  rmSync(join(site, 'certs/ca-key.pem'));
+  const before = snapshot(site);
+  symlinkSync('../motd', join(site, 'link'));
+  await ok('backup', join(site, 'earlier'));
+  expect(await ok('backup', file)).toMatch(/THE STORE.*earlier:.*link:.*motd: outside.*ca-key.pem/s);
+  expect(statSync(file).mode & 0o777).toBe(0o600);
+  expect((await run('backup', file)).err).toContain('already exists');
+  expect((await run('backup', file, '--force')).err).toContain('has no store');
+  expect((await run('backup', join(site, 'site.seed'), '--force')).code).toBe(2);
+  expect((await run('restore', file, site)).err).toContain('not empty');
+  rmSync(site, { recursive: true });
+  await ok('restore', file, site);
+  rmSync(join(site, 'data'), { recursive: true });
+  expect(snapshot(site)).toEqual(before);
+});
+
+test('refuses a damaged archive, and changes nothing', async () => {
+  const { root, site, file, ok, run } = await siteToBackUp();
+  await ok('backup', file);
+  const [good, manifest, cwd] = [readFileSync(file), await readArchive(file), temporaryDirectory()];
+  await extract({ file, cwd });
+  const paths = manifest.files.map(({ path }) => path);
+  symlinkSync('site.seed', join(cwd, 'site/link'));
+  writeFileSync(join(cwd, 'site/extra'), '');
+  const repack = (names: string[], over = {}) => {
+    writeFileSync(join(cwd, 'slipway-backup.json'), JSON.stringify({ ...manifest, ...over }));
+    return create({ cwd, gzip: true }, ['slipway-backup.json', ...names]).concat();
+  };
+  const listing = (over: object) =>
+    repack(paths, { files: [...manifest.files, { ...manifest.files[0], ...over }] });
+  const tar = gunzipSync(good);
+  const cases: [Buffer, string][] = [
+    [Buffer.alloc(0), 'truncated'],
+    [good.subarray(0, -1), 'truncated'],
+    [Buffer.concat([good, Buffer.alloc(9)]), 'after its end'],
+    [gzipSync(tar.subarray(0, tar.length >> 1)), 'lacks'],
+    [gzipSync(Buffer.concat([tar, Buffer.alloc(4 << 20)])), 'outside its entries'],
+    [gzipSync(Buffer.from(tar.toString('latin1').replace('set -eu', 'set -ex'), 'latin1')), 'altered'],
+    [await repack(paths.slice(1)), 'lacks'],
+    [await repack([...paths, 'site/site.seed']), 'repeated'],
+    [await repack([...paths, 'site/extra']), 'not in the manifest'],
+    [await repack([...paths, 'site/link']), 'not a regular file'],
+    [await repack(paths, { format: 2 }), 'later release'],
+    [await listing({ path: 'site/../../x' }), 'outside the site'],
+    [await listing({ path: join(root, 'x') }), 'outside the site'],
+    [await listing({ path: 'site/large', size: 2 ** 31 }), 'limit'],
+  ];
+  for (const [bytes, why] of cases) {
+    writeFileSync(file, bytes);
+    const before = snapshot(root);
+    expect(await run('restore', file, site, '--force')).toMatchObject({
+      code: 1,
+      err: expect.stringContaining(why),
+    });
+    expect(snapshot(root)).toEqual(before);
+  }
+});
+
+test('puts the files back if the store cannot be loaded', async () => {
+  const { root, site, file, target, ok } = await siteToBackUp();
+  await ok('backup', file);
+  appendFileSync(join(site, 'profiles.yaml'), '# edited\n');
+  const before = snapshot(root);
+  for (const directory of [site, target]) {
+    const { code } = await slipway(['restore', file, directory, '--force'], {
+      env: { SLIPWAY_CLUSTER_URL: 'invalid' },
+    });
+    expect([code, snapshot(root)]).toEqual([2, before]);
+  }
+});
+
+test('replaces a damaged store, and keeps the retirements that are still readable', async () => {
+  const { site, file, ok } = await siteToBackUp();
+  await ok('backup', file);
+  const old = await storesOf(site);
+  await old.keyed.put('bindings', 'a', { changedAt: 1, retired: { at: 1, by: '' } }, { ifVersion: null });
+  await old.close();
+  appendFileSync(join(site, 'data/keyed.journal'), 'damaged\n');
+  writeFileSync(join(site, 'data/events/data.mdb'), 'damaged');
+  await ok('restore', file, site, '--force');
+  expect(await (await storesOf(site)).keyed.count('bindings')).toBe(1);
+});
+
+test('a compose site finishes an interrupted load, and is backed up only while it runs', async () => {
+  const { site, file, target, ok, run } = await siteToBackUp();
+  const old = await storesOf(site);
+  await commit(old.events, ['a']);
+  await old.close();
+  await ok('backup', file);
+  await ok('restore', file, target, '--compose');
+  const volume = temporaryDirectory();
+  await (await storesOf(target, volume)).close();
+  mkdirSync(join(volume, 'restore.moving'));
+  renameSync(join(volume, 'events'), join(volume, 'restore.moving/events'));
+  expect((await storesOf(target, volume)).events.last).toBe(1);
+  expect((await run('backup', join(target, 'public/backup'), '--site', target)).code).toBe(2);
+  expect([(await run('backup', `${file}2`, '--site', target)).code, existsSync(`${file}2`)]).toEqual([
+    4,
+    false,
+  ]);
+});

@@ -1,0 +1,145 @@
+// Tests `slipway backup` and `slipway restore` against one back end, without service processes.
+
+import { appendFileSync, cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { freePorts } from '../../cli/launch/ports.js';
+import { siteFile } from '../../cli/site/files.js';
+import { loadProvisionerConfig } from '../../services/provisioner/config.js';
+import { allPartitions } from '../../services/provisioner/model/partition.js';
+import { openStores, type Stores } from '../../services/provisioner/startup/open-stores.js';
+import { systemClock } from '../../shared/async/clock.js';
+import { silentLogger } from '../../shared/telemetry/logger.js';
+import { slipway } from './fakes/fake-terminal.js';
+import { nodeRecord } from './node-records.js';
+import { commit, times } from './store-suite.js';
+import { temporaryDirectory } from './temporary-directory.js';
+
+/** Creates a site on free ports. `ok` runs a command that must succeed, and returns its output. */
+export async function siteToBackUp(url?: string) {
+  const root = temporaryDirectory();
+  const [site, file, target] = [join(root, 'site'), join(root, 'site.tar.gz'), join(root, 'new/site')];
+  const run = (...argv: string[]) =>
+    slipway(argv, { env: { HOME: root, XDG_CONFIG_HOME: join(root, 'config') }, now: new Date() });
+  const ok = async (...argv: string[]) => {
+    const { code, out, err } = await run(...argv);
+    expect(code, err).toBe(0);
+    return out;
+  };
+  await ok('init', site, '--host', '127.0.0.1');
+  const ports: Record<string, number> = await freePorts(['7410', '7412', '7420', '7430']);
+  for (const name of ['site/discovery', 'site/provisioner', 'site/agent']) {
+    const path = join(root, `${name}.yaml`);
+    const text = readFileSync(path, 'utf8').replace(/:(74[123][02])"/g, (_, port) => `:${ports[port]}"`);
+    writeFileSync(path, name === 'site/agent' ? text : `${text}monitor_port: 0\n`);
+  }
+  if (url !== undefined) appendFileSync(join(site, 'provisioner.yaml'), `cluster: { url: "${url}" }\n`);
+  return { root, site, file, target, run, ok, address: `127.0.0.1:${ports[7420]}` };
+}
+
+/** Opens a site's stores as its provisioner does. */
+export async function storesOf(site: string, dataDir = join(site, 'data')): Promise<Stores> {
+  mkdirSync(dataDir, { recursive: true });
+  const { config } = loadProvisionerConfig({
+    file: siteFile(site, 'provisioner.yaml'),
+    env: { SLIPWAY_DATA_DIR: dataDir },
+  });
+  const stores = await openStores(config, { clock: systemClock, log: silentLogger(), instance: 'instance' });
+  let closing: Promise<void> | undefined;
+  const close = () => (closing ??= stores.close());
+  onTestFinished(close);
+  return { ...stores, close };
+}
+
+async function put({ keyed }: Stores, space: string, key: string, value: unknown): Promise<void> {
+  await keyed.put(space, key, value, { ifVersion: (await keyed.get(space, key))?.version ?? null });
+}
+
+/** @param createDatabase returns the URL of an empty database, or undefined for data_dir */
+export function describeBackups(createDatabase: () => Promise<string | undefined>): void {
+  const retired = (at: number) => ({ changedAt: at, retired: { at, by: 'ops-2' } });
+  const pause = { since: 1, by: 'ops-2', message: 'a\0b\u2028' };
+
+  async function backedUp() {
+    const fixture = await siteToBackUp(await createDatabase());
+    const stores = await storesOf(fixture.site);
+    await commit(stores.events, times(2_100));
+    await stores.keyed.put(
+      'bindings',
+      'a',
+      { changedAt: 1 },
+      { ifVersion: null, spend: { counter: 'c', limit: 5 } },
+    );
+    await put(stores, 'bindings', 'b', retired(1));
+    const { logId } = stores.events;
+    await stores.records.write({
+      records: [nodeRecord('a')],
+      position: { logId, sequence: 7 },
+      partitions: [3],
+    });
+    await stores.pause.save(pause);
+    const events = await stores.events.read(2_090, 20);
+    await stores.close();
+    await fixture.ok('backup', fixture.file);
+    return { ...fixture, logId, events };
+  }
+
+  test('restores the whole store under a new log ID, into either back end', {
+    timeout: 120_000,
+  }, async () => {
+    const { root, file, ok, logId, events } = await backedUp();
+    const url = await createDatabase();
+    writeFileSync(join(root, 'url'), `\ufeff${url}\r\n`);
+    for (const flags of [['--no-cluster'], ...(url ? [['--cluster-url-file', join(root, 'url')]] : [])]) {
+      const target = temporaryDirectory();
+      await ok('restore', file, target, ...flags);
+      const stores = await storesOf(target);
+      expect(stores.database === undefined).toBe(flags.length === 1);
+      expect(stores.events.logId).not.toBe(logId);
+      expect(await stores.events.read(2_090, 20)).toEqual(events);
+      expect(await stores.records.load(allPartitions)).toEqual({
+        records: [nodeRecord('a')],
+        positions: new Map([[3, { logId: stores.events.logId, sequence: 7 }]]),
+      });
+      expect([await stores.pause.load(), await stores.keyed.used('c')]).toEqual([pause, 1]);
+      expect((await stores.keyed.get('site', 'enrolment'))?.value).toEqual({ logId: '' });
+    }
+  });
+
+  test('--force keeps later retirements, their ends and revocations', { timeout: 120_000 }, async () => {
+    const { site, file, ok } = await backedUp();
+    const later = await storesOf(site);
+    await put(later, 'bindings', 'a', retired(2));
+    await put(later, 'forgotten', 'b', { changedAt: 2 });
+    await put(later, 'bindings', 'b', { changedAt: 3 });
+    await put(later, 'bindings', 'c', { changedAt: 3 });
+    await put(later, 'revoked-operators', 'key', {});
+    await later.close();
+    writeFileSync(join(site, 'revoked-tokens.txt'), '\ufeff# list\r\njti:leaked # why');
+    expect(await ok('restore', file, site, '--force')).toMatch(/replaced\/\d+.*\n.*replaced[-_]\d+/);
+    const { keyed } = await storesOf(site);
+    expect((await keyed.list('bindings', '', 9)).map(({ value }) => value)).toEqual([
+      retired(2),
+      { changedAt: 3 },
+    ]);
+    expect(await keyed.count('revoked-operators')).toBe(1);
+    expect(readFileSync(join(site, 'revoked-tokens.txt'), 'utf8')).toContain('\njti:leaked # why\n');
+  });
+
+  test('a compose site loads its store once, and over data only with --force', {
+    timeout: 120_000,
+  }, async () => {
+    const { site, file, target, ok } = await backedUp();
+    const volume = temporaryDirectory();
+    cpSync(join(site, 'data'), volume, { recursive: true });
+    await ok('restore', file, target, '--compose');
+    await expect(storesOf(target, volume)).rejects.toThrow('--force');
+    await ok('restore', file, target, '--compose', '--force');
+    const first = await storesOf(target, volume);
+    await put(first, 'bindings', 'c', { changedAt: 3 });
+    await first.close();
+    // Another member of a cluster has a volume of its own.
+    const second = await storesOf(target, first.database ? temporaryDirectory() : volume);
+    expect([second.events.logId, await second.keyed.count('bindings')]).toEqual([first.events.logId, 3]);
+  });
+}

@@ -1,0 +1,49 @@
+// Backs up a running site with a real agent, destroys it and restores it.
+
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { appendFileSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, onTestFinished } from 'vitest';
+import { builtFile } from '../../../cli/launch/project.js';
+import { siteToBackUp } from '../backup-suite.js';
+
+function start(program: string, site: string, env: Record<string, string> = {}): () => Promise<unknown> {
+  const args = [builtFile('cli/main.js'), program, '--config', join(site, `${program}.yaml`)];
+  const child = spawn(process.execPath, args, { env: { ...process.env, ...env }, stdio: 'ignore' });
+  const exited = once(child, 'exit');
+  const stop = async () => void (child.kill() && (await exited));
+  onTestFinished(stop);
+  return stop;
+}
+
+/** @param url the database of a cluster */
+export async function backUpAndRestore(url?: string): Promise<void> {
+  const { root, site, file, target, address, run, ok } = await siteToBackUp(url);
+  const shows = (text: string | RegExp, ...argv: string[]) =>
+    expect
+      .poll(async () => (await run(...argv, '--provisioner', address)).out, {
+        timeout: 180_000,
+        interval: 500,
+      })
+      .toMatch(text);
+  const profile = { name: 'web', match: { identity: '*' }, certificate: { directory: 'tls' } };
+  writeFileSync(join(site, 'profiles.yaml'), JSON.stringify({ profiles: [profile] }));
+  for (const name of ['agent.yaml', 'provisioning.jwt'])
+    appendFileSync(join(root, name), readFileSync(join(site, name)));
+  const stops = [start('provisioner', site), start('discovery', site)];
+  start('agent', root, { SLIPWAY_IDENTITY: 'web.example.net' });
+  await shows('web.example.net', 'fleet', '--state', 'confirmed');
+  expect(await ok('backup', file)).toMatch(/1 node record, .* from the provisioner/);
+  expect((await run('restore', file, site, '--force')).err).toContain('is running');
+  for (const stop of stops) await stop();
+  for (const path of [site, join(root, 'config')]) rmSync(path, { recursive: true });
+
+  await ok('restore', file, target, ...(url ? ['--force'] : []));
+  // The node asks for a renewal if its certificate is missing.
+  rmSync(join(root, 'node/tls/cert.pem'));
+  for (const service of ['discovery', 'provisioner']) start(service, target);
+  await shows(/STORE_EXPORTED.*UPDATE_CONFIRMED/s, 'events', '--earliest', '--json');
+  expect(readFileSync(join(root, 'node/tls/cert.pem'), 'utf8')).toContain('CERTIFICATE');
+  expect(await ok('identity', 'open', '--json')).toContain('true');
+}
