@@ -87,7 +87,7 @@ const table: Readonly<Record<string, Requirement>> = {
   [`${inspection}/ListNodeProblems`]: readers,
   [`${inspection}/GetDelivery`]: readers,
   [`${inspection}/ListProfileInputs`]: operators,
-  '/slipway.provisioner.v1.BackupService/ExportStore': operators,
+  'slipway.provisioner.v1.BackupService/ExportStore': operators,
   [`${plans}/PlanNodes`]: operators,
   'slipway.provisioner.v1.AuthorityService/GetAuthorities': readers,
   'slipway.provisioner.v1.AuthorityService/ApproveAuthorities': operators,
