@@ -1,16 +1,7 @@
 // Unpacks a backup into a site's directory and loads its store. A failure puts everything back.
 
 import { randomBytes } from 'node:crypto';
-import {
-  chmodSync,
-  copyFileSync,
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  renameSync,
-  rmSync,
-  writeFileSync,
-} from 'node:fs';
+import { chmodSync, existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseDocument } from 'yaml';
 import { pendingRestoreFolder } from '../../services/provisioner/config.js';
@@ -24,6 +15,7 @@ import {
 } from '../../services/provisioner/store/snapshot/restore.js';
 import { maxFileBytes, readTextFile } from '../../shared/files/text-file.js';
 import { CommandError, UsageError } from '../command-error.js';
+import { adoptVolume } from '../init/compose.js';
 import { relocateSite } from '../init/relocate.js';
 import type { Runtime } from '../init/runtime.js';
 import { composeFile, layoutOf, placeOf, replacedDirectory, siteFile } from '../site/files.js';
@@ -117,14 +109,9 @@ async function stageFiles(
   const wasCompose = layoutOf(staged) === 'compose';
   const runtime = options.systemd ? 'systemd' : options.compose || wasCompose ? 'compose' : 'manual';
   relocateSite(staged, { from, to: site, runtime });
-  // A new compose file would name a new volume, and so lose the retirements on the present one.
-  if (
-    !wasCompose &&
-    runtime === 'compose' &&
-    layoutOf(site) === 'compose' &&
-    existsSync(join(site, composeFile))
-  )
-    copyFileSync(join(site, composeFile), join(staged, composeFile));
+  // The replaced site's volume has its retirements, and a copy in another directory must not share the original's.
+  if (runtime === 'compose' && (from !== site || existsSync(join(site, composeFile))))
+    adoptVolume(staged, site);
   if (choosesStore(options)) setDatabase(staged, options.clusterUrlFile);
   keepRevokedTokens(site, staged);
   return runtime;

@@ -1,7 +1,15 @@
 // Writes the compose file of a site, and gives each container's user its directory.
 
 import { randomBytes } from 'node:crypto';
-import { chmodSync, existsSync, lchownSync, readdirSync, readFileSync, statSync } from 'node:fs';
+import {
+  chmodSync,
+  existsSync,
+  lchownSync,
+  readdirSync,
+  readFileSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { parseDocument } from 'yaml';
 import { writeAtomically } from '../files/write.js';
@@ -19,7 +27,6 @@ type Service = keyof typeof serviceUsers;
 
 /** Returns the compose file for the site in this directory. It keeps the volume that an existing file names. */
 export function composeYaml(directory: string, published: PublishedPorts): string {
-  const volume = readCompose(directory)?.getIn(['volumes', 'data']);
   // Without an address, Docker publishes a port on both IPv4 and IPv6.
   const port = (name: keyof PublishedPorts) =>
     JSON.stringify(`${published[name].replace(/^(0\.0\.0\.0|\[::\]):/, '')}:${ports[name]}`);
@@ -38,6 +45,7 @@ ${buildOf(name)}    pull_policy: never
     stop_grace_period: 30s
     healthcheck:
       test: [CMD, node, health.js, "${ports[name]}"]
+      interval: 10s
     logging:
       driver: json-file
       options: {max-size: 20m, max-file: "5"}
@@ -66,7 +74,7 @@ ${service('provisioner')}
 
 volumes:
   # With a fixed name, the site keeps its data if this directory is renamed.
-  data: ${JSON.stringify(volume === undefined && !existsSync(join(directory, composeFile)) ? { name: `slipway-${randomBytes(4).toString('hex')}` } : (volume ?? {}))}
+  data: ${JSON.stringify(volumeOf(directory))}
 `;
 }
 
@@ -104,6 +112,22 @@ export async function installCompose(directory: string): Promise<void> {
       { path: join(directory, composeFile), text: String(document), isPrivate: false },
       true,
     );
+}
+
+/** Gives a staged site the volume of the site that it will replace, or a new one. */
+export function adoptVolume(staging: string, directory: string): void {
+  const document = readCompose(staging);
+  if (!document?.hasIn(['volumes', 'data'])) return;
+  document.setIn(['volumes', 'data'], volumeOf(directory));
+  writeFileSync(join(staging, composeFile), String(document));
+}
+
+/** Returns the definition of the site's data volume, or a new one if it has no compose file. */
+function volumeOf(directory: string): object {
+  const document = readCompose(directory);
+  return document
+    ? (document.toJS()?.volumes?.data ?? {})
+    : { name: `slipway-${randomBytes(4).toString('hex')}` };
 }
 
 function readCompose(directory: string): ReturnType<typeof parseDocument> | undefined {

@@ -9,10 +9,12 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { parse } from 'yaml';
 import { loadDiscoveryConfig } from '../../services/discovery/config.js';
 import { loadProvisionerConfig } from '../../services/provisioner/config.js';
 import { slipway, testFolder } from '../../test/support/fakes/fake-terminal.js';
 import { siteFile } from '../site/files.js';
+import { adoptVolume } from './compose.js';
 import { relocateSite } from './relocate.js';
 
 const provisionerOf = (site: string) =>
@@ -76,4 +78,16 @@ test('converts a site for containers and back', async () => {
 
   relocateSite(site, { from: site, to: site, runtime: 'manual' });
   expect(state()).toEqual(before);
+});
+
+test('a copy of a compose site gets the volume of the site that it replaces, or a new one', async () => {
+  const [original, copy] = [testFolder(), testFolder()];
+  await slipway(['init', original, '--host', '127.0.0.1', '--compose']);
+  cpSync(original, copy, { recursive: true });
+  const volumeOf = (site: string) =>
+    parse(readFileSync(join(site, 'docker-compose.yml'), 'utf8')).volumes.data.name;
+  adoptVolume(copy, testFolder());
+  expect(volumeOf(copy)).not.toBe(volumeOf(original));
+  adoptVolume(copy, original);
+  expect(volumeOf(copy)).toBe(volumeOf(original));
 });

@@ -70,7 +70,7 @@ export class NodeKey {
     // A new key would lock the node out, so the operator must decide. The parser's message could quote the seed.
     if (stored === undefined) {
       throw new StartError(
-        `${path} is damaged or from a newer version; restore it, or delete it and approve the node's new key`,
+        `${path} is damaged or from a newer version; restore it, or move it aside and approve the node's new key`,
       );
     }
     const key = new NodeKey(

@@ -1,0 +1,135 @@
+// Follows "Run in containers" in docs/guides/deploy.md and the backup guide, with their own commands and a real agent.
+// Only the host name and the directories differ.
+
+import { execFile, spawn } from 'node:child_process';
+import { X509Certificate } from 'node:crypto';
+import { once } from 'node:events';
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { expect, onTestFinished, test } from 'vitest';
+import { parse } from 'yaml';
+import { projectRoot } from '../../cli/launch/project.js';
+import { findCompose } from './compose.js';
+
+const compose = findCompose()?.join(' ');
+const patiently = { timeout: 240_000, interval: 2_000 };
+
+function newHost() {
+  const root = mkdtempSync('/tmp/slipway-site-');
+  for (const name of ['bin', 'srv']) mkdirSync(join(root, name));
+  const env = {
+    ...process.env,
+    XDG_CONFIG_HOME: join(root, 'srv/config'),
+    PATH: `${root}/bin:${process.env.PATH}`,
+  };
+  const run = async (script: string, cwd = root) => {
+    const local = script
+      .replaceAll('/srv/', `${root}/srv/`)
+      .replace('/usr/local/bin/', `${root}/bin/`)
+      .replace('provisioner.example.net', 'localhost')
+      .replaceAll('docker compose', compose ?? '');
+    return (await promisify(execFile)('sh', ['-ec', `exec </dev/null\n${local}`], { cwd, env })).stdout;
+  };
+  const inSite = (script: string) => run(`cd /srv/site\n${script}`);
+  onTestFinished(async ({ task }) => {
+    if (existsSync(join(root, 'srv/site'))) {
+      if (task.result?.state === 'fail') process.stderr.write(await inSite('docker compose logs --tail=40'));
+      await inSite('docker compose down --volumes');
+    }
+    rmSync(root, { recursive: true });
+  });
+  return { root, run, inSite };
+}
+
+/** Returns the guide's shell block that contains the text. */
+function block(guide: string, text: string): string {
+  const page = readFileSync(join(projectRoot(), `docs/guides/${guide}.md`), 'utf8');
+  const found = [...page.matchAll(/^```sh\n(.*?)^```/gms)].find(([, code]) => code?.includes(text));
+  return found?.[1] ?? expect.fail(`${guide} has no block with ${text}`);
+}
+
+/** Starts an agent with the files of the user data, below `root`. */
+function boot(root: string, userData: string): void {
+  for (const { path, content, encoding } of parse(userData).write_files) {
+    const text = Buffer.from(content, encoding ? 'base64' : 'utf8').toString();
+    writeFileSync(join(root, path.split('/').at(-1)), text, { mode: 0o600 });
+  }
+  const env = {
+    PATH: process.env.PATH,
+    SLIPWAY_IDENTITY: 'web-1.example.net',
+    SLIPWAY_JWT_FILE: join(root, 'provisioning.jwt'),
+    SLIPWAY_CONFIG_DIR: join(root, 'node'),
+    SLIPWAY_STATE_DIR: join(root, 'state'),
+  };
+  const args = ['--import', 'tsx', 'services/agent/main.ts', '--config', join(root, 'agent.yaml')];
+  const agent = spawn(process.execPath, args, {
+    cwd: projectRoot(),
+    env,
+    stdio: ['ignore', 'ignore', 'inherit'],
+  });
+  const exited = once(agent, 'exit');
+  onTestFinished(async () => void (agent.kill() && (await exited)));
+}
+
+test.skipIf(compose === undefined)(
+  'a site in two containers renews a node before and after its restore',
+  async () => {
+    const { root, run, inSite } = newHost();
+    await run(block('deploy', 'docker build'), projectRoot());
+    await run(block('deploy', '--compose'));
+
+    const inspect =
+      'docker inspect --format "{{.State.Health.Status}} {{.HostConfig.ReadonlyRootfs}}" $(docker compose ps -q)';
+    await expect.poll(() => inSite(inspect), patiently).toBe('healthy true\n'.repeat(2));
+    const keys = {
+      discovery: ['discovery-key.pem'],
+      provisioner: ['node-ca-key.pem', 'provisioner-key.pem', 'site.seed', 'ssh-ca-key.pem'],
+    };
+    for (const [service, own] of Object.entries(keys)) {
+      expect(await inSite(`docker compose exec -T ${service} id -u`)).toMatch(/^[1-9]/);
+      const files = await inSite(`docker compose exec -T ${service} find /etc/slipway -printf '%f\\n'`);
+      expect(files.match(/^.*(key\.pem|seed)$/gm)?.sort()).toEqual(own);
+    }
+
+    // Like most editors, this replaces the file.
+    const profile = {
+      name: 'web',
+      match: { identity: 'web-*' },
+      certificate: { directory: 'tls', lifetime: '2m' },
+    };
+    await inSite(
+      `echo '${JSON.stringify({ profiles: [profile] })}' > edited; mv edited provisioner/profiles.yaml`,
+    );
+    await expect
+      .poll(() => inSite('docker compose logs provisioner'), patiently)
+      .toContain('profiles_reloaded');
+    boot(root, await run('slipway user-data'));
+    await expect.poll(() => run('slipway fleet --state confirmed'), patiently).toContain('web-1');
+    const certificate = () => new X509Certificate(readFileSync(join(root, 'node/tls/cert.pem')));
+    const renewal = async ({ serialNumber }: X509Certificate) => {
+      await expect.poll(() => certificate().serialNumber, patiently).not.toBe(serialNumber);
+      await expect
+        .poll(() => run('slipway events --earliest --json'), patiently)
+        .toMatch(/STORE_EXPORTED.*UPDATE_CONFIRMED/s);
+      expect(certificate().verify(new X509Certificate(await run('slipway ca show')).publicKey)).toBe(true);
+    };
+
+    await run(block('back-up-and-restore', 'slipway backup'));
+    const first = certificate();
+    await run('slipway certs renew --host second.example.net');
+    for (const port of [7410, 7420]) {
+      const presented = `openssl s_client -connect 127.0.0.1:${port} | openssl x509 -text`;
+      await expect.poll(() => run(presented), patiently).toContain('second.example.net');
+    }
+    await renewal(first);
+
+    await inSite('docker compose down --volumes; rm -r /srv/site /srv/config');
+    const second = certificate();
+    await run(block('back-up-and-restore', '--compose'));
+    await renewal(second);
+    expect(JSON.parse(await run('slipway status --json')).siteProblems.problems).toMatchObject([
+      { kind: 'ENROLMENT_CLOSED' },
+    ]);
+  },
+);
