@@ -13,7 +13,7 @@ export const lifetimeDays = {
 } as const;
 
 /** Allows for clock skew between machines. */
-export const backdatedMs = 5 * 60_000;
+const backdatedMs = 5 * 60_000;
 
 /** Unix milliseconds. */
 export interface Period {

@@ -167,6 +167,26 @@ test('a broken profile is rolled back, and slipway why names the service', async
   expect(await page()).toMatch(/is web-1/);
 });
 
+test('a wiped host is restored under systemd, and renews its node', async () => {
+  await site.run(`cd /; umask 077; slipway backup /root/site.tar.gz
+    systemctl disable --now slipway-discovery slipway-provisioner
+    rm -r /etc/slipway /var/lib/slipway /etc/systemd/system/slipway-*.service ~/.config/slipway
+    userdel slipway-discovery; userdel slipway-provisioner
+    slipway restore /root/site.tar.gz /etc/slipway --systemd`);
+  await site.waitFor(`curl --noproxy '*' -fs http://127.0.0.1:7421/readyz | grep -q 'enrolment is closed'`);
+  await web.run('rm /etc/nginx/tls/cert.pem; systemctl restart slipway-agent');
+  await web.waitFor('test -s /etc/nginx/tls/cert.pem');
+});
+
+test('certs renew starts a unit that failed with an expired certificate', async () => {
+  await site.run(`cd /etc/slipway/certs
+    openssl x509 -in discovery.pem -CA ca.pem -CAkey ca-key.pem -days 0 -out expired
+    cat expired >discovery.pem; rm expired; sleep 2; systemctl restart slipway-discovery`);
+  await site.waitFor('systemctl is-failed slipway-discovery');
+  expect(await site.run('slipway certs renew')).toContain('Started slipway-discovery');
+  await site.waitFor(`curl --noproxy '*' -fs http://127.0.0.1:7411/readyz`);
+});
+
 test('the shell script installs the .tar.gz', async () => {
   const url = `http://site.slipway.test:8000/slipway-agent-${productVersion()}-linux-${runtime.architecture}.tar.gz`;
   await other.writeFile(
