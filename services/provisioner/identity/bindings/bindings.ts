@@ -16,6 +16,8 @@ export interface BindingsOptions {
   readonly maxCount: number;
   /** In a cluster, returns false if this member's lease may have expired. */
   readonly hasLease: () => boolean;
+  /** Returns the event log's ID, which changes after a restore or a failover. */
+  readonly logId: () => string;
   /** Called after a name's binding has changed in memory. */
   readonly onChange: (identity: Identity) => void;
   readonly clock: Clock;
@@ -53,13 +55,15 @@ export class Bindings {
   readonly #bindings = new Map<Identity, Binding>();
   /** The bindings of partitions that were given up. A restore can revoke the lease before they are written back. */
   readonly #former = new Map<Identity, Binding>();
+  /** The log's ID when each partition was last loaded or repaired. */
+  readonly #syncedLog = new Map<number, string>();
   readonly #partitions = new Set<number>();
   /** The last queued update of each name. */
   readonly #updates = new Map<Identity, Promise<unknown>>();
   /** Many nodes share a token, and can then share one copy of its claims. */
   readonly #claims = new LRUCache<string, string>({ max: 1_000 });
   #repairTimer: Timer | undefined;
-  #hasSeenRestore = false;
+
   #isClosed = false;
 
   constructor(options: BindingsOptions) {
@@ -112,9 +116,13 @@ export class Bindings {
       loaded.set(identity, binding);
       lost.add(identity);
     };
-    // Another owner may have forgotten an absent name. That leaves no tombstone if it was bound, or before release 0.4.
-    for (const [identity, binding] of former)
-      if (loaded.has(identity) || (binding.retired && this.#hasSeenRestore)) await offer(identity, binding);
+    // Without a restore, the store is current, even if another member's clock gave its entry an earlier time.
+    const logId = this.#options.logId();
+    for (const [identity, binding] of former) {
+      if (this.#syncedLog.get(partitionOf(identity)) === logId) continue;
+      // Another owner may have forgotten a bound name, which leaves no tombstone.
+      if (loaded.has(identity) || binding.retired) await offer(identity, binding);
+    }
     for (const [identity, retired] of recorded) {
       const current = loaded.get(identity);
       if (current?.retired === undefined)
@@ -123,7 +131,8 @@ export class Bindings {
     for (const [identity] of former) this.#former.delete(identity);
     for (const [identity, binding] of loaded) this.#remember(identity, binding);
     for (const partition of partitions) this.#partitions.add(partition);
-    if (lost.size > 0) {
+    if (lost.size === 0) for (const partition of partitions) this.#syncedLog.set(partition, logId);
+    else {
       log.warn(
         { event: 'bindings_reinstated', count: lost.size },
         'the store has lost retirements or bindings that are still recorded elsewhere; writing them back',
@@ -163,8 +172,9 @@ export class Bindings {
   /** Writes back the bindings that a restore or a failover has removed from the store. Retries until it succeeds. */
   async repair(): Promise<void> {
     const { store, hasLease, clock, log } = this.#options;
-    this.#hasSeenRestore = true;
+
     this.#repairTimer?.cancel();
+    const [logId, held] = [this.#options.logId(), [...this.#partitions]];
     try {
       const stored = new Map(
         (await store.load(space, [...this.#partitions])).map((each) => [each.key, each]),
@@ -176,6 +186,8 @@ export class Bindings {
         if (!hasLease()) throw new Error('this member has no lease');
         await this.update(identity, (current) => current);
       }
+      for (const partition of held)
+        if (this.#partitions.has(partition)) this.#syncedLog.set(partition, logId);
     } catch (error) {
       if (this.#isClosed) return;
       log.warn(

@@ -53,6 +53,7 @@ export class NodeKeys {
     const bindings: Bindings = new Bindings({
       ...options,
       hasLease: () => membership?.hasLease ?? true,
+      logId: () => eventLog.position().logId,
       onChange: (identity) => {
         const { nodeKey, retired } = bindings.get(identity) ?? {};
         if (nodeKey !== undefined && retired === undefined) refusals.own.remove(identity, nodeKey);

@@ -39,13 +39,26 @@ test('finds the retirement of a name without a record in the log, unless it was 
 test.each([true, false])(
   'a returning owner reinstates a retirement unless it was forgotten: %s',
   async (isForgotten) => {
-    const { bindings, bind, store } = await openNodeKeys();
+    const { bindings, bind, store, eventLog } = await openNodeKeys();
     await bind(node, { retired: { at: 1, by: 'ops-2' } });
     bindings.forget(allPartitions);
     if (isForgotten) await (await openNodeKeys({ store })).bindings.update(identity, () => undefined);
     else await store.delete('bindings', identity, (await store.get('bindings', identity))?.version ?? '');
+    eventLog.logId = 'restored';
     await bindings.repair();
     await bindings.restore(allPartitions);
     expect(await store.count('bindings')).toBe(isForgotten ? 0 : 1);
   },
 );
+
+test("a returning owner with a fast clock keeps another owner's retirement", async () => {
+  const { bindings, bind, store, clock } = await openNodeKeys();
+  await clock.advance(60_000);
+  await bind(node);
+  bindings.forget(allPartitions);
+  const other = await openNodeKeys({ store });
+  await other.bindings.update(identity, () => undefined);
+  await other.bind(node, { retired: { at: 1, by: 'ops-2' } });
+  await bindings.restore(allPartitions);
+  expect((await readBinding(store, identity))?.retired).toBeDefined();
+});
