@@ -28,6 +28,7 @@ test.each([
     { credentials: [{ name: 'certificates.ca_cert', expiresAt: 1, problem: 'expired' }] },
   ],
   ['STORE_UNWRITABLE', 'CRITICAL', { records: { writeError: 'full' }, storeProbe: { error: 'full' } }],
+  ['PROFILES_INVALID', 'WARNING', { profiles: { status: { problem: 'private reply' } } }],
   ['ENROLMENT_CLOSED', 'CRITICAL', { isEnrolmentClosed: true }],
   ['ROLLOUT_UNRESOLVED', 'WARNING', { rollouts: [{ id: 'r1', needsFollowUp: true }, { id: 'r2' }] }],
   ['MEMBER_DOWN', 'WARNING', { membership: membership('DOWN') }],

@@ -155,7 +155,12 @@ function provisioningProblems(sources: ProblemSources): FoundProblem[] {
   const invalid = sources.profiles?.status.problem;
   const closed = sources.isEnrolmentClosed && 'enrolment is closed after a restore or a failover';
   return [
-    ...problem('PROFILES_INVALID', 'profiles', invalid && `the previous profiles stay in use: ${invalid}`),
+    // The error can quote a secret in a template, and problems reach chat, the store and /readyz.
+    ...problem(
+      'PROFILES_INVALID',
+      'profiles',
+      invalid && 'the previous profiles stay in use: the changed files are invalid',
+    ),
     ...problem('HELPER_FAILING', 'helper', open && `the helper fails for every node: ${reason}`),
     ...problem('ENROLMENT_CLOSED', 'enrolment', closed),
     ...(sources.rollouts ?? []).flatMap(({ id, needsFollowUp, servesFailedProfile }) => {
