@@ -30,10 +30,11 @@ import type { SiteChoice } from '../site/find.js';
 import { ports, sitePaths } from '../site/layout.js';
 import type { Terminal } from '../terminal.js';
 import { readReportAddress } from '../user-data/site.js';
-import { certificatesIn, type OperatorSite, openSite } from './site.js';
+import { certificatesIn, holdersOf, type OperatorSite, openSite } from './site.js';
 
 export interface AddOptions extends SiteChoice, Partial<Record<Peer | 'output' | 'key', string>> {
   readonly viewer?: true;
+  readonly operator?: true;
   readonly days: number;
 }
 
@@ -43,7 +44,12 @@ export async function addOperator(name: string, options: AddOptions, terminal: T
   if (/^(?:discovery|provisioner|[0-9a-f]{64})$/i.test(name))
     throw new UsageError(`${name} would be mistaken for a service or a key hash; choose another name`);
   const site = openSite(options, terminal.env);
-  const role = options.viewer ? 'viewer' : 'operator';
+  // Adding a name again renews it, and must not widen its access.
+  const earlier = holdersOf(site, terminal.err).filter((each) => each.name === name);
+  const role =
+    options.viewer || (!options.operator && earlier.some((each) => each.role === 'viewer'))
+      ? 'viewer'
+      : 'operator';
   const uri = `slipway:role:${role}`;
   if (!site.rolesOf([{ kind: 'URI', value: uri }]).has(role))
     throw new CommandError(`the site would refuse the certificate: add "URI:${uri}" to tls.roles.${role}`);

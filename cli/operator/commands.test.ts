@@ -67,7 +67,7 @@ it('lists each state, and revokes all certificates of a name while the provision
   const { site, run, add, list } = await newSite();
   const other = await newSite();
   await add('--days', '1', '--viewer');
-  await add();
+  await add('--operator');
   await run('certs', 'dev', join(other.site, 'certs'), '--operator', 'old');
   renameSync(join(other.site, 'certs/old.pem'), join(site, 'certs/old.pem'));
   expect(await list(new Date(Date.now() + 2 * 86_400_000))).toEqual([
@@ -100,4 +100,10 @@ it('revokes a name together with its key that was replaced', async () => {
   expect((await list()).filter((line) => line.startsWith('viewer'))).toEqual(
     Array(2).fill('viewer viewer revoked'),
   );
+});
+
+it('keeps the role of a viewer that is added again', async () => {
+  const { add } = await newSite();
+  await add('--viewer');
+  expect((await add()).out).toContain('Added the viewer ops-2');
 });

@@ -20,7 +20,10 @@ export function defineOperator(operator: Command, terminal: Terminal): void {
       );
   command('add <NAME>', 'Issue a certificate, and write one file for "slipway context import"')
     .addOption(new Option('--context <NAME>', 'use the site that saved this context').conflicts('site'))
-    .option('--viewer', 'give read-only access')
+    .option('--viewer', 'give read-only access (the default for a name that has been a viewer)')
+    .addOption(
+      new Option('--operator', 'give full access to a name that has been a viewer').conflicts('viewer'),
+    )
     .option('--output <FILE>', 'the file to write (default: NAME.slipway.json)')
     .option('--days <N>', "validity, limited by the CA's", wholeNumberParser(1, 3650), 365)
     .option('--key <FILE>', "the site CA's key, if it is not in the site")
