@@ -108,7 +108,7 @@ async function stageFiles(
     throw new CommandError(`cannot use ${file}: it has no ${sitePaths.provisioner}`);
   const wasCompose = layoutOf(staged) === 'compose';
   const runtime = options.systemd ? 'systemd' : options.compose || wasCompose ? 'compose' : 'manual';
-  relocateSite(staged, { from, to: site, runtime });
+  await relocateSite(staged, { from, to: site, runtime });
   // The replaced site's volume has its retirements, and a copy in another directory must not share the original's.
   if (runtime === 'compose' && (from !== site || existsSync(join(site, composeFile))))
     adoptVolume(staged, site);

@@ -27,7 +27,16 @@ async function editedSite() {
   await slipway(['init', site, '--host', '127.0.0.1']);
   mkdirSync(join(site, 'templates'));
   for (const file of ['templates/motd', 'certs/tpms.csv']) writeFileSync(join(site, file), '');
-  cpSync(join(site, 'certs/ca-key.pem'), join(site, 'spare.pem'));
+  writeFileSync(
+    join(site, 'spare.pem'),
+    readFileSync(join(site, 'certs/ca-key.pem'), 'utf8').replaceAll('\n', '\r\n'),
+  );
+  const profile = {
+    name: 'a',
+    match: { identity: '*' },
+    files: [{ path: 'motd', template: 'templates/motd' }],
+  };
+  writeFileSync(join(site, 'profiles.yaml'), JSON.stringify({ profiles: [profile] }));
   appendFileSync(
     join(site, 'provisioner.yaml'),
     `# Our list.\r\nattestation: { tpm: '${site}/certs/tpms.csv' }\r\n`,
@@ -38,7 +47,7 @@ async function editedSite() {
 test('points the settings at a new directory, and keeps their comments', async () => {
   const [from, to] = [await editedSite(), testFolder()];
   cpSync(from, to, { recursive: true });
-  relocateSite(to, { from, to, runtime: 'manual' });
+  await relocateSite(to, { from, to, runtime: 'manual' });
   expect(provisionerOf(to)).toMatchObject({
     helper: [`${to}/helper.sh`],
     data_dir: `${to}/data`,
@@ -59,7 +68,7 @@ test('converts a site for containers and back', async () => {
   ];
   const before = state();
 
-  relocateSite(site, { from: site, to: site, runtime: 'compose' });
+  await relocateSite(site, { from: site, to: site, runtime: 'compose' });
   expect(provisionerOf(site)).toMatchObject({
     helper: ['/etc/slipway/provisioner/helper.sh'],
     data_dir: '/var/lib/slipway',
@@ -76,7 +85,7 @@ test('converts a site for containers and back', async () => {
     expect(existsSync(join(site, file)), file).toBe(true);
   expect(readFileSync(join(site, 'docker-compose.yml'), 'utf8')).toContain('"127.0.0.1:7410:7410"');
 
-  relocateSite(site, { from: site, to: site, runtime: 'manual' });
+  await relocateSite(site, { from: site, to: site, runtime: 'manual' });
   expect(state()).toEqual(before);
 });
 

@@ -1,8 +1,10 @@
 // Adapts a copy of a site to another directory, layout or runtime.
 
-import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { splitWords } from '../../services/provisioner/configuration/helper/words.js';
+import { ProfileFiles, readBounded } from '../../services/provisioner/configuration/profiles/files.js';
+import { loadProfiles } from '../../services/provisioner/configuration/profiles/load.js';
 import { maxFileBytes, readTextFile } from '../../shared/files/text-file.js';
 import { CommandError } from '../command-error.js';
 import { quoteWord } from '../launch/quote.js';
@@ -15,7 +17,8 @@ import {
   type SiteLayout,
   siteFile,
 } from '../site/files.js';
-import { ports, sitePaths, systemDirectory } from '../site/layout.js';
+import { ports, profilesFile, sitePaths, systemDirectory } from '../site/layout.js';
+import { authorityFiles } from './authorities.js';
 import { composeYaml, type PublishedPorts, readPublishedPorts } from './compose.js';
 import type { Runtime } from './runtime.js';
 import { type Program, SettingsFile } from './settings-file.js';
@@ -39,7 +42,7 @@ const standardFiles = Object.values(mountedFiles).flat();
  *
  * @throws CommandError if a settings file is invalid, or two files would get the same path
  */
-export function relocateSite(staging: string, { from, to, runtime }: Relocation): void {
+export async function relocateSite(staging: string, { from, to, runtime }: Relocation): Promise<void> {
   const before = layoutOf(staging);
   const after: SiteLayout = runtime === 'compose' ? 'compose' : 'flat';
   if (before === after && (after === 'compose' || (from === to && runtime === 'manual'))) return;
@@ -57,7 +60,11 @@ export function relocateSite(staging: string, { from, to, runtime }: Relocation)
   }
   const files = listFiles(staging);
   const place: Place =
-    before === after ? (file) => file : after === 'flat' ? flatPlace : composePlace(staging, files, settings);
+    before === after
+      ? (file) => file
+      : after === 'flat'
+        ? flatPlace
+        : await composePlace(staging, oldRoot, settings);
   for (const each of Object.values(settings)) each.moveReferences(after, place);
   moveHelper(settings, oldRoot, (file) => join(after === 'compose' ? systemDirectory : to, place(file)));
   if (runtime === 'manual') settings.provisioner?.document.set('data_dir', 'data');
@@ -86,17 +93,27 @@ function flatPlace(file: string): string {
   return standard ?? (mounts.some((mount) => mount === top) ? rest.join('/') : file);
 }
 
-/** A file goes to the services whose settings name it. A stray copy of a key in certs/ stays outside the mounts. */
-function composePlace(staging: string, files: readonly string[], settings: Settings): Place {
-  const read = (file: string) => readFileSync(join(staging, file), 'latin1');
-  const keys = files.filter((file) => /^certs\/.*-key\.pem$/.test(file)).map(read);
+/** A file goes to the services that use it. Any other file may hold a key, and stays outside the mounts. */
+async function composePlace(staging: string, oldRoot: string, settings: Settings): Promise<Place> {
+  const used = new Set<string>([...Object.values(sitePaths), ...Object.values(authorityFiles), profilesFile]);
+  const command = settings.provisioner?.document.get('helper');
+  if (typeof command === 'string') for (const word of splitWords(command)) used.add(relative(oldRoot, word));
+  const profiles = settings.provisioner?.references.find(({ setting }) => setting[0] === 'profiles');
+  if (profiles !== undefined) {
+    const files = new ProfileFiles(join(staging, profiles.file), (path, limit) => {
+      used.add(relative(staging, path));
+      return readBounded(path, limit);
+    });
+    // The provisioner reports invalid profiles when it starts.
+    await loadProfiles(files).catch(() => {});
+  }
   return (file) => {
     if (standardFiles.includes(file)) return placeOf(file, 'compose');
     const [user, other] = (['discovery', 'provisioner'] as const).filter((name) =>
       settings[name]?.references.some((each) => each.file === file),
     );
     if (user !== undefined) return join(other === undefined ? user : 'public', file);
-    return files.includes(file) && keys.includes(read(file)) ? file : placeOf(file, 'compose');
+    return used.has(file) ? placeOf(file, 'compose') : file;
   };
 }
 
