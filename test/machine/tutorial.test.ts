@@ -180,7 +180,8 @@ test('a wiped host is restored under systemd, and renews its node', async () => 
 
 test('certs renew starts a unit that failed with an expired certificate', async () => {
   await site.run(`cd /etc/slipway/certs
-    openssl x509 -in discovery.pem -CA ca.pem -CAkey ca-key.pem -days 0 -out expired
+    openssl x509 -in discovery.pem -x509toreq -key discovery-key.pem -copy_extensions copy |
+      openssl x509 -req -copy_extensions copy -CA ca.pem -CAkey ca-key.pem -days 0 -out expired
     cat expired >discovery.pem; rm expired; sleep 2; systemctl restart slipway-discovery`);
   await site.waitFor('systemctl is-failed slipway-discovery');
   expect(await site.run('slipway certs renew')).toContain('Started slipway-discovery');
