@@ -92,7 +92,9 @@ Enrolment is closed and rollouts are stopped, while enrolled nodes keep renewing
   token revocations           slipway token revoke, also for limited tokens that were used since then
   operator revocations        slipway operator revoke
   profile edits               and edits of the settings and the helper; then check "slipway plan"
-  CA rotation steps           slipway ca rotate
+
+If a CA rotation began after this backup, the backup lacks the CAs that nodes now trust, and "slipway ca rotate"
+cannot recreate them. Restore a later backup, or see docs/guides/back-up-and-restore.md.
 Then let new nodes enrol:
   slipway identity open
 `;

@@ -1,4 +1,4 @@
-// Describes what a step of a rotation needs from the operator: prepared clients, copied files and visits to nodes.
+// Formats the operator's tasks for each step of a rotation: preparing clients, copying files and visiting nodes.
 
 import { existsSync, readFileSync } from 'node:fs';
 import { ignoreErrors } from '../../shared/errors.js';

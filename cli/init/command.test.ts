@@ -292,6 +292,22 @@ describe('slipway init on an existing site', () => {
     expect(existsSync(join(directory, 'provisioner.yaml'))).toBe(false);
   });
 
+  test('keeps the database of a cluster member', async () => {
+    const site = await createdSite();
+    writeFileSync(site.path('provisioner.yaml'), 'cluster: { url_file: db.url, name: m1 }');
+    await slipway(['init', site.directory, '--host', '127.0.0.1', '--force']);
+    expect(parse(site.read('provisioner.yaml')).cluster).toEqual({ url_file: 'db.url', name: 'm1' });
+  });
+
+  test('refuses to choose a new volume if the compose file is lost', async () => {
+    const directory = newDirectory();
+    await slipway(['init', directory, '--host', '127.0.0.1', '--compose']);
+    rmSync(join(directory, 'docker-compose.yml'));
+    const before = snapshot(directory);
+    expect(await slipway(['init', directory, '--host', '127.0.0.1', '--force'])).toMatchObject({ code: 1 });
+    expect(snapshot(directory)).toEqual(before);
+  });
+
   test('refuses to move it into containers, which would abandon its data', async () => {
     const { directory } = await createdSite();
     const before = snapshot(directory);

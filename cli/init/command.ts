@@ -28,7 +28,7 @@ interface Options {
 const forceHelp = `
 --force overwrites the configuration files and the helper, and renews the certificates and the token. It keeps the CAs,
 the signing key and the provisioning secret, so tokens that were issued earlier stay valid. It also keeps profiles.yaml,
-node_keys and data_dir. Each edited file is first copied to DIR/replaced.
+node_keys, data_dir and cluster. Each edited file is first copied to DIR/replaced.
 `;
 
 /** Adds the options and the action of `slipway init DIR`. */

@@ -149,6 +149,14 @@ function refuseConflicts(directory: string, layout: SiteLayout, force: boolean):
     throw new CommandError(
       `${directory} has a site that ${layout === 'flat' ? 'runs' : 'does not run'} in containers. Nothing was changed. To move it with its data, use "slipway backup", and "slipway restore" with --compose or --systemd.`,
     );
+  if (
+    layout === 'compose' &&
+    existsSync(siteFile(directory, sitePaths.provisioner)) &&
+    !statSync(join(directory, composeFile), { throwIfNoEntry: false })?.size
+  )
+    throw new CommandError(
+      `${join(directory, composeFile)} is missing or empty, and only that file names the site's data volume. Restore it from a backup. Nothing was changed.`,
+    );
   const { certificates, ...others } = sitePaths;
   const existing = [
     ...Object.values(others).map((name) => siteFile(directory, name, layout)),
@@ -175,11 +183,16 @@ function keptSettings(path: string, runtime: Runtime): KeptSettings {
   const fresh = { nodeKeys: 'optional', dataDir: runtime === 'manual' ? 'data' : undefined };
   try {
     if (!existsSync(path)) return fresh;
-    const { node_keys: mode = 'off', data_dir: dataDir } = readConfigFile({
+    const {
+      node_keys: mode = 'off',
+      data_dir: dataDir,
+      cluster,
+    } = readConfigFile({
       path,
       namedBy: undefined,
     }).settings;
     return {
+      cluster,
       nodeKeys: mode === 'off' || mode === false ? 'off' : mode === 'required' ? mode : 'optional',
       dataDir: dataDir === 'data' ? fresh.dataDir : typeof dataDir === 'string' ? dataDir : undefined,
     };

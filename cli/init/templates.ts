@@ -21,6 +21,8 @@ export interface KeptSettings {
   readonly nodeKeys: string;
   /** Undefined for the default directory. */
   readonly dataDir: string | undefined;
+  /** Without it, a member would start with an empty store of its own. */
+  readonly cluster?: unknown;
 }
 
 /**
@@ -31,8 +33,9 @@ export interface KeptSettings {
 export function provisionerYaml(
   network: SiteNetwork,
   directory: string,
-  { nodeKeys, dataDir }: KeptSettings,
+  { nodeKeys, dataDir, cluster }: KeptSettings,
 ): string {
+  const database = cluster ? `cluster: ${JSON.stringify(cluster)}\n` : '';
   const data =
     dataDir === undefined ? '' : `data_dir: ${dataDir === 'data' ? dataDir : yamlValue(dataDir)}\n`;
   return `# The provisioner gives each new node its profile, or else the helper's reply.
@@ -41,7 +44,7 @@ export function provisionerYaml(
 listen: ${address(network.listenHost, ports.provisioner)}
 ${commonSettings('provisioner', network)}
 discovery: ${address(network.localHost, ports.discovery)}
-${data}# Long enough for slow activation hooks and for a reboot.
+${data}${database}# Long enough for slow activation hooks and for a reboot.
 confirm_timeout: 10m
 
 profiles: ${profilesFile}

@@ -27,7 +27,7 @@ type Revocation = z.infer<typeof revocationSchema>;
 
 const space = 'revoked-operators';
 const intervalMs = 1_000;
-/** Less than one member waits for another. */
+/** Shorter than the timeout of a call between members. */
 const storeWaitMs = 2_000;
 
 export class Revocations {

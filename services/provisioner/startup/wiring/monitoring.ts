@@ -44,7 +44,7 @@ export function createStatus(
         ...base.problemSources?.(),
         certificate: tls?.files,
         credentials: credentials(),
-        // A millisecond for each record keeps the cost of counting independent of the fleet's size.
+        // A cache TTL of 1 ms per record keeps the cost of counting independent of the fleet's size.
         nodes: nodeMetrics.alarms(records.size),
         isEnrolmentClosed: nodeKeys.enrolmentSwitch.isClosed,
       },

@@ -16,7 +16,7 @@ export interface RevocationReach {
 }
 
 const discoverTimeoutMs = 10_000;
-/** Less than one member waits for another. */
+/** Shorter than the timeout of a call between members. */
 const revokeTimeoutMs = 2_000;
 
 export class Sightings {
