@@ -1,7 +1,6 @@
 // Tests nodes with TLS: per-boot certificates, signed reports, proof binding, and verification of discovery.
 
 import { writeFileSync } from 'node:fs';
-import { createSecureServer } from 'node:http2';
 import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
 import { status } from '@grpc/grpc-js';
@@ -12,6 +11,7 @@ import { anchoredServerCredentials } from '../../shared/grpc/server/server-crede
 import { type Logger, loggerTo } from '../../shared/telemetry/logger.js';
 import type { NewProvisioningToken } from '../../shared/trust/mint-provisioning-token.js';
 import { certificateSha256, verifyReport } from '../../shared/trust/report-envelope.js';
+import { recordingHttp2, statementsCall } from '../support/recording-http2.js';
 import { SiteKeys } from '../support/site-keys.js';
 import {
   configureRequest,
@@ -157,28 +157,18 @@ describe('a node', () => {
 });
 
 describe('the token is not sent', () => {
-  const standardHeader = /^(:.*|te|content-type|user-agent|grpc-timeout|(grpc-)?accept-encoding)$/;
-
   /** Starts a TLS server that poses as discovery, with a certificate from the given site. */
   async function startImpostor(issuer: TestSite, uri: string) {
-    const seen = { connections: 0, calls: [] as { path: string; headers: string[]; body: string }[] };
     const { certificatePem, keyPem } = await issuer.issue({
       usages: ['serverAuth'],
       uris: [uri],
       ips: ['127.0.0.1'],
     });
-    const server = createSecureServer(
-      { cert: certificatePem + issuer.ca.certificatePem, key: keyPem },
-      (request, response) => {
-        const headers = Object.keys(request.headers).filter((name) => !standardHeader.test(name));
-        const call = { path: request.url, headers, body: '' };
-        seen.calls.push(call);
-        request.on('data', (data) => {
-          call.body += data.toString('hex');
-        });
-        request.on('end', () => response.writeHead(404).end());
-      },
-    );
+    const { server, distinctCalls } = recordingHttp2({
+      cert: certificatePem + issuer.ca.certificatePem,
+      key: keyPem,
+    });
+    const seen = { connections: 0, distinctCalls };
     server.on('connection', () => {
       seen.connections++;
     });
@@ -220,12 +210,7 @@ describe('the token is not sent', () => {
     const { address, seen } = await startImpostor(issuer, uri);
     await startMockNode({ flags: [tls, ...flags, '--discovery', address] });
     await expect.poll(() => seen.connections, pollOptions).toBeGreaterThan(2);
-    // The only call is the empty request for the CA statements.
-    const path = '/slipway.discovery.v1.CaStatementService/GetCaStatements';
-    const distinct = () => [...new Set(seen.calls.map((call) => JSON.stringify(call)))];
-    await expect
-      .poll(distinct, pollOptions)
-      .toEqual([JSON.stringify({ path, headers: [], body: '0000000000' })]);
+    await expect.poll(seen.distinctCalls, pollOptions).toEqual([statementsCall]);
   });
 
   test('if the node has no trust anchor, which it logs', async () => {

@@ -40,8 +40,8 @@ async function relayedBytes(tls: 'required' | 'insecure'): Promise<Buffer> {
     received.mockRestore();
   });
   const settings = parse(readFileSync(stack.configFile('discovery'), 'utf8'));
-  // revoked_tokens is a relative path, which cannot be resolved without the configuration file.
-  await startDiscovery({ ...settings, revoked_tokens: undefined });
+  // These settings are relative paths, which cannot be resolved without the configuration file.
+  await startDiscovery({ ...settings, revoked_tokens: undefined, ca_statements: undefined });
   await stack.start('provisioner');
   await stack.start('mock-node');
   await untilConfirmed(stack, 1, 90_000);

@@ -8,6 +8,7 @@ import { type LogLine, untilLine } from '../../support/e2e/json-log.js';
 import { launchNode, logOfNode } from '../../support/e2e/lone-node.js';
 import { fleetToken } from '../../support/e2e/raw-reports.js';
 import { prepareKeylessStack, testHelper } from '../../support/e2e/workspace.js';
+import { statementsCall } from '../../support/recording-http2.js';
 import { expired, FalseDiscovery, ofAnotherCa, ofFalseCa, ofSite } from './discoveries.js';
 
 interface Stranger {
@@ -54,7 +55,7 @@ const strangers: Readonly<Record<string, Stranger>> = {
 
 const names = Object.keys(strangers);
 
-test('nodes and the provisioner send nothing to a false discovery and log the TLS error', async () => {
+test('nodes and the provisioner reveal nothing to a false discovery and log the TLS error', async () => {
   const ports = await freePorts([...names, ...names.map((name) => `node at ${name}`)]);
   const addressOf = (name: string) => `127.0.0.1:${ports[name]}`;
   const stack = await prepareKeylessStack({
@@ -87,10 +88,13 @@ test('nodes and the provisioner send nothing to a false discovery and log the TL
     const isAboutStranger = ({ discovery }: LogLine) => discovery === addressOf(name);
     const { why } = await untilLine(stack.logFile('provisioner'), isAboutStranger);
     expect([name, why]).toEqual([name, expect.stringMatching(errors.byCertificate)]);
-    // Clients reconnect, and still send nothing.
+    // Clients reconnect, and still make no call except the empty request for the CA statements.
     await expect.poll(() => stranger.seen.connections, { timeout: 30_000 }).toBeGreaterThan(4);
     if (name === 'plain') expectOnlyHandshakes(stranger.read, stack);
-    else expect([name, stranger.read.toString('latin1')]).toEqual([name, '']);
+    else
+      await expect
+        .poll(stranger.calls, { message: name })
+        .toEqual(name === 'of-old-tls' ? [] : [statementsCall]);
   }
 });
 
@@ -112,9 +116,9 @@ test('a node with the CA certificate sends data only to the real discovery', asy
   const { msg } = await untilLine(logOfNode(stack, node.identity), ({ level }) => level === 'warn');
   expect(msg).toContain('certificate signature failure');
   await expect
-    .poll(() => discovery.read.toString('latin1'), { timeout: 30_000 })
-    .toMatch(/^PRI \* HTTP\/2\.0/);
-  expect(stranger.read.toString('latin1')).toBe('');
+    .poll(() => discovery.calls().map(({ path }) => path), { timeout: 30_000 })
+    .toContainEqual(expect.stringMatching(/Report/));
+  await expect.poll(stranger.calls).toEqual([statementsCall]);
 });
 
 /** Checks that a plaintext server received only TLS handshakes, with no requests, identities or tokens. */

@@ -2,12 +2,12 @@
 
 import { X509Certificate } from 'node:crypto';
 import type { Socket } from 'node:net';
-import { createServer } from 'node:tls';
 import { onTestFinished } from 'vitest';
 import type { Stack } from '../../../cli/launch/stack.js';
 import { issueCertificate } from '../../../shared/trust/issue-certificate.js';
 import { makeAuthority, makeCertificate, type TestCertificate } from '../../support/certificates.js';
 import { readCertFile } from '../../support/e2e/raw-reports.js';
+import { recordingHttp2, type statementsCall } from '../../support/recording-http2.js';
 import { listen } from './servers.js';
 
 /** The server's TLS settings. The chain starts with the leaf certificate. */
@@ -19,8 +19,9 @@ interface ServerTls {
 }
 
 export class FalseDiscovery {
-  /** The numbers of connections and of completed handshakes. */
-  readonly seen = { connections: 0, handshakes: 0 };
+  readonly seen = { connections: 0 };
+  /** The distinct calls that a TLS server has received. */
+  calls: () => (typeof statementsCall)[] = () => [];
   readonly #read: Buffer[] = [];
   readonly #port: number;
 
@@ -31,11 +32,9 @@ export class FalseDiscovery {
   /** Starts a TLS server with the given certificates. */
   static async withTls(port: number, { chainPem, keyPem, maxVersion }: ServerTls): Promise<FalseDiscovery> {
     const started = new FalseDiscovery(port);
-    const options = { cert: chainPem, key: keyPem, ALPNProtocols: ['h2'], ...(maxVersion && { maxVersion }) };
-    const server = createServer(options, (secured) => {
-      started.seen.handshakes++;
-      started.#record(secured);
-    });
+    const options = { cert: chainPem, key: keyPem, ...(maxVersion && { maxVersion }) };
+    const { server, distinctCalls } = recordingHttp2(options);
+    started.calls = distinctCalls;
     server.on('tlsClientError', () => {});
     return started.#listen((socket) => server.emit('connection', socket));
   }
@@ -50,7 +49,7 @@ export class FalseDiscovery {
     });
   }
 
-  /** All data received, after decryption if the server uses TLS. */
+  /** All data that a plaintext server has received. */
   get read(): Buffer {
     return Buffer.concat(this.#read);
   }
