@@ -23,7 +23,7 @@ import { CommandError, UsageError } from '../command-error.js';
 import { addConnectionOptions, type ConnectionOptions } from '../connection/options.js';
 import { assertNoneExist } from '../files/write.js';
 import { layoutOf, mounts } from '../site/files.js';
-import { findSite } from '../site/find.js';
+import { findSite, siteOption } from '../site/find.js';
 import type { Terminal } from '../terminal.js';
 import { archivePaths, assertWithinLimits, isArchive, readArchive, writeArchive } from './archive.js';
 import { readStore } from './read-store.js';
@@ -36,7 +36,7 @@ interface Options extends ConnectionOptions {
 
 export function defineBackup(backup: Command, terminal: Terminal): void {
   addConnectionOptions(backup, 'provisioner', '30s')
-    .option('--site <DIR>', "the site (default: the working directory, the context's site, or /etc/slipway)")
+    .addOption(siteOption())
     .option('--force', 'replace FILE if it exists')
     .addHelpText(
       'after',

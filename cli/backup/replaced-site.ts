@@ -14,9 +14,10 @@ import { maxRevocationListBytes, parseRevocationEntry } from '../../shared/trust
 import { CommandError } from '../command-error.js';
 import { layoutOf, siteFile } from '../site/files.js';
 import { sitePaths } from '../site/layout.js';
+import { readSettings } from '../site/settings.js';
 import type { Terminal } from '../terminal.js';
+import { contextOf, storeOf } from './site-access.js';
 import { isWithin } from './site-contents.js';
-import { contextOf, readSettings, storeOf } from './site-settings.js';
 
 /** Returns the revocations in the site's data_dir, if it is on this host. @throws if the provisioner is running */
 export async function inspectReplacedSite(site: string, terminal: Terminal): Promise<Entries | undefined> {

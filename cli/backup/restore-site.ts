@@ -18,14 +18,14 @@ import { CommandError, UsageError } from '../command-error.js';
 import { adoptVolume } from '../init/compose.js';
 import { relocateSite } from '../init/relocate.js';
 import type { Runtime } from '../init/runtime.js';
-import { composeFile, layoutOf, placeOf, replacedDirectory, siteFile } from '../site/files.js';
+import { composeFile, isSite, layoutOf, placeOf, replacedDirectory, siteFile } from '../site/files.js';
 import { sitePaths } from '../site/layout.js';
 import type { Terminal } from '../terminal.js';
 import { archivePaths, readArchive } from './archive.js';
 import { FileSwap } from './file-swap.js';
 import { inspectReplacedSite, keepRevokedTokens } from './replaced-site.js';
+import { storeOf } from './site-access.js';
 import { listSite, stagingPrefix } from './site-contents.js';
-import { storeOf } from './site-settings.js';
 
 export interface RestoreOptions {
   readonly systemd?: true;
@@ -55,11 +55,11 @@ export async function restoreSite(
   if (variable !== undefined && choosesStore(options))
     throw new UsageError(`${variable} would override the chosen store; unset it`);
   const id = `${terminal.now().toISOString().replace(/\D/g, '').slice(0, 14)}_${randomBytes(3).toString('hex')}`;
-  const isSite = existsSync(siteFile(site, sitePaths.provisioner));
-  const revocations = isSite ? await inspectReplacedSite(site, terminal) : undefined;
+
+  const revocations = isSite(site) ? await inspectReplacedSite(site, terminal) : undefined;
   const oldFiles = [
     placeOf(pendingRestoreFolder, layoutOf(site)),
-    ...(isSite ? (await listSite(site)).files : []),
+    ...(isSite(site) ? (await listSite(site)).files : []),
   ];
   const aside = join(site, replacedDirectory, id);
   const [creation, swap] = [new FileSwap(site, aside), new FileSwap(site, aside)];
@@ -104,8 +104,7 @@ async function stageFiles(
   }
   for (const { path, mode } of files) chmodSync(join(staging, path), mode);
   const staged = join(staging, archivePaths.site);
-  if (!existsSync(siteFile(staged, sitePaths.provisioner)))
-    throw new CommandError(`cannot use ${file}: it has no ${sitePaths.provisioner}`);
+  if (!isSite(staged)) throw new CommandError(`cannot use ${file}: it has no ${sitePaths.provisioner}`);
   const wasCompose = layoutOf(staged) === 'compose';
   const runtime = options.systemd ? 'systemd' : options.compose || wasCompose ? 'compose' : 'manual';
   await relocateSite(staged, { from, to: site, runtime });

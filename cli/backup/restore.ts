@@ -15,8 +15,8 @@ import { sitePaths } from '../site/layout.js';
 import type { Terminal } from '../terminal.js';
 import { type Manifest, readArchive } from './archive.js';
 import { type RestoredSite, type RestoreOptions, restoreSite } from './restore-site.js';
+import { contextOf } from './site-access.js';
 import { isIncidental } from './site-contents.js';
-import { contextOf } from './site-settings.js';
 
 export function defineRestore(restore: Command, terminal: Terminal): void {
   restore

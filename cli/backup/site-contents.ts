@@ -9,8 +9,8 @@ import { loadProfiles } from '../../services/provisioner/configuration/profiles/
 import { storeFiles } from '../../services/provisioner/store/snapshot/replace-data-dir.js';
 import { layoutOf, replacedDirectory, siteFile } from '../site/files.js';
 import { sitePaths, systemDirectory } from '../site/layout.js';
+import { readSettings } from '../site/settings.js';
 import { isArchive } from './archive.js';
-import { readSettings } from './site-settings.js';
 
 /** The prefix of the commands' temporary directories. */
 export const stagingPrefix = '.slipway-staging-';

@@ -19,8 +19,8 @@ import { CommandError } from '../command-error.js';
 import { addConnectionOptions, type ConnectionOptions } from '../connection/options.js';
 import { createAuthorities } from '../init/authorities.js';
 import { siteFile } from '../site/files.js';
-import { findSite, type SiteChoice } from '../site/find.js';
-import { sitePaths, systemDirectory } from '../site/layout.js';
+import { findSite, type SiteChoice, siteOption } from '../site/find.js';
+import { sitePaths } from '../site/layout.js';
 import type { Terminal } from '../terminal.js';
 import { fetchCas } from './loaded.js';
 import { defineRotate } from './rotate.js';
@@ -39,12 +39,7 @@ export function defineCa(ca: Command, terminal: Terminal): void {
     .command('show')
     .description("Print the root certificate of the node CA, or the SSH host CA's line for known_hosts")
     .option('--ssh', 'print the line for known_hosts')
-    .addOption(
-      new Option(
-        '--site <DIR>',
-        `the site (default: the current directory, the current context's, or ${systemDirectory})`,
-      ).conflicts(['context', 'provisioner']),
-    )
+    .addOption(siteOption().conflicts(['context', 'provisioner']))
     .addOption(
       new Option(
         '--config <FILE>',

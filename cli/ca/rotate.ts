@@ -15,7 +15,7 @@ import { addConnectionOptions, type ConnectionOptions } from '../connection/opti
 import { writeAtomically } from '../files/write.js';
 import { filterOf } from '../fleet/filter.js';
 import { allRecords } from '../fleet/records.js';
-import { findSite, type SiteChoice } from '../site/find.js';
+import { findSite, type SiteChoice, siteOption } from '../site/find.js';
 import type { Terminal } from '../terminal.js';
 import { viewOf } from '../text/view.js';
 import { approveCas, fetchCas } from './loaded.js';
@@ -69,7 +69,7 @@ export function defineRotate(ca: Command, terminal: Terminal): void {
     .command('rotate')
     .description('Take the next step in replacing CAs. Exits with 6 until the rotation is finished')
     .addArgument(new Argument('[CA...]', 'default: those being rotated, or all').choices(caKinds))
-    .option('--site <DIR>', "the site (default: the current directory, or the context's)")
+    .addOption(siteOption())
     .option(
       '--skip <NAMES>',
       'do not wait for these absent or failing nodes: names or globs, separated by commas (repeatable)',

@@ -1,12 +1,12 @@
 // Formats the operator's tasks for each step of a rotation: preparing clients, copying files and visiting nodes.
 
-import { existsSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { ignoreErrors } from '../../shared/errors.js';
-import { maxFileBytes, readTextFile } from '../../shared/files/text-file.js';
 import { printable } from '../../shared/telemetry/printable.js';
 import { holdersOf, openSite } from '../operator/site.js';
 import { siteFile } from '../site/files.js';
 import { caStatementsFile, sitePaths } from '../site/layout.js';
+import { readSettings } from '../site/settings.js';
 import { table } from '../text/table.js';
 import { formatTime } from '../text/time.js';
 import type { View } from '../text/view.js';
@@ -109,7 +109,7 @@ export function skipWarnings(site: string, nodes: readonly LaggingNode[]): strin
     warnings.push(
       `warning: agents of 0.3.0 or older cannot fetch CA statements, and these nodes may have one: ${names}. If such a node misses the new CA, set "ca" in its settings to a file with that CA, and restart its agent.`,
     );
-  if (!existsSync(settings) || !/^[^#\n]*\bca_statements\b/m.test(readTextFile(settings, maxFileBytes.tls)))
+  if (!readSettings(site, 'discovery').has('ca_statements'))
     warnings.push(
       `warning: ${settings} does not set ca_statements. A skipped node cannot recover until discovery runs with it.`,
     );

@@ -9,7 +9,7 @@ import { type CaStatement, maxStatementsBytes, parseStatements } from '../../sha
 import { UsageError } from '../command-error.js';
 import { readText } from '../files/read.js';
 import { siteFile } from '../site/files.js';
-import { findSite, type SiteChoice } from '../site/find.js';
+import { findSite, type SiteChoice, siteOption } from '../site/find.js';
 import { caStatementsFile } from '../site/layout.js';
 import type { Terminal } from '../terminal.js';
 
@@ -20,7 +20,7 @@ export interface StatementsChoice extends SiteChoice {
 export function addStatementsOptions(command: Command): Command {
   return command
     .option('--statements <FILE>', `the statements file (default: the site's ${caStatementsFile})`)
-    .option('--site <DIR>', "the site (default: the current directory, or the context's)");
+    .addOption(siteOption());
 }
 
 /** @throws UsageError if no file is named and there is no site */

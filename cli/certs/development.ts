@@ -1,7 +1,6 @@
 // Creates or renews a development CA and its certificates. Validates all existing files before writing any.
 
 import { randomBytes, X509Certificate } from 'node:crypto';
-import { existsSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { tryParseCertificate } from '../../shared/tls/certificate-chain.js';
@@ -13,9 +12,9 @@ import {
 } from '../../shared/trust/issue-certificate.js';
 import { CommandError } from '../command-error.js';
 import { writeAtomically } from '../files/write.js';
-import { siteFile } from '../site/files.js';
+import { isSite } from '../site/files.js';
 import { parseHost } from '../site/hosts.js';
-import { issuedDirectory, sitePaths } from '../site/layout.js';
+import { issuedDirectory } from '../site/layout.js';
 import { inspectAuthority, inspectCertificate, namesOf, pathsOf, readIfExists } from './inspect.js';
 import { lifetimeDays, validity } from './lifetimes.js';
 
@@ -101,7 +100,7 @@ export async function makeDevelopmentCertificates(
   await mkdir(directory, { recursive: true });
   const issuer =
     authority.certificatePem === undefined ? await createSiteAuthority(options) : authority.issuer;
-  const isSite = existsSync(siteFile(join(directory, '..'), sitePaths.provisioner));
+  const isInSite = isSite(join(directory, '..'));
   const results: DevelopmentFile[] = [];
   for (const { member, names, existing } of inspected) {
     if (existing.kind === 'VALID' && !force) {
@@ -113,7 +112,7 @@ export async function makeDevelopmentCertificates(
         issuer,
       );
       const replaced =
-        isSite && !member.isService && (await readIfExists(pathsOf(directory, member.name).certificate));
+        isInSite && !member.isService && (await readIfExists(pathsOf(directory, member.name).certificate));
       if (replaced && tryParseCertificate(replaced))
         await recordCertificate(directory, member.name, replaced);
       await writePair(directory, member.name, issued, true);

@@ -6,8 +6,8 @@ import { dirname, join, resolve } from 'node:path';
 import { type Command, Option } from 'commander';
 import { printable } from '../../shared/telemetry/printable.js';
 import { exitCodes, SilentExitError, UsageError } from '../command-error.js';
-import { siteFile } from '../site/files.js';
-import { findSite, type SiteChoice } from '../site/find.js';
+import { isSite } from '../site/files.js';
+import { findSite, type SiteChoice, siteOption } from '../site/find.js';
 import { collectHost } from '../site/hosts.js';
 import { sitePaths, systemDirectory } from '../site/layout.js';
 import type { Terminal } from '../terminal.js';
@@ -22,10 +22,7 @@ export function defineRenew(certs: Command, terminal: Terminal): void {
       "Renew the site's CAs, certificates and token that are due or expired, under their existing keys",
     )
     .argument('[DIR]', 'a site, or a directory from "certs dev"')
-    .option(
-      '--site <DIR>',
-      `the site (default: the current directory, the current context's, or ${systemDirectory})`,
-    )
+    .addOption(siteOption())
     .addOption(new Option('--context <NAME>', 'use the site that saved this context').conflicts('site'))
     .option(
       '--host <NAME>',
@@ -53,7 +50,6 @@ export function defineRenew(certs: Command, terminal: Terminal): void {
 }
 
 function locate(choice: SiteChoice, { env }: Terminal): Pick<RenewOptions, 'directory' | 'site'> {
-  const isSite = (directory: string) => existsSync(siteFile(directory, sitePaths.provisioner));
   const named = choice.site && resolve(choice.site);
   if (named && !isSite(named) && existsSync(pathsOf(named, 'ca').certificate)) {
     const parent = dirname(named);

@@ -1,6 +1,5 @@
 // The `slipway init` command.
 
-import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { contextNameRule, isContextName } from '../../client/contexts.js';
@@ -8,7 +7,7 @@ import { parseIp } from '../../shared/net/addresses.js';
 import { lifetimeDays } from '../certs/lifetimes.js';
 import { UsageError } from '../command-error.js';
 import { quoteWord } from '../launch/quote.js';
-import { layoutOf, siteFile } from '../site/files.js';
+import { isSite, layoutOf, siteFile } from '../site/files.js';
 import { type Host, parseHost } from '../site/hosts.js';
 import { profilesFile, type SiteNetwork, siteNetwork, sitePaths } from '../site/layout.js';
 import type { Terminal } from '../terminal.js';
@@ -60,7 +59,7 @@ export function defineInit(init: Command, terminal: Terminal): void {
         : compose || layoutOf(directory) === 'compose'
           ? 'compose'
           : 'manual';
-      const isReplaced = existsSync(siteFile(directory, sitePaths.provisioner));
+      const isReplaced = isSite(directory);
       const copies = await createSite({
         directory,
         host,

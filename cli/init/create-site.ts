@@ -18,7 +18,7 @@ import { lifetimeDays } from '../certs/lifetimes.js';
 import { CommandError } from '../command-error.js';
 import { writeAtomically } from '../files/write.js';
 import { newKeyPair } from '../keys/key-pair.js';
-import { composeFile, layoutOf, mounts, placeOf, type SiteLayout, siteFile } from '../site/files.js';
+import { composeFile, isSite, layoutOf, mounts, placeOf, type SiteLayout, siteFile } from '../site/files.js';
 import type { Host } from '../site/hosts.js';
 import {
   caStatementsFile,
@@ -145,13 +145,13 @@ function forContainer(program: Program, text: string): string {
 }
 
 function refuseConflicts(directory: string, layout: SiteLayout, force: boolean): void {
-  if (layoutOf(directory) !== layout && existsSync(siteFile(directory, sitePaths.provisioner)))
+  if (layoutOf(directory) !== layout && isSite(directory))
     throw new CommandError(
       `${directory} has a site that ${layout === 'flat' ? 'runs' : 'does not run'} in containers. Nothing was changed. To move it with its data, use "slipway backup", and "slipway restore" with --compose or --systemd.`,
     );
   if (
     layout === 'compose' &&
-    existsSync(siteFile(directory, sitePaths.provisioner)) &&
+    isSite(directory) &&
     !statSync(join(directory, composeFile), { throwIfNoEntry: false })?.size
   )
     throw new CommandError(

@@ -2,7 +2,7 @@
 
 import { type Command, Option } from 'commander';
 import { addConnectionOptions } from '../connection/options.js';
-import { systemDirectory } from '../site/layout.js';
+import { siteOption } from '../site/find.js';
 import type { Terminal } from '../terminal.js';
 import { wholeNumberParser } from '../text/option-parsers.js';
 import { type AddOptions, addOperator } from './add.js';
@@ -11,13 +11,7 @@ import { type RevokeOptions, revokeOperator } from './revoke.js';
 
 export function defineOperator(operator: Command, terminal: Terminal): void {
   const command = (signature: string, description: string) =>
-    operator
-      .command(signature)
-      .description(description)
-      .option(
-        '--site <DIR>',
-        `the site (default: the current directory, the current context's, or ${systemDirectory})`,
-      );
+    operator.command(signature).description(description).addOption(siteOption());
   command('add <NAME>', 'Issue a certificate, and write one file for "slipway context import"')
     .addOption(new Option('--context <NAME>', 'use the site that saved this context').conflicts('site'))
     .option('--viewer', 'give read-only access (the default for a name that has been a viewer)')

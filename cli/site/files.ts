@@ -62,3 +62,8 @@ export function placeOf(name: string, layout: SiteLayout): string {
 export function siteFile(directory: string, name: string, layout: SiteLayout = layoutOf(directory)): string {
   return join(directory, placeOf(name, layout));
 }
+
+/** Returns true if the directory has a provisioner's settings, in either layout. */
+export function isSite(directory: string): boolean {
+  return existsSync(siteFile(directory, sitePaths.provisioner));
+}

@@ -1,16 +1,24 @@
 // Finds a site that `slipway init` created.
 
-import { existsSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
+import { Option } from 'commander';
 import { Contexts, type Environment } from '../../client/contexts.js';
 import { expandHome } from '../../shared/files/home.js';
 import { UsageError } from '../command-error.js';
-import { layoutOf, siteFile } from './files.js';
+import { isSite, layoutOf } from './files.js';
 import { sitePaths, systemDirectory } from './layout.js';
 
 export interface SiteChoice {
   readonly site?: string;
   readonly context?: string | undefined;
+}
+
+/** Returns the `--site` option of a command that calls {@link findSite}. */
+export function siteOption(): Option {
+  return new Option(
+    '--site <DIR>',
+    `the site (default: the current directory, the current context's, or ${systemDirectory})`,
+  );
 }
 
 /**
@@ -20,7 +28,6 @@ export interface SiteChoice {
  * @throws UsageError if there is none; SettingsError if the context is unusable
  */
 export function findSite({ site, context }: SiteChoice, env: Environment): string {
-  const isSite = (directory: string) => existsSync(siteFile(directory, sitePaths.provisioner));
   const choose = (): string => {
     if (site !== undefined) return resolve(expandHome(site, env));
     if (context === undefined && isSite('.')) return resolve();
@@ -36,6 +43,6 @@ export function findSite({ site, context }: SiteChoice, env: Environment): strin
   if (layoutOf(dirname(directory)) === 'compose') return dirname(directory);
   if (isSite(directory)) return directory;
   throw new UsageError(
-    `found no site: ${directory} has no ${sitePaths.provisioner}. Pass --site with the directory that "slipway init" created.`,
+    `found no site: ${directory} has no ${sitePaths.provisioner}. Run this command on the site's host, and pass --site with the directory that "slipway init" created.`,
   );
 }

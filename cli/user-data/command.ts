@@ -10,7 +10,7 @@ import { mintProvisioningToken } from '../../shared/trust/mint-provisioning-toke
 import { maxTokenUses, readProvisioningToken } from '../../shared/trust/provisioning-token.js';
 import { UsageError } from '../command-error.js';
 import { siteFile } from '../site/files.js';
-import { findSite, type SiteChoice } from '../site/find.js';
+import { findSite, type SiteChoice, siteOption } from '../site/find.js';
 import { sitePaths, systemDirectory } from '../site/layout.js';
 import type { Terminal } from '../terminal.js';
 import { wholeNumberParser } from '../text/option-parsers.js';
@@ -74,10 +74,7 @@ export function defineUserData(command: Command, terminal: Terminal): void {
         .choices(Object.keys(renderers))
         .default('cloud-config'),
     )
-    .option(
-      '--site <DIR>',
-      `the site (default: the current directory, the current context's, or ${systemDirectory})`,
-    )
+    .addOption(siteOption())
     .addOption(new Option('--context <NAME>', 'use the site that saved this context').conflicts('site'))
     .option(
       '--signing-key <FILE>',

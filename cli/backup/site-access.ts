@@ -1,41 +1,15 @@
-// Reads the settings that backups and restores need from a site that may be damaged or incomplete.
+// Locates the services and the store of a site that may be damaged or incomplete.
 
-import { agentSchema } from '../../services/agent/config.js';
-import { discoverySchema } from '../../services/discovery/config.js';
-import { loadStorageConfig, provisionerSchema } from '../../services/provisioner/config.js';
+import { loadStorageConfig } from '../../services/provisioner/config.js';
 import type { RestoreTarget } from '../../services/provisioner/store/snapshot/restore.js';
 import { systemClock } from '../../shared/async/clock.js';
-import { readConfigFile } from '../../shared/config/config-file.js';
-import { resolvePaths } from '../../shared/config/paths.js';
-import { ConfigError } from '../../shared/config-error.js';
 import { loggerTo } from '../../shared/telemetry/logger.js';
 import { readPublishedPorts } from '../init/compose.js';
 import { operatorContext, type SiteContext } from '../init/context.js';
 import { layoutOf, siteFile } from '../site/files.js';
 import { ports, siteNetwork, sitePaths } from '../site/layout.js';
+import { readSettings } from '../site/settings.js';
 import type { Terminal } from '../terminal.js';
-
-const schemas = { discovery: discoverySchema, provisioner: provisionerSchema, agent: agentSchema };
-
-/** Returns the unvalidated values by their dotted names, with absolute paths. An unreadable file has none. */
-export function readSettings(site: string, program: keyof typeof schemas): ReadonlyMap<string, string> {
-  const flatten = (value: unknown, names: string[]): [string, string][] =>
-    typeof value === 'object'
-      ? Object.entries(value ?? {}).flatMap(([name, inner]) => flatten(inner, [...names, name]))
-      : [[names.join('.'), String(value)]];
-  try {
-    const { settings, folder } = readConfigFile({
-      path: siteFile(site, sitePaths[program]),
-      namedBy: undefined,
-    });
-    return new Map(
-      flatten(resolvePaths(settings, schemas[program], { folder, env: process.env, warn: () => {} }), []),
-    );
-  } catch (error) {
-    if (error instanceof ConfigError) return new Map();
-    throw error;
-  }
-}
 
 /** Returns the operator's context with the addresses at which the site listens on this host. */
 export function contextOf(site: string): SiteContext {
