@@ -60,7 +60,7 @@ async function checkDestination(name: string, site: string, { force }: Options):
     throw refuse('name a regular file');
   if (!existsSync(dirname(path))) throw refuse('its directory does not exist');
   const file = join(realpathSync(dirname(path)), basename(path));
-  if (layoutOf(site) === 'compose' && mounts.some((mount) => isWithin(join(root, mount), file)))
+  if (layoutOf(site) === 'compose' && mounts.some((mount) => isWithin(realpathSync(join(root, mount)), file)))
     throw refuse('a container mounts that directory, and the backup has every key. Choose another one.');
   if (isWithin(root, file) && existsSync(file) && !(await isArchive(file)))
     throw refuse('it is a file of the site');

@@ -1,9 +1,10 @@
-// Checks that the site that a restore replaces has stopped, and keeps its revocations.
+// Checks that the site that a restore replaces has stopped, lists its files, and keeps its revocations and operators.
 
 import { once } from 'node:events';
-import { existsSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, lstatSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
+import { pendingRestoreFolder } from '../../services/provisioner/config.js';
 import { withOldStores } from '../../services/provisioner/store/snapshot/replace-data-dir.js';
 import type { Entries } from '../../services/provisioner/store/snapshot/revocations.js';
 import { ConfigError } from '../../shared/config-error.js';
@@ -11,13 +12,14 @@ import { readTextFile } from '../../shared/files/text-file.js';
 import { parseHostPort } from '../../shared/net/addresses.js';
 import { defaultPorts, tryNormaliseAddress } from '../../shared/net/typed-address.js';
 import { maxRevocationListBytes, parseRevocationEntry } from '../../shared/trust/revoked-tokens.js';
+import { rotationsDirectory } from '../ca/rotation.js';
 import { CommandError } from '../command-error.js';
-import { layoutOf, siteFile } from '../site/files.js';
-import { sitePaths } from '../site/layout.js';
+import { isSite, layoutOf, placeOf, siteFile } from '../site/files.js';
+import { issuedDirectory, sitePaths } from '../site/layout.js';
 import { readSettings } from '../site/settings.js';
 import type { Terminal } from '../terminal.js';
 import { contextOf, storeOf } from './site-access.js';
-import { isWithin } from './site-contents.js';
+import { isWithin, listSite } from './site-contents.js';
 
 /** Returns the revocations in the site's data_dir, if it is on this host. @throws if the provisioner is running */
 export async function inspectReplacedSite(site: string, terminal: Terminal): Promise<Entries | undefined> {
@@ -68,4 +70,26 @@ export function keepRevokedTokens(site: string, staged: string): void {
     if (added.length > 0)
       writeFileSync(path, [readTextFile(path, maxRevocationListBytes).trimEnd(), ...added, ''].join('\n'));
   }
+}
+
+/** Keeps the certificates that were issued after the backup, which stay valid and must remain revocable by name. */
+export function keepOperators(site: string, staged: string): void {
+  const name = join(sitePaths.certificates, issuedDirectory);
+  if (existsSync(join(site, name)))
+    cpSync(join(site, name), join(staged, name), { recursive: true, dereference: true, force: false });
+}
+
+/** Returns the entries to move aside, relative to the site. A linked directory is moved as a link, without its files. */
+export async function replacedEntries(site: string): Promise<string[]> {
+  const names = [
+    placeOf(pendingRestoreFolder, layoutOf(site)),
+    // An empty directory in it would count as a damaged rotation.
+    rotationsDirectory(''),
+    ...(isSite(site) ? (await listSite(site)).files : []),
+  ];
+  const entries = names.map((name) => {
+    const [top = name] = name.split('/');
+    return lstatSync(join(site, top), { throwIfNoEntry: false })?.isSymbolicLink() ? top : name;
+  });
+  return [...new Set(entries)];
 }

@@ -23,9 +23,10 @@ import { sitePaths } from '../site/layout.js';
 import type { Terminal } from '../terminal.js';
 import { archivePaths, readArchive } from './archive.js';
 import { FileSwap } from './file-swap.js';
-import { inspectReplacedSite, keepRevokedTokens } from './replaced-site.js';
+import { keepNewerCas, type NewerCas } from './newer-cas.js';
+import { inspectReplacedSite, keepOperators, keepRevokedTokens, replacedEntries } from './replaced-site.js';
 import { storeOf } from './site-access.js';
-import { listSite, stagingPrefix } from './site-contents.js';
+import { stagingPrefix } from './site-contents.js';
 
 export interface RestoreOptions {
   readonly systemd?: true;
@@ -38,6 +39,7 @@ export interface RestoreOptions {
 
 export interface RestoredSite {
   readonly runtime: Runtime;
+  readonly newerCas: NewerCas;
   /** Undefined if the provisioner has yet to load it. */
   readonly store: string | undefined;
   /** The places of the replaced files and the replaced store. */
@@ -57,10 +59,7 @@ export async function restoreSite(
   const id = `${terminal.now().toISOString().replace(/\D/g, '').slice(0, 14)}_${randomBytes(3).toString('hex')}`;
 
   const revocations = isSite(site) ? await inspectReplacedSite(site, terminal) : undefined;
-  const oldFiles = [
-    placeOf(pendingRestoreFolder, layoutOf(site)),
-    ...(isSite(site) ? (await listSite(site)).files : []),
-  ];
+  const oldFiles = await replacedEntries(site);
   const aside = join(site, replacedDirectory, id);
   const [creation, swap] = [new FileSwap(site, aside), new FileSwap(site, aside)];
   creation.makeDirectory(site, 0o755);
@@ -68,9 +67,11 @@ export async function restoreSite(
   const staging = mkdtempSync(join(site, stagingPrefix));
   const staged = join(staging, archivePaths.site);
   let runtime: Runtime;
+  let newerCas: NewerCas;
   let loaded: Restored | undefined;
   try {
     runtime = await stageFiles(file, staging, site, options);
+    newerCas = keepNewerCas(site, staged);
     const pending = stageStore(staging, { id, force: options.force === true, revocations });
     for (const name of oldFiles) swap.remove(name);
     // The store comes first, so that a crash cannot leave a site that starts without it.
@@ -87,7 +88,12 @@ export async function restoreSite(
   }
   rmSync(staging, { recursive: true });
   if (loaded !== undefined) rmSync(join(site, pendingRestoreFolder), { recursive: true });
-  return { runtime, store: loaded?.store, kept: [aside].filter(existsSync).concat(loaded?.replaced ?? []) };
+  return {
+    runtime,
+    newerCas,
+    store: loaded?.store,
+    kept: [aside].filter(existsSync).concat(loaded?.replaced ?? []),
+  };
 }
 
 /** Unpacks the archive, and adapts its site to the new place. */
@@ -105,7 +111,7 @@ async function stageFiles(
   for (const { path, mode } of files) chmodSync(join(staging, path), mode);
   const staged = join(staging, archivePaths.site);
   if (!isSite(staged)) throw new CommandError(`cannot use ${file}: it has no ${sitePaths.provisioner}`);
-  const wasCompose = layoutOf(staged) === 'compose';
+  const wasCompose = [staged, site].some((each) => layoutOf(each) === 'compose');
   const runtime = options.systemd ? 'systemd' : options.compose || wasCompose ? 'compose' : 'manual';
   await relocateSite(staged, { from, to: site, runtime });
   // The replaced site's volume has its retirements, and a copy in another directory must not share the original's.
@@ -113,6 +119,7 @@ async function stageFiles(
     adoptVolume(staged, site);
   if (choosesStore(options)) setDatabase(staged, options.clusterUrlFile);
   keepRevokedTokens(site, staged);
+  keepOperators(site, staged);
   return runtime;
 }
 

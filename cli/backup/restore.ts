@@ -5,6 +5,7 @@ import { resolve } from 'node:path';
 import { type Command, Option } from 'commander';
 import { expandHome } from '../../shared/files/home.js';
 import { printable } from '../../shared/telemetry/printable.js';
+import { nameCas } from '../ca/rotation.js';
 import { CommandError, UsageError } from '../command-error.js';
 import { type SavedContext, saveSiteContext } from '../init/context.js';
 import { installRuntime } from '../init/runtime.js';
@@ -12,8 +13,10 @@ import { assertSystemdSite } from '../init/systemd.js';
 import { quoteWord } from '../launch/quote.js';
 import { siteFile } from '../site/files.js';
 import { sitePaths } from '../site/layout.js';
+import { readSettings } from '../site/settings.js';
 import type { Terminal } from '../terminal.js';
 import { type Manifest, readArchive } from './archive.js';
+import type { NewerCas } from './newer-cas.js';
 import { type RestoredSite, type RestoreOptions, restoreSite } from './restore-site.js';
 import { contextOf } from './site-access.js';
 import { isIncidental } from './site-contents.js';
@@ -66,7 +69,7 @@ export function defineRestore(restore: Command, terminal: Terminal): void {
 function nextSteps(
   site: string,
   { created, leftOut }: Manifest,
-  { runtime, store, kept }: RestoredSite,
+  { runtime, store, kept, newerCas }: RestoredSite,
   context: SavedContext,
 ): string {
   const list = (lines: readonly string[]) => lines.map((line) => `  ${printable(line)}\n`).join('');
@@ -79,6 +82,9 @@ function nextSteps(
   }[runtime];
   const select =
     context.kind === 'saved' && !context.isCurrent ? [`slipway context use ${context.name}`] : [];
+  const usesNodeKeys = !['off', 'false'].includes(
+    readSettings(site, 'provisioner').get('node_keys') ?? 'off',
+  );
   return `Restored the backup of ${created} to ${site}.
 ${store === undefined ? 'The provisioner loads the store when it first starts.' : `The store is in ${store}.`}
 ${context.kind === 'saved' ? `The operator's context is ${context.name}.` : `No context was saved: ${context.why}.`}
@@ -93,9 +99,16 @@ Enrolment is closed and rollouts are stopped, while enrolled nodes keep renewing
   operator revocations        slipway operator revoke
   profile edits               and edits of the settings and the helper; then check "slipway plan"
 
-If a CA rotation began after this backup, the backup lacks the CAs that nodes now trust, and "slipway ca rotate"
-cannot recreate them. Restore a later backup, or see docs/guides/back-up-and-restore.md.
-Then let new nodes enrol:
+${caAdvice(newerCas)}
+${usesNodeKeys ? 'Then' : 'Closed enrolment has no effect while node_keys is off. When it is on,'} let new nodes enrol:
   slipway identity open
 `;
+}
+
+function caAdvice({ kinds, stale }: NewerCas): string {
+  if (kinds.length === 0)
+    return 'If a CA rotation began after this backup, restore a later one: nothing can recreate the CAs that nodes now trust.';
+  const kept = `Kept the replaced site's ${nameCas(kinds)}, which changed after the backup.`;
+  if (stale.length === 0) return kept;
+  return `${kept}\nThese files were missing or damaged, and the backup's copies may not match: ${stale.join(', ')}. See docs/guides/back-up-and-restore.md.`;
 }

@@ -7,8 +7,11 @@ import { splitWords } from '../../services/provisioner/configuration/helper/word
 import { ProfileFiles, readBounded } from '../../services/provisioner/configuration/profiles/files.js';
 import { loadProfiles } from '../../services/provisioner/configuration/profiles/load.js';
 import { storeFiles } from '../../services/provisioner/store/snapshot/replace-data-dir.js';
-import { layoutOf, replacedDirectory, siteFile } from '../site/files.js';
-import { sitePaths, systemDirectory } from '../site/layout.js';
+import { ignoreErrors } from '../../shared/errors.js';
+import { certificateFiles } from '../certs/development.js';
+import { authorityFiles } from '../init/authorities.js';
+import { composeFile, layoutOf, mounts, replacedDirectory, siteFile } from '../site/files.js';
+import { caStatementsFile, profilesFile, sitePaths, systemDirectory } from '../site/layout.js';
 import { readSettings } from '../site/settings.js';
 import { isArchive } from './archive.js';
 
@@ -26,11 +29,27 @@ export function isWithin(directory: string, path: string): boolean {
   return relative(directory, path).split('/')[0] !== '..';
 }
 
-/** A link counts as a file if it leads to a file of the site, or stands for a service's settings. */
+/** A site cannot be restored without these, so a link in place of one is followed. */
+function standardPaths(site: string): string[] {
+  const names = [
+    ...Object.values(sitePaths),
+    ...Object.values(authorityFiles),
+    profilesFile,
+    caStatementsFile,
+    composeFile,
+  ];
+  return [
+    ...names.map((name) => siteFile(site, name)),
+    ...certificateFiles(join(site, sitePaths.certificates)),
+    ...(layoutOf(site) === 'compose' ? mounts.map((mount) => join(site, mount)) : []),
+  ];
+}
+
+/** A link counts as its target if that is a file of the site, or if `slipway init` creates an entry with its name. */
 export async function listSite(site: string): Promise<SiteContents> {
   const contents: SiteContents = { files: [], directories: [], leftOut: [] };
   const [agent, dataDir] = [readSettings(site, 'agent'), readSettings(site, 'provisioner').get('data_dir')];
-  const settingsFiles = [sitePaths.provisioner, sitePaths.discovery].map((name) => siteFile(site, name));
+  const standard = standardPaths(site);
   const excluded = new Map([
     [agent.get('state_dir'), 'the state of the agent on this machine'],
     [agent.get('config_dir'), 'the files of the agent on this machine'],
@@ -45,8 +64,9 @@ export async function listSite(site: string): Promise<SiteContents> {
       return existsSync(join(path, 'events/data.mdb')) ? "a data directory's raw files" : undefined;
     if (stats.isFile()) return (await isArchive(path)) ? 'an earlier backup' : undefined;
     if (!stats.isSymbolicLink()) return 'not a regular file';
-    const isFile = existsSync(path) && statSync(path).isFile();
-    if (isFile && (settingsFiles.includes(path) || isWithin(realpathSync(site), realpathSync(path))))
+    const target = ignoreErrors(() => statSync(path));
+    if (target?.isDirectory() && standard.includes(path)) return undefined;
+    if (target?.isFile() && (standard.includes(path) || isWithin(realpathSync(site), realpathSync(path))))
       return (await isArchive(path)) ? 'an earlier backup' : undefined;
     return `a symbolic link, and its target ${readlinkSync(path)}`;
   };

@@ -68,7 +68,14 @@ export function serviceProblems({ files, statements, loaded }: SiteState): strin
 }
 
 function laggingNodes(site: SiteState, records: readonly NodeRecord[]): LaggingNode[] {
-  const { lacking } = caStatus(records, site.statements);
+  // After a restore, a node can already have a statement that the site has yet to sign again.
+  const isAhead = ({ caStatement = 0, trustedCas }: NodeRecord) =>
+    caStatement === (site.statements.at(-1)?.number ?? 0) + 1 &&
+    trustedCas.join() === site.files.get('site')?.signer;
+  const { lacking } = caStatus(
+    records.filter((each) => !isAhead(each)),
+    site.statements,
+  );
   const reasons = new Map(lacking.map(({ identity, reason }) => [identity, statementReasons[reason]]));
   return records.flatMap((record) => {
     const lack = reasons.get(record.identity);

@@ -104,3 +104,15 @@ test.each([[[]], [['--compose']]])(
       ).toThrow('intermediate');
   },
 );
+
+test.each([
+  ['new', b, 'STEP'],
+  ['old', a, 'AWAIT_NODES'],
+])('after a restore, a node with a later statement for the %s CA', (_, ca, kind) => {
+  const state = {
+    ...stateWith({ site: Authority.create({ signer: b.key, trusted: [a.pem, b.pem] }) }),
+    files: new Map([['site' as const, { signer: b.key, bundle: parseCertificates(a.pem + b.pem) }]]),
+  };
+  const record = NodeRecord.create({ identity: 'ahead', caStatement: 2, trustedCas: [ca.key] });
+  expect(nextStep('switch', state, [record], []).kind).toBe(kind);
+});

@@ -12,11 +12,13 @@ import { sitePaths } from '../site/layout.js';
 export const caKinds = ['site', 'node', 'ssh'] as const;
 export type CaKind = (typeof caKinds)[number];
 
+export const rotationSteps = ['add', 'switch', 'drop', 'finish'] as const;
+
 const progressSchema = z.object({
   format: z.literal(1),
   cas: z.array(z.enum(caKinds)).min(1),
   /** The last step that was begun, and when. */
-  step: z.enum(['add', 'switch', 'drop', 'finish']),
+  step: z.enum(rotationSteps),
   at: z.iso.datetime(),
   /** False until the step has written all of its files. */
   written: z.boolean(),

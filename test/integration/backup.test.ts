@@ -14,6 +14,10 @@ import { gunzipSync, gzipSync } from 'node:zlib';
 import { create, extract } from 'tar';
 import { expect, test, vi } from 'vitest';
 import { readArchive } from '../../cli/backup/archive.js';
+import { type CaKind, caKinds, readRotations, rotationSteps, saveRotation } from '../../cli/ca/rotation.js';
+import { createRotation, currentCa, missingWrites } from '../../cli/ca/rotation-files.js';
+import { reissueSiteCredentials } from '../../cli/certs/renew.js';
+import { siteFile } from '../../cli/site/files.js';
 import { describeBackups, siteToBackUp, storesOf } from '../support/backup-suite.js';
 import { snapshot } from '../support/directory-snapshot.js';
 import { slipway } from '../support/fakes/fake-terminal.js';
@@ -131,4 +135,57 @@ test('a compose site finishes an interrupted load, and is backed up only while i
     4,
     false,
   ]);
+});
+
+async function rotate(site: string, cas: CaKind[]) {
+  const rotation = await createRotation(site, cas, readRotations(site).at(-1), new Date());
+  for (const step of rotationSteps)
+    for (const { path, text } of missingWrites(site, { ...rotation, step })) writeFileSync(path, text);
+  if (cas.includes('site')) await reissueSiteCredentials(site, new Date());
+  await saveRotation({ ...rotation, step: 'finish', written: true });
+}
+
+test.each([[[]], [['--compose']]])(
+  '--force keeps later CAs, operators and the runtime: %j',
+  async (flags) => {
+    const { root, file, target, ok } = await siteToBackUp();
+    await ok('backup', file);
+    await ok('restore', file, target, ...flags);
+    await rotate(target, ['site', 'ssh']);
+    await rotate(target, ['site', 'node']);
+    await ok('operator', 'add', 'ops-2', '--site', target, '--output', join(root, 'access'));
+    const credentials = () =>
+      Object.entries(snapshot(target)).filter(([path]) =>
+        /^(?!replaced).*(\.pem|\.jwt|statements.json|progress.json|compose.yml)$/.test(path),
+      );
+    const before = Object.fromEntries(credentials());
+    expect(await ok('restore', file, target, '--force')).toContain("site's site CA, node CA and SSH host CA");
+    expect(Object.fromEntries(credentials())).toEqual(before);
+
+    writeFileSync(siteFile(target, 'node-ca-key.pem'), '');
+    expect(await ok('restore', file, target, '--force')).toMatch(/may not match: \S*node-ca-key.pem\./);
+  },
+);
+
+test('--force keeps no CA or rotation of an unrelated site', async () => {
+  const [{ site, file, ok }, other] = [await siteToBackUp(), await siteToBackUp()];
+  await ok('backup', file);
+  await rotate(other.site, [...caKinds]);
+  await ok('restore', file, other.site, '--force');
+  for (const kind of caKinds) expect(currentCa(other.site, kind).signer).toBe(currentCa(site, kind).signer);
+  expect(readRotations(other.site)).toEqual([]);
+});
+
+test("backs up the site's own files behind links, and restores without touching their targets", async () => {
+  const { site, file, ok } = await siteToBackUp();
+  const [before, elsewhere] = [snapshot(site), temporaryDirectory()];
+  for (const name of ['certs', 'site.seed']) {
+    renameSync(join(site, name), join(elsewhere, name));
+    symlinkSync(join(elsewhere, name), join(site, name));
+  }
+  const targets = snapshot(elsewhere);
+  await ok('backup', file);
+  await ok('restore', file, site, '--force');
+  for (const name of ['data', 'replaced']) rmSync(join(site, name), { recursive: true });
+  expect([snapshot(site), snapshot(elsewhere)]).toEqual([before, targets]);
 });

@@ -126,6 +126,24 @@ export function describeBackups(createDatabase: () => Promise<string | undefined
     expect(readFileSync(join(site, 'revoked-tokens.txt'), 'utf8')).toContain('\njti:leaked # why\n');
   });
 
+  test('--force keeps a later CA approval, but no later key of a name that was once retired', async () => {
+    const { site, file, ok } = await siteToBackUp(await createDatabase());
+    const change = async (at: number) => {
+      const stores = await storesOf(site);
+      await put(stores, 'forgotten', 'a', { changedAt: 1 });
+      await put(stores, 'bindings', 'a', { changedAt: at });
+      await put(stores, 'site', 'approved-cas', { TLS_CERTIFICATE: { since: at }, sshTrusted: [] });
+      await stores.close();
+    };
+    await change(2);
+    await ok('backup', file);
+    await change(3);
+    await ok('restore', file, site, '--force');
+    const { keyed } = await storesOf(site);
+    expect((await keyed.get('bindings', 'a'))?.value).toEqual({ changedAt: 2 });
+    expect((await keyed.get('site', 'approved-cas'))?.value).toMatchObject({ TLS_CERTIFICATE: { since: 3 } });
+  });
+
   test('a compose site loads its store once, and over data only with --force', {
     timeout: 120_000,
   }, async () => {

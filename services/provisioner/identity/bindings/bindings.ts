@@ -101,7 +101,7 @@ export class Bindings {
     partitions: readonly number[],
     recorded: ReadonlyMap<Identity, Retirement> = new Map(),
   ): Promise<Identity[]> {
-    const { store, log } = this.#options;
+    const { store, clock, log } = this.#options;
     this.forget(partitions);
     const loaded = new Map(
       (await store.load(space, partitions)).map((each) => [each.key as Identity, toBinding(each)]),
@@ -110,10 +110,13 @@ export class Bindings {
     const former = [...this.#former].filter(([identity]) => wanted.has(partitionOf(identity)));
     const lost = new Set<Identity>();
     const offer = async (identity: Identity, binding: Binding) => {
-      if (binding.changedAt <= (loaded.get(identity)?.changedAt ?? 0)) return;
+      const storedAt = loaded.get(identity)?.changedAt ?? 0;
+      // A time in the future comes from a wrong clock, and does not show that the binding followed a retirement.
+      const isSuspect = storedAt > clock.now() && binding.retired && !loaded.get(identity)?.retired;
+      if (binding.changedAt <= storedAt && !isSuspect) return;
       const tombstone = await store.get(tombstones, identity);
       if (tombstone !== undefined && binding.changedAt <= toBinding(tombstone).changedAt) return;
-      loaded.set(identity, binding);
+      loaded.set(identity, { ...binding, changedAt: Math.max(binding.changedAt, storedAt + 1) });
       lost.add(identity);
     };
     // Without a restore, the store is current, even if another member's clock gave its entry an earlier time.

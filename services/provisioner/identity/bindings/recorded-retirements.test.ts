@@ -62,3 +62,11 @@ test("a returning owner with a fast clock keeps another owner's retirement", asy
   await bindings.restore(allPartitions);
   expect((await readBinding(store, identity))?.retired).toBeDefined();
 });
+
+test('a recorded retirement applies to a binding that is dated in the future', async () => {
+  const { bindings, store, clock } = await openNodeKeys();
+  await store.put('bindings', identity, { nodeKey, changedAt: clock.now() + 3_600_000 }, { ifVersion: null });
+  const retired = { at: clock.now(), by: 'ops-2' };
+  await bindings.restore(allPartitions, new Map([[identity, retired]]));
+  expect((await readBinding(store, identity))?.retired).toEqual(retired);
+});

@@ -1,4 +1,4 @@
-// Carries the retirements and the revoked operators of a store over to the snapshot that replaces it.
+// Carries the retirements, the revoked operators and the CA approval of a store over to the snapshot that replaces it.
 
 import { tryParseJson } from '../../../../shared/json.js';
 import { bindingSpaces } from '../../model/binding.js';
@@ -14,19 +14,19 @@ const revokedOperators = 'revoked-operators';
 /** The spaces whose keys are names, and which a retirement or its end affects. */
 const nameSpaces = [...Object.values(bindingSpaces), 'deliveries'];
 
-/** Returns the revoked operators, and everything about the names that are or were retired. */
+/** Returns the revoked operators, the CA approval, and everything about the names that are or were retired. */
 export function revocationsIn(store: Entries): Entries {
   const names = changeTimes(store, 'RETIREMENTS');
   return select(
     store,
     (name) => names.has(name),
-    (space) => space === revokedOperators,
+    (row) => row.space === revokedOperators || approvedAt(row) > 0,
   );
 }
 
-/** For each name in `revocations`, the side that changed it last wins. */
+/** Takes a name from `revocations` if it was retired or forgotten after the snapshot's last change to it. */
 export function withRevocations(snapshot: Entries, revocations: Entries): Entries {
-  const [ours, theirs] = [changeTimes(snapshot, 'ALL'), changeTimes(revocations, 'ALL')];
+  const [ours, theirs] = [changeTimes(snapshot, 'ALL'), changeTimes(revocations, 'RETIREMENTS')];
   const isNewer = (name: string) => (theirs.get(name) ?? -1) > (ours.get(name) ?? -1);
   const kept = select(
     snapshot,
@@ -34,17 +34,19 @@ export function withRevocations(snapshot: Entries, revocations: Entries): Entrie
     () => true,
   );
   const added = select(revocations, isNewer, () => true);
-  const rows = new Map([...added.rows, ...kept.rows].map((row) => [`${row.space}\0${row.key}`, row]));
+  // Of two rows with one key, the later approval wins, and otherwise the snapshot's row.
+  const all = [...added.rows, ...kept.rows].sort((a, b) => approvedAt(a) - approvedAt(b));
+  const rows = new Map(all.map((row) => [`${row.space}\0${row.key}`, row]));
   return { rows: [...rows.values()], records: [...kept.records, ...added.records] };
 }
 
 function select(
   { rows, records }: Entries,
   wantsName: (name: string) => boolean,
-  wantsOther: (space: string) => boolean,
+  wantsOther: (row: KeyedRow) => boolean,
 ): Entries {
   return {
-    rows: rows.filter(({ space, key }) => (nameSpaces.includes(space) ? wantsName(key) : wantsOther(space))),
+    rows: rows.filter((row) => (nameSpaces.includes(row.space) ? wantsName(row.key) : wantsOther(row))),
     records: records.filter(({ identity }) => wantsName(identity)),
   };
 }
@@ -60,4 +62,13 @@ function changeTimes({ rows, records }: Entries, changes: 'RETIREMENTS' | 'ALL')
       times.set(key, Math.max(changedAt, times.get(key) ?? 0));
   }
   return times;
+}
+
+/** Returns the time of the latest approval of a CA, or 0 for any other row. */
+function approvedAt({ space, key, value }: KeyedRow): number {
+  if (space !== 'site' || key !== 'approved-cas') return 0;
+  return Math.max(
+    0,
+    ...Object.values(Object(tryParseJson(value))).map((each) => Number(Object(each).since) || 0),
+  );
 }
