@@ -104,6 +104,17 @@ it('refuses a database that has a keyed entry, or only a counter', async () => {
   expect((await runImport(url, releasedDataDir())).err).toContain('already has keyed entries');
 });
 
+it('imports into a database in which a member has only announced a problem', async () => {
+  const { url } = await postgres().createDatabase();
+  const early = await openTestStores({ member: memberAt(url) });
+  await stored(early.keyed.put('site', 'problems', [], absent));
+  early.events.publish(event('PROBLEM_STARTED'));
+  await early.close();
+  expect(await runImport(url, releasedDataDir())).toMatchObject({ code: 0 });
+  const { events, keyed } = await openTestStores({ member: memberAt(url) });
+  expect([events.logId, await keyed.count('site')]).toEqual([releasedLogId, 0]);
+});
+
 it('warns about a keyed journal only if the keyed store in the database is empty', async () => {
   const { name, url } = await postgres().createDatabase();
   const { dataDir } = await keyedDataDir();

@@ -49,14 +49,15 @@ export async function inBulkTransaction<T>(
 
 /**
  * Locks the head, so that no member can start. Returns the names of the live members, and whether there are events or
- * records.
+ * records. Problems do not count, because a member announces them without any node or operator.
  */
 export async function lockSchema(transaction: Queryable): Promise<{ live: string | null; used: boolean }> {
   const { schema } = transaction;
   await transaction.query(`select from ${schema}.log_head for update`);
   const [found] = await transaction.query<{ live: string | null; used: boolean }>(
     `select (select string_agg(name, ', ' order by name) from ${schema}.members where expires_at > now()) as live,
-            last > 0 or exists (select from ${schema}.node_records) as used
+            removed > 0 or exists (select from ${schema}.node_records)
+              or exists (select from ${schema}.events where type not in ('PROBLEM_STARTED', 'PROBLEM_ENDED')) as used
      from ${schema}.log_head`,
   );
   return found ?? { live: null, used: true };
@@ -86,6 +87,8 @@ export async function copyInto(transaction: Queryable, source: ImportSource): Pr
   await transaction.query(`delete from ${schema}.partitions`);
   // They would also cause a gap in the imported log.
   await transaction.query(`delete from ${schema}.members`);
+  // Only the members' problems can be left in these tables.
+  for (const table of ['events', 'keyed']) await transaction.query(`delete from ${schema}.${table}`);
   const events = await copyLog(transaction, source.log);
   await copyRecords(transaction, source.records);
   await copyWebhooks(transaction, source.webhooks);

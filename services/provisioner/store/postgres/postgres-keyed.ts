@@ -115,10 +115,11 @@ export class PostgresKeyedStore implements KeyedStore {
   }
 }
 
-/** Returns true if the site has any entry or counter. */
+/** Returns true if the site has any entry or counter, apart from its announced problems. */
 export async function hasKeyedData(database: Queryable): Promise<boolean> {
   const { schema } = database;
-  const text = `select where exists (select from ${schema}.keyed) or exists (select from ${schema}.counters)`;
+  const text = `select where exists (select from ${schema}.keyed where (space, key) <> ('site', 'problems'))
+                or exists (select from ${schema}.counters)`;
   return (await database.query(text)).length > 0;
 }
 
