@@ -57,6 +57,7 @@ certificates:
   ca_cert: ${authorityFiles.ca_cert}
   ca_key: ${authorityFiles.ca_key}
   ssh_ca_key: ${authorityFiles.ssh_ca_key}
+  require_server_auth: true
 
 features:
   # Give each node its own key and a signed server token.

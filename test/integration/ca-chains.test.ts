@@ -16,6 +16,7 @@ import { systemClock as clock } from '../../shared/async/clock.js';
 import { messageOf } from '../../shared/errors.js';
 import type { Identity } from '../../shared/model/identity.js';
 import { parseCertificates } from '../../shared/tls/certificate-chain.js';
+import { slipway } from '../support/fakes/fake-terminal.js';
 import { temporaryDirectory } from '../support/temporary-directory.js';
 
 const identity = 'web.example.net' as Identity;
@@ -46,9 +47,9 @@ function make(name: string, issuer: string | undefined, options = ''): string {
   return read(`${name}.pem`);
 }
 
-function verifies(chain: string): boolean {
+function verifies(chain: string, purpose = 'sslserver'): boolean {
   writeFileSync(join(cwd, 'chain'), chain);
-  const line = 'verify -auth_level 2 -purpose sslserver -CAfile root.pem -untrusted chain chain';
+  const line = `verify -auth_level 2 -purpose ${purpose} -CAfile root.pem -untrusted chain chain`;
   return spawnSync('openssl', line.split(' '), { cwd }).status === 0;
 }
 
@@ -96,7 +97,7 @@ test.each([
   ['+basicConstraints=CA:TRUE,pathlen:0', '', identity, /at load.*path length limit of 0/],
   ['+keyUsage=digitalSignature', '', identity, /at load.*CN=root.*keyCertSign/],
   ['', '+keyUsage=digitalSignature', identity, /at load.*keyCertSign/],
-  ['+extendedKeyUsage=clientAuth', '', identity, /at load.*serverAuth/],
+  ['+extendedKeyUsage=clientAuth', '+extendedKeyUsage=serverAuth', identity, /at load.*serverAuth/],
   ['', '+extendedKeyUsage=anyExtendedKeyUsage', identity, /at load.*serverAuth/],
   ['+1.2.3.4=critical,DER:0500', '', identity, /at load.*1\.2\.3\.4/],
   [permit('dirName:web'), '', identity, /at load.*permitted: dirName/],
@@ -136,4 +137,23 @@ test('selects the same chain among copies in any order, and refuses if one leads
     expect((await load([...all.slice(index), ...all])).chain.map(String)).toEqual(best);
   expect(verifies(await issue(all.join(''), identity))).toBe(true);
   await expect(load(all, foreign)).rejects.toThrow('chains to, tls.ca');
+});
+
+test('a CA for clients only signs client certificates, unless the site requires serverAuth as a new one does', async () => {
+  const pem =
+    make('root', undefined, '+extendedKeyUsage=clientAuth') + make('own', 'root', permit('DNS:example.net'));
+  const issued = await issue(pem, identity);
+  expect([verifies(issued, 'sslclient'), parseCertificates(issued)[0]?.keyUsage]).toEqual([
+    true,
+    ['1.3.6.1.5.5.7.3.2'],
+  ]);
+
+  await slipway(['init', join(cwd, 'site'), '--host', '127.0.0.1'], { now: new Date() });
+  writeFileSync(join(cwd, 'site/node-ca.pem'), pem);
+  writeFileSync(join(cwd, 'site/node-ca-key.pem'), read('own.key'));
+  const settings = join(cwd, 'site/provisioner.yaml');
+  const check = () => slipway(['config', 'check', 'provisioner', '--config', settings]);
+  expect((await check()).err).toContain('CN=root has an extended key usage without serverAuth');
+  writeFileSync(settings, read('site/provisioner.yaml').replace('require_server_auth: true', ''));
+  expect(await check()).toMatchObject({ code: 0 });
 });

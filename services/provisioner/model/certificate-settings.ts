@@ -16,5 +16,6 @@ export interface CertificateSettings {
   readonly ca_cert?: string | undefined;
   readonly ca_key?: string | undefined;
   readonly ssh_ca_key?: string | undefined;
+  readonly require_server_auth?: boolean;
   readonly vault: VaultSettings;
 }

@@ -1,7 +1,7 @@
 // The `certificates` settings: the authorities that sign what `issue_certificate` requests.
 
 import { z } from 'zod';
-import { duration, path, text } from '../../../shared/config/fields.js';
+import { duration, flag, path, text } from '../../../shared/config/fields.js';
 
 const segments = /^[\w@-][\w.@-]*(?:\/[\w@-][\w.@-]*)*\/?$/;
 
@@ -30,6 +30,8 @@ export const certificatesFields = z
     ca_key: path().optional(),
     /** The ed25519 private key of the SSH host CA. */
     ssh_ca_key: path().optional(),
+    /** Off by default, because earlier releases accepted a CA for clients only. */
+    require_server_auth: flag().default(false),
     vault: vault.prefault({}),
   })
   .superRefine(({ ca_cert, ca_key, vault: { url, role, token_file } }, context) => {

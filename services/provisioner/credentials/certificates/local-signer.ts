@@ -11,7 +11,7 @@ import {
   newSerial,
 } from '../../../../shared/trust/issue-certificate.js';
 import * as x509 from '../../../../shared/trust/x509.js';
-import { allowsUsage, restrictsSubjects } from './path-rules.js';
+import { restrictsSubjects, usagesOf } from './path-rules.js';
 import { clockSkewMs, type Signer, SignerError, type SigningRequest } from './signer.js';
 import { datesProblem, otherRootsOf, selectChain } from './verify.js';
 
@@ -25,6 +25,8 @@ export interface LocalAuthority {
   readonly name: x509.Name;
   /** The authority key identifier of the certificates that it signs. */
   readonly keyId: x509.Extension;
+  /** The extended key usages that the chain allows. */
+  readonly usages: x509.Extension;
   readonly key: CertificateSigningKey;
 }
 
@@ -36,11 +38,6 @@ const { digitalSignature, keyEncipherment } = x509.KeyUsageFlags;
 const noAuthority = new x509.BasicConstraintsExtension(false, undefined, true);
 const signingUsage = new x509.KeyUsagesExtension(digitalSignature, true);
 const rsaUsage = new x509.KeyUsagesExtension(digitalSignature | keyEncipherment, true);
-const serverOnly = new x509.ExtendedKeyUsageExtension([x509.ExtendedKeyUsage.serverAuth]);
-const serverAndClient = new x509.ExtendedKeyUsageExtension([
-  x509.ExtendedKeyUsage.serverAuth,
-  x509.ExtendedKeyUsage.clientAuth,
-]);
 
 /**
  * @param certificatesPem the CA's certificate and its issuers, in any order
@@ -75,6 +72,7 @@ export async function parseAuthority(
     staleAt: Math.min(...certificates.map(({ validFrom }) => Date.parse(validFrom)).filter((at) => at > now)),
     name: parsed.subjectName,
     keyId: await authorityKeyIdOf(parsed),
+    usages: new x509.ExtendedKeyUsageExtension(usagesOf(chain).map((usage) => x509.ExtendedKeyUsage[usage])),
     key: signingKey,
   };
 }
@@ -113,7 +111,7 @@ export class LocalSigner implements Signer {
   }
 
   async sign({ publicKeyPem, names, lifetimeMs }: SigningRequest): Promise<readonly X509Certificate[]> {
-    const { chain, name: issuer, keyId, key } = this.#authority.current;
+    const { chain, name: issuer, keyId, usages, key } = this.#authority.current;
     const now = this.#clock.now();
     const problem = datesProblem(chain, now);
     if (problem !== undefined) throw new SignerError('UNAVAILABLE', problem);
@@ -132,7 +130,7 @@ export class LocalSigner implements Signer {
       extensions: [
         noAuthority,
         publicKey.algorithm.name.startsWith('RSA') ? rsaUsage : signingUsage,
-        allowsUsage(chain, 'clientAuth') ? serverAndClient : serverOnly,
+        usages,
         // RFC 5280 requires the extension to be critical if the subject is empty.
         new x509.SubjectAlternativeNameExtension(
           names.map((value): x509.JsonGeneralName => ({ type: isIP(value) === 0 ? 'dns' : 'ip', value })),

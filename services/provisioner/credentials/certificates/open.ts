@@ -11,12 +11,12 @@ import { expiryOf } from '../../../../shared/tls/certificate-chain.js';
 import type { CertificateSettings } from '../../model/certificate-settings.js';
 import { CertificateIssuer, type IssuerOptions } from './issuer.js';
 import { type LocalAuthority, LocalSigner, parseAuthority } from './local-signer.js';
-import { allowsUsage } from './path-rules.js';
+import { usagesOf } from './path-rules.js';
 import { isRejection, UnsuitableCaError } from './signer.js';
 import { parseSshAuthority } from './ssh-authority.js';
 import { VaultError } from './vault-client.js';
 import { VaultSigner } from './vault-signer.js';
-import { datesProblem } from './verify.js';
+import { assertServerAuth, datesProblem } from './verify.js';
 
 const probeIntervalMs = 15_000;
 
@@ -50,7 +50,7 @@ export async function openCertificates(
   settings: CertificateSettings,
   options: OpenOptions,
 ): Promise<Certificates> {
-  const { ca_cert, ca_key, ssh_ca_key, vault: vaultSettings } = settings;
+  const { ca_cert, ca_key, ssh_ca_key, require_server_auth, vault: vaultSettings } = settings;
   const { trusted, clock, log, strict = false } = options;
   const problems: Problem[] = [];
   const attempt = <T>(path: string, opening: Promise<T>) =>
@@ -75,7 +75,11 @@ export async function openCertificates(
       ? await watch<LocalAuthority>(
           'certificates.ca_cert',
           [ca_cert, ca_key],
-          (texts) => parseAuthority(texts, trusted(), clock.now(), mustBeValid),
+          async (texts) => {
+            const authority = await parseAuthority(texts, trusted(), clock.now(), mustBeValid);
+            if (require_server_auth) assertServerAuth(authority.chain);
+            return authority;
+          },
           ({ staleAt }) => clock.now() >= staleAt,
         )
       : undefined;
@@ -83,7 +87,10 @@ export async function openCertificates(
   const ssh = ssh_ca_key
     ? await watch('certificates.ssh_ca_key', [ssh_ca_key], ([text = '']) => parseSshAuthority(text))
     : undefined;
-  const vault = vaultSettings.url === undefined ? undefined : new VaultSigner(vaultSettings, trusted, clock);
+  const vault =
+    vaultSettings.url === undefined
+      ? undefined
+      : new VaultSigner(vaultSettings, trusted, clock, require_server_auth);
   const signer = local ? new LocalSigner(local, clock) : vault;
   const files = [local, ssh].flatMap((each) => each ?? []);
   const issuer = new CertificateIssuer({
@@ -104,10 +111,13 @@ export async function openCertificates(
   }
   const dates = () => datesProblem(signer?.chain ?? [], clock.now());
   if (dates()) warnUnavailable(log, `${signer?.setting}: ${dates()}`);
-  if (!allowsUsage(signer?.chain ?? [], 'clientAuth')) {
-    const why =
-      "the chain's extended key usage lacks clientAuth, so nodes' certificates work only for servers";
-    log.warn({ event: 'ca_server_only' }, `${signer?.setting}: ${why}`);
+  const [usage, ...otherUsages] = usagesOf(signer?.chain ?? []);
+  if (otherUsages.length === 0) {
+    const side = usage === 'serverAuth' ? 'server' : 'client';
+    log.warn(
+      { event: `ca_${side}_only` },
+      `${signer?.setting}: the chain's extended key usage allows only ${usage}, so nodes' certificates work only for ${side}s`,
+    );
   }
   const state = (
     key: string,

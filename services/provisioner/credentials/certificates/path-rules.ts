@@ -43,6 +43,8 @@ export function pathProblem(path: Path): string | undefined {
     const { defect, hasWeakDigest, pathLength = index, names } = factsOf(ca);
     const [subject, issuers] = [oneLine(ca.subject), path.slice(index + 1)];
     if (defect !== undefined) return `${subject} ${defect}`;
+    if (usagesOf(path.slice(index)).length === 0 && usagesOf(issuers).length > 0)
+      return `${subject} has an extended key usage that leaves neither serverAuth nor clientAuth`;
     if (hasWeakDigest && issuers.length > 0)
       return `${subject} is signed with a weak or unsupported digest; sign it again with SHA-256`;
     if (pathLength < index)
@@ -78,6 +80,11 @@ export function restrictsSubjects(path: Path): boolean {
 export function allowsUsage(path: Path, usage: 'serverAuth' | 'clientAuth'): boolean {
   // Despite its name, `keyUsage` has the extended key usages.
   return path.every(({ keyUsage }) => keyUsage?.includes(x509.ExtendedKeyUsage[usage]) ?? true);
+}
+
+/** Returns the TLS usages that the whole path allows. */
+export function usagesOf(path: Path): ('serverAuth' | 'clientAuth')[] {
+  return (['serverAuth', 'clientAuth'] as const).filter((usage) => allowsUsage(path, usage));
 }
 
 /** Formats a subject or an issuer for messages. */
@@ -123,7 +130,7 @@ function readFacts(certificate: X509Certificate): Facts {
 function defectOf(certificate: X509Certificate, { extensions }: x509.X509Certificate): string | undefined {
   if (!isSupported(certificate.publicKey))
     return `has a weak or unsupported key; it must be ${supportedKeys}`;
-  if (!allowsUsage([certificate], 'serverAuth')) return 'has an extended key usage without serverAuth';
+
   const unknown = extensions.find(({ critical, type }) => critical && !knownExtensions.includes(type));
   return unknown && `has the critical extension ${unknown.type}, which clients do not support`;
 }

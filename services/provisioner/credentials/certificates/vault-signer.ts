@@ -9,7 +9,7 @@ import { containsAuthority, expiryOf } from '../../../../shared/tls/certificate-
 import type { VaultSettings } from '../../model/certificate-settings.js';
 import { isRejection, minRemainingMs, type Signer, SignerError, type SigningRequest } from './signer.js';
 import { VaultClient, VaultError } from './vault-client.js';
-import { datesProblem, otherRootsOf, selectChain } from './verify.js';
+import { assertServerAuth, datesProblem, otherRootsOf, selectChain } from './verify.js';
 
 type Certificates = readonly X509Certificate[];
 
@@ -33,6 +33,7 @@ export class VaultSigner implements Signer {
   readonly #settings: VaultSettings;
   readonly #trusted: () => Certificates;
   readonly #clock: Pick<Clock, 'now'>;
+  readonly #requiresServerAuth: boolean;
   /** The CAs that came with the last signed certificate. */
   #lastIssuers: Certificates | undefined;
   /** The time of the last test certificate, and the engine's issuers at that time. */
@@ -43,11 +44,13 @@ export class VaultSigner implements Signer {
     settings: VaultSettings,
     trusted: () => Certificates = () => [],
     clock: Pick<Clock, 'now'> = systemClock,
+    requiresServerAuth = false,
   ) {
     this.client = new VaultClient(settings);
     this.#settings = settings;
     this.#trusted = trusted;
     this.#clock = clock;
+    this.#requiresServerAuth = requiresServerAuth;
   }
 
   /** Needs the token only if the engine has several issuers. */
@@ -133,7 +136,9 @@ export class VaultSigner implements Signer {
 
   #adopt(certificates: Certificates): Certificates {
     // Vault stops at the end of the issuer's own certificate, even if a copy lasts longer.
-    this.chain = selectChain(certificates.slice(0, 1), certificates, this.#trusted(), this.#clock.now());
+    const chain = selectChain(certificates.slice(0, 1), certificates, this.#trusted(), this.#clock.now());
+    if (this.#requiresServerAuth) assertServerAuth(chain);
+    this.chain = chain;
     this.otherRoots = otherRootsOf(certificates, [...this.chain, ...this.#trusted()]);
     return this.chain;
   }

@@ -17,7 +17,7 @@ import {
   X509Certificate as ParsedCertificate,
 } from '../../../../shared/trust/x509.js';
 import { canonicalName } from '../../model/certificate-name.js';
-import { allowsUsage, leafProblem, oneLine, pathProblem } from './path-rules.js';
+import { allowsUsage, leafProblem, oneLine, pathProblem, usagesOf } from './path-rules.js';
 import {
   clockSkewMs,
   minRemainingMs,
@@ -56,12 +56,22 @@ export function selectChain(
     each.some(isSelfSigned),
     !pathProblem(each),
     !datesProblem(each, now),
+    allowsUsage(each, 'serverAuth'),
     expiryOf(each),
     -each.length,
   ]);
   const problem = rootProblem(path.at(-1), all) ?? pathProblem(path);
   if (problem !== undefined) throw new UnsuitableCaError(problem);
   return path;
+}
+
+/** @throws UnsuitableCaError if TLS clients would reject a server's certificate under the chain */
+export function assertServerAuth(chain: Certificates): void {
+  const ca = chain.find((each) => !allowsUsage([each], 'serverAuth'));
+  if (ca !== undefined)
+    throw new UnsuitableCaError(
+      `${oneLine(ca.subject)} has an extended key usage without serverAuth; if nodes need only client certificates, set certificates.require_server_auth to false`,
+    );
 }
 
 function rootProblem(last: X509Certificate | undefined, all: Certificates): string | undefined {
@@ -116,7 +126,7 @@ export function verifyIssued(
   const outage = datesProblem(issuers, now);
   if (outage !== undefined) throw new SignerError('UNAVAILABLE', outage);
   // A Vault role can issue certificates for clients only.
-  if (!allowsUsage([leaf], 'serverAuth') && !allowsUsage([leaf, ...issuers], 'clientAuth'))
+  if (usagesOf([leaf, ...issuers]).length === 0)
     throw fail('has an extended key usage that allows neither a TLS server nor a client');
   const violation = leafProblem(leaf, issuers);
   if (violation !== undefined) throw fail(`is invalid: ${violation}`);
