@@ -11,6 +11,8 @@ export interface SiteProblem {
   readonly severity: (typeof severities)[number];
   readonly message: string;
   readonly advice: string;
+  /** The number of nodes that have the problem, if it is one of nodes. */
+  readonly affected?: number;
 }
 
 /** Identifies a problem across members, restarts, and changes of its message and severity. */

@@ -35,6 +35,8 @@ export interface AuthorityState {
   readonly expiresAt: number | undefined;
   readonly whyNot: undefined;
   readonly problem?: string;
+  /** The part of a CA's `problem` that is not about its dates. */
+  readonly reloadError?: string | undefined;
 }
 
 export interface Certificates {
@@ -131,7 +133,16 @@ export async function openCertificates(
   });
   const states = () => [
     ...(local
-      ? [state('ca_cert', expiryOf(local.current.chain), [dates(), local.problem].filter(Boolean).join('; '))]
+      ? [
+          {
+            ...state(
+              'ca_cert',
+              expiryOf(local.current.chain),
+              [dates(), local.problem].filter(Boolean).join('; '),
+            ),
+            reloadError: local.problem,
+          },
+        ]
       : []),
     ...(vault ? [state('vault', vault.chain && expiryOf(vault.chain), dates() ?? issuer.outage)] : []),
     ...(ssh ? [state('ssh_ca_key', undefined, ssh.problem)] : []),

@@ -70,3 +70,12 @@ it('ignores a brief problem, and damps one that flaps', async () => {
     types.push(await run(60, { a: [warning] }), await run(60, { a: [] }));
   expect(types.flat()).toEqual([started, ended, started]);
 });
+
+it('announces a tenfold growth, and again only after an hour at a lower level', async () => {
+  const run = site();
+  const at = (seconds: number, affected: number) =>
+    run(seconds, { a: [{ ...warning, affected }], b: [warning] });
+  expect([await at(60, 1), await at(60, 9), await at(7_200, 10)]).toEqual([[started], [], [started]]);
+  expect([await at(600, 9), await at(60, 10)]).toEqual([[], []]);
+  expect([await at(3_700, 1), await at(60, 10)]).toEqual([[], [started]]);
+});

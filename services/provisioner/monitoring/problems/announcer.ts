@@ -6,7 +6,7 @@ import { z } from 'zod';
 import type { Clock } from '../../../../shared/async/clock.js';
 import { clip } from '../../../../shared/text.js';
 import type { EventSink, ProvisioningEvent } from '../../model/event.js';
-import { bySeverity, problemKey, type SiteProblem, severities } from '../../model/problem.js';
+import { problemKey, type SiteProblem, severities } from '../../model/problem.js';
 import type { KeyedStore } from '../../store/keyed-store.js';
 import type { ProblemKind } from './kinds.js';
 
@@ -26,6 +26,8 @@ interface Tracked {
   readonly seenAt: number;
   /** How long the problem must be absent before it ends. */
   readonly quietMs: number;
+  /** The highest recent result of {@link levelOf}, and when it was last seen. */
+  readonly peak: { readonly level: number; readonly at: number };
 }
 
 const text = z.string();
@@ -36,7 +38,10 @@ const problemSchema = z.object({
   message: text,
   advice: text,
 });
-const storedSchema = z.array(z.object({ problem: problemSchema, members: z.array(text) })).catch([]);
+/** `levels` has an entry for each member that sees the problem. */
+const storedSchema = z
+  .array(z.object({ problem: problemSchema, levels: z.array(z.tuple([text, z.number()])) }))
+  .catch([]);
 
 /** A routine restart or edit causes these kinds briefly. */
 const routineKinds: readonly string[] = [
@@ -78,7 +83,10 @@ export class ProblemAnnouncer {
       const problem = problemSchema.parse({ ...found, message: clip(found.message, maxMessageBytes) });
       const last = this.#ended.get(key);
       const quietMs = last ? Math.min(last.quietMs * quiet.factor, quiet.maxMs) : quiet.initialMs;
-      this.#current.set(key, { since: now, quietMs, ...this.#current.get(key), problem, seenAt: now });
+      const [known, level] = [this.#current.get(key), levelOf(found)];
+      const keepsPeak = known && known.peak.level > level && now - known.peak.at < quiet.maxMs;
+      const peak = keepsPeak ? known.peak : { level, at: now };
+      this.#current.set(key, { since: now, quietMs, ...known, problem, peak, seenAt: now });
     }
     for (const [key, tracked] of this.#current) {
       if (now - tracked.seenAt <= (hasStarted(tracked) ? tracked.quietMs : 0)) continue;
@@ -94,18 +102,25 @@ export class ProblemAnnouncer {
     const before = storedSchema.parse(entry?.value);
     const announced = new Map(before.map((each) => [problemKey(each.problem), each]));
     const changes: ProvisioningEvent[] = [];
-    for (const problem of this.started) {
-      const known = announced.get(problemKey(problem));
-      if (known && bySeverity(known.problem, problem) <= 0) continue;
-      announced.set(problemKey(problem), { problem, members: known?.members ?? [] });
+    for (const [key, tracked] of this.#current) {
+      const { problem, peak } = tracked;
+      const levels = announced.get(key)?.levels ?? [];
+      if (!hasStarted(tracked) || levels.some(([, level]) => level >= peak.level)) continue;
+      announced.set(key, { problem, levels });
       changes.push({ type: 'PROBLEM_STARTED', ...problem, members: [member].filter(Boolean) });
     }
     const after: typeof before = [];
-    for (const [key, { problem, members }] of announced) {
-      const seenBy = new Set(members.filter((name) => this.#mayStillSee(name)));
-      if (this.#current.has(key)) seenBy.add(member);
-      if (seenBy.size > 0) after.push({ problem, members: [...seenBy].sort() });
-      else changes.push({ type: 'PROBLEM_ENDED', ...problem, members: members.filter(Boolean) });
+    for (const [key, { problem, levels }] of announced) {
+      const seenBy = new Map(levels.filter(([name]) => this.#mayStillSee(name)));
+      const own = this.#current.get(key);
+      if (own) {
+        // A level that this member has yet to announce must not be stored.
+        const limit = hasStarted(own) ? own.peak.level : Math.max(...levels.map(([, level]) => level));
+        seenBy.set(member, Math.max(Math.min(own.peak.level, limit), seenBy.get(member) ?? 0));
+      }
+      if (seenBy.size > 0) after.push({ problem, levels: [...seenBy].sort() });
+      else
+        changes.push({ type: 'PROBLEM_ENDED', ...problem, members: levels.flatMap(([name]) => name || []) });
     }
     if (isDeepStrictEqual(before, after)) return;
     const { status } = await store.put('site', 'problems', after, { ifVersion: entry?.version ?? null });
@@ -124,4 +139,9 @@ export class ProblemAnnouncer {
 
 function hasStarted({ problem, since, seenAt }: Tracked): boolean {
   return seenAt - since >= startDelayMs[routineKinds.includes(problem.kind) ? 'routine' : 'other'];
+}
+
+/** A problem escalates with each higher severity, and at 10, 100 and 1,000 nodes and so on. */
+function levelOf({ severity, affected = 1 }: SiteProblem): number {
+  return severities.indexOf(severity) + Math.floor(Math.log10(affected));
 }

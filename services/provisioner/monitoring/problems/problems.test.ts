@@ -20,7 +20,7 @@ test('a healthy site has no problem', () => {
 
 test.each([
   ['NODE_CREDENTIALS', 'WARNING', { nodes: { EXPIRING: 2, EXPIRED: 0 } }],
-  ['NODE_CREDENTIALS', 'CRITICAL', { nodes: { EXPIRING: 2, EXPIRED: 1 } }],
+  ['NODE_CREDENTIALS', 'CRITICAL', { nodes: { EXPIRING: 0, EXPIRED: 1 } }],
   ['SIGNER_UNAVAILABLE', 'CRITICAL', { credentials: [{ name: 'certificates.vault', problem: 'sealed' }] }],
   [
     'CREDENTIAL_EXPIRY',
@@ -47,4 +47,24 @@ test.each([
   expect(problems).toMatchObject([{ kind, severity }]);
   expect(readinessOf(problems)).toEqual({ ready: true, warning: problems[0]?.message });
   expect(problems[0]?.message).not.toContain('private reply');
+});
+
+test('an expired node does not hide overdue renewals', () => {
+  expect(problemsOf({ nodes: { EXPIRING: 20, EXPIRED: 1 } })).toMatchObject([
+    { subject: 'expired credentials', affected: 1 },
+    { subject: 'overdue renewals', affected: 20 },
+  ]);
+});
+
+test('an expired CA does not hide the error in its new file', () => {
+  const ca = {
+    name: 'certificates.ca_cert',
+    expiresAt: 1,
+    problem: 'expired; no key',
+    reloadError: 'no key',
+  };
+  expect(problemsOf({ credentials: [ca] }).map(({ kind }) => kind)).toEqual([
+    'CREDENTIAL_EXPIRY',
+    'FILE_INVALID',
+  ]);
 });

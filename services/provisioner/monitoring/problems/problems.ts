@@ -113,9 +113,10 @@ function credentialProblems(
     ...(expiries?.validities ?? []),
   ];
   // An expired authority reports that as its fault too.
-  const unexpired = credentials.filter(
-    ({ name, expiresAt = now }) => name === 'tls.cert' || expiresAt >= now,
-  );
+  const faults = credentials.map(({ name, expiresAt = now, problem, reloadError }) => ({
+    name,
+    problem: name === 'tls.cert' || expiresAt >= now ? problem : reloadError,
+  }));
   return [
     ...expiryWarnings(validities, now).flatMap(({ subject, message, severity }) =>
       problem('CREDENTIAL_EXPIRY', subject, message, { severity }),
@@ -129,7 +130,7 @@ function credentialProblems(
           whyNot && `runs wait for ${name}, which cannot be used: ${whyNot}`,
         ),
       ),
-    ...[...unexpired, ...(expiries?.invalid ?? [])].flatMap(({ name, problem: why }) =>
+    ...[...faults, ...(expiries?.invalid ?? [])].flatMap(({ name, problem: why }) =>
       problem(
         name === 'certificates.vault' ? 'SIGNER_UNAVAILABLE' : 'FILE_INVALID',
         name,
@@ -141,13 +142,22 @@ function credentialProblems(
 
 function nodeProblems({ nodes: { EXPIRED, EXPIRING }, membership }: ProblemSources): FoundProblem[] {
   const owner = membership ? ` of member ${membership.self.name}` : '';
-  const parts = [
-    EXPIRED > 0 && `the credentials of ${count(EXPIRED, 'node')}${owner} have expired`,
-    EXPIRING > 0 &&
-      `the credentials of ${count(EXPIRING, 'node')}${owner} expire soon, and their renewal is overdue`,
+  const credentialsOf = (nodes: number) => `the credentials of ${count(nodes, 'node')}${owner}`;
+  // These are two problems, so that a node that is gone for good does not hide later failures of renewal.
+  return [
+    ...problem(
+      'NODE_CREDENTIALS',
+      'expired credentials',
+      EXPIRED > 0 && `${credentialsOf(EXPIRED)} have expired`,
+      { severity: 'CRITICAL', affected: EXPIRED },
+    ),
+    ...problem(
+      'NODE_CREDENTIALS',
+      'overdue renewals',
+      EXPIRING > 0 && `${credentialsOf(EXPIRING)} expire soon, and their renewal is overdue`,
+      { affected: EXPIRING },
+    ),
   ];
-  const severity = EXPIRED > 0 ? 'CRITICAL' : 'WARNING';
-  return problem('NODE_CREDENTIALS', 'nodes', parts.filter(Boolean).join('; '), { severity });
 }
 
 function provisioningProblems(sources: ProblemSources): FoundProblem[] {

@@ -11,6 +11,8 @@ export interface CredentialState {
   readonly whyNot: string | undefined;
   /** Why the credential's file is not applied, although the credential is usable. */
   readonly problem?: string;
+  /** The part of a CA's `problem` that is not about its dates. */
+  readonly reloadError?: string | undefined;
 }
 
 /** A file that has become invalid, so that its previous content is still in use. */
