@@ -22,12 +22,13 @@ import { CommandError, exitCodes } from '../command-error.js';
 import { withProvisioner } from '../connection/connect.js';
 import { toCommandError } from '../connection/failure.js';
 import type { ConnectionOptions } from '../connection/options.js';
+import { contextOf } from '../init/context.js';
 import { layoutOf, siteFile } from '../site/files.js';
 import { readSettings } from '../site/settings.js';
 import type { Terminal } from '../terminal.js';
 import { exportStore } from './export-store.js';
-import { contextOf, storeOf } from './site-access.js';
 import { isWithin } from './site-contents.js';
+import { storeOf } from './site-store.js';
 
 export interface StoreSource {
   /** For messages. */

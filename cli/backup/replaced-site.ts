@@ -14,12 +14,13 @@ import { defaultPorts, tryNormaliseAddress } from '../../shared/net/typed-addres
 import { maxRevocationListBytes, parseRevocationEntry } from '../../shared/trust/revoked-tokens.js';
 import { rotationsDirectory } from '../ca/rotation.js';
 import { CommandError } from '../command-error.js';
+import { contextOf } from '../init/context.js';
 import { isSite, layoutOf, placeOf, siteFile } from '../site/files.js';
 import { issuedDirectory, sitePaths } from '../site/layout.js';
 import { readSettings } from '../site/settings.js';
 import type { Terminal } from '../terminal.js';
-import { contextOf, storeOf } from './site-access.js';
 import { isWithin, listSite } from './site-contents.js';
+import { storeOf } from './site-store.js';
 
 /** Returns the revocations in the site's data_dir, if it is on this host. @throws if the provisioner is running */
 export async function inspectReplacedSite(site: string, terminal: Terminal): Promise<Entries | undefined> {

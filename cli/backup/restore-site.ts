@@ -25,8 +25,8 @@ import { archivePaths, readArchive } from './archive.js';
 import { FileSwap } from './file-swap.js';
 import { keepNewerCas, type NewerCas } from './newer-cas.js';
 import { inspectReplacedSite, keepOperators, keepRevokedTokens, replacedEntries } from './replaced-site.js';
-import { storeOf } from './site-access.js';
 import { stagingPrefix } from './site-contents.js';
+import { storeOf } from './site-store.js';
 
 export interface RestoreOptions {
   readonly systemd?: true;

@@ -7,7 +7,7 @@ import { expandHome } from '../../shared/files/home.js';
 import { printable } from '../../shared/telemetry/printable.js';
 import { nameCas } from '../ca/rotation.js';
 import { CommandError, UsageError } from '../command-error.js';
-import { type SavedContext, saveSiteContext } from '../init/context.js';
+import { contextOf, type SavedContext, saveSiteContext } from '../init/context.js';
 import { installRuntime } from '../init/runtime.js';
 import { assertSystemdSite } from '../init/systemd.js';
 import { quoteWord } from '../launch/quote.js';
@@ -18,7 +18,6 @@ import type { Terminal } from '../terminal.js';
 import { type Manifest, readArchive } from './archive.js';
 import type { NewerCas } from './newer-cas.js';
 import { type RestoredSite, type RestoreOptions, restoreSite } from './restore-site.js';
-import { contextOf } from './site-access.js';
 import { isIncidental } from './site-contents.js';
 
 export function defineRestore(restore: Command, terminal: Terminal): void {

@@ -11,7 +11,7 @@ import {
   type NewCertificate,
 } from '../../shared/trust/issue-certificate.js';
 import { CommandError } from '../command-error.js';
-import { writeAtomically } from '../files/write.js';
+import { copyOwner, writeAtomically } from '../files/write.js';
 import { isSite } from '../site/files.js';
 import { parseHost } from '../site/hosts.js';
 import { issuedDirectory } from '../site/layout.js';
@@ -132,7 +132,7 @@ export async function recordCertificate(directory: string, name: string, pem: st
     issuedDirectory,
     `${name}.${keySha256(new X509Certificate(pem)).slice(0, 16)}.pem`,
   );
-  await mkdir(dirname(path), { recursive: true });
+  if (await mkdir(dirname(path), { recursive: true })) copyOwner(directory, dirname(path));
   await writeAtomically({ path, text: pem, isPrivate: false }, true);
   return path;
 }
@@ -143,8 +143,8 @@ export async function createSiteAuthority({
   now,
 }: Pick<DevelopmentOptions, 'directory' | 'now'>): Promise<IssuedCertificate> {
   const issued = await issueCertificate({
-    // A unique name keeps clients that look up issuers by name from confusing two development CAs.
-    commonName: `Slipway development CA ${randomBytes(4).toString('hex')}`,
+    // A unique name keeps clients that look up issuers by name from confusing two of these CAs.
+    commonName: `Slipway site CA ${randomBytes(4).toString('hex')}`,
     ...validity(now, lifetimeDays.authority),
     ca: true,
   });

@@ -1,7 +1,7 @@
 // Writes files atomically and guards against overwriting them by accident.
 
 import { randomUUID } from 'node:crypto';
-import { constants, type Stats, statSync } from 'node:fs';
+import { chownSync, constants, type Stats, statSync } from 'node:fs';
 import { type FileHandle, lstat, open, readlink, realpath, rename, rm, stat } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import { errorCode, messageOf } from '../../shared/errors.js';
@@ -174,4 +174,10 @@ async function exists(path: string): Promise<boolean> {
     if (errorCode(error) === 'ENOENT') return false;
     throw error;
   }
+}
+
+/** If root adds an entry to another user's site, gives it the owner of an existing one, so that this user can use it. */
+export function copyOwner(from: string, to: string): void {
+  const stats = statSync(from, { throwIfNoEntry: false });
+  if (stats !== undefined && process.geteuid?.() === 0) chownSync(to, stats.uid, stats.gid);
 }

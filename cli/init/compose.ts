@@ -1,17 +1,12 @@
 // Writes the compose file of a site, and gives each container's user its directory.
 
 import { randomBytes } from 'node:crypto';
-import {
-  chmodSync,
-  existsSync,
-  lchownSync,
-  readdirSync,
-  readFileSync,
-  statSync,
-  writeFileSync,
-} from 'node:fs';
+import { chmodSync, existsSync, lchownSync, readdirSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseDocument } from 'yaml';
+import { messageOf } from '../../shared/errors.js';
+import { maxFileBytes, readTextFile } from '../../shared/files/text-file.js';
+import { CommandError } from '../command-error.js';
 import { writeAtomically } from '../files/write.js';
 import { projectRoot } from '../launch/project.js';
 import { composeFile, mounts } from '../site/files.js';
@@ -130,9 +125,23 @@ function volumeOf(directory: string): object {
     : { name: `slipway-${randomBytes(4).toString('hex')}` };
 }
 
+/** @throws CommandError if the file is invalid */
 function readCompose(directory: string): ReturnType<typeof parseDocument> | undefined {
   const path = join(directory, composeFile);
-  return existsSync(path) ? parseDocument(readFileSync(path, 'utf8')) : undefined;
+  if (!existsSync(path)) return undefined;
+  try {
+    const document = parseDocument(readTextFile(path, maxFileBytes.configuration), { merge: true });
+    const [error] = document.errors;
+    if (error) throw new Error(`it is not valid YAML at line ${error.linePos?.[0].line}`);
+    // Only the conversion finds an undefined alias.
+    document.toJS();
+    return document;
+  } catch (cause) {
+    throw new CommandError(
+      `cannot read ${path}: ${messageOf(cause)}. Correct it, because it names the site's data volume.`,
+      { cause },
+    );
+  }
 }
 
 /** A container runs as the owner of its directory, unless that is root. */

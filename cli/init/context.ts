@@ -6,8 +6,10 @@ import { SettingsError } from '../../client/settings-error.js';
 import { formatHostPort } from '../../shared/net/addresses.js';
 import { CommandError } from '../command-error.js';
 import { saveContext } from '../context/store.js';
-import { siteFile } from '../site/files.js';
-import { ports, type SiteNetwork, sitePaths } from '../site/layout.js';
+import { layoutOf, siteFile } from '../site/files.js';
+import { ports, type SiteNetwork, siteNetwork, sitePaths } from '../site/layout.js';
+import { readSettings } from '../site/settings.js';
+import { readPublishedPorts } from './compose.js';
 
 export type SiteContext = Required<Omit<Context, 'insecure'>>;
 
@@ -70,4 +72,17 @@ function isSameIdentity(contexts: Contexts, name: string, { tls_cert }: SiteCont
     if (error instanceof SettingsError) return false;
     throw error;
   }
+}
+
+/** Returns the operator's context with the addresses at which the site listens on this host. */
+export function contextOf(site: string): SiteContext {
+  const address = (service: 'discovery' | 'provisioner') => {
+    const listen =
+      layoutOf(site) === 'compose'
+        ? readPublishedPorts(site)[service]
+        : readSettings(site, service).get('listen');
+    return String(listen ?? ports[service]).replace(/^((0\.0\.0\.0|\[::\])?:)?(?=\d+$)/, '127.0.0.1:');
+  };
+  const files = operatorContext(site, siteNetwork({ kind: 'IP', name: '127.0.0.1' }));
+  return { ...files, provisioner: address('provisioner'), discovery: address('discovery') };
 }

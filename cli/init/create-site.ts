@@ -1,7 +1,7 @@
 // Creates the credentials and configuration files of a site.
 
 import { randomBytes, X509Certificate } from 'node:crypto';
-import { chownSync, existsSync, lstatSync, mkdirSync, statSync } from 'node:fs';
+import { existsSync, lstatSync, mkdirSync, statSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { readConfigFile } from '../../shared/config/config-file.js';
 import { maxFileBytes, readTextFileAsync } from '../../shared/files/text-file.js';
@@ -16,9 +16,18 @@ import { parseSigningKey, type SigningKey } from '../../shared/trust/signing-key
 import { certificateFiles, makeDevelopmentCertificates } from '../certs/development.js';
 import { lifetimeDays } from '../certs/lifetimes.js';
 import { CommandError } from '../command-error.js';
-import { writeAtomically } from '../files/write.js';
+import { copyOwner, writeAtomically } from '../files/write.js';
 import { newKeyPair } from '../keys/key-pair.js';
-import { composeFile, isSite, layoutOf, mounts, placeOf, type SiteLayout, siteFile } from '../site/files.js';
+import {
+  composeFile,
+  isSite,
+  layoutOf,
+  mountedFiles,
+  mounts,
+  placeOf,
+  type SiteLayout,
+  siteFile,
+} from '../site/files.js';
 import type { Host } from '../site/hosts.js';
 import {
   caStatementsFile,
@@ -28,8 +37,8 @@ import {
   sitePaths,
   systemDirectory,
 } from '../site/layout.js';
-import { createAuthorities } from './authorities.js';
-import { composeYaml } from './compose.js';
+import { authorityFiles, createAuthorities } from './authorities.js';
+import { composeYaml, readPublishedPorts } from './compose.js';
 import { keepEdits } from './keep-edits.js';
 import type { Runtime } from './runtime.js';
 import { type Program, SettingsFile } from './settings-file.js';
@@ -68,8 +77,11 @@ export async function createSite({ directory, host, force, runtime, now }: SiteO
   const secrets = (await readIfExists(path('secret'))) ?? `${randomBytes(32).toString('base64url')}\n`;
   const secret = newestSecret(secrets, path('secret'));
 
-  if (layout === 'compose')
+  if (layout === 'compose') {
+    // An invalid compose file must fail before anything is written.
+    readPublishedPorts(directory);
     for (const mount of mounts) mkdirSync(join(directory, mount), { recursive: true });
+  }
   for (const file of await createAuthorities(dirname(path('provisioner')), now))
     copyOwner(path('signingKey'), file);
   const { authority } = await makeDevelopmentCertificates({
@@ -157,6 +169,7 @@ function refuseConflicts(directory: string, layout: SiteLayout, force: boolean):
     throw new CommandError(
       `${join(directory, composeFile)} is missing or empty, and only that file names the site's data volume. Restore it from a backup. Nothing was changed.`,
     );
+  if (layout === 'compose' && !isSite(directory)) refuseUnmounted(directory);
   const { certificates, ...others } = sitePaths;
   const existing = [
     ...Object.values(others).map((name) => siteFile(directory, name, layout)),
@@ -176,6 +189,23 @@ function refuseConflicts(directory: string, layout: SiteLayout, force: boolean):
     `${existing[0]} ${subject}. Nothing was changed. To renew certificates or add a host name, use "slipway certs renew". ` +
       'Otherwise choose another directory, or pass --force to replace the settings and the helper, keeping a copy of each.',
   );
+}
+
+/** A flat site would adopt these files, so a compose site must not silently create others beside them. */
+function refuseUnmounted(directory: string): void {
+  const names = [
+    ...Object.values(sitePaths),
+    ...Object.values(authorityFiles),
+    ...Object.values(mountedFiles).flat(),
+    profilesFile,
+  ];
+  const moves = [...new Set(names)]
+    .filter((name) => placeOf(name, 'compose') !== name && existsSync(join(directory, name)))
+    .map((name) => `${name} to ${placeOf(name, 'compose')}`);
+  if (moves.length > 0)
+    throw new CommandError(
+      `${directory} has files that the containers would not see. Nothing was changed. To use them, move ${moves.join(', ')}.`,
+    );
 }
 
 /** An existing site keeps these settings: a change could lock its nodes out, or give their names away. */
@@ -199,12 +229,6 @@ function keptSettings(path: string, runtime: Runtime): KeptSettings {
   } catch {
     return fresh;
   }
-}
-
-/** If root adds a key to an existing site, the provisioner's user must be able to read it, as it can the signing key. */
-function copyOwner(from: string, to: string): void {
-  const stats = statSync(from, { throwIfNoEntry: false });
-  if (stats !== undefined && process.geteuid?.() === 0) chownSync(to, stats.uid, stats.gid);
 }
 
 async function readIfExists(path: string): Promise<string | undefined> {

@@ -5,6 +5,7 @@ import {
   mkdirSync,
   readdirSync,
   readFileSync,
+  renameSync,
   writeFileSync,
 } from 'node:fs';
 import { join } from 'node:path';
@@ -12,6 +13,7 @@ import { expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { loadDiscoveryConfig } from '../../services/discovery/config.js';
 import { loadProvisionerConfig } from '../../services/provisioner/config.js';
+import { snapshot } from '../../test/support/directory-snapshot.js';
 import { slipway, testFolder } from '../../test/support/fakes/fake-terminal.js';
 import { siteFile } from '../site/files.js';
 import { adoptVolume } from './compose.js';
@@ -100,3 +102,28 @@ test('a copy of a compose site gets the volume of the site that it replaces, or 
   adoptVolume(copy, original);
   expect(volumeOf(copy)).toBe(volumeOf(original));
 });
+
+test('init --compose refuses profiles outside the mounts, and adopts them once they are moved', async () => {
+  const site = testFolder();
+  const init = () => slipway(['init', site, '--host', '127.0.0.1', '--compose']);
+  writeFileSync(join(site, 'profiles.yaml'), '# ours\n');
+  expect((await init()).err).toContain('move profiles.yaml to provisioner/profiles.yaml');
+  expect(readdirSync(site)).toEqual(['profiles.yaml']);
+  mkdirSync(join(site, 'provisioner'));
+  renameSync(join(site, 'profiles.yaml'), join(site, 'provisioner/profiles.yaml'));
+  expect((await init()).code).toBe(0);
+  expect(readFileSync(siteFile(site, 'profiles.yaml'), 'utf8')).toBe('# ours\n');
+});
+
+test.each(['x: *missing', 'x: ['])(
+  'init --force changes nothing if the compose file has %j',
+  async (line) => {
+    const site = testFolder();
+    const init = () => slipway(['init', site, '--host', '127.0.0.1', '--compose', '--force']);
+    await init();
+    appendFileSync(join(site, 'docker-compose.yml'), line);
+    const before = snapshot(site);
+    expect((await init()).err).toMatch(/cannot read .*docker-compose.yml.*data volume/);
+    expect(snapshot(site)).toEqual(before);
+  },
+);

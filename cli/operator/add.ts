@@ -23,6 +23,7 @@ import { CommandError, UsageError } from '../command-error.js';
 import { type AccessFile, parseAccessFile } from '../context/access-file.js';
 import { readText } from '../files/read.js';
 import { writeAtomically } from '../files/write.js';
+import { contextOf } from '../init/context.js';
 import { jsonDocument } from '../json/print.js';
 import { quoteWord } from '../launch/quote.js';
 import { layoutOf, mounts, siteFile } from '../site/files.js';
@@ -90,13 +91,14 @@ export async function addOperator(name: string, options: AddOptions, terminal: T
 }
 
 /** Defaults to the host that nodes use, because the site's own context has a loopback address. */
-function addressesOf({ directory, listen }: OperatorSite, options: AddOptions): Record<Peer, string> {
+function addressesOf({ directory }: OperatorSite, options: AddOptions): Record<Peer, string> {
   const given = (peer: Peer) => options[peer] && parseAddresses(peer, options[peer], `--${peer}`).join();
   const known = given('provisioner') || ignoreErrors(() => String(readReportAddress(directory)));
   if (!known) throw new UsageError(`found no public address in ${directory}; pass --provisioner HOST:PORT`);
   const { host } = parseHostPort(parseAddresses('provisioner', known, 'discovery in agent.yaml')[0] ?? '');
   const addressOf = (peer: Peer) =>
-    given(peer) || formatHostPort(host, Number(/:(\d+)$/.exec(listen[peer] ?? '')?.[1]) || ports[peer]);
+    given(peer) ||
+    formatHostPort(host, Number(/:(\d+)$/.exec(contextOf(directory)[peer])?.[1]) || ports[peer]);
   return { provisioner: addressOf('provisioner'), discovery: addressOf('discovery') };
 }
 

@@ -1,4 +1,12 @@
-import { mkdirSync, readdirSync, readFileSync, renameSync, statSync, writeFileSync } from 'node:fs';
+import {
+  chownSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { slipway, testFolder } from '../../test/support/fakes/fake-terminal.js';
@@ -107,3 +115,22 @@ it('keeps the role of a viewer that is added again', async () => {
   await add('--viewer');
   expect((await add()).out).toContain('Added the viewer ops-2');
 });
+
+it('uses the ports that a compose site publishes', async () => {
+  const site = testFolder();
+  const [compose, file] = [join(site, 'docker-compose.yml'), join(site, 'access.json')];
+  await slipway(['init', site, '--host', 'site.example.invalid', '--compose']);
+  writeFileSync(compose, readFileSync(compose, 'utf8').replace('7420:7420', '8420:7420'));
+  await slipway(['operator', 'add', 'ops-2', '--site', site, '--output', file]);
+  expect(JSON.parse(readFileSync(file, 'utf8')).provisioner).toBe('site.example.invalid:8420');
+});
+
+it.runIf(process.geteuid?.() === 0)(
+  "leaves the records to the site's owner if root adds a colleague",
+  async () => {
+    const { site, add } = await newSite();
+    chownSync(join(site, 'certs'), 4242, 4242);
+    await add();
+    expect(statSync(join(site, 'certs/operators')).uid).toBe(4242);
+  },
+);

@@ -33,7 +33,7 @@ export interface OperatorSite {
   readonly directory: string;
   readonly caFile: string;
   readonly rolesOf: RolesOf;
-  readonly listen: Readonly<Record<Peer, string | undefined>>;
+
   /** The files that the services' `revoked_tokens` settings name. */
   readonly revocationFiles: readonly string[];
 }
@@ -42,7 +42,6 @@ export interface OperatorSite {
 const text = z.string().min(1).optional().catch(undefined);
 const roleLists = z.record(z.string(), z.union([z.array(z.string()), z.string().transform((one) => [one])]));
 const settingsSchema = z.object({
-  listen: text,
   revoked_tokens: text,
   tls: z.object({ ca: text, roles: roleLists.catch({}) }).catch({ roles: {} }),
 });
@@ -67,7 +66,7 @@ export function openSite(choice: SiteChoice, env: Environment): OperatorSite {
     directory,
     caFile: provisioner.ca ?? siteFile(directory, 'certs/ca.pem'),
     rolesOf,
-    listen: { provisioner: provisioner.listen, discovery: discovery.listen },
+
     revocationFiles: [...new Set([provisioner.revoked, discovery.revoked].flat())],
   };
 }
