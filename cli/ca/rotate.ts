@@ -5,6 +5,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { Argument, type Command } from 'commander';
 import { messageOf } from '../../shared/errors.js';
 import { ProvisionerServiceService } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
+import { matchesGlob } from '../../shared/model/name-pattern.js';
 import { printable } from '../../shared/telemetry/printable.js';
 import { count } from '../../shared/text.js';
 import { reissueSiteCredentials } from '../certs/renew.js';
@@ -113,6 +114,11 @@ async function advance(call: Call, last: Rotation | undefined, open: Rotation | 
       connection.call(ProvisionerServiceService.getStatus, {}),
     ]),
   );
+  const isUnused = (glob: string) =>
+    glob !== '' && !records.some(({ identity }) => matchesGlob(glob, identity));
+  if (open)
+    for (const glob of options.skip?.filter(isUnused) ?? [])
+      terminal.err(`warning: --skip ${printable(glob)} matches no node\n`);
   const decision = nextStep(open?.step ?? 'finish', state, records, options.skip ?? []);
   switch (decision.kind) {
     case 'AWAIT_SERVICES':

@@ -64,7 +64,7 @@ function locate(choice: SiteChoice, { env }: Terminal): Pick<RenewOptions, 'dire
 
 function lineOf({ path, state, until = Infinity, note }: Renewal): string {
   const date = Number.isFinite(until) ? `until ${new Date(until).toISOString().slice(0, 10)}` : '';
-  const detail = note === undefined ? '' : `${' '.repeat(9)}${printable(note)}\n`;
+  const detail = (note?.split('\n') ?? []).map((line) => `${' '.repeat(9)}${printable(line)}\n`).join('');
   return `${state.padEnd(9)}${date.padEnd(18)}${printable(path)}\n${detail}`;
 }
 

@@ -77,6 +77,18 @@ describe('slipway certs renew', () => {
     site.verify(5, [...members, 'dashboard']);
   });
 
+  test("does not revive an additional operator's temporary certificate", async () => {
+    const site = await newSite();
+    await slipway(['certs', 'dev', site.path('certs'), '--operator', 'visitor', '--days', '7'], {
+      now: inYear(0),
+    });
+    expect(await site.renew(1)).toMatchObject({
+      code: 0,
+      renewed: [],
+      out: expect.stringContaining('operator add visitor'),
+    });
+  });
+
   test('repairs a renewal that ran with a clock in the future', async () => {
     const site = await newSite();
     await site.renew(30);

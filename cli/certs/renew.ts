@@ -97,9 +97,17 @@ async function renewMember(
       path,
       state: isUsable || !isService ? 'kept' : 'failed',
       until,
-      note: 'Another CA has issued it, and must renew it.',
+      note: 'The current site CA has not issued it. Renew it at its issuer, or replace it if that CA was dropped.',
     };
   }
+  // A renewal keeps the key, so it would give the holder of a temporary certificate access again.
+  if (!members.some((member) => member.name === name) && until - from < 365 * dayMs)
+    return {
+      path,
+      state: 'kept',
+      until,
+      note: `It was issued for less than a year. To extend the access, run "slipway operator add ${name}".`,
+    };
   const days = isService ? lifetimeDays.service : lifetimeDays.client;
   const dates = validity(now, days, new X509Certificate(issuer.certificatePem));
   const wouldHelp = dates.notAfter.getTime() > until || from > now.getTime();

@@ -33,3 +33,11 @@ test('escapes terminal control sequences in a service error', () => {
     'n1 says \\u{1b}[2J\\u{9b}1m',
   );
 });
+
+test.each([
+  ['TLS: certificate has expired', 'slipway certs renew'],
+  ['TLS: self-signed certificate in certificate chain', 'slipway operator add'],
+])('answers "%s" with "%s" instead of the address option', (cause, advice) => {
+  const message = messageFor({}, new RpcError(status.UNAVAILABLE, cause));
+  expect([message.includes(advice), message.includes('--provisioner')]).toEqual([true, false]);
+});

@@ -20,7 +20,9 @@ function describeError(error: RpcError, { peer, addresses, timeoutMs }: Target):
   switch (error.code) {
     case status.UNAVAILABLE:
       // If a reason is set, the service itself answered and reports that something else is unreachable.
-      return error.reason === '' ? `cannot reach ${service}: ${detail}${addressHint(peer, address)}` : detail;
+      return error.reason === ''
+        ? `cannot reach ${service}: ${detail}${certificateHint(detail) ?? addressHint(peer, address)}`
+        : detail;
     case status.DEADLINE_EXCEEDED:
       return `no response from ${service} within ${formatDuration(timeoutMs)} (--timeout)`;
     case status.UNAUTHENTICATED:
@@ -34,6 +36,15 @@ function describeError(error: RpcError, { peer, addresses, timeoutMs }: Target):
     default:
       return detail;
   }
+}
+
+/** Returns advice if this client rejected the service's certificate. */
+function certificateHint(detail: string): string | undefined {
+  if (detail.includes('TLS: certificate has expired'))
+    return `; check this machine's clock, and run "slipway certs renew" on the site's host`;
+  if (/TLS: (?:self-signed|unable to (?:get|verify))/.test(detail))
+    return `; the context or --tls-ca has another CA than the service. If the site CA was replaced, import a new file from "slipway operator add"`;
+  return undefined;
 }
 
 /** Suggests the address option if the default address was used. */

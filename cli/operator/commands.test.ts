@@ -120,7 +120,7 @@ it('uses the ports that a compose site publishes', async () => {
   const site = testFolder();
   const [compose, file] = [join(site, 'docker-compose.yml'), join(site, 'access.json')];
   await slipway(['init', site, '--host', 'site.example.invalid', '--compose']);
-  writeFileSync(compose, readFileSync(compose, 'utf8').replace('7420:7420', '8420:7420'));
+  writeFileSync(compose, readFileSync(compose, 'utf8').replace('- "7420:', '- "8420:'));
   await slipway(['operator', 'add', 'ops-2', '--site', site, '--output', file]);
   expect(JSON.parse(readFileSync(file, 'utf8')).provisioner).toBe('site.example.invalid:8420');
 });

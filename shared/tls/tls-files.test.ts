@@ -205,6 +205,14 @@ describe('opening TLS files reports', () => {
     ]);
   });
 
+  it('an expired certificate from a CA that Slipway created, with the command that renews it', async () => {
+    const issuer = await makeAuthority({ name: 'Slipway site CA 1' });
+    const expired = await makeCertificate({ issuer, notBefore: new Date(0), notAfter: new Date(dayMs) });
+    expect(await problemsOf(folderWith(expired, issuer))).toEqual([
+      expect.stringContaining('slipway certs renew'),
+    ]);
+  });
+
   it('a certificate whose issuer has expired', async () => {
     const old = await makeAuthority({
       name: 'old CA',

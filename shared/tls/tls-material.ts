@@ -142,7 +142,10 @@ function checkDates(certificate: X509Certificate, now: number, description: stri
 /** Returns undefined if the certificate is valid at `now`. */
 function validityProblem(certificate: X509Certificate, now: number): string | undefined {
   const { notBefore, notAfter } = readCertificate(certificate.raw);
-  if (now > notAfter) return `expired at ${new Date(notAfter).toISOString()}`;
+  const advice = certificate.issuer?.startsWith('CN=Slipway ')
+    ? `; on the site's host, run "slipway certs renew", or "slipway operator add" for a colleague`
+    : '';
+  if (now > notAfter) return `expired at ${new Date(notAfter).toISOString()}${advice}`;
   if (now < notBefore) return `is not valid before ${new Date(notBefore).toISOString()}`;
   return undefined;
 }

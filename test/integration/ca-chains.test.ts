@@ -152,7 +152,7 @@ test('a CA for clients only signs client certificates, unless the site requires 
   writeFileSync(join(cwd, 'site/node-ca.pem'), pem);
   writeFileSync(join(cwd, 'site/node-ca-key.pem'), read('own.key'));
   const settings = join(cwd, 'site/provisioner.yaml');
-  const check = () => slipway(['config', 'check', 'provisioner', '--config', settings]);
+  const check = () => slipway(['config', 'check', 'provisioner', settings]);
   expect((await check()).err).toContain('CN=root has an extended key usage without serverAuth');
   writeFileSync(settings, read('site/provisioner.yaml').replace('require_server_auth: true', ''));
   expect(await check()).toMatchObject({ code: 0 });

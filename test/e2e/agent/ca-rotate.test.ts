@@ -82,6 +82,7 @@ test('rotates all CAs with one agent running and one off, and ships no profile e
   expect(await rotate()).toMatchObject(prints(/Step 1 of 3/));
   await rotateUntil(prints(/Waiting for 1 node:\n.*\noff /), '--yes');
   await shows(2);
+  expect((await rotate('--skip', 'of')).err).toContain('--skip of matches no node');
   expect(await rotate('--skip', 'off')).toMatchObject(prints(/images and user data/, 2));
   expect((await rotate('ssh')).code).toBe(2);
   expect(keyFiles.map(read)).toEqual(oldKeys);
