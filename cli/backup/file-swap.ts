@@ -3,7 +3,6 @@
 
 import {
   chmodSync,
-  chownSync,
   existsSync,
   lstatSync,
   mkdirSync,
@@ -14,6 +13,7 @@ import {
 } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { syncFolder } from '../../services/provisioner/store/local/replace-file.js';
+import { copyOwner } from '../files/write.js';
 
 export class FileSwap {
   readonly #site: string;
@@ -44,19 +44,27 @@ export class FileSwap {
     this.#move(join(this.#site, name), existsSync(kept) ? `${kept}.rest` : kept);
   }
 
+  /** Gives each staged entry the owner of the one that it replaces, or else of its directory. Call it before any move. */
+  adoptOwners(staged: string, name = ''): void {
+    const [entry, old] = [join(staged, name), join(this.#site, name)];
+    copyOwner(existsSync(old) ? old : dirname(entry), entry);
+    if (statSync(entry).isDirectory())
+      for (const child of readdirSync(entry)) this.adoptOwners(staged, join(name, child));
+  }
+
   /** Durably moves an entry of `staged` into the site. It never writes through a link. */
   async install(staged: string, name = ''): Promise<void> {
     const [from, to] = [join(staged, name), join(this.#site, name)];
     const stats = statSync(from);
     if (stats.isDirectory()) {
       if (name !== '' && !lstatSync(to, { throwIfNoEntry: false })?.isDirectory()) this.remove(name);
-      this.makeDirectory(to, stats.mode);
+      if (!existsSync(to)) {
+        this.makeDirectory(to, stats.mode);
+        copyOwner(from, to);
+      }
       for (const child of readdirSync(from)) await this.install(staged, join(name, child));
     } else {
       this.remove(name);
-      // A service's user must still be able to read its keys.
-      const old = lstatSync(join(this.#aside, name), { throwIfNoEntry: false });
-      if (old?.isFile() && process.geteuid?.() === 0) chownSync(from, old.uid, old.gid);
       this.#move(from, to);
     }
     await syncFolder(to);

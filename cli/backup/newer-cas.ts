@@ -1,10 +1,13 @@
 // Keeps the CAs of a replaced site if they succeed those in the backup. Nodes have followed them, and an old CA may have
 // been dropped because its key leaked.
 
-import { cpSync, existsSync } from 'node:fs';
+import { copyFileSync, existsSync, mkdirSync, readdirSync, rmSync, statSync } from 'node:fs';
+import { join } from 'node:path';
 import { ignoreErrors } from '../../shared/errors.js';
 import { maxFileBytes, readTextFile } from '../../shared/files/text-file.js';
-import { keysOf, wouldAccept } from '../../shared/trust/ca-statement.js';
+import { parseCertificates } from '../../shared/tls/certificate-chain.js';
+import { keysOf, parseStatements, wouldAccept } from '../../shared/trust/ca-statement.js';
+import { decodeToken } from '../../shared/trust/compact-token.js';
 import {
   type CaKind,
   caKinds,
@@ -13,7 +16,7 @@ import {
   rotationSteps,
   rotationsDirectory,
 } from '../ca/rotation.js';
-import { caFiles, casOf, currentCa, statementsOf } from '../ca/rotation-files.js';
+import { caFiles, statementsOf } from '../ca/rotation-files.js';
 import { members } from '../certs/development.js';
 import { certificatesIn } from '../operator/site.js';
 import { layoutOf, placeOf, siteFile } from '../site/files.js';
@@ -23,6 +26,8 @@ export interface NewerCas {
   readonly kinds: readonly CaKind[];
   /** The files of those CAs that come from the backup, because the site has no usable copy. */
   readonly stale: readonly string[];
+  /** The site's other keys that the backup replaces with different ones. */
+  readonly reverted: readonly string[];
 }
 
 /** These files change together with the site CA. */
@@ -33,9 +38,16 @@ const siteCaDependents = [
   ...members.flatMap(({ name }) => [`certs/${name}.pem`, `certs/${name}-key.pem`]),
 ];
 
+/** No rotation changes these, so two copies of a site share at least one. */
+const otherKeys = [sitePaths.signingKey, sitePaths.secret, sitePaths.digestKey];
+
 /** Copies the newer CAs into the staged site. Damaged files do not prevent the restore. */
 export function keepNewerCas(site: string, staged: string): NewerCas {
-  const rotated = caKinds.filter((kind) => ignoreErrors(() => wasRotated(site, staged, kind)));
+  const keys = [...otherKeys, ...caKinds.map((kind) => caFiles[kind].key)].filter((name) =>
+    isUsable(siteFile(site, name)),
+  );
+  const isShared = (name: string) => textOf(siteFile(site, name)) === textOf(siteFile(staged, name));
+  const rotated = keys.some(isShared) ? (ignoreErrors(() => rotatedSince(site, staged)) ?? []) : [];
   const kinds = caKinds.filter(
     (kind) =>
       rotated.includes(kind) || (kind === 'site' && ignoreErrors(() => hasLaterStatement(site, staged))),
@@ -48,20 +60,18 @@ export function keepNewerCas(site: string, staged: string): NewerCas {
   const stale: string[] = [];
   for (const name of names) {
     const [from, to] = [siteFile(site, name), siteFile(staged, name)];
-    if (looksComplete(from)) copyTree(from, to);
+    if (isUsable(from)) copyTree(from, to);
     else if (existsSync(to)) stale.push(placeOf(name, layoutOf(staged)));
   }
-  return { kinds, stale };
+  const reverted = keys.filter((name) => !isShared(name)).map((name) => placeOf(name, layoutOf(site)));
+  return { kinds, stale, reverted };
 }
 
-function wasRotated(site: string, staged: string, kind: CaKind): boolean {
-  const [known, { signer }] = [readRotations(staged), currentCa(staged, kind)];
+function rotatedSince(site: string, staged: string): CaKind[] {
+  const known = readRotations(staged);
   const rank = (rotation: Rotation | undefined) => (rotation ? rotationSteps.indexOf(rotation.step) : -1);
-  return readRotations(site).some(
-    (rotation, index) =>
-      rank(rotation) > rank(known[index]) &&
-      rotation.cas.includes(kind) &&
-      casOf(rotation, kind).some((each) => each.signer === signer),
+  return readRotations(site).flatMap((rotation, index) =>
+    rank(rotation) > rank(known[index]) ? rotation.cas : [],
   );
 }
 
@@ -73,13 +83,30 @@ function hasLaterStatement(site: string, staged: string): boolean {
   });
 }
 
-function looksComplete(path: string): boolean {
-  const text = ignoreErrors(() => readTextFile(path, maxFileBytes.tls, { regularOnly: true })) ?? '';
-  return path.endsWith('.pem')
-    ? text.lastIndexOf('-----END') > text.lastIndexOf('-----BEGIN')
-    : text.trim() !== '';
+function isUsable(path: string): boolean {
+  const parse = (text: string): unknown => {
+    if (path.endsWith('-key.pem')) return /-----END [A-Z ]*PRIVATE KEY-----/.test(text);
+    if (path.endsWith('.pem')) return parseCertificates(text).length;
+    if (path.endsWith('.json')) return parseStatements(text);
+    return path.endsWith('.jwt') ? decodeToken(text) : text;
+  };
+  return Boolean(ignoreErrors(() => parse(textOf(path))));
 }
 
+/** Returns an empty string if the file cannot be read. */
+function textOf(path: string): string {
+  return ignoreErrors(() => readTextFile(path, maxFileBytes.tls, { regularOnly: true }).trim()) ?? '';
+}
+
+/** Follows links and keeps modes. `cpSync` does neither reliably on Node.js 22 and 24. */
 function copyTree(from: string, to: string): void {
-  cpSync(from, to, { recursive: true, dereference: true });
+  const stats = statSync(from, { throwIfNoEntry: false });
+  if (stats?.isFile()) {
+    // The backup's copy may be read-only.
+    rmSync(to, { force: true });
+    copyFileSync(from, to);
+  } else if (stats?.isDirectory()) {
+    mkdirSync(to, { recursive: true, mode: stats.mode });
+    for (const name of readdirSync(from)) copyTree(join(from, name), join(to, name));
+  }
 }

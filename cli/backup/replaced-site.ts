@@ -1,22 +1,26 @@
 // Checks that the site that a restore replaces has stopped, lists its files, and keeps its revocations and operators.
 
 import { once } from 'node:events';
-import { cpSync, existsSync, lstatSync, writeFileSync } from 'node:fs';
+import { existsSync, lstatSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { pendingRestoreFolder } from '../../services/provisioner/config.js';
 import { withOldStores } from '../../services/provisioner/store/snapshot/replace-data-dir.js';
 import type { Entries } from '../../services/provisioner/store/snapshot/revocations.js';
 import { ConfigError } from '../../shared/config-error.js';
+import { ignoreErrors } from '../../shared/errors.js';
 import { readTextFile } from '../../shared/files/text-file.js';
 import { parseHostPort } from '../../shared/net/addresses.js';
 import { defaultPorts, tryNormaliseAddress } from '../../shared/net/typed-address.js';
+import { compileRoles, defaultRolePatterns } from '../../shared/tls/roles.js';
 import { maxRevocationListBytes, parseRevocationEntry } from '../../shared/trust/revoked-tokens.js';
 import { rotationsDirectory } from '../ca/rotation.js';
+import { recordCertificate } from '../certs/development.js';
 import { CommandError } from '../command-error.js';
 import { contextOf } from '../init/context.js';
+import { holdersOf } from '../operator/site.js';
 import { isSite, layoutOf, placeOf, siteFile } from '../site/files.js';
-import { issuedDirectory, sitePaths } from '../site/layout.js';
+import { sitePaths } from '../site/layout.js';
 import { readSettings } from '../site/settings.js';
 import type { Terminal } from '../terminal.js';
 import { isWithin, listSite } from './site-contents.js';
@@ -33,7 +37,10 @@ export async function inspectReplacedSite(site: string, terminal: Terminal): Pro
     if (!(error instanceof ConfigError)) throw error;
     if (layoutOf(site) === 'flat') return undefined;
   }
-  const address = tryNormaliseAddress(contextOf(site).provisioner, defaultPorts.provisioner);
+  const address = tryNormaliseAddress(
+    ignoreErrors(() => contextOf(site).provisioner) ?? '127.0.0.1',
+    defaultPorts.provisioner,
+  );
   if (typeof address !== 'string') return undefined;
   const socket = connect({ ...parseHostPort(address), signal: AbortSignal.timeout(3_000) });
   const isListening = await once(socket, 'connect').then(
@@ -74,10 +81,25 @@ export function keepRevokedTokens(site: string, staged: string): void {
 }
 
 /** Keeps the certificates that were issued after the backup, which stay valid and must remain revocable by name. */
-export function keepOperators(site: string, staged: string): void {
-  const name = join(sitePaths.certificates, issuedDirectory);
-  if (existsSync(join(site, name)))
-    cpSync(join(site, name), join(staged, name), { recursive: true, dereference: true, force: false });
+export async function keepOperators(
+  site: string,
+  staged: string,
+  warn: (text: string) => void,
+): Promise<void> {
+  const rolesOf = compileRoles(defaultRolePatterns);
+  const known = new Set(holdersOf({ directory: staged, rolesOf }, () => {}).map(({ keyHash }) => keyHash));
+  for (const { name, role, keyHash, certificate, intermediates } of holdersOf(
+    { directory: site, rolesOf },
+    warn,
+  )) {
+    if (role === 'service' || known.has(keyHash)) continue;
+    const fileName = name.replace(/[^\w.-]/g, '_');
+    await recordCertificate(
+      join(staged, sitePaths.certificates),
+      fileName,
+      [certificate, ...intermediates].join(''),
+    );
+  }
 }
 
 /** Returns the entries to move aside, relative to the site. A linked directory is moved as a link, without its files. */

@@ -14,11 +14,12 @@ import {
   type RestoreRequest,
 } from '../../services/provisioner/store/snapshot/restore.js';
 import { maxFileBytes, readTextFile } from '../../shared/files/text-file.js';
+import { printable } from '../../shared/telemetry/printable.js';
 import { CommandError, UsageError } from '../command-error.js';
 import { adoptVolume } from '../init/compose.js';
 import { relocateSite } from '../init/relocate.js';
 import type { Runtime } from '../init/runtime.js';
-import { composeFile, isSite, layoutOf, placeOf, replacedDirectory, siteFile } from '../site/files.js';
+import { isSite, layoutOf, placeOf, replacedDirectory, siteFile } from '../site/files.js';
 import { sitePaths } from '../site/layout.js';
 import type { Terminal } from '../terminal.js';
 import { archivePaths, readArchive } from './archive.js';
@@ -70,9 +71,11 @@ export async function restoreSite(
   let newerCas: NewerCas;
   let loaded: Restored | undefined;
   try {
-    runtime = await stageFiles(file, staging, site, options);
+    runtime = await stageFiles(file, staging, site, options, terminal);
     newerCas = keepNewerCas(site, staged);
+    await keepOperators(site, staged, terminal.err);
     const pending = stageStore(staging, { id, force: options.force === true, revocations });
+    if (existsSync(siteFile(site, sitePaths.certificates)) || isSite(site)) swap.adoptOwners(staged);
     for (const name of oldFiles) swap.remove(name);
     // The store comes first, so that a crash cannot leave a site that starts without it.
     swap.makeDirectory(join(site, pending, '..'), 0o755);
@@ -102,6 +105,7 @@ async function stageFiles(
   staging: string,
   site: string,
   options: RestoreOptions,
+  terminal: Terminal,
 ): Promise<Runtime> {
   const { directory: from, directories, files } = await readArchive(file, staging);
   for (const { path, mode } of directories) {
@@ -111,15 +115,20 @@ async function stageFiles(
   for (const { path, mode } of files) chmodSync(join(staging, path), mode);
   const staged = join(staging, archivePaths.site);
   if (!isSite(staged)) throw new CommandError(`cannot use ${file}: it has no ${sitePaths.provisioner}`);
-  const wasCompose = [staged, site].some((each) => layoutOf(each) === 'compose');
-  const runtime = options.systemd ? 'systemd' : options.compose || wasCompose ? 'compose' : 'manual';
-  await relocateSite(staged, { from, to: site, runtime });
+  const wasCompose = layoutOf(staged) === 'compose';
+  const runtime = options.systemd
+    ? 'systemd'
+    : options.compose || wasCompose || layoutOf(site) === 'compose'
+      ? 'compose'
+      : 'manual';
+  for (const name of await relocateSite(staged, { from, to: site, runtime }))
+    terminal.err(
+      `warning: no container sees ${printable(name)}; move it to provisioner/ if the helper or a profile reads it\n`,
+    );
   // The replaced site's volume has its retirements, and a copy in another directory must not share the original's.
-  if (runtime === 'compose' && (from !== site || existsSync(join(site, composeFile))))
-    adoptVolume(staged, site);
+  if (runtime === 'compose') adoptVolume(staged, site, wasCompose && from === site);
   if (choosesStore(options)) setDatabase(staged, options.clusterUrlFile);
   keepRevokedTokens(site, staged);
-  keepOperators(site, staged);
   return runtime;
 }
 

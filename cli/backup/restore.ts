@@ -99,15 +99,21 @@ Enrolment is closed and rollouts are stopped, while enrolled nodes keep renewing
   profile edits               and edits of the settings and the helper; then check "slipway plan"
 
 ${caAdvice(newerCas)}
-${usesNodeKeys ? 'Then' : 'Closed enrolment has no effect while node_keys is off. When it is on,'} let new nodes enrol:
+${usesNodeKeys ? 'Then' : 'Closed enrolment has no effect while node_keys is off. After you turn node_keys on,'} let new nodes enrol:
   slipway identity open
 `;
 }
 
-function caAdvice({ kinds, stale }: NewerCas): string {
-  if (kinds.length === 0)
-    return 'If a CA rotation began after this backup, restore a later one: nothing can recreate the CAs that nodes now trust.';
-  const kept = `Kept the replaced site's ${nameCas(kinds)}, which changed after the backup.`;
-  if (stale.length === 0) return kept;
-  return `${kept}\nThese files were missing or damaged, and the backup's copies may not match: ${stale.join(', ')}. See docs/guides/back-up-and-restore.md.`;
+function caAdvice({ kinds, stale, reverted }: NewerCas): string {
+  const lines = [
+    kinds.length > 0 && `Kept the current ${nameCas(kinds)}, which changed after the backup.`,
+    stale.length > 0 &&
+      `These files were missing or damaged, and the backup's copies may not match: ${stale.join(', ')}. See docs/guides/back-up-and-restore.md.`,
+    reverted.length > 0 &&
+      `The backup does not have the replaced site's ${reverted.join(', ')}. If those keys are newer, copy them back with their public files before you start the site.`,
+  ];
+  return (
+    lines.filter(Boolean).join('\n') ||
+    'If a CA rotation began after this backup, restore a later one, because this one lacks the new keys.'
+  );
 }

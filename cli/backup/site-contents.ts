@@ -76,6 +76,10 @@ export async function listSite(site: string): Promise<SiteContents> {
       const isStore = path === dataDir || (dirname(path) === dataDir && storeFiles.includes(name));
       if (isStore || isIncidental(name)) continue;
       const why = await whyExcluded(path);
+      if (why === undefined && lstatSync(path).isSymbolicLink())
+        contents.leftOut.push(
+          `${relative(site, path)}: the link itself; the backup has a copy of ${readlinkSync(path)} in its place`,
+        );
       if (why !== undefined) contents.leftOut.push(`${relative(site, path)}: ${why}`);
       else if (!statSync(path).isDirectory()) contents.files.push(relative(site, path));
       else {

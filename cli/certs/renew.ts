@@ -97,7 +97,7 @@ async function renewMember(
       path,
       state: isUsable || !isService ? 'kept' : 'failed',
       until,
-      note: 'The current site CA has not issued it. Renew it at its issuer, or replace it if that CA was dropped.',
+      note: 'It was not issued by the current site CA. Renew it at its issuer, or replace it if that CA was dropped.',
     };
   }
   // A renewal keeps the key, so it would give the holder of a temporary certificate access again.

@@ -43,7 +43,7 @@ function certificateHint(detail: string): string | undefined {
   if (detail.includes('TLS: certificate has expired'))
     return `; check this machine's clock, and run "slipway certs renew" on the site's host`;
   if (/TLS: (?:self-signed|unable to (?:get|verify))/.test(detail))
-    return `; the context or --tls-ca has another CA than the service. If the site CA was replaced, import a new file from "slipway operator add"`;
+    return `; the context or --tls-ca does not include the service's CA. If the site CA was replaced, import a new file from "slipway operator add"`;
   return undefined;
 }
 

@@ -4,7 +4,7 @@ import { randomBytes } from 'node:crypto';
 import { chmodSync, existsSync, lchownSync, readdirSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseDocument } from 'yaml';
-import { messageOf } from '../../shared/errors.js';
+import { ignoreErrors, messageOf } from '../../shared/errors.js';
 import { maxFileBytes, readTextFile } from '../../shared/files/text-file.js';
 import { CommandError } from '../command-error.js';
 import { writeAtomically } from '../files/write.js';
@@ -109,8 +109,13 @@ export async function installCompose(directory: string): Promise<void> {
     );
 }
 
-/** Gives a staged site the volume of the site that it will replace, or a new one. */
-export function adoptVolume(staging: string, directory: string): void {
+/**
+ * Gives a staged site the volume of the site that it will replace, or a new one.
+ *
+ * @param isOwnBackup the staged site ran in this directory, so its volume applies if the directory's file names none
+ */
+export function adoptVolume(staging: string, directory: string, isOwnBackup = false): void {
+  if (isOwnBackup && !ignoreErrors(() => readCompose(directory))?.hasIn(['volumes', 'data'])) return;
   const document = readCompose(staging);
   if (!document?.hasIn(['volumes', 'data'])) return;
   document.setIn(['volumes', 'data'], volumeOf(directory));
@@ -120,6 +125,10 @@ export function adoptVolume(staging: string, directory: string): void {
 /** Returns the definition of the site's data volume, or a new one if it has no compose file. */
 function volumeOf(directory: string): object {
   const document = readCompose(directory);
+  if (document?.contents === null)
+    throw new CommandError(
+      `${join(directory, composeFile)} is empty. Restore it, or delete it to use a new data volume.`,
+    );
   return document
     ? (document.toJS()?.volumes?.data ?? {})
     : { name: `slipway-${randomBytes(4).toString('hex')}` };

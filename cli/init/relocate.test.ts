@@ -127,3 +127,13 @@ test.each(['x: *missing', 'x: ['])(
     expect(snapshot(site)).toEqual(before);
   },
 );
+
+test.each(['', 'x: ['])("only a site's own backup replaces the damaged compose file %j", async (text) => {
+  const [staged, site] = [testFolder(), testFolder()];
+  await slipway(['init', staged, '--host', '127.0.0.1', '--compose']);
+  writeFileSync(join(site, 'docker-compose.yml'), text);
+  const before = snapshot(staged);
+  adoptVolume(staged, site, true);
+  expect(() => adoptVolume(staged, site)).toThrow('data volume');
+  expect(snapshot(staged)).toEqual(before);
+});

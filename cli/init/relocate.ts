@@ -40,12 +40,13 @@ const standardFiles = Object.values(mountedFiles).flat();
 /**
  * Moves the files in `staging` to the runtime's layout, and rewrites the settings that depend on the site's place.
  *
+ * @returns the user's files that a move into containers has left outside the mounts
  * @throws CommandError if a settings file is invalid, or two files would get the same path
  */
-export async function relocateSite(staging: string, { from, to, runtime }: Relocation): Promise<void> {
+export async function relocateSite(staging: string, { from, to, runtime }: Relocation): Promise<string[]> {
   const before = layoutOf(staging);
   const after: SiteLayout = runtime === 'compose' ? 'compose' : 'flat';
-  if (before === after && (after === 'compose' || (from === to && runtime === 'manual'))) return;
+  if (before === after && (after === 'compose' || (from === to && runtime === 'manual'))) return [];
   const oldRoot = before === 'compose' ? systemDirectory : from;
   const settings: Settings = {};
   for (const program of ['discovery', 'provisioner', 'agent'] as const) {
@@ -85,6 +86,9 @@ export async function relocateSite(staging: string, { from, to, runtime }: Reloc
   }
   for (const [program, each] of Object.entries(settings))
     writeFileSync(siteFile(staging, sitePaths[program as Program], after), String(each));
+  return after === 'compose'
+    ? files.filter((file) => place(file) === file && placeOf(file, after) !== file)
+    : [];
 }
 
 function flatPlace(file: string): string {

@@ -33,7 +33,6 @@ export interface OperatorSite {
   readonly directory: string;
   readonly caFile: string;
   readonly rolesOf: RolesOf;
-
   /** The files that the services' `revoked_tokens` settings name. */
   readonly revocationFiles: readonly string[];
 }
@@ -66,7 +65,6 @@ export function openSite(choice: SiteChoice, env: Environment): OperatorSite {
     directory,
     caFile: provisioner.ca ?? siteFile(directory, 'certs/ca.pem'),
     rolesOf,
-
     revocationFiles: [...new Set([provisioner.revoked, discovery.revoked].flat())],
   };
 }
@@ -104,7 +102,10 @@ export function certificatesIn(path: string): X509Certificate[] {
 }
 
 /** Returns the site's certificates, including those of the services. A damaged file must not block a revocation. */
-export function holdersOf({ directory, rolesOf }: OperatorSite, warn: (text: string) => void): Holder[] {
+export function holdersOf(
+  { directory, rolesOf }: Pick<OperatorSite, 'directory' | 'rolesOf'>,
+  warn: (text: string) => void,
+): Holder[] {
   const certs = join(directory, sitePaths.certificates);
   const standard = ['ca', 'discovery', 'provisioner', 'operator', 'viewer'].map(
     (name) => pathsOf(certs, name).certificate,

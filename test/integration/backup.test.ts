@@ -1,12 +1,15 @@
+import { execFileSync } from 'node:child_process';
 import {
   appendFileSync,
   existsSync,
   mkdirSync,
+  readdirSync,
   readFileSync,
   renameSync,
   rmSync,
   statSync,
   symlinkSync,
+  truncateSync,
   writeFileSync,
 } from 'node:fs';
 import { join } from 'node:path';
@@ -153,13 +156,16 @@ test.each([[[]], [['--compose']]])(
     await ok('restore', file, target, ...flags);
     await rotate(target, ['site', 'ssh']);
     await rotate(target, ['site', 'node']);
+    for (const number of '12') rmSync(join(target, 'certs/rotations', number, 'old'), { recursive: true });
     await ok('operator', 'add', 'ops-2', '--site', target, '--output', join(root, 'access'));
     const credentials = () =>
       Object.entries(snapshot(target)).filter(([path]) =>
         /^(?!replaced).*(\.pem|\.jwt|statements.json|progress.json|compose.yml)$/.test(path),
       );
     const before = Object.fromEntries(credentials());
-    expect(await ok('restore', file, target, '--force')).toContain("site's site CA, node CA and SSH host CA");
+    expect(await ok('restore', file, target, '--force')).toContain(
+      'current site CA, node CA and SSH host CA',
+    );
     expect(Object.fromEntries(credentials())).toEqual(before);
 
     writeFileSync(siteFile(target, 'node-ca-key.pem'), '');
@@ -188,4 +194,40 @@ test("backs up the site's own files behind links, and restores without touching 
   await ok('restore', file, site, '--force');
   for (const name of ['data', 'replaced']) rmSync(join(site, name), { recursive: true });
   expect([snapshot(site), snapshot(elsewhere)]).toEqual([before, targets]);
+});
+
+test('--force restores a rotated site with damaged and linked files, and names the keys that it reverts', async () => {
+  const { root, site, file, ok } = await siteToBackUp();
+  await ok('backup', file);
+  await rotate(site, [...caKinds]);
+  await ok('certs', 'dev', join(site, 'certs'), '--operator', 'dashboard');
+  const { signer } = currentCa(site, 'node');
+  renameSync(join(site, 'node-ca-key.pem'), join(root, 'key'));
+  symlinkSync('../key', join(site, 'node-ca-key.pem'));
+  symlinkSync('missing', join(site, 'certs/operators/gone.pem'));
+  for (const name of ['ca-statements.json', 'provisioning.jwt']) truncateSync(join(site, name), 100);
+  writeFileSync(join(site, 'provisioning.secret'), 'newer');
+  if (process.geteuid?.() === 0) execFileSync('chown', ['-hR', '4242', root]);
+  expect(await ok('restore', file, site, '--force')).toMatch(
+    /match: ca-statements.json, provisioning.jwt\..*\n.*site's provisioning.secret\./,
+  );
+  expect(currentCa(site, 'node').signer).toBe(signer);
+  expect(readdirSync(join(site, 'certs/operators')).join()).toContain('dashboard');
+  for (const name of ['node-ca-key.pem', 'certs/rotations/1']) {
+    const { uid, mode } = statSync(join(site, name));
+    expect([name, uid, mode & 0o077]).toEqual([name, statSync(site).uid, 0]);
+  }
+  writeFileSync(join(site, 'certs/rotations/1/progress.json'), '');
+  expect(await ok('restore', file, site, '--force')).toMatch(
+    /replaced site's .*node-ca-key.pem, ssh-ca-key.pem/,
+  );
+});
+
+test('--compose names the files that no container sees', async () => {
+  const { site, file, target, ok, run } = await siteToBackUp();
+  writeFileSync(join(site, 'hosts.csv'), '');
+  await ok('backup', file);
+  expect((await run('restore', file, target, '--compose')).err).toMatch(
+    /^warning: no container sees hosts.csv.*\n$/,
+  );
 });

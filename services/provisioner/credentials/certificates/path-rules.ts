@@ -130,7 +130,6 @@ function readFacts(certificate: X509Certificate): Facts {
 function defectOf(certificate: X509Certificate, { extensions }: x509.X509Certificate): string | undefined {
   if (!isSupported(certificate.publicKey))
     return `has a weak or unsupported key; it must be ${supportedKeys}`;
-
   const unknown = extensions.find(({ critical, type }) => critical && !knownExtensions.includes(type));
   return unknown && `has the critical extension ${unknown.type}, which clients do not support`;
 }
