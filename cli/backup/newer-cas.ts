@@ -1,8 +1,8 @@
 // Keeps the CAs of a replaced site if they succeed those in the backup. Nodes have followed them, and an old CA may have
 // been dropped because its key leaked.
 
-import { copyFileSync, existsSync, mkdirSync, readdirSync, rmSync, statSync } from 'node:fs';
-import { join } from 'node:path';
+import { copyFileSync, existsSync, mkdirSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { basename, join } from 'node:path';
 import { ignoreErrors } from '../../shared/errors.js';
 import { maxFileBytes, readTextFile } from '../../shared/files/text-file.js';
 import { parseCertificates } from '../../shared/tls/certificate-chain.js';
@@ -18,6 +18,7 @@ import {
 } from '../ca/rotation.js';
 import { caFiles, statementsOf } from '../ca/rotation-files.js';
 import { members } from '../certs/development.js';
+import { reissueSiteCredentials } from '../certs/renew.js';
 import { certificatesIn } from '../operator/site.js';
 import { layoutOf, placeOf, siteFile } from '../site/files.js';
 import { caStatementsFile, sitePaths } from '../site/layout.js';
@@ -30,9 +31,8 @@ export interface NewerCas {
   readonly reverted: readonly string[];
 }
 
-/** These files change together with the site CA. */
-const siteCaDependents = [
-  caStatementsFile,
+/** A switch of the site CA reissues these files. */
+const issuedFiles = [
   sitePaths.token,
   sitePaths.userData,
   ...members.flatMap(({ name }) => [`certs/${name}.pem`, `certs/${name}-key.pem`]),
@@ -42,7 +42,7 @@ const siteCaDependents = [
 const otherKeys = [sitePaths.signingKey, sitePaths.secret, sitePaths.digestKey];
 
 /** Copies the newer CAs into the staged site. Damaged files do not prevent the restore. */
-export function keepNewerCas(site: string, staged: string): NewerCas {
+export async function keepNewerCas(site: string, staged: string, now: Date): Promise<NewerCas> {
   const keys = [...otherKeys, ...caKinds.map((kind) => caFiles[kind].key)].filter((name) =>
     isUsable(siteFile(site, name)),
   );
@@ -55,16 +55,23 @@ export function keepNewerCas(site: string, staged: string): NewerCas {
   if (rotated.length > 0) copyTree(rotationsDirectory(site), rotationsDirectory(staged));
   const names = kinds.flatMap((kind) => [
     ...Object.values(caFiles[kind]),
-    ...(kind === 'site' ? siteCaDependents : []),
+    ...(kind === 'site' ? [caStatementsFile, ...issuedFiles] : []),
   ]);
-  const stale: string[] = [];
+  let stale: string[] = [];
   for (const name of names) {
     const [from, to] = [siteFile(site, name), siteFile(staged, name)];
     if (isUsable(from)) copyTree(from, to);
-    else if (existsSync(to)) stale.push(placeOf(name, layoutOf(staged)));
+    else if (existsSync(to) && !ignoreErrors(() => recoverFromRotation(staged, name))) stale.push(name);
+  }
+  if (stale.some((name) => issuedFiles.includes(name))) {
+    const isReissued = await reissueSiteCredentials(staged, now).then(
+      () => true,
+      () => false,
+    );
+    if (isReissued) stale = stale.filter((name) => !issuedFiles.includes(name));
   }
   const reverted = keys.filter((name) => !isShared(name)).map((name) => placeOf(name, layoutOf(site)));
-  return { kinds, stale, reverted };
+  return { kinds, stale: stale.map((name) => placeOf(name, layoutOf(staged))), reverted };
 }
 
 function rotatedSince(site: string, staged: string): CaKind[] {
@@ -73,6 +80,22 @@ function rotatedSince(site: string, staged: string): CaKind[] {
   return readRotations(site).flatMap((rotation, index) =>
     rank(rotation) > rank(known[index]) ? rotation.cas : [],
   );
+}
+
+/** Rewrites a CA's key or certificates as its last rotation left them. Returns false if that is not possible. */
+function recoverFromRotation(staged: string, name: string): boolean {
+  const kind = caKinds.find((each) => Object.values(caFiles[each]).includes(name));
+  const rotation = kind && readRotations(staged).findLast(({ cas }) => cas.includes(kind));
+  if (!kind || !rotation) return false;
+  const { step, directory } = rotation;
+  const signing = step === 'add' ? ['old'] : ['new'];
+  const trusted = step === 'add' || step === 'switch' ? ['old', 'new'] : ['new'];
+  const paths = (name === caFiles[kind].key ? signing : trusted).map((folder) =>
+    join(directory, folder, basename(name)),
+  );
+  if (!paths.every(isUsable)) return false;
+  writeFileSync(siteFile(staged, name), paths.map((path) => `${textOf(path)}\n`).join(''));
+  return true;
 }
 
 /** Covers a renewal of the site CA, and a replacement with `slipway ca trust`. */

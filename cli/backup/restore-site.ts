@@ -72,7 +72,7 @@ export async function restoreSite(
   let loaded: Restored | undefined;
   try {
     runtime = await stageFiles(file, staging, site, options, terminal);
-    newerCas = keepNewerCas(site, staged);
+    newerCas = await keepNewerCas(site, staged, terminal.now());
     await keepOperators(site, staged, terminal.err);
     const pending = stageStore(staging, { id, force: options.force === true, revocations });
     if (existsSync(siteFile(site, sitePaths.certificates)) || isSite(site)) swap.adoptOwners(staged);

@@ -3,9 +3,10 @@
 import { existsSync, readdirSync, statSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { type Command, Option } from 'commander';
+import { ignoreErrors } from '../../shared/errors.js';
 import { expandHome } from '../../shared/files/home.js';
 import { printable } from '../../shared/telemetry/printable.js';
-import { nameCas } from '../ca/rotation.js';
+import { nameCas, readRotations } from '../ca/rotation.js';
 import { CommandError, UsageError } from '../command-error.js';
 import { contextOf, type SavedContext, saveSiteContext } from '../init/context.js';
 import { installRuntime } from '../init/runtime.js';
@@ -89,6 +90,7 @@ ${store === undefined ? 'The provisioner loads the store when it first starts.' 
 ${context.kind === 'saved' ? `The operator's context is ${context.name}.` : `No context was saved: ${context.why}.`}
 ${kept.length === 0 ? '' : `The replaced data is kept in:\n${list(kept)}`}The backup left out:
 ${list(leftOut)}
+${caAdvice(site, newerCas)}
 If the certificates have expired or this host has a new name, run "slipway certs renew [--host NAME]".
 ${runtime === 'systemd' ? 'The units are starting. Check the site:' : 'Make sure that the old provisioner is stopped, and start the site:'}
 ${list([...start, ...select, 'slipway status'])}
@@ -98,19 +100,21 @@ Enrolment is closed and rollouts are stopped, while enrolled nodes keep renewing
   operator revocations        slipway operator revoke
   profile edits               and edits of the settings and the helper; then check "slipway plan"
 
-${caAdvice(newerCas)}
 ${usesNodeKeys ? 'Then' : 'Closed enrolment has no effect while node_keys is off. After you turn node_keys on,'} let new nodes enrol:
   slipway identity open
 `;
 }
 
-function caAdvice({ kinds, stale, reverted }: NewerCas): string {
+function caAdvice(site: string, { kinds, stale, reverted }: NewerCas): string {
+  const step = ignoreErrors(() => readRotations(site))?.at(-1)?.step ?? 'finish';
   const lines = [
     kinds.length > 0 && `Kept the current ${nameCas(kinds)}, which changed after the backup.`,
     stale.length > 0 &&
-      `These files were missing or damaged, and the backup's copies may not match: ${stale.join(', ')}. See docs/guides/back-up-and-restore.md.`,
+      `These files were missing or damaged, and the backup's copies may not match: ${stale.join(', ')}. Take them from a later backup, or from another machine of the site.`,
     reverted.length > 0 &&
       `The backup does not have the replaced site's ${reverted.join(', ')}. If those keys are newer, copy them back with their public files before you start the site.`,
+    step !== 'finish' &&
+      'A CA rotation is unfinished. Continue it with "slipway ca rotate", and --skip the nodes that cannot connect before the switch.',
   ];
   return (
     lines.filter(Boolean).join('\n') ||

@@ -174,7 +174,7 @@ async function synchronize(
 async function takeStep(call: Call, before: Rotation, step: Step): Promise<void> {
   const { site, cas, options, terminal } = call;
   const conditions = before.written ? checklist(site, before, step) : [];
-  print(call, conditions);
+  if (!options.yes) print(call, conditions);
   if (conditions.length > 0 && !options.yes) await confirm(`${steps[step].plan} ${nameCas(cas)}`, terminal);
   if (!isDeepStrictEqual(readRotations(site).at(-1), before))
     throw new CommandError('another call has continued the rotation; run the command again');
@@ -197,6 +197,7 @@ async function takeStep(call: Call, before: Rotation, step: Step): Promise<void>
     return print(call, [
       `Remove the old CAs from outside clients, and take a backup. The old keys are in ${rotation.directory}/old.`,
     ]);
+  if (step === 'add') print(call, ['Run "slipway backup" now, because earlier backups lack the new keys.']);
   print(call, [...filesToCopy(site, cas), ...checklist(site, rotation, stepAfter[step])]);
   await awaitReload(call, rotation);
 }

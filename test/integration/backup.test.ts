@@ -168,8 +168,9 @@ test.each([[[]], [['--compose']]])(
     );
     expect(Object.fromEntries(credentials())).toEqual(before);
 
-    writeFileSync(siteFile(target, 'node-ca-key.pem'), '');
-    expect(await ok('restore', file, target, '--force')).toMatch(/may not match: \S*node-ca-key.pem\./);
+    for (const name of ['node-ca-key.pem', 'certs/ca.pem']) truncateSync(siteFile(target, name), 100);
+    expect(await ok('restore', file, target, '--force')).not.toContain('damaged');
+    expect(Object.fromEntries(credentials())).toEqual(before);
   },
 );
 
@@ -205,13 +206,15 @@ test('--force restores a rotated site with damaged and linked files, and names t
   renameSync(join(site, 'node-ca-key.pem'), join(root, 'key'));
   symlinkSync('../key', join(site, 'node-ca-key.pem'));
   symlinkSync('missing', join(site, 'certs/operators/gone.pem'));
-  for (const name of ['ca-statements.json', 'provisioning.jwt']) truncateSync(join(site, name), 100);
+  for (const name of ['ca-statements.json', 'provisioning.jwt', 'certs/provisioner-key.pem'])
+    truncateSync(join(site, name), 100);
   writeFileSync(join(site, 'provisioning.secret'), 'newer');
   if (process.geteuid?.() === 0) execFileSync('chown', ['-hR', '4242', root]);
   expect(await ok('restore', file, site, '--force')).toMatch(
-    /match: ca-statements.json, provisioning.jwt\..*\n.*site's provisioning.secret\./,
+    /match: ca-statements.json\..*\n.*site's provisioning.secret\./,
   );
   expect(currentCa(site, 'node').signer).toBe(signer);
+  await ok('config', 'check', 'provisioner', join(site, 'provisioner.yaml'));
   expect(readdirSync(join(site, 'certs/operators')).join()).toContain('dashboard');
   for (const name of ['node-ca-key.pem', 'certs/rotations/1']) {
     const { uid, mode } = statSync(join(site, name));
