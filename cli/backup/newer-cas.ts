@@ -1,4 +1,4 @@
-// Keeps the CAs of a replaced site if they succeed those in the backup. Nodes have followed them, and an old CA may have
+// Keeps the CAs of a replaced site if they are newer than the backup's. Nodes already trust them, and an old CA may have
 // been dropped because its key leaked.
 
 import { copyFileSync, existsSync, mkdirSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
@@ -61,7 +61,8 @@ export async function keepNewerCas(site: string, staged: string, now: Date): Pro
   for (const name of names) {
     const [from, to] = [siteFile(site, name), siteFile(staged, name)];
     if (isUsable(from)) copyTree(from, to);
-    else if (existsSync(to) && !ignoreErrors(() => recoverFromRotation(staged, name))) stale.push(name);
+    else if (existsSync(to) && !ignoreErrors(() => recoverFromRotation(staged, name, rotated)))
+      stale.push(name);
   }
   if (stale.some((name) => issuedFiles.includes(name))) {
     const isReissued = await reissueSiteCredentials(staged, now).then(
@@ -83,8 +84,9 @@ function rotatedSince(site: string, staged: string): CaKind[] {
 }
 
 /** Rewrites a CA's key or certificates as its last rotation left them. Returns false if that is not possible. */
-function recoverFromRotation(staged: string, name: string): boolean {
-  const kind = caKinds.find((each) => Object.values(caFiles[each]).includes(name));
+function recoverFromRotation(staged: string, name: string, rotated: readonly CaKind[]): boolean {
+  // If the rotation preceded the backup, the backup's copy is the newer one.
+  const kind = rotated.find((each) => Object.values(caFiles[each]).includes(name));
   const rotation = kind && readRotations(staged).findLast(({ cas }) => cas.includes(kind));
   if (!kind || !rotation) return false;
   const { step, directory } = rotation;

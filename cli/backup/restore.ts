@@ -112,9 +112,9 @@ function caAdvice(site: string, { kinds, stale, reverted }: NewerCas): string {
     stale.length > 0 &&
       `These files were missing or damaged, and the backup's copies may not match: ${stale.join(', ')}. Take them from a later backup, or from another machine of the site.`,
     reverted.length > 0 &&
-      `The backup does not have the replaced site's ${reverted.join(', ')}. If those keys are newer, copy them back with their public files before you start the site.`,
+      `The backup does not have the replaced site's ${reverted.join(', ')}. If those keys are newer, copy them back with their public files, and restart any running service.`,
     step !== 'finish' &&
-      'A CA rotation is unfinished. Continue it with "slipway ca rotate", and --skip the nodes that cannot connect before the switch.',
+      'A CA rotation is unfinished. Continue it with "slipway ca rotate". Until the switch, --skip only the nodes that have already dropped the old site CA.',
   ];
   return (
     lines.filter(Boolean).join('\n') ||

@@ -176,7 +176,7 @@ async function exists(path: string): Promise<boolean> {
   }
 }
 
-/** If root adds an entry to another user's site, gives it the owner of an existing one, so that this user can use it. */
+/** Gives `to` the owner of `from` if this process is root, so that a site's user can access the entries that root adds. */
 export function copyOwner(from: string, to: string): void {
   const stats = statSync(from, { throwIfNoEntry: false });
   if (stats !== undefined && process.geteuid?.() === 0) chownSync(to, stats.uid, stats.gid);

@@ -127,7 +127,7 @@ function volumeOf(directory: string): object {
   const document = readCompose(directory);
   if (document?.contents === null)
     throw new CommandError(
-      `${join(directory, composeFile)} is empty. Restore it, or delete it to use a new data volume.`,
+      `${join(directory, composeFile)} is empty. Restore it, or delete it to use a new data volume, which lacks the retirements and revocations since the backup.`,
     );
   return document
     ? (document.toJS()?.volumes?.data ?? {})

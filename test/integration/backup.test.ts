@@ -22,6 +22,7 @@ import { createRotation, currentCa, missingWrites } from '../../cli/ca/rotation-
 import { reissueSiteCredentials } from '../../cli/certs/renew.js';
 import { siteFile } from '../../cli/site/files.js';
 import { describeBackups, siteToBackUp, storesOf } from '../support/backup-suite.js';
+import { newCa } from '../support/ca-statements.js';
 import { snapshot } from '../support/directory-snapshot.js';
 import { slipway } from '../support/fakes/fake-terminal.js';
 import { commit } from '../support/store-suite.js';
@@ -233,4 +234,17 @@ test('--compose names the files that no container sees', async () => {
   expect((await run('restore', file, target, '--compose')).err).toMatch(
     /^warning: no container sees hosts.csv.*\n$/,
   );
+});
+
+test('--force takes a damaged CA file from the backup if the last rotation preceded it', async () => {
+  const { site, file, ok } = await siteToBackUp();
+  await rotate(site, ['site']);
+  const [bundle, key] = [join(site, 'certs/ca.pem'), join(site, 'certs/ca-key.pem')];
+  appendFileSync(bundle, (await newCa('added')).pem);
+  const before = readFileSync(bundle, 'utf8');
+  await ok('backup', file);
+  await ok('ca', 'trust', bundle, '--key', key, '--site', site);
+  truncateSync(bundle, 100);
+  expect(await ok('restore', file, site, '--force')).toContain('may not match: certs/ca.pem.');
+  expect(readFileSync(bundle, 'utf8')).toBe(before);
 });

@@ -11,7 +11,7 @@ export interface SiteProblem {
   readonly severity: (typeof severities)[number];
   readonly message: string;
   readonly advice: string;
-  /** The number of nodes that have the problem, if it is one of nodes. */
+  /** The number of affected nodes. Undefined if the problem does not concern individual nodes. */
   readonly affected?: number;
 }
 

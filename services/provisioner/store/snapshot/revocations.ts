@@ -34,7 +34,7 @@ export function withRevocations(snapshot: Entries, revocations: Entries): Entrie
     () => true,
   );
   const added = select(revocations, isNewer, () => true);
-  // Of two rows with one key, the later approval wins, and otherwise the snapshot's row.
+  // If both sides have a row, the snapshot's wins, unless the other is a later CA approval.
   const all = [...added.rows, ...kept.rows].sort((a, b) => approvedAt(a) - approvedAt(b));
   const rows = new Map(all.map((row) => [`${row.space}\0${row.key}`, row]));
   return { rows: [...rows.values()], records: [...kept.records, ...added.records] };
