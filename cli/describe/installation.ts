@@ -9,7 +9,7 @@ import {
 } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { UpdateState } from '../../shared/gen/slipway/provisioner/v1/host.js';
 import type { NodePlan } from '../../shared/gen/slipway/provisioner/v1/plan.js';
-import { credentialNames } from '../../shared/model/installation.js';
+import { describeCredential, isCredentialId } from '../../shared/model/installation.js';
 import { isWithdrawn } from '../../shared/model/withdrawn-update.js';
 import { printable } from '../../shared/telemetry/printable.js';
 import { count } from '../../shared/text.js';
@@ -21,7 +21,6 @@ const conditions: Partial<Record<NodeCondition, { text: string; style: Style }>>
   [NodeCondition.OUTDATED]: { text: 'outdated', style: 'busy' },
   [NodeCondition.MODIFIED]: { text: 'modified locally', style: 'busy' },
 };
-const names: ReadonlyMap<string, string> = new Map(Object.entries(credentialNames));
 
 /** The text is empty if the node has no condition, or the provisioner is too old to report it. */
 export function styledCondition({ installation }: NodeRecord): { text: string; style: Style | undefined } {
@@ -29,9 +28,10 @@ export function styledCondition({ installation }: NodeRecord): { text: string; s
   return conditions[installation.condition] ?? { text: 'unknown', style: undefined };
 }
 
-/** Returns a name such as `TLS certificate` for a kind's wire value or enum name. */
-export function credentialName(kind: CredentialKind | string): string {
-  return names.get(typeof kind === 'string' ? kind : enumName(CredentialKind, kind)) ?? 'credential';
+/** Returns a name such as `TLS certificate` for a kind's wire value or a credential's ID. */
+export function credentialName(kind: CredentialKind | string, name?: string): string {
+  const id = (typeof kind === 'string' ? kind : enumName(CredentialKind, kind)) + (name ? `:${name}` : '');
+  return isCredentialId(id) ? printable(describeCredential(id)) : 'credential';
 }
 
 /** Returns the credential's fault and failed renewal, or an empty string. */
@@ -47,7 +47,7 @@ export function describeFault({ fault, renewalFailure }: NodeCredential): string
 export function describeFaults({ installation }: NodeRecord): string {
   return (installation?.credentials ?? [])
     .filter((each) => describeFault(each) !== '')
-    .map((each) => `${credentialName(each.kind)}: ${describeFault(each)}`)
+    .map((each) => `${credentialName(each.kind, each.name)}: ${describeFault(each)}`)
     .join('; ');
 }
 

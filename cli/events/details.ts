@@ -147,7 +147,7 @@ export function describeEvent({ details }: Event, view: View): string {
 }
 
 function describeRenewal({ credentials, cause }: UpdateStarted): string {
-  const names = credentials.map(credentialName).join(' and ');
+  const names = credentials.map((id) => credentialName(id)).join(' and ');
   return `renewal${names && ` of the ${names}`}${colon(cause ?? '')}`;
 }
 

@@ -76,7 +76,7 @@ function credentialLine(credential: NodeCredential, view: View): StyledText {
     issuer && `issuer ${printable(issuer)}`,
   ];
   return {
-    text: `${credentialName(kind)}: ${parts.filter(Boolean).join('; ') || 'expiry unknown'}`,
+    text: `${credentialName(kind, credential.name)}: ${parts.filter(Boolean).join('; ') || 'expiry unknown'}`,
     style: fault === '' ? undefined : 'bad',
   };
 }

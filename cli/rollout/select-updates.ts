@@ -1,6 +1,6 @@
 // Selects the nodes of `slipway update`, by a plan.
 
-import { partNames } from '../../services/provisioner/model/delivery.js';
+import { kindOfPart } from '../../services/provisioner/model/delivery.js';
 import {
   NodeCondition,
   type NodeFilter,
@@ -112,14 +112,10 @@ function warnAboutNodes(
   );
   const planned = (nodes: readonly NodeRecord[], test: (plan: NodePlan) => boolean) =>
     nodes.filter(({ identity }) => test(plans.get(identity) ?? NodePlan.create()));
-  const certificates: string[] = [
-    partNames.TLS_CERTIFICATE,
-    partNames.SSH_HOST_CERTIFICATE,
-    partNames.HELPER_CERTIFICATE,
-  ];
+
   warn(
     'the update removes a certificate from',
-    planned(selected, ({ removed }) => removed.some((path) => certificates.includes(path))),
+    planned(selected, ({ removed }) => removed.some((path) => kindOfPart(path)?.endsWith('_CERTIFICATE'))),
   );
   warn(
     'every file, certificate and key that the helper does not return is removed from',

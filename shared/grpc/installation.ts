@@ -13,11 +13,12 @@ import {
   credentialStates,
   type Installation,
   maxModifiedPaths,
+  maxNamedCertificates,
 } from '../model/installation.js';
 import { clip } from '../text.js';
 import { maxTimestampMs, optionalTimestamp, toTimestamp } from './time.js';
 
-const maxBytes = { path: 4_096, text: 200, digest: 64, installationInCheckIn: 4_096 };
+const maxBytes = { path: 4_096, name: 1_024, text: 200, digest: 64, installationInCheckIn: 4_096 };
 
 /** Omits an installation that could make the report too large. The provisioner then fetches it. */
 export function toWireCheckIn({ updateRunId, trustedCas, ...rest }: CheckIn): WireCheckIn {
@@ -51,6 +52,7 @@ function toWireCredential(credential: Credential): wire.Credential {
     issuer: clean(issuer, maxBytes.text),
     authority,
     terms,
+    name: credential.name,
   };
 }
 
@@ -63,8 +65,9 @@ export function fromWireInstallation(message: wire.Installation | undefined): In
     .map((path) => clean(path, maxBytes.text));
   return {
     configurationId,
-    credentials: firstOfEachKind(message.credentials).map((each) => ({
+    credentials: distinct(message.credentials, ({ name }) => name).map((each) => ({
       kind: each.kind,
+      ...(each.name && { name: clean(each.name, maxBytes.name) }),
       state: credentialStates.find((state) => wire.CredentialState[state] === each.state) ?? 'EDITED',
       path: clean(each.path, maxBytes.path),
       notBefore: timeOf(each.notBefore),
@@ -97,19 +100,25 @@ export function toWireCredentialList({ sent, keptPaths, sentAt }: CredentialList
 export function fromWireCredentialList(list: wire.CredentialList | undefined): CredentialList | undefined {
   const sentAt = timeOf(list?.sentAt);
   if (list === undefined || sentAt === undefined) return undefined;
-  const sent = firstOfEachKind(list.sent).map((each) => ({
+  const sent = distinct(list.sent, ({ named }) => named?.name).map((each) => ({
     ...each,
     terms: clean(each.terms, maxBytes.digest),
   }));
   return { sent, keptPaths: [...new Set(list.keptPaths)], sentAt };
 }
 
-function firstOfEachKind<T extends { readonly kind: number }>(
+/** Returns the first item of each known kind, and of each TLS certificate's name. */
+function distinct<T extends { readonly kind: number }>(
   items: readonly T[],
+  nameOf: (item: T) => string | undefined,
 ): (Omit<T, 'kind'> & Pick<Credential, 'kind'>)[] {
   return credentialKinds.flatMap((kind) => {
-    const item = items.find((each) => each.kind === wire.CredentialKind[kind]);
-    return item === undefined ? [] : [{ ...item, kind }];
+    const ofKind = items.filter((each) => each.kind === wire.CredentialKind[kind]);
+    const named = kind === 'TLS_CERTIFICATE' ? ofKind.filter(nameOf).slice(0, maxNamedCertificates) : [];
+    return [
+      ...ofKind.filter((each) => !nameOf(each)).slice(0, 1),
+      ...named.filter((each, index) => named.map(nameOf).indexOf(nameOf(each)) === index),
+    ].map((item) => ({ ...item, kind }));
   });
 }
 

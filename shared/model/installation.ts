@@ -12,18 +12,43 @@ export const credentialKinds = [
 export type CredentialKind = (typeof credentialKinds)[number];
 
 /** The name of each kind in messages. */
-export const credentialNames: Readonly<Record<CredentialKind, string>> = {
+const credentialNames: Readonly<Record<CredentialKind, string>> = {
   SERVER_TOKEN: 'server token',
   TLS_CERTIFICATE: 'TLS certificate',
   SSH_HOST_CERTIFICATE: 'SSH host certificate',
   HELPER_CERTIFICATE: 'certificate from the helper',
 };
 
+/** Identifies a credential on its node: its kind, followed by its name if it has one. It is a stored format. */
+export type CredentialId = CredentialKind | `${CredentialKind}:${string}`;
+
+export const maxNamedCertificates = 16;
+
+export function credentialId({ kind, name }: Pick<Credential, 'kind' | 'name'>): CredentialId {
+  return name ? `${kind}:${name}` : kind;
+}
+
+export function isCredentialId(text: string): text is CredentialId {
+  return credentialKinds.some((kind) => text === kind || text.startsWith(`${kind}:`));
+}
+
+export function kindOf(id: CredentialId): CredentialKind {
+  return id.split(':', 1)[0] as CredentialKind;
+}
+
+/** Returns text such as `server token` or `TLS certificate /etc/haproxy/site.pem`. */
+export function describeCredential(id: CredentialId): string {
+  const kind = kindOf(id);
+  return credentialNames[kind] + id.slice(kind.length).replace(':', ' ');
+}
+
 export const credentialStates = ['INTACT', 'EDITED', 'MISSING', 'KEY_MISMATCH'] as const;
 
 /** Times are Unix milliseconds. Records and deliveries keep it whole, so property names are a stored format. */
 export interface Credential {
   readonly kind: CredentialKind;
+  /** Set for a named TLS certificate. */
+  readonly name?: string | undefined;
   readonly state: (typeof credentialStates)[number];
   readonly path?: string | undefined;
   readonly notBefore?: number | undefined;
@@ -45,8 +70,22 @@ export interface Installation {
 
 export const maxModifiedPaths = 20;
 
+export interface NamedCertificate {
+  readonly name: string;
+  readonly keyPath: string;
+  readonly caPath: string;
+  readonly authority: string;
+}
+
+interface SentCredential {
+  readonly kind: CredentialKind;
+  readonly path: string;
+  readonly terms: string;
+  readonly named?: NamedCertificate | undefined;
+}
+
 export interface CredentialList {
-  readonly sent: readonly { readonly kind: CredentialKind; readonly path: string; readonly terms: string }[];
+  readonly sent: readonly SentCredential[];
   readonly keptPaths: readonly string[];
   /** Unix milliseconds, by the provisioner's clock. */
   readonly sentAt: number;

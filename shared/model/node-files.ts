@@ -19,6 +19,12 @@ export interface NodeFile {
 /** A directory to create or adjust on a node. The defaults are those of a file, but a new directory gets 0755. */
 export type NodeDirectory = Omit<NodeFile, 'content'>;
 
+/** The parts of a configuration that contain secrets. node.proto documents the properties. */
+export interface SecretUse {
+  readonly paths: readonly string[];
+  readonly standardFiles: boolean;
+}
+
 /** A broken rule. The description never contains file content. */
 export interface FileViolation {
   /** `files` or `directories`, or one field of one entry such as `files[2].path`. */
@@ -104,7 +110,8 @@ function checkEntry(
   );
 }
 
-function findPathProblem(path: string, isFile: boolean): string | undefined {
+/** Returns undefined if the path has a valid syntax. */
+export function findPathProblem(path: string, isFile: boolean): string | undefined {
   if (path === '') return 'is required';
   if (/\p{Cc}/u.test(path)) return 'must not contain control characters';
   if (Buffer.byteLength(path) > maxPathBytes) return `is longer than ${maxPathBytes} bytes`;

@@ -24,9 +24,10 @@ export function configurationDigest(request: ConfigureRequest): Buffer {
   const files = request.files?.items ?? [];
   const directories = request.directories?.items ?? [];
   // Empty lists at the end add nothing, so agents that predate them compute the same digest.
-  const lists = [files, directories, request.tlsKey ? [request.tlsKey] : []];
+  const lists = [files, directories, (request.namedKeys?.items ?? []).concat(request.tlsKey ?? [])];
   const last = lists.findLastIndex((list) => list.length > 0);
   for (const list of lists.slice(0, last + 1)) addEntries(hash, list);
+  if (request.secrets) addBytes(hash, request.secrets.salt);
   return hash.digest();
 }
 

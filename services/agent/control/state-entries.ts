@@ -7,7 +7,7 @@ import { join } from 'node:path';
 const ownEntries = [
   /^(?:agent\.sock|site-ca\.pem|(?:node-key|site-trust)\.json(?:\.new)?|activation\.(?:json|json\.new|progress)|(?:activate|check|rollback|deactivate|upgrade)\.log)$/,
   /^service-[\w-]+\.(?:progress(?:\.new)?|(?:activate|check|rollback|deactivate)\.log)$/,
-  /^(?:server\.seed|ssl|ssl\/(?:private|csr)\.pem)$/,
+  /^(?:hook-failures\.log(?:\.new)?|server\.seed|ssl|ssl\/(?:private|csr)\.pem)$/,
   /^state(?:\/manifest\.json(?:\.new)?|\/(?:staging-(?:\d+|server\.seed|private\.pem|csr\.pem)|backup(?:-[\da-f-]{36})?)(?:\/\d+)?)?$/,
   /^state\/originals(?:\/[\da-f]{64})?$/,
 ];

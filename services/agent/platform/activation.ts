@@ -2,6 +2,7 @@
 // The journal records each step, so the next start continues wherever a crash or a reboot interrupted it.
 
 import { rmSync } from 'node:fs';
+import { join } from 'node:path';
 import { stagingDirectory } from '../../../shared/agent/state/layout.js';
 import {
   type CommittedConfiguration,
@@ -34,6 +35,7 @@ import { type Journal, readJournal, type Transaction, writeJournal } from './jou
 import { readMachineId } from './machine-id.js';
 import { pruneOriginals, restorableOriginals, saveOriginals } from './originals.js';
 import { lstatIfExists } from './paths.js';
+import { failureLogName } from './private-output.js';
 import { ProgressFile } from './progress-file.js';
 import type { Service } from './service.js';
 import { Targets } from './targets.js';
@@ -105,6 +107,7 @@ export class Activation {
   async #retireFormerNode(): Promise<void> {
     const { directories, hooks, services, log } = this.#options;
     const paths = removeDeliveredCredentials(this.#journal, directories);
+    rmSync(join(this.#stateDir, failureLogName), { force: true });
     const wasServing = this.#journal.has_activated;
     const affected = services.filter((service) => paths.some((path) => service.owns(path)));
     // The journal is written first, so that each hook runs at most once, even if it reboots the machine.
@@ -133,7 +136,11 @@ export class Activation {
     const { clock, log } = this.#options;
     const { runId } = configuration;
     const kind = 'kind' in configuration ? configuration.kind : undefined;
-    this.#journal = { ...this.#journal, run_kind: kind };
+    this.#journal = {
+      ...this.#journal,
+      run_kind: kind,
+      secret_paths: this.#secretPaths(this.#journal.secret_paths, configuration.secretPaths),
+    };
     const isInstalled = this.#journal.transaction?.phase === 'ACTIVATED';
     log.info(
       { event: isInstalled ? 'activation_resumed' : 'activation_started', run_id: runId },
@@ -210,6 +217,12 @@ export class Activation {
     }
   }
 
+  /** Adds the installed configuration's own files, which a journal that was deleted does not list. */
+  #secretPaths(...lists: readonly (readonly string[] | undefined)[]): string[] | undefined {
+    const paths = [...lists, this.#store.state.configuration?.secretPaths].flatMap((list) => list ?? []);
+    return paths.length === 0 ? undefined : [...new Set(paths)];
+  }
+
   /** A name in the journal is skipped if the service has since been removed from the settings. */
   #named(names: readonly string[] = []): Service[] {
     return this.#options.services.filter(({ name }) => names.includes(name));
@@ -247,8 +260,13 @@ export class Activation {
       .filter(({ path }) => !originals.some((each) => each.path === path))
       .map(({ path }) => path);
     const ownDirectories = new Set([...(this.#journal.created_directories ?? []), ...directories]);
+    // A dropped file that was left in place still holds its secret.
+    const untouched = this.#journal.secret_paths?.filter(
+      (path) => !transaction.changes.some((each) => each.path === path) && lstatIfExists(path),
+    );
     const journal = {
       ...this.#journal,
+      secret_paths: this.#secretPaths(untouched),
       originals,
       replaced: this.#journal.replaced?.filter((path) => !restored.includes(path)),
       created: isRenewal ? [...new Set([...before, ...created])] : created,

@@ -12,8 +12,9 @@ import { type Directories, WritePolicy } from './write-policy.js';
 const certificateName = /^(?:cert|certificate|csr)\.pem$|-cert\.pub$/;
 
 /**
- * Removes the server token and seed, each file with a private key, and each file that Slipway created and that is a
- * certificate or is not world-readable. Other files that Slipway only replaced stay, because the machine may need them.
+ * Removes the server token and seed, each file with a private key or a secret, and each file that Slipway created and
+ * that is a certificate or is not world-readable. Other files that Slipway only replaced stay, because the machine may
+ * need them.
  * Paths that the agent may not write stay too: after a copy to other directories, they are the original's.
  *
  * @returns the removed paths, and those that were already missing: a crash may have interrupted an earlier call
@@ -27,6 +28,7 @@ export function removeDeliveredCredentials(journal: Journal, directories: Direct
   const created = new Set(journal.created);
   const isCredential = (path: string, pinned: string) =>
     standard.includes(path) ||
+    journal.secret_paths?.includes(path) ||
     withRegularFile(pinned, (descriptor, { mode, size }) => {
       if (created.has(path) && ((mode & 0o004) === 0 || certificateName.test(basename(path)))) return true;
       return size <= maxFileBytes.tls && readFileSync(descriptor).includes('PRIVATE KEY-----');

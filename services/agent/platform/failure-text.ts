@@ -16,6 +16,7 @@ export function halve(failure: string): string {
   return `${summary}\n${lastBytes(output.join('\n'), room)}`.trim();
 }
 
+/** Returns a summary, followed by the output unless that must stay on the node. */
 export function describeFailure(
   hooks: Hooks,
   hook: HookName,
@@ -23,13 +24,15 @@ export function describeFailure(
   activateOutput = '',
 ): string {
   const summary = clip(`${hooks.settingOf(hook)} ${failure}`, maxSummaryBytes);
-  if (activateOutput === '') return `${summary}\n${output}`.trim();
   const share = Math.floor((maxMessageBytes - maxSummaryBytes) / 2);
-  const lines = [
-    summary,
-    lastBytes(output, share),
-    `${hooks.settingOf('activate')} printed:`,
-    lastBytes(activateOutput, share),
-  ];
-  return lines.filter((line) => line !== '').join('\n');
+  const lines =
+    activateOutput === ''
+      ? [output]
+      : [
+          lastBytes(output, share),
+          `${hooks.settingOf('activate')} printed:`,
+          lastBytes(activateOutput, share),
+        ];
+  const printed = lines.filter((line) => line !== '').join('\n');
+  return printed === '' ? summary : `${summary}\n${hooks.withhold(`${summary}\n${printed}`) ?? printed}`;
 }

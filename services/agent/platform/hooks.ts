@@ -20,6 +20,8 @@ export interface HooksOptions {
   readonly timeoutMs: number;
   /** Receives the output of each hook's last run, as NAME.log or service-SERVICE.NAME.log. */
   readonly logDirectory: string;
+  /** See `withholdOutput`. */
+  readonly withhold?: (service: string | undefined, failure: string) => string | undefined;
   readonly env: NodeJS.ProcessEnv;
   readonly clock: Clock;
   readonly log: Logger;
@@ -51,6 +53,11 @@ export class Hooks {
   settingOf(name: HookName): string {
     const { service } = this.#options;
     return service === undefined ? `hooks.${name}` : `services.${service}.${name}`;
+  }
+
+  /** Returns the text to report in place of a failure's output, or undefined if the output may be reported. */
+  withhold(failure: string): string | undefined {
+    return this.#options.withhold?.(this.#options.service, failure);
   }
 
   /**

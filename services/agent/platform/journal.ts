@@ -56,6 +56,8 @@ const journalSchema = z.object({
   replaced: z.array(z.string()).optional(),
   /** The originals of installed files. Unset if an older version made the last activation. */
   originals: z.array(originalSchema).optional(),
+  /** The files whose installed or pending content holds a secret. */
+  secret_paths: z.array(z.string()).optional(),
   /** Set from when the node's name changes until the former node's credentials are removed. */
   renamed: z.boolean().optional(),
   /** Directories that Slipway created. One is removed only if a file takes its place. */

@@ -35,6 +35,7 @@ import { Activation } from './activation.js';
 import { withInstalled } from './delivered-credentials.js';
 import type { FactsSettings } from './facts.js';
 import { FactsWatch } from './facts-watch.js';
+import { describeFailure } from './failure-text.js';
 import { planFiles } from './file-plan.js';
 import { hookEnvironment } from './hook-environment.js';
 import { Hooks, type HooksOptions } from './hooks.js';
@@ -42,6 +43,7 @@ import { FileHashes, readCredentialFile } from './installed-files.js';
 import { readJournal, writeJournal } from './journal.js';
 import { restorableOriginals } from './originals.js';
 import { linksIn } from './paths.js';
+import { withholdOutput } from './private-output.js';
 import { findReasonToReprovision, isClockSet } from './self-check.js';
 import { Service, type ServiceSettings } from './service.js';
 import { readSshHostKey } from './ssh-host-key.js';
@@ -84,6 +86,7 @@ export class LinuxPlatform implements Platform {
       commands: config.hooks,
       timeoutMs: config.hooks.timeout,
       logDirectory: config.state_dir,
+      withhold: (service, failure) => withholdOutput(config, service, failure, clock.now()),
       env: { ...hookEnvironment(env), SLIPWAY_IDENTITY: identity, SLIPWAY_CONFIG_DIR: config.config_dir },
       clock,
       log,
@@ -99,8 +102,9 @@ export class LinuxPlatform implements Platform {
     if (!this.#hooks.has('upgrade')) return undefined;
     return async ({ repository, version }, signal) => {
       const variables = { SLIPWAY_UPGRADE_REPOSITORY: repository, SLIPWAY_UPGRADE_VERSION: version };
-      const { failure, output } = await this.#hooks.run('upgrade', variables, signal);
-      if (failure !== undefined) throw new UpgradeError(`hooks.upgrade ${failure}\n${output}`.trim());
+      const result = await this.#hooks.run('upgrade', variables, signal);
+      if (result.failure !== undefined)
+        throw new UpgradeError(describeFailure(this.#hooks, 'upgrade', result));
       return version;
     };
   }

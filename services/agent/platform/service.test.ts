@@ -180,3 +180,47 @@ describe('after a restart', wait, () => {
     expect(node.takeTrace()).toBe('node.deactivate a.deactivate c.rollback');
   });
 });
+
+describe("a failing hook's output", () => {
+  const secretIn = (node: Node, path: string) => ({
+    paths: [join(node.allowed, path)],
+    standardFiles: false,
+  });
+  const failing = 'echo planted; false';
+
+  test.each([
+    ['a.activate', false],
+    ['node.activate', false],
+    ['b.activate', true],
+  ])('is reported for %s only if it cannot have the secret: %s', async (hook, isReported) => {
+    const node = new Node({ [hook]: failing, 'a.rollback': failing.replace('false', 'true') });
+    await node.provision({ ...node.files(), secrets: secretIn(node, 'a/f') });
+    expect(`${await node.failure()}${node.logged}`.includes('planted')).toBe(isReported);
+    expect(stateEntries(node.stateDir).includes(join(node.stateDir, 'hook-failures.log'))).toBe(!isReported);
+  });
+
+  test('stays on the node until a configuration without the secret is active', async () => {
+    const node = new Node();
+    await node.provision({ ...node.files('1'), secrets: secretIn(node, 'a/f') });
+    const fail = async () => {
+      node.setHooks({ 'a.activate': failing, 'a.rollback': failing });
+      await node.provision(node.files('2'));
+      return await node.failure();
+    };
+    expect(`${await fail()}${await fail()}`).not.toContain('planted');
+    expect(readFileSync(join(node.stateDir, 'hook-failures.log'), 'utf8').match(/planted/g)).toHaveLength(4);
+    node.setHooks({});
+    await node.provision(node.files('3'));
+    expect(await fail()).toContain('planted');
+  });
+
+  test('stays on the node if a setting holds a secret', async () => {
+    const node = new Node({ 'b.activate': failing });
+    await node.provision({
+      ...node.files(),
+      configurationJson: '{"a":"b"}',
+      secrets: { paths: [], standardFiles: true },
+    });
+    expect(await node.failure()).toMatch(/code 1\nThe output may contain a secret.*hook-failures.log$/);
+  });
+});

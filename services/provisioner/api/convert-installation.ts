@@ -23,6 +23,7 @@ export function toInstallationStatus(record: NodeRecord, now: number): Installat
     reported: installation?.source === 'FILES',
     credentials: knownCredentials(record).map((credential) => ({
       kind: CredentialKind[credential.kind],
+      name: credential.name,
       path: credential.path ?? '',
       fault: faultOf(credential, now) ?? '',
       notBefore: optionalTimestamp(credential.notBefore),

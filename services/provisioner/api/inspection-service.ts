@@ -20,6 +20,7 @@ import type { ServedService } from '../../../shared/grpc/server/server.js';
 import { toDuration } from '../../../shared/grpc/time.js';
 import type { Identity } from '../../../shared/model/identity.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
+import { tlsRequestsOf } from '../model/certificate-request.js';
 import type { Delivery } from '../model/delivery.js';
 import { matchRecord } from '../model/delivery-match.js';
 import { installedRun, type NodeRecord } from '../model/node-record.js';
@@ -98,7 +99,8 @@ async function readDelivery(
 }
 
 function credentialsOf({ credentials, digests }: Delivery, identity: Identity): DeliveredCredential[] {
-  const { issueCertificate: { tls, ssh } = {}, helperSigns, ssldir } = credentials;
+  const { issueCertificate, helperSigns, ssldir } = credentials;
+  const ssh = issueCertificate?.ssh;
   const issued = (kind: string, { directory, lifetimeMs, names = [identity] }: Terms) => ({
     kind,
     directory,
@@ -106,8 +108,8 @@ function credentialsOf({ credentials, digests }: Delivery, identity: Identity): 
     lifetime: toDuration(lifetimeMs),
   });
   return [
-    ...(tls ? [issued('TLS_CERTIFICATE', tls)] : []),
-    ...(ssh ? [issued('SSH_HOST_CERTIFICATE', ssh)] : []),
+    ...tlsRequestsOf(issueCertificate).map((tls) => issued('TLS_CERTIFICATE', tls)),
+    ...(ssh ? [issued('SSH_HOST_CERTIFICATE', { ...ssh, names: [identity, ...(ssh.names ?? [])] })] : []),
     ...(helperSigns ? [{ kind: 'HELPER_CERTIFICATE', directory: ssldir }] : []),
     ...(includesServerToken(digests) ? [{ kind: 'SERVER_TOKEN' }] : []),
   ].map((each) => DeliveredCredential.create(each));

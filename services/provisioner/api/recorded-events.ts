@@ -12,7 +12,7 @@ import {
 import { HostState, Outcome, Step, UpdateState } from '../../../shared/gen/slipway/provisioner/v1/host.js';
 import { fromDuration } from '../../../shared/grpc/time.js';
 import type { BootId, Identity, RunId } from '../../../shared/model/identity.js';
-import { credentialKinds } from '../../../shared/model/installation.js';
+import { isCredentialId } from '../../../shared/model/installation.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
 import { type EventStore, flushBeforeRead } from '../history/events/log/event-store.js';
 import { isRecorded } from '../history/records/apply-event.js';
@@ -177,7 +177,7 @@ function toDomainEvent(wire: Event, at: number, configurationDigest: string): Pr
       return change && { type: 'BINDING_CHANGED', ...host, ...value, change, enrolmentToken };
     }
     case 'updateStarted': {
-      const credentials = credentialKinds.filter((kind) => details.value.credentials.includes(kind));
+      const credentials = details.value.credentials.filter(isCredentialId);
       return {
         type: 'UPDATE_STARTED',
         ...run,

@@ -1,7 +1,7 @@
 // Defines the configuration that the Configure call sends to a node.
 
 import type { CredentialList } from '../../../shared/model/installation.js';
-import type { NodeDirectory, NodeFile } from '../../../shared/model/node-files.js';
+import type { NodeDirectory, NodeFile, SecretUse } from '../../../shared/model/node-files.js';
 
 /** Everything that a node needs to leave provisioning mode. Absent strings are empty. */
 export interface Configuration {
@@ -23,6 +23,9 @@ export interface Configuration {
   readonly directories: readonly NodeDirectory[];
   /** Where the node installs its own TLS key. The content is the public key. */
   readonly tlsKey?: NodeFile | undefined;
+  /** The same for each named certificate. */
+  readonly namedKeys?: readonly NodeFile[] | undefined;
+  readonly secrets?: (SecretUse & { readonly salt: Buffer }) | undefined;
   /** The time until the first credential expires. The digest does not cover it. */
   readonly credentialsValidForMs?: number | undefined;
   /** The digest does not cover it. */

@@ -1,9 +1,14 @@
 // Matches what a node reports with its stored deliveries. Either of the two may have gone back in time.
 
 import type { RunId } from '../../../shared/model/identity.js';
-import type { CredentialKind } from '../../../shared/model/installation.js';
-import { type Credential, credentialKinds, type Installation } from '../../../shared/model/installation.js';
-import { configurationIdOf, type Delivery, hasKnownFiles, kindsOf } from './delivery.js';
+import type { CredentialId } from '../../../shared/model/installation.js';
+import {
+  type Credential,
+  credentialId,
+  credentialKinds,
+  type Installation,
+} from '../../../shared/model/installation.js';
+import { configurationIdOf, credentialIdsOf, type Delivery, hasKnownFiles } from './delivery.js';
 import { isRenewable } from './node-condition.js';
 import { installedRun, lastDeliveredRun, type NodeRecord, type RecordedInstallation } from './node-record.js';
 import { createdAt } from './run-id.js';
@@ -82,16 +87,16 @@ export function reportedFiles(
   return installation?.source === 'FILES' && installation.runId === runId ? installation : undefined;
 }
 
-/** Returns the kinds for which the node has a credential that is due, although the site has issued one that is not. */
-export function supersededKinds(
+/** Returns the node's credentials that are due, although the site has issued a successor that is not. */
+export function supersededIds(
   stored: readonly Delivery[],
   credentials: readonly Credential[],
   now: number,
-): CredentialKind[] {
+): CredentialId[] {
   const fresh = stored.flatMap(({ issued = [] }) => issued).filter((each) => !isRenewable(each, now));
   return credentials
-    .filter((each) => isRenewable(each, now) && fresh.some(({ kind }) => kind === each.kind))
-    .map(({ kind }) => kind);
+    .filter((each) => isRenewable(each, now) && fresh.map(credentialId).includes(credentialId(each)))
+    .map(credentialId);
 }
 
 /** Compares two configurations. Their IDs are ordered by time, but the order in the store also survives a wrong clock. */
@@ -110,12 +115,14 @@ function credentialsOf(
   { runId, installation }: NodeReport,
   installed: Delivery | undefined,
 ): Pick<DeliveryMatch, 'credentials' | 'source'> {
-  const kinds = installed && hasKnownFiles(installed) ? kindsOf(installed.credentials) : credentialKinds;
+  const ids =
+    installed && hasKnownFiles(installed) ? credentialIdsOf(installed.credentials) : credentialKinds;
+  const kinds = credentialKinds.filter((kind) => ids.includes(kind));
   if (installation !== undefined) {
     // An upgraded agent finds its credentials by their file names, which a profile's own files can have too.
     return {
       source: 'FILES',
-      credentials: installation.credentials.filter(({ kind }) => kinds.includes(kind)),
+      credentials: installation.credentials.filter(({ kind, name }) => name || kinds.includes(kind)),
     };
   }
   const estimate = (dates: Partial<Credential>) =>

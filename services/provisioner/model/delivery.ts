@@ -1,8 +1,16 @@
 // Defines the stored description of a configuration that was sent. Plans, updates and renewals read it.
 
 import type { Identity, RunId } from '../../../shared/model/identity.js';
-import { type Credential, type CredentialKind, credentialKinds } from '../../../shared/model/installation.js';
-import type { CertificateRequest } from './certificate-request.js';
+import {
+  type Credential,
+  type CredentialId,
+  type CredentialKind,
+  credentialKinds,
+  describeCredential,
+  kindOf,
+} from '../../../shared/model/installation.js';
+import { tlsPathsOf } from './certificate-files.js';
+import { type CertificateRequest, tlsIdOf, tlsRequestsOf } from './certificate-request.js';
 import type { HelperInput, HelperReply, ServerClaims } from './helper.js';
 
 /** The keyed store keeps it whole, so property names are a stored format. It contains no file content and no secret. */
@@ -53,23 +61,46 @@ export const partNames = {
   SSL_DIRECTORY: '(SSL directory)',
 } as const;
 
+/** Returns a credential's key in `digests`. */
+export function partNameOf(id: CredentialId): string {
+  const kind = kindOf(id);
+  return id === kind ? partNames[kind] : `(${describeCredential(id)})`;
+}
+
+/** Returns the kind of credential that a key of `digests` stands for, if any. */
+export function kindOfPart(part: string): CredentialKind | undefined {
+  if (/^\(TLS certificate .+\)$/s.test(part)) return 'TLS_CERTIFICATE';
+  return credentialKinds.find((kind) => partNames[kind] === part);
+}
+
 /** The only key of `digests` if they are too large to store. */
 export const tooManyFiles = '(too many files to list)';
 
 /** Returns the digest of a credential's terms, if the configuration has one. */
-export function termsOf(digests: Delivery['digests'], kind: CredentialKind): string | undefined {
-  return kind === 'HELPER_CERTIFICATE' ? undefined : digests[partNames[kind]];
+export function termsOf(digests: Delivery['digests'], id: CredentialId): string | undefined {
+  return id === 'HELPER_CERTIFICATE' ? undefined : digests[partNameOf(id)];
 }
 
-/** Returns the kinds that the terms allow. Whether a node gets a server token depends on the site's features. */
-export function kindsOf({ issueCertificate, helperSigns }: CredentialTerms): readonly CredentialKind[] {
+/** Returns the credentials that the terms allow. Whether a node gets a server token depends on the site's features. */
+export function credentialIdsOf({ issueCertificate, helperSigns }: CredentialTerms): readonly CredentialId[] {
   const has = {
     SERVER_TOKEN: true,
     TLS_CERTIFICATE: issueCertificate?.tls,
     SSH_HOST_CERTIFICATE: issueCertificate?.ssh,
     HELPER_CERTIFICATE: helperSigns,
   };
-  return credentialKinds.filter((kind) => has[kind]);
+  return [...credentialKinds.filter((kind) => has[kind]), ...(issueCertificate?.named ?? []).map(tlsIdOf)];
+}
+
+/** Returns the TLS certificates whose path has a certificate in `next` too. Its ID differs if it gains or loses its name. */
+export function continuedCertificates(
+  installed: CredentialTerms | undefined,
+  next: CredentialTerms,
+): CredentialId[] {
+  const paths = tlsRequestsOf(next.issueCertificate).map((each) => tlsPathsOf(each).certificate);
+  return tlsRequestsOf(installed?.issueCertificate)
+    .filter((each) => paths.includes(tlsPathsOf(each).certificate))
+    .map(tlsIdOf);
 }
 
 /** Returns the run that delivered the files, which renewals do not change. */

@@ -2,7 +2,7 @@
 // become log field names, so they must not change.
 
 import type { BootId, Identity, RunId } from '../../../shared/model/identity.js';
-import type { CredentialKind } from '../../../shared/model/installation.js';
+import type { CredentialId } from '../../../shared/model/installation.js';
 import type { BindingChange } from './binding.js';
 import type { IncompleteState } from './incomplete-run.js';
 import type {
@@ -80,7 +80,7 @@ export interface UpdateRequest {
   /** The ID of the rollout that requested the update. */
   readonly rollout?: string | undefined;
   /** For a renewal: the credentials to replace. Undefined means all. */
-  readonly credentials?: readonly CredentialKind[] | undefined;
+  readonly credentials?: readonly CredentialId[] | undefined;
   /** For a renewal: why it started. */
   readonly cause?: string | undefined;
 }

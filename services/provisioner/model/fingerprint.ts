@@ -2,16 +2,16 @@
 
 import { hash } from 'node:crypto';
 import type { CredentialKind } from '../../../shared/model/installation.js';
-import type { Delivery } from './delivery.js';
+import { type Delivery, kindOfPart } from './delivery.js';
 import type { HelperReply } from './helper.js';
-import { changedPaths, type PathChanges, replacedNames } from './update-changes.js';
+import { changedPaths, type PathChanges } from './update-changes.js';
 
 export interface Fingerprint {
   /** `estimate` is like `profile`, but the update also accepts content that new facts or labels have changed. */
   readonly source: 'profile' | 'estimate' | 'helper';
   /** A digest of keyed digests. Empty if there was no reply. */
   readonly digest: string;
-  /** The certificates that the plan leaves alone, and those that it removes. */
+  /** The kinds of which the plan leaves all certificates alone, and those of which it removes one. */
   readonly kept: readonly CredentialKind[];
   readonly removed: readonly CredentialKind[];
   /** A short digest of the node's stored facts and labels. */
@@ -46,8 +46,8 @@ export function fingerprintOf(
   return {
     source: profile === undefined ? 'helper' : ofProfile,
     digest: hash('sha256', content, 'base64url').slice(0, 16),
-    kept: certificates.filter((kind) => changes && !changedPaths(changes).includes(replacedNames[kind])),
-    removed: certificates.filter((kind) => changes?.removed?.includes(replacedNames[kind])),
+    kept: certificates.filter((kind) => changes && !changedPaths(changes).map(kindOfPart).includes(kind)),
+    removed: certificates.filter((kind) => changes?.removed?.map(kindOfPart).includes(kind)),
   };
 }
 

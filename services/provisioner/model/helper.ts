@@ -1,18 +1,18 @@
 // Defines the helper's input, reply and interface.
 
 import type { Identity } from '../../../shared/model/identity.js';
-import type { NodeDirectory, NodeFile } from '../../../shared/model/node-files.js';
+import type { NodeDirectory, NodeFile, SecretUse } from '../../../shared/model/node-files.js';
 import type { Secret } from '../../../shared/trust/secret.js';
 import type { ServerPermissions } from '../../../shared/trust/server-token.js';
 import type { CertificateRequest } from './certificate-request.js';
 import type { Inventory } from './inventory.js';
-import type { NodeCsr, NodeKey } from './node-agent.js';
+import type { NodeCsr, NodeDescription, NodeKey } from './node-agent.js';
 import type { HelperFailureReason } from './outcome.js';
 import type { VerifiedTpm } from './tpm.js';
 import type { Span } from './trace.js';
 
 /** The node data passed to the helper. A field is absent if its feature is off. */
-export interface HelperInput {
+export interface HelperInput extends NodeSupport {
   readonly identity: Identity;
   /** Already validated. */
   readonly csr?: NodeCsr | undefined;
@@ -29,12 +29,27 @@ export interface HelperInput {
   readonly previous?:
     | { readonly at: number; readonly runId: string; readonly requested: boolean }
     | undefined;
-  /** Whether the node announces Features.files. Kept for dry runs; the helper does not receive it. */
-  readonly nodeSupportsFiles?: boolean;
-  /** The same for Features.directories. */
+}
+
+/** The features that a node announces. They are kept for plans and dry runs; the helper does not receive them. */
+export interface NodeSupport {
+  readonly nodeSupportsFiles?: boolean | undefined;
   readonly nodeSupportsDirectories?: boolean | undefined;
-  /** The same for Features.certificates. */
   readonly nodeSupportsCertificates?: boolean | undefined;
+  readonly nodeSupportsNamedCertificates?: boolean | undefined;
+  /** False also if the node is not enrolled. */
+  readonly nodeSupportsSecrets?: boolean | undefined;
+}
+
+/** A node whose key the site uses counts as enrolled, because its run ends at the ENROL step otherwise. */
+export function supportOf({ features, enrolment }: NodeDescription): NodeSupport {
+  return {
+    nodeSupportsFiles: features.files,
+    nodeSupportsDirectories: features.directories === true,
+    nodeSupportsCertificates: features.certificates === true,
+    nodeSupportsNamedCertificates: features.namedCertificates === true,
+    nodeSupportsSecrets: features.secrets === true && enrolment !== undefined,
+  };
 }
 
 /** The helper's validated reply. Absent strings and maps are empty. */
@@ -61,6 +76,8 @@ export interface HelperReply {
   readonly filesIgnored?: true;
   /** Set if the helper was not called. See ProfileReply. */
   readonly profile?: { readonly name: string; readonly revision: string };
+  /** Set if a profile has inserted secrets. */
+  readonly secrets?: SecretUse;
   /** At most 24 h; undefined if the helper did not set it. */
   readonly retryAfterMs: number | undefined;
   /** Claims for the node's server token, if the helper returned any. */

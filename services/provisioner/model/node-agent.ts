@@ -23,6 +23,8 @@ export interface NodeFeatures {
   readonly updates?: boolean | undefined;
   readonly installation?: boolean | undefined;
   readonly originals?: boolean | undefined;
+  readonly namedCertificates?: boolean | undefined;
+  readonly secrets?: boolean | undefined;
 }
 
 /** The result of Identify, which requires no proof. */
@@ -78,6 +80,8 @@ export interface NodeCsr {
 /** The keys that a node is asked for. `sshDirectory` is empty if no host key is needed. */
 export interface WantedKeys {
   readonly tls: boolean;
+  readonly tlsName?: string | undefined;
+  readonly rsa?: boolean | undefined;
   readonly sshDirectory: string;
 }
 
@@ -85,6 +89,8 @@ export interface WantedKeys {
 export interface CertificateKeys {
   /** Not yet validated. Empty if the node sent none. */
   readonly csrPem: string;
+  /** The same for each named certificate. */
+  readonly namedCsrs?: ReadonlyMap<string, string>;
   readonly sshHostKey: SshPublicKey | undefined;
 }
 

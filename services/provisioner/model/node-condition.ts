@@ -2,7 +2,8 @@
 
 import {
   type Credential,
-  credentialNames,
+  credentialId,
+  describeCredential,
   hasExpired,
   isBroken,
   isNotYetValid,
@@ -45,7 +46,7 @@ export function renewalFailureOf(
   credential: Credential,
   now: number,
 ): RenewalFailure | undefined {
-  const failure = record.renewalFailures?.find(({ kind }) => kind === credential.kind);
+  const failure = record.renewalFailures?.find((each) => credentialId(each) === credentialId(credential));
   return failure?.wasRequested || isRenewable(credential, now) ? failure : undefined;
 }
 
@@ -60,7 +61,9 @@ export function conditionOf(record: NodeRecord, now: number): Assessment | undef
   for (const credential of installation.credentials) {
     const fault = faultOf(credential, now);
     const name =
-      installation.source === 'ESTIMATE' ? 'a credential' : `its ${credentialNames[credential.kind]}`;
+      installation.source === 'ESTIMATE'
+        ? 'a credential'
+        : `its ${describeCredential(credentialId(credential))}`;
     if (fault !== undefined) return { condition: 'OUTDATED', message: `${name} ${faultTexts[fault]}` };
   }
   return assessment;

@@ -2,7 +2,7 @@
 
 import type { CheckIn } from '../../../shared/model/check-in.js';
 import type { BootId, Identity, RunId } from '../../../shared/model/identity.js';
-import type { CredentialKind, Installation } from '../../../shared/model/installation.js';
+import type { CredentialId, CredentialKind, Installation } from '../../../shared/model/installation.js';
 import type { ReleaseCause, StepName, StopAction, UpdateRequest } from './event.js';
 import type { IncompleteState } from './incomplete-run.js';
 import type { NodeSource } from './node-event.js';
@@ -70,7 +70,7 @@ export interface RecordedInstallation extends Installation {
    */
   readonly source: 'FILES' | 'DELIVERY' | 'ESTIMATE';
   /** The credentials that were due at the check-in although the site had just issued their successors. */
-  readonly superseded?: readonly CredentialKind[] | undefined;
+  readonly superseded?: readonly CredentialId[] | undefined;
   /** The agent's digest of the installation. */
   readonly digest?: string | undefined;
   /** Identifies the check-in's content, so that a repeat costs no read. Undefined if the next one must be read. */
@@ -92,6 +92,7 @@ export interface Assessment {
 /** The last failed renewal that included a credential. */
 export interface RenewalFailure extends Pick<RecordedUpdate, 'runId' | 'since' | 'reason' | 'message'> {
   readonly kind: CredentialKind;
+  readonly name?: string | undefined;
   /** How often the credential has failed alone. At 0, another credential may have been the cause. */
   readonly attempts: number;
   /** True if the node or a CA rotation asked for the renewal before the credential was due. */

@@ -1,7 +1,8 @@
 // Detects that a node has lost its profile, or that an update would remove its certificates.
 
-import type { CredentialKind } from '../../../shared/model/installation.js';
-import { type Delivery, kindsOf } from './delivery.js';
+import type { CredentialId } from '../../../shared/model/installation.js';
+import { credentialId } from '../../../shared/model/installation.js';
+import { continuedCertificates, credentialIdsOf, type Delivery } from './delivery.js';
 import type { DeliveryMatch } from './delivery-match.js';
 import type { NodeRecord } from './node-record.js';
 
@@ -26,8 +27,9 @@ export function profileLoss(
 export function removedCertificates(
   { source, credentials, installed, lastKnown, granted }: DeliveryMatch,
   next: Pick<Delivery, 'credentials'>,
-): CredentialKind[] {
+): CredentialId[] {
   const terms = (installed ?? lastKnown ?? granted)?.credentials;
-  const present = source === 'ESTIMATE' ? terms && kindsOf(terms) : credentials.map(({ kind }) => kind);
-  return present?.filter((kind) => !kindsOf(next.credentials).includes(kind)) ?? [];
+  const present = source === 'ESTIMATE' ? terms && credentialIdsOf(terms) : credentials.map(credentialId);
+  const remaining = [...credentialIdsOf(next.credentials), ...continuedCertificates(terms, next.credentials)];
+  return present?.filter((id) => !remaining.includes(id)) ?? [];
 }

@@ -1,7 +1,9 @@
 // Combines the names and claims that the site grants a node with the paths that the node's own configuration expects.
 
 import { posix } from 'node:path';
-import type { CredentialKind } from '../../../shared/model/installation.js';
+import type { CredentialId } from '../../../shared/model/installation.js';
+import { credentialId } from '../../../shared/model/installation.js';
+import { certificateRequest, tlsIdOf, tlsRequestsOf } from './certificate-request.js';
 import { type CredentialTerms, type Delivery, hasKnownFiles, termsOf } from './delivery.js';
 import type { DeliveryMatch } from './delivery-match.js';
 import type { RenewalFailure } from './node-record.js';
@@ -32,13 +34,15 @@ function withGrant(
   installed: CredentialTerms,
   { serverClaims, issueCertificate: granted }: CredentialTerms,
 ): CredentialTerms {
-  const { tls, ssh } = installed.issueCertificate ?? {};
-  const issueCertificate = installed.issueCertificate && {
-    ...(tls && {
-      tls: { ...tls, ...granted?.tls, directory: tls.directory, owner: tls.owner, group: tls.group },
+  const ssh = installed.issueCertificate?.ssh;
+  const issueCertificate = certificateRequest(
+    tlsRequestsOf(installed.issueCertificate).map((tls) => {
+      const { directory, paths, owner, group } = tls;
+      const grant = tlsRequestsOf(granted).find((each) => tlsIdOf(each) === tlsIdOf(tls));
+      return { ...(grant ?? tls), directory, paths, owner, group };
     }),
-    ...(ssh && { ssh: { ...ssh, ...granted?.ssh, directory: ssh.directory } }),
-  };
+    ssh && { ...(granted?.ssh ?? ssh), directory: ssh.directory },
+  );
   return { ...installed, serverClaims, issueCertificate };
 }
 
@@ -46,16 +50,16 @@ function atReportedPaths(
   { credentials }: DeliveryMatch,
   { credentials: granted, digests }: Delivery,
 ): CredentialTerms {
-  const placeOf = (kind: CredentialKind) => {
-    const { path, terms } = credentials.find((each) => each.kind === kind) ?? {};
-    if (!path || (terms !== undefined && terms === termsOf(digests, kind))) return undefined;
+  const placeOf = (id: CredentialId) => {
+    const { path, terms } = credentials.find((each) => credentialId(each) === id) ?? {};
+    if (!path || (terms !== undefined && terms === termsOf(digests, id))) return undefined;
     // Without an owner, the agent keeps that of the installed files.
     return { directory: posix.dirname(path), owner: '', group: '' };
   };
-  const { tls, ssh } = granted.issueCertificate ?? {};
-  const issueCertificate = granted.issueCertificate && {
-    ...(tls && { tls: { ...tls, ...placeOf('TLS_CERTIFICATE') } }),
-    ...(ssh && { ssh: { ...ssh, ...placeOf('SSH_HOST_CERTIFICATE') } }),
-  };
+  const ssh = granted.issueCertificate?.ssh;
+  const issueCertificate = certificateRequest(
+    tlsRequestsOf(granted.issueCertificate).map((tls) => ({ ...tls, ...placeOf(tlsIdOf(tls)) })),
+    ssh && { ...ssh, ...placeOf('SSH_HOST_CERTIFICATE') },
+  );
   return { ...granted, issueCertificate, ssldir: placeOf('HELPER_CERTIFICATE')?.directory ?? granted.ssldir };
 }

@@ -1,7 +1,8 @@
 // Computes what an update would change on a node, and which of its certificates it would keep.
 
 import type { Credential, CredentialKind } from '../../../shared/model/installation.js';
-import { type Delivery, partNames, termsOf } from './delivery.js';
+import { type CredentialId, credentialId } from '../../../shared/model/installation.js';
+import { continuedCertificates, type Delivery, partNameOf, partNames, termsOf } from './delivery.js';
 import type { DeliveryMatch } from './delivery-match.js';
 import { faultOf } from './node-condition.js';
 
@@ -23,11 +24,10 @@ export interface UpdateContext {
   readonly now: number | undefined;
 }
 
-/** How a plan lists a credential that is replaced although its terms are the same. */
-export const replacedNames: Readonly<Record<CredentialKind, string>> = {
-  ...partNames,
-  SERVER_TOKEN: '(server token)',
-};
+/** Returns how a plan lists a credential that is replaced although its terms are the same. */
+export function replacedName(id: CredentialId): string {
+  return id === 'SERVER_TOKEN' ? '(server token)' : partNameOf(id);
+}
 
 /** Returns the paths that differ. Both sets must have the same key. */
 export function changesBetween(installed: Delivery['digests'], next: Delivery['digests']): PathChanges {
@@ -44,8 +44,9 @@ export function changesBetween(installed: Delivery['digests'], next: Delivery['d
 /** Like {@link changesBetween}, but judges each credential by what the node has, which a renewal can have changed. */
 export function changesOf({ installed, credentials }: DeliveryMatch, context: UpdateContext): PathChanges {
   const digests = { ...installed?.digests };
-  for (const { kind, terms } of credentials)
-    if (kind !== 'HELPER_CERTIFICATE' && terms && termsOf(digests, kind)) digests[partNames[kind]] = terms;
+  for (const each of credentials)
+    if (each.terms && termsOf(digests, credentialId(each)))
+      digests[partNameOf(credentialId(each))] = each.terms;
   // Older releases stored no digest of a profile's supplied certificate, and an upgrade must not make its node outdated.
   const supplied = context.next.digests[partNames.HELPER_CERTIFICATE];
   if (installed?.credentials.helperSigns && supplied)
@@ -53,9 +54,14 @@ export function changesOf({ installed, credentials }: DeliveryMatch, context: Up
   const changes = changesBetween(digests, context.next.digests);
   const replaced = credentials
     .filter((each) => isUnsound(each, context))
-    .map(({ kind }) => replacedNames[kind])
+    .map((each) => replacedName(credentialId(each)))
     .filter((name) => !changes.removed.includes(name));
-  return { ...changes, changed: [...new Set([...changes.changed, ...replaced])].sort() };
+  const continued = continuedCertificates(installed?.credentials, context.next.credentials).map(partNameOf);
+  return {
+    ...changes,
+    removed: changes.removed.filter((name) => !continued.includes(name)),
+    changed: [...new Set([...changes.changed, ...replaced])].sort(),
+  };
 }
 
 /** Returns true if the node has the configuration already, apart from its local edits. */
@@ -78,9 +84,10 @@ export function keptCertificates(
 ): Credential[] {
   if (source !== 'FILES') return [];
   return credentials.filter((credential) => {
-    const { kind, state, terms = installed && termsOf(installed.digests, kind) } = credential;
+    const id = credentialId(credential);
+    const { kind, state, terms = installed && termsOf(installed.digests, id) } = credential;
     if (kind === 'SERVER_TOKEN' || state !== 'INTACT' || isUnsound(credential, context)) return false;
-    return terms !== undefined && terms === termsOf(context.next.digests, kind);
+    return terms !== undefined && terms === termsOf(context.next.digests, id);
   });
 }
 

@@ -1,6 +1,7 @@
 // Builds the Configure payload from the helper's reply. It is built once per pass, so retries send the same
 // bytes.
 
+import { randomBytes } from 'node:crypto';
 import type { CredentialList } from '../../../shared/model/installation.js';
 import type { IssuedCertificates } from '../model/certificate-request.js';
 import type { Configuration } from '../model/configuration.js';
@@ -28,7 +29,7 @@ export interface EncryptedKey {
 export interface ConfigurationInput {
   readonly reply: HelperReply;
   readonly credentials: IssuedCredentials | undefined;
-  readonly certificates?: Pick<IssuedCertificates, 'files' | 'tlsKey'> | undefined;
+  readonly certificates?: Pick<IssuedCertificates, 'files' | 'tlsKey' | 'namedKeys'> | undefined;
   /** The key directory from the node's CSR reply. Takes precedence over the helper's `ssldir`. */
   readonly csrSslDir: string;
   /**
@@ -60,6 +61,8 @@ export function configurationFrom(input: ConfigurationInput): Configuration {
     files: reply.files.concat(certificates?.files ?? []),
     directories: reply.directories,
     ...(certificates?.tlsKey && { tlsKey: certificates.tlsKey }),
+    ...(certificates?.namedKeys && { namedKeys: certificates.namedKeys }),
+    ...(reply.secrets && { secrets: { ...reply.secrets, salt: randomBytes(32) } }),
     ...(input.keepOriginals && { keepOriginals: true }),
     ...(input.credentialList && { credentials: input.credentialList }),
     ...(input.validForMs !== undefined && { credentialsValidForMs: input.validForMs }),

@@ -8,8 +8,7 @@ import { TrustError } from '../../../shared/trust/trust-error.js';
 import type { CertificateGuard } from '../credentials/certificates/certificate-guard.js';
 import type { IssueFailure, Issuer } from '../credentials/certificates/issuer.js';
 import { type ExpiryRule, serverClaimsOf } from '../credentials/tokens/server-claims.js';
-import type { HelperReply } from '../model/helper.js';
-import type { NodeFeatures } from '../model/node-agent.js';
+import type { HelperReply, NodeSupport } from '../model/helper.js';
 import { maxConsecutiveUpgrades } from '../model/node-past.js';
 import { type Outcome, refusalReason } from '../model/outcome.js';
 import { isSameRelease, maxVersionLength } from '../model/release-version.js';
@@ -35,15 +34,9 @@ export interface UpgradeContext {
   readonly upgradedFrom: readonly string[];
 }
 
-export interface DecisionContext extends CredentialsContext, UpgradeContext {
+export interface DecisionContext extends CredentialsContext, UpgradeContext, NodeSupport {
   readonly features: CredentialsContext['features'] & { readonly upgrades: boolean };
   readonly upgradesOptional: boolean;
-  /** Whether the node announces Features.files. Assumed if unknown. */
-  readonly nodeSupportsFiles?: boolean | undefined;
-  /** The same for Features.directories. */
-  readonly nodeSupportsDirectories?: boolean | undefined;
-  /** The same for Features.certificates. */
-  readonly nodeSupportsCertificates?: boolean | undefined;
   readonly certificateGuard?: CertificateGuard | undefined;
   readonly issuer?: Pick<Issuer, 'check'> | undefined;
 }
@@ -118,10 +111,9 @@ export function decide(reply: HelperReply, context: DecisionContext): Decision {
   const upgrade = context.features.upgrades ? decideUpgrade(reply.upgrade, context) : none;
   if (upgrade.kind === 'UPGRADE') return { ...upgrade, credentials };
   if (upgrade.kind === 'UPGRADE_FAILED' && !context.upgradesOptional) return upgrade;
-  const { nodeSupportsFiles: files = true, nodeSupportsDirectories: directories = true } = context;
-  const { nodeSupportsCertificates: certificates = true, issuer, identity } = context;
+  const { issuer, identity } = context;
   const refusal =
-    configurationRefusal(reply, { files, directories, certificates }, context.certificateGuard) ??
+    configurationRefusal(reply, context, context.certificateGuard) ??
     (reply.issueCertificate && issuer?.check(identity.toLowerCase() as Identity, reply.issueCertificate));
   if (refusal !== undefined) return refusal;
   return {
@@ -160,27 +152,34 @@ export function whyNotUpdatable(
   return `an update cannot ${reply.shutdown ? 'shut down' : 'upgrade'} a node`;
 }
 
-/** Returns the reason why the reply cannot be sent to the node, or undefined if it can. */
+/** Returns the reason why the reply cannot be sent to the node, or undefined if it can. An unknown feature is assumed. */
 export function configurationRefusal(
   reply: HelperReply,
-  supported: Pick<NodeFeatures, 'files' | 'directories' | 'certificates'>,
+  supported: NodeSupport,
   certificateGuard: CertificateGuard | undefined,
 ): ConfigurationRefusal | undefined {
   const { configuration, files, issueCertificate } = reply;
   const denied = certificateGuard?.(reply);
   if (denied !== undefined) return { kind: 'FAILED', reason: 'CERTIFICATE_DENIED', message: denied };
-  const missing = (['files', 'directories'] as const).find((key) => reply[key].length > 0 && !supported[key]);
-  if (missing !== undefined) {
-    const message = `the helper returned ${missing}, but the node's agent does not support ${missing}; upgrade the agent, or return no ${missing} for this node`;
-    return { kind: 'FAILED', reason: 'FEATURE_MISSING', message };
-  }
-  if (issueCertificate && !supported.certificates) {
-    const message =
-      'a certificate was requested for the node, but its agent does not support issued certificates; upgrade the agent';
-    return { kind: 'FAILED', reason: 'FEATURE_MISSING', message };
-  }
+  const missing = missingFeature(reply, supported);
+  if (missing !== undefined) return { kind: 'FAILED', reason: 'FEATURE_MISSING', message: missing };
   if (configuration.size > 0 || files.length > 0 || issueCertificate) return undefined;
   return { kind: 'FAILED', reason: 'EMPTY_CONFIGURATION', message: 'the helper returned no configuration' };
+}
+
+function missingFeature(reply: HelperReply, node: NodeSupport): string | undefined {
+  const unsupported = (key: string) =>
+    `the helper returned ${key}, but the node's agent does not support ${key}; upgrade the agent, or return no ${key} for this node`;
+  if (reply.files.length > 0 && node.nodeSupportsFiles === false) return unsupported('files');
+  if (reply.directories.length > 0 && node.nodeSupportsDirectories === false)
+    return unsupported('directories');
+  if (reply.issueCertificate && node.nodeSupportsCertificates === false)
+    return 'a certificate was requested for the node, but its agent does not support issued certificates; upgrade the agent';
+  if (reply.issueCertificate?.named && node.nodeSupportsNamedCertificates === false)
+    return "the node's agent does not support a list of certificates, other file names, combined files or RSA keys; upgrade the agent";
+  if (reply.secrets && node.nodeSupportsSecrets === false)
+    return "the profile uses secrets, which go only to an enrolled node whose agent keeps its hooks' output private; upgrade the agent, and check that node_keys is not off";
+  return undefined;
 }
 
 /** Returns the node's credentials, or the reason why they cannot be issued. */

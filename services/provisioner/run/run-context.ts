@@ -3,7 +3,7 @@
 import type { Clock } from '../../../shared/async/clock.js';
 import type { Random } from '../../../shared/async/random.js';
 import type { Identity, RunId } from '../../../shared/model/identity.js';
-import type { Credential, CredentialKind, CredentialList } from '../../../shared/model/installation.js';
+import type { Credential, CredentialId, CredentialList } from '../../../shared/model/installation.js';
 import type { Secret } from '../../../shared/trust/secret.js';
 import type { TokenVerifier } from '../../../shared/trust/token-verifier.js';
 import type { CertificateGuard } from '../credentials/certificates/certificate-guard.js';
@@ -158,7 +158,7 @@ export interface RunContext extends RunDependencies {
   /** The credentials for which a renewal is needed. */
   due?: readonly Credential[];
   /** The credentials that an update or a renewal replaces, and those that it leaves on the node. */
-  selection?: { readonly kinds: readonly CredentialKind[]; readonly staying: readonly Credential[] };
+  selection?: { readonly ids: readonly CredentialId[]; readonly staying: readonly Credential[] };
   /** The configuration that an update or a renewal sends. */
   delivery?: Delivery | undefined;
   /** Set when the delivery is stored. */

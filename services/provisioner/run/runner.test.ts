@@ -68,6 +68,8 @@ describe('a successful run', () => {
         nodeSupportsFiles: false,
         nodeSupportsDirectories: false,
         nodeSupportsCertificates: false,
+        nodeSupportsNamedCertificates: false,
+        nodeSupportsSecrets: false,
       },
     ]);
     expect(harness.node.committed).toEqual([

@@ -1,24 +1,33 @@
 // Determines which credentials a run sends, and when they expire.
 
 import { maxTimestampMs } from '../../../shared/grpc/time.js';
-import { type Credential, type CredentialKind, earliestExpiry } from '../../../shared/model/installation.js';
+import {
+  type Credential,
+  type CredentialId,
+  type CredentialKind,
+  earliestExpiry,
+} from '../../../shared/model/installation.js';
 import { tryParseCertificate } from '../../../shared/tls/certificate-chain.js';
-import type { CertificateRequest } from '../model/certificate-request.js';
+import {
+  type CertificateRequest,
+  certificateRequest,
+  tlsIdOf,
+  tlsRequestsOf,
+} from '../model/certificate-request.js';
 import type { RunContext } from './run-context.js';
 
-/** Returns false if the run leaves this kind of credential as it is. */
-export function replaces({ selection }: RunContext, kind: CredentialKind): boolean {
-  return selection?.kinds.includes(kind) ?? true;
+/** Returns false if the run leaves this credential as it is. */
+export function replaces({ selection }: RunContext, id: CredentialId): boolean {
+  return selection?.ids.includes(id) ?? true;
 }
 
 /** Returns undefined if the run issues no certificate. */
 export function certificatesToIssue(run: RunContext): CertificateRequest | undefined {
-  const { tls, ssh } = run.reply?.issueCertificate ?? {};
-  const request = {
-    ...(tls && replaces(run, 'TLS_CERTIFICATE') && { tls }),
-    ...(ssh && replaces(run, 'SSH_HOST_CERTIFICATE') && { ssh }),
-  };
-  return request.tls || request.ssh ? request : undefined;
+  const request = run.reply?.issueCertificate;
+  return certificateRequest(
+    tlsRequestsOf(request).filter((tls) => replaces(run, tlsIdOf(tls))),
+    replaces(run, 'SSH_HOST_CERTIFICATE') ? request?.ssh : undefined,
+  );
 }
 
 /** Returns the server token and the certificates that the run has obtained. The helper's may not be a certificate. */

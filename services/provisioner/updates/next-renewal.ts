@@ -3,7 +3,8 @@
 import type { CheckIn } from '../../../shared/model/check-in.js';
 import {
   type Credential,
-  type CredentialKind,
+  type CredentialId,
+  credentialId,
   earliestExpiry,
   isBroken,
 } from '../../../shared/model/installation.js';
@@ -12,7 +13,7 @@ import { concernsWholeNode, failedOnNode, type NodeRecord } from '../model/node-
 import type { ApprovedCas } from './ca-approval.js';
 
 export interface Renewal {
-  readonly credentials: readonly CredentialKind[];
+  readonly credentials: readonly CredentialId[];
   readonly cause: CredentialFault | 'DUE' | 'REQUESTED' | 'CA_ROTATED';
   /**
    * - REGULAR: the node and the provisioner agree that it is time.
@@ -61,7 +62,7 @@ export function nextRenewal(
     credentials: readonly Credential[],
     timing: Renewal['timing'],
   ): Renewal => ({
-    credentials: credentials.map(({ kind }) => kind),
+    credentials: credentials.map(credentialId),
     cause:
       due.map((each) => faultOf(each, now)).find(Boolean) ??
       (due.some(isRotated) ? 'CA_ROTATED' : undefined) ??
@@ -86,14 +87,16 @@ export function nextRenewal(
   const isUndated = (each: Credential) =>
     each.expiresAt === undefined && record.installation?.source !== 'FILES';
   const isTime = due.some((each) => shareUsed(each, now) >= 1 / 2 || isUndated(each));
+  // The credentials without a name are renewed together. A named certificate follows only its own lifetime.
+  const isIncluded = (each: Credential) => (each.name ? due.includes(each) : due.some(({ name }) => !name));
   // A repair leaves the sound credentials, and so their services, alone.
-  const credentials = isTime ? all.filter((each) => failureOf(each) === undefined) : due;
+  const credentials = isTime ? all.filter((each) => isIncluded(each) && failureOf(each) === undefined) : due;
   if (concernsWholeNode(record.renewal?.reason)) return renewalOf(due, credentials, 'RETRY');
   const nodeAgrees = isRequested || all.some((each) => failedOnNode(failureOf(each)));
   if (!nodeAgrees && !outsideValidity && !due.some(isBroken))
     return renewalOf(due, credentials, 'UNREQUESTED');
   if (!nodeAgrees || !isTime) return renewalOf(due, credentials, 'REPAIR');
-  const isRepeated = due.every(({ kind }) => record.installation?.superseded?.includes(kind));
+  const isRepeated = due.every((each) => record.installation?.superseded?.includes(credentialId(each)));
   return renewalOf(due, credentials, isRepeated ? 'REPEATED' : 'REGULAR');
 }
 

@@ -6,6 +6,7 @@ import type { Clock, Timer } from '../../../shared/async/clock.js';
 import type { Random } from '../../../shared/async/random.js';
 import type { Semaphore } from '../../../shared/async/semaphore.js';
 import type { BootId, Identity, RunId } from '../../../shared/model/identity.js';
+import { credentialId } from '../../../shared/model/installation.js';
 import { isCallHome } from '../../../shared/model/route.js';
 import type { EventSink } from '../model/event.js';
 import type { RecordedUpdate, RecordOf } from '../model/node-record.js';
@@ -235,7 +236,7 @@ export class UpdateWorker {
         ...update,
         kind,
         record,
-        lastFailure: record.renewalFailures?.find((each) => credentials?.includes(each.kind)),
+        lastFailure: record.renewalFailures?.find((each) => credentials?.includes(credentialId(each))),
       },
     });
     const result = await this.#run.finished;

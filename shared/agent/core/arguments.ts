@@ -7,7 +7,7 @@ import { tryParseCertificate } from '../../tls/certificate-chain.js';
 import { isLowOrder } from '../../trust/low-order.js';
 import { publicKeyOfToken } from '../state/keys.js';
 import type { Settings } from '../state/settings.js';
-import type { Configuration } from './configuration.js';
+import { type Configuration, tlsKeysOf } from './configuration.js';
 import type { CsrSubject } from './own-keys.js';
 import type { Platform } from './platform.js';
 import type { Violation } from './refusal.js';
@@ -23,13 +23,14 @@ export function checkConfiguration(
 ): Violation[] {
   const settings = readSettings(configuration.configurationJson);
   const ssl = platform.resolveSslDir(configuration.sslDir);
-  const hasFiles = configuration.files.length > 0 || Boolean(configuration.credentials?.keptPaths.length);
+  const files = configuration.files.concat(tlsKeysOf(configuration));
+  const hasFiles = files.length > 0 || Boolean(configuration.credentials?.keptPaths.length);
   const isEmpty = settings.ok && settings.settings.size === 0 && !hasFiles;
   return [
     ...(settings.ok ? [] : settings.violations),
     ...(isRenewal ? checkRenewal(configuration, settings.ok ? settings.settings.size : 0) : []),
     ...(isEmpty && !isRenewal ? [{ field: 'configuration_json', description: 'is empty' }] : []),
-    ...checkNodeFiles(configuration.files.concat(configuration.tlsKey ?? []), configuration.directories),
+    ...checkNodeFiles(files, configuration.directories),
     ...checkKey(configuration),
     ...checkCredentials(configuration),
     ...(ssl.ok ? [] : [{ field: 'ssl_dir', description: ssl.problem }]),
@@ -39,7 +40,7 @@ export function checkConfiguration(
 }
 
 function checkRenewal(configuration: Configuration, settingCount: number): Violation[] {
-  const { serverJwt, certificatePem, keyPem, files, tlsKey } = configuration;
+  const { serverJwt, certificatePem, keyPem, files, tlsKey, namedKeys = [] } = configuration;
   const onlyCredentials = 'must be empty in a renewal';
   const rules = [
     [settingCount > 0, 'configuration_json', onlyCredentials],
@@ -49,7 +50,7 @@ function checkRenewal(configuration: Configuration, settingCount: number): Viola
     [keyPem !== '' && certificatePem === '', 'certificate_pem', 'is needed to renew key_pem'],
     [tlsKey !== undefined && files.length === 0, 'files', 'must have the certificate for tls_key'],
     [
-      serverJwt === '' && certificatePem === '' && files.length === 0,
+      serverJwt === '' && certificatePem === '' && files.length + namedKeys.length === 0,
       'files',
       'the renewal has no credential',
     ],

@@ -1,6 +1,7 @@
-// Provides the keys that the provisioner certifies: a new TLS key, and the machine's SSH host key.
+// Provides the keys that the provisioner certifies: new TLS keys, and the machine's SSH host key.
 
 import type { RunId } from '../../model/identity.js';
+import { maxNamedCertificates } from '../../model/installation.js';
 import type { NodeFile } from '../../model/node-files.js';
 import type { AgentOptions } from './agent-options.js';
 import type { CsrWithKey } from './own-keys.js';
@@ -8,6 +9,9 @@ import { RefusedError } from './refusal.js';
 
 export interface WantedKeys {
   readonly tls: boolean;
+  /** Selects the key of a named certificate. */
+  readonly tlsName?: string | undefined;
+  readonly rsa?: boolean | undefined;
   /** The directory of the SSH host keys. Empty if none is wanted. */
   readonly sshDirectory: string;
   /** Selects a host key instead of the preferred one. */
@@ -22,41 +26,54 @@ export interface PublicKeys {
 
 const noSubject = { country: '', province: '', locality: '', organization: '', organizationalUnit: '' };
 
-/** The TLS key stays in memory until Configure stages it with its certificate, so neither is ever on disk alone. */
+/** A TLS key stays in memory until Configure stages it with its certificate, so neither is ever on disk alone. */
 export class CertificateKeys {
   readonly #options: Pick<AgentOptions, 'identity' | 'platform' | 'newCsr'>;
-  #tls: (CsrWithKey & { readonly runId: RunId }) | undefined;
+  /** The keys of the latest run, by the name of their certificate. */
+  readonly #tls = new Map<string, CsrWithKey & { readonly rsa: boolean }>();
+  #runId: RunId | undefined;
 
   constructor(options: Pick<AgentOptions, 'identity' | 'platform' | 'newCsr'>) {
     this.#options = options;
   }
 
   /**
-   * Generates one TLS key per run, so that a repeated request does not invalidate a certificate.
+   * Generates one TLS key per run and name, so that a repeated request does not invalidate a certificate.
    *
-   * @throws RefusedError if there is no usable SSH host key
+   * @throws RefusedError if there is no usable SSH host key, or the run has too many names
    */
   async prepare(
     runId: RunId,
-    { tls, sshDirectory, sshKeyName }: WantedKeys,
+    { tls, tlsName = '', rsa = false, sshDirectory, sshKeyName }: WantedKeys,
     signal: AbortSignal,
   ): Promise<PublicKeys> {
     const { identity, platform, newCsr } = this.#options;
     const sshHostKey = sshDirectory === '' ? '' : await platform.readSshHostKey(sshDirectory, sshKeyName);
-    if (tls && this.#tls?.runId !== runId)
-      this.#tls = { ...(await newCsr({ ...noSubject, commonName: identity }, signal, 'ec')), runId };
-    return { csrPem: (tls && this.#tls?.csrPem) || '', sshHostKey };
+    if (!tls) return { csrPem: '', sshHostKey };
+    if (this.#runId !== runId) this.#tls.clear();
+    this.#runId = runId;
+    let key = this.#tls.get(tlsName);
+    if (key === undefined && this.#tls.size > maxNamedCertificates) {
+      const violations = [{ field: 'tls_name', description: `a run may use ${maxNamedCertificates} names` }];
+      throw new RefusedError({ reason: 'ARGUMENT_INVALID', violations });
+    }
+    if (key?.rsa !== rsa)
+      key = { ...(await newCsr({ ...noSubject, commonName: identity }, signal, rsa ? 'rsa' : 'ec')), rsa };
+    this.#tls.set(tlsName, key);
+    return { csrPem: key.csrPem, sshHostKey };
   }
 
   /**
-   * Replaces the content of a file, which is a public key in PEM, with the private key.
+   * Replaces the public key in PEM at the end of a file with the private key.
    *
-   * @throws RefusedError KEY_CHANGED if that is not the latest key
+   * @throws RefusedError KEY_CHANGED if that is not a key of the latest run
    */
-  resolve(file: NodeFile): NodeFile {
-    if (file.content.toString() === this.#tls?.publicKeyPem)
-      return { ...file, content: Buffer.from(this.#tls.privateKeyPem) };
+  readonly resolve = (file: NodeFile): NodeFile => {
+    const text = file.content.toString();
+    for (const { publicKeyPem, privateKeyPem } of this.#tls.values())
+      if (text.endsWith(publicKeyPem))
+        return { ...file, content: Buffer.from(text.slice(0, -publicKeyPem.length) + privateKeyPem) };
     const message = 'tls_key: is not the key from the latest PrepareCertificates';
     throw new RefusedError({ reason: 'KEY_CHANGED', message });
-  }
+  };
 }

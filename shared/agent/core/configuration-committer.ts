@@ -3,6 +3,7 @@
 import { createHash } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import type { RunId } from '../../model/identity.js';
+import type { NodeFile } from '../../model/node-files.js';
 import type { X25519Pair } from '../../trust/key-transfer.js';
 import type { Validity } from '../state/credential-times.js';
 import { planRenewal, validityOf } from '../state/credential-times.js';
@@ -28,8 +29,8 @@ import type { Admission } from './admission.js';
 import type { AgentOptions } from './agent-options.js';
 import { readSettings } from './arguments.js';
 import type { CertificateKeys } from './certificate-keys.js';
-import { type Configuration, filesOf, type ValidatedConfiguration } from './configuration.js';
-import { readKeptFiles, sentCredentials, stayingCredentials } from './configured-credentials.js';
+import { type Configuration, filesOf, tlsKeysOf, type ValidatedConfiguration } from './configuration.js';
+import { readKeptFiles, secretPaths, sentCredentials, stayingCredentials } from './configured-credentials.js';
 import { matchNodeKeys } from './key-match.js';
 import type { CommitGuard, MutationLock } from './mutation-lock.js';
 import { RefusedError } from './refusal.js';
@@ -83,8 +84,8 @@ export class ConfigurationCommitter {
   ): Promise<void> {
     const { store, platform, admission, mutations, clock, provisioningByDefault, onCommitted } =
       this.#options;
-    const { digest, tlsKey, keepOriginals } = configuration;
-    const keyFile = tlsKey && this.#options.certificateKeys.resolve(tlsKey);
+    const { digest, keepOriginals } = configuration;
+    const helperFiles = this.#helperFiles(configuration);
     const hasCredential = configuration.certificatePem !== '' || configuration.serverJwt !== '';
     const own = hasCredential ? await store.readOwnKeys() : noKeys;
     const validated = this.#checkAgainstKeys(configuration, ecdhKeyPair, own);
@@ -98,12 +99,12 @@ export class ConfigurationCommitter {
     const { files, directories, links } = await platform.planFiles({
       sslFolder: validated.sslFolder,
       standardFiles: filesOf(configuration, validated),
-      helperFiles: configuration.files.concat(keyFile ?? []),
+      helperFiles,
       helperDirectories: configuration.directories,
       readOwnKeys: () => store.readOwnKeys(),
     });
     const credentialFiles = sentCredentials(configuration, files);
-    const hasHelperFiles = configuration.files.length > 0;
+    const hasHelperFiles = helperFiles.length > 0;
     const enables = enablesProvisioning(validated.settings, { provisioningByDefault, hasHelperFiles });
     const commit = (state: NodeState, staged: Staged) => {
       const next = {
@@ -113,6 +114,7 @@ export class ConfigurationCommitter {
         keepOriginals,
         links,
         enablesProvisioning: enables || undefined,
+        secretPaths: secretPaths(configuration, files),
         credentialFiles,
         credentials: this.#credentialTimes(configuration),
       };
@@ -136,8 +138,8 @@ export class ConfigurationCommitter {
     ecdhKeyPair: X25519Pair | undefined,
     guard: CommitGuard,
   ): Promise<void> {
-    const { store, platform, mutations, certificateKeys, clock, provisioningByDefault } = this.#options;
-    const { digest, tlsKey, serverJwt, certificatePem, keyPem } = configuration;
+    const { store, platform, mutations, clock, provisioningByDefault } = this.#options;
+    const { digest, serverJwt, certificatePem, keyPem } = configuration;
     const { configuration: installed, pending } = store.state;
     if (installed?.status !== 'INSTALLED') throw new RefusedError({ reason: 'NOT_PROVISIONING' });
     if (pending?.runId === runId && pending.digest === digest)
@@ -152,14 +154,15 @@ export class ConfigurationCommitter {
     };
     const validated = this.#checkAgainstKeys(configuration, ecdhKeyPair, own);
     const keptFiles = isRenewal ? [] : await readKeptFiles(configuration, installed, platform);
-    const hasHelperFiles = configuration.files.length + keptFiles.length > 0;
+    const helperFiles = this.#helperFiles(configuration);
+    const hasHelperFiles = helperFiles.length + keptFiles.length > 0;
     if (!isRenewal && enablesProvisioning(validated.settings, { provisioningByDefault, hasHelperFiles }))
       throw new RefusedError({ reason: 'PROVISIONING_ENABLED' });
     const standardFiles = filesOf(configuration, validated);
     const { files, directories, links } = await platform.planFiles({
       sslFolder: validated.sslFolder,
       standardFiles,
-      helperFiles: configuration.files.concat(tlsKey ? certificateKeys.resolve(tlsKey) : []),
+      helperFiles,
       helperDirectories: configuration.directories,
       readOwnKeys: async () => own,
       renewed: isRenewal ? installed : undefined,
@@ -178,6 +181,7 @@ export class ConfigurationCommitter {
         ...{ runId, kind, digest, replaces, status: 'COMMITTED', staging: staged.staging },
         files: staged.files.slice(0, files.length),
         keepOriginals: configuration.keepOriginals,
+        secretPaths: secretPaths(configuration, files),
         // The paths of kept certificates are already resolved.
         links: links && [...new Set([...links, ...(keptFiles.length > 0 ? (installed.links ?? []) : [])])],
         keys: keys.map(({ path }) => path),
@@ -220,6 +224,11 @@ export class ConfigurationCommitter {
           'has other claims than the installed token; only an update can change them',
         );
     }
+  }
+
+  /** @throws RefusedError if a TLS key is not the node's */
+  #helperFiles(configuration: Configuration): NodeFile[] {
+    return configuration.files.concat(tlsKeysOf(configuration).map(this.#options.certificateKeys.resolve));
   }
 
   #keysOf(runId: RunId): Partial<OwnKeys> {

@@ -1,7 +1,7 @@
 // The domain type of a Configure request, and its conversion to files.
 
 import type { CredentialList } from '../../model/installation.js';
-import type { NodeDirectory, NodeFile } from '../../model/node-files.js';
+import type { NodeDirectory, NodeFile, SecretUse } from '../../model/node-files.js';
 import type { FileContent } from '../state/files.js';
 import { caName, certificateName, privateKeyName, serverTokenFile, settingsFile } from '../state/layout.js';
 import { formatSettings, type Settings } from '../state/settings.js';
@@ -29,6 +29,9 @@ export interface Configuration {
   readonly directories: readonly NodeDirectory[];
   /** Where to install the node's TLS key. The content is its public key. */
   readonly tlsKey?: NodeFile | undefined;
+  /** The same for each named certificate. The content ends with the public key. */
+  readonly namedKeys?: readonly NodeFile[] | undefined;
+  readonly secrets?: SecretUse | undefined;
   /** The time until the first credential expires. Undefined if none does, or if the provisioner is older. */
   readonly credentialsValidForMs?: number | undefined;
   /** Undefined if the provisioner is older. */
@@ -43,6 +46,11 @@ export interface ValidatedConfiguration {
   readonly sslFolder: string;
   /** Decrypted. Empty if no key was sent. */
   readonly privateKeyPem: string;
+}
+
+/** Returns the files into which the node writes a TLS key. They are installed after `files`. */
+export function tlsKeysOf({ namedKeys = [], tlsKey }: Configuration): NodeFile[] {
+  return namedKeys.concat(tlsKey ?? []);
 }
 
 /** Returns the standard files of a configuration. A private key precedes its certificate. */

@@ -1,10 +1,12 @@
-// Determines which credentials a configuration has: those that Configure delivers, and those that stay on the node.
+// Determines which of a configuration's files are credentials, delivered or staying on the node, and which hold secrets.
 
 import { hash } from 'node:crypto';
+import { basename } from 'node:path';
 import { credentialFilesOf, inferCredentialFiles, pathsOfCredential } from '../state/credential-files.js';
 import type { FileContent } from '../state/files.js';
+import { privateKeyName, settingsFile } from '../state/layout.js';
 import type { CommittedConfiguration, CredentialFile } from '../state/node-state.js';
-import type { Configuration } from './configuration.js';
+import { type Configuration, tlsKeysOf } from './configuration.js';
 import type { Platform } from './platform.js';
 import { RefusedError } from './refusal.js';
 
@@ -15,19 +17,49 @@ import { RefusedError } from './refusal.js';
  * @throws RefusedError if the call lacks a listed credential
  */
 export function sentCredentials(
-  { credentials, files, tlsKey }: Configuration,
+  configuration: Configuration,
   planned: readonly FileContent[],
 ): CredentialFile[] | undefined {
-  const helperFiles = planned.slice(planned.length - files.length - (tlsKey ? 1 : 0));
-  return credentials?.sent.map(({ kind, path, terms }) => {
-    const file =
-      path === ''
-        ? inferCredentialFiles(planned).find((each) => each.kind === kind)
-        : helperFiles[files.findIndex((each) => each.path === path)];
-    if (file !== undefined) return { kind, path: file.path, terms, issuedAt: credentials.sentAt };
-    const violations = [{ field: 'credentials.sent', description: `the request has no file for ${kind}` }];
-    throw new RefusedError({ reason: 'ARGUMENT_INVALID', violations });
+  const { credentials } = configuration;
+  return credentials?.sent.map(({ kind, path, terms, named }) => {
+    const locate = (requested: string) => {
+      const found =
+        requested === ''
+          ? inferCredentialFiles(planned).find((each) => each.kind === kind)?.path
+          : plannedPath(configuration, planned, requested);
+      if (found !== undefined) return found;
+      const violations = [{ field: 'credentials.sent', description: `the request has no file for ${kind}` }];
+      throw new RefusedError({ reason: 'ARGUMENT_INVALID', violations });
+    };
+    return {
+      ...{ kind, path: locate(path), terms, issuedAt: credentials.sentAt },
+      ...(named && {
+        named: { ...named, keyPath: locate(named.keyPath), caPath: named.caPath && locate(named.caPath) },
+      }),
+    };
   });
+}
+
+/** Returns the installed paths of the files that hold a secret, or undefined if there is none. */
+export function secretPaths(
+  configuration: Configuration,
+  planned: readonly FileContent[],
+): string[] | undefined {
+  const { secrets, keyPem } = configuration;
+  const standard = secrets?.standardFiles ? [settingsFile, keyPem && privateKeyName] : [];
+  return secrets?.paths
+    .flatMap((path) => plannedPath(configuration, planned, path) ?? [])
+    .concat(standard.flatMap((name) => planned.find(({ path }) => basename(path) === name)?.path ?? []));
+}
+
+function plannedPath(
+  configuration: Configuration,
+  planned: readonly FileContent[],
+  path: string,
+): string | undefined {
+  const requested = configuration.files.concat(tlsKeysOf(configuration));
+  const index = requested.findIndex((each) => each.path === path);
+  return index === -1 ? undefined : planned.at(index - requested.length)?.path;
 }
 
 /** Returns the installed credentials that an update keeps, or that a renewal does not replace. */
@@ -38,7 +70,10 @@ export function stayingCredentials(
 ): CredentialFile[] {
   if (credentials === undefined) return [];
   return credentialFilesOf(installed)
-    .filter(({ kind }) => !credentials.sent.some((each) => each.kind === kind))
+    .filter(
+      ({ kind, named }) =>
+        !credentials.sent.some((each) => each.kind === kind && each.named?.name === named?.name),
+    )
     .filter(({ path }) => isRenewal || credentials.keptPaths.includes(path));
 }
 
@@ -59,7 +94,7 @@ export async function readKeptFiles(
   for (const keptPath of credentials?.keptPaths ?? []) {
     const credential = credentialFilesOf(installed).find(({ path }) => path === keptPath);
     if (credential === undefined) throw refuse(keptPath);
-    for (const path of pathsOfCredential(credential)) {
+    for (const path of new Set(pathsOfCredential(credential))) {
       const file = installed.files.find((each) => each.path === path);
       const content = (await platform.readCredentialFile(path)) ?? '';
       if (file?.sha256 !== hash('sha256', content)) throw refuse(path);

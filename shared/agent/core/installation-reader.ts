@@ -62,7 +62,13 @@ export class InstallationReader {
     if (cached?.version === version) return cached.credential;
     const texts = await Promise.all(paths.map((path) => this.#disk.readCredentialFile(path)));
     const isEdited = paths.some((path) => modified.includes(path));
-    const credential = describe(file, [...texts, ...hostKeys], isEdited);
+    const { named } = file;
+    const credential = {
+      ...describe(file, [...texts, ...hostKeys], isEdited),
+      ...(named && { name: named.name }),
+      // The node cannot compute the digest without the root certificates.
+      ...(named?.caPath === '' && { authority: named.authority }),
+    };
     if (!texts.includes(undefined)) this.#cache.set(file.path, { version, credential });
     return credential;
   }

@@ -4,7 +4,7 @@ import { hash } from 'node:crypto';
 import type { Clock, Timer } from '../../async/clock.js';
 import { Semaphore } from '../../async/semaphore.js';
 import type { CheckIn } from '../../model/check-in.js';
-import { credentialNames, type Installation, isBroken } from '../../model/installation.js';
+import { describeCredential, type Installation, isBroken } from '../../model/installation.js';
 import type { Logger } from '../../telemetry/logger.js';
 import type { CommittedConfiguration } from '../state/node-state.js';
 import { InstallationReader } from './installation-reader.js';
@@ -68,7 +68,7 @@ export class InstallationWatch {
     for (const { kind, path, state } of credentials.filter(isBroken))
       this.#options.log.warn(
         { event: 'credential_unusable', path, why: state },
-        `the ${credentialNames[kind]} or its key is missing, damaged or replaced; requesting a renewal`,
+        `the ${describeCredential(kind)} or its key is missing, damaged or replaced; requesting a renewal`,
       );
   }
 }

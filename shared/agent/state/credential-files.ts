@@ -13,8 +13,9 @@ const companions: Readonly<Record<CredentialKind, readonly string[]>> = {
   HELPER_CERTIFICATE: [privateKeyName],
 };
 
-/** Returns the paths of the credential, its key and its CAs, as far as it has them. */
-export function pathsOfCredential({ kind, path }: CredentialFile): string[] {
+/** Returns the paths of the credential, its key and its CAs, as far as it has them. A combined file occurs twice. */
+export function pathsOfCredential({ kind, path, named }: CredentialFile): string[] {
+  if (named) return [path, named.keyPath].concat(named.caPath || []);
   return [path, ...companions[kind].map((name) => join(dirname(path), name))];
 }
 

@@ -56,6 +56,7 @@ const configurationSchema = z.object({
   directories: z.array(entry).optional(),
   replaces: z.array(z.string()).default([]),
   links: z.array(z.string()).optional(),
+  secret_paths: z.array(z.string()).optional(),
   keep_originals: z.literal(true).optional(),
   enables_provisioning: z.literal(true).optional(),
   credentials: z.object({ issued_at: z.number(), renew_at: z.number(), expires_at: z.number() }).nullish(),
@@ -67,6 +68,9 @@ const configurationSchema = z.object({
         kind: z.enum(credentialKinds),
         path: z.string(),
         terms: z.string().optional(),
+        named: z
+          .object({ name: z.string(), keyPath: z.string(), caPath: z.string(), authority: z.string() })
+          .optional(),
         issued_at: z.number().optional(),
       }),
     )
@@ -174,6 +178,7 @@ function encodeConfiguration(configuration: CommittedConfiguration): z.input<typ
     directories: configuration.directories?.map((each) => ({ ...each, mode: formatMode(each.mode) })),
     replaces: [...configuration.replaces],
     links: configuration.links && [...configuration.links],
+    secret_paths: configuration.secretPaths && [...configuration.secretPaths],
     keep_originals: configuration.keepOriginals,
     enables_provisioning: configuration.enablesProvisioning,
     credentials: times && { issued_at: times.issuedAt, renew_at: times.renewAt, expires_at: times.expiresAt },
@@ -197,6 +202,7 @@ function decodeConfiguration(configuration: z.output<typeof configurationSchema>
     directories: configuration.directories?.map((each) => ({ ...each, mode: each.mode })),
     replaces: configuration.replaces,
     links: configuration.links,
+    secretPaths: configuration.secret_paths,
     keepOriginals: configuration.keep_originals,
     enablesProvisioning: configuration.enables_provisioning,
     credentials: times && { issuedAt: times.issued_at, renewAt: times.renew_at, expiresAt: times.expires_at },

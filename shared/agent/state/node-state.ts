@@ -2,7 +2,7 @@
 // whole, so every transition is atomic.
 
 import type { Identity, RunId } from '../../model/identity.js';
-import type { Credential } from '../../model/installation.js';
+import type { Credential, NamedCertificate } from '../../model/installation.js';
 import type { DirectoryPlan } from './files.js';
 
 /** The stage that a run has reached on the node. A run without a record is at stage NONE. */
@@ -68,6 +68,8 @@ export interface CommittedConfiguration {
   readonly keepOriginals?: true | undefined;
   /** The symbolic links in the requested paths. Undefined if an older version committed the configuration. */
   readonly links?: readonly string[] | undefined;
+  /** The files that hold a secret. */
+  readonly secretPaths?: readonly string[] | undefined;
   /** Null if no credential expires. Undefined if an older version committed the configuration. */
   readonly credentials?: CredentialTimes | null | undefined;
   /** The last update or renewal that was activated. `runId` and `digest` stay those of the provisioning run. */
@@ -81,6 +83,7 @@ export interface CommittedConfiguration {
 /** A token or a certificate among a configuration's files. */
 export interface CredentialFile extends Pick<Credential, 'kind' | 'terms' | 'issuedAt'> {
   readonly path: string;
+  readonly named?: NamedCertificate | undefined;
 }
 
 /** The times of the credential that expires first, in Unix milliseconds. */

@@ -78,3 +78,14 @@ test('reads refuse, and ignores both keys if they have another type', () => {
     ],
   });
 });
+
+test.each([
+  [[{ cert_file: 'a' }], 'certificates[0]: needs directory, bundle, or both'],
+  [[{ bundle: 'a', key_file: 'b' }], 'remove cert_file and key_file'],
+  [[{ directory: 'a', cert_file: '../b' }], 'cert_file: ../b must not contain ".."'],
+  [[{ bundle: 'a', usage: 'peer' }], 'usage: expected one of server, client, both'],
+  [[{ directory: 'a' }, { directory: 'a', bundle: 'b' }], 'a/ca.pem would be written twice'],
+  [Array.from({ length: 17 }, (_, index) => ({ bundle: `a${index}` })), 'the limit is 16'],
+])('rejects a list of certificates: %#', (certificates, message) => {
+  expect(() => parseReply(JSON.stringify({ issue_certificate: { certificates } }))).toThrow(message);
+});

@@ -238,3 +238,21 @@ test("rejects a CA's certificate that also contains the bytes of an ordinary one
   const request = { csrPem: '', publicKeyPem, names: [], lifetimeMs: dayMs };
   expect(() => verifyIssued(parseCertificates(publicKeyPem), request, [], now)).toThrow('is that of a CA');
 });
+
+test('checks the names of every certificate', () => {
+  const terms = {
+    directory: '/t',
+    names: ['slipway.ops.example.net'],
+    lifetimeMs: dayMs,
+    owner: '',
+    group: '',
+  };
+  for (const request of [{ ssh: terms }, { named: [{ ...terms, names: undefined }, terms] }])
+    expect(issuerWith().issuer.check(identity, request)?.reason).toBe('CERTIFICATE_DENIED');
+});
+
+test('rejects a certificate that allows more than the requested use', async () => {
+  const request = { ...csr, names: [identity], lifetimeMs: dayMs };
+  const chain = await rootSigner.sign(request);
+  expect(() => verifyIssued(chain, { ...request, usage: 'client' }, [], now)).toThrow('but usage is client');
+});

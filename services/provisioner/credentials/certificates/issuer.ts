@@ -10,13 +10,14 @@ import type { Credential } from '../../../../shared/model/installation.js';
 import type { NodeFile } from '../../../../shared/model/node-files.js';
 import { clip } from '../../../../shared/text.js';
 import { expiryOf } from '../../../../shared/tls/certificate-chain.js';
-import { sshFile, tlsFiles, tlsKeyFile } from '../../model/certificate-files.js';
+import { sshFile, tlsFiles, tlsKeyFile, tlsPathsOf } from '../../model/certificate-files.js';
 import { canonicalName } from '../../model/certificate-name.js';
 import type {
   CertificateRequest,
   IssuedCertificates,
   TlsCertificateRequest,
 } from '../../model/certificate-request.js';
+import { tlsRequestsOf } from '../../model/certificate-request.js';
 import type { CertificateKeys } from '../../model/node-agent.js';
 import type { Authorities } from '../../model/update-changes.js';
 import { checkCsr } from '../csr/csr.js';
@@ -25,7 +26,7 @@ import type { DenyList } from '../csr/deny-list.js';
 import type { CertificateGuard } from './certificate-guard.js';
 import { isRemoteHost } from './certificate-guard.js';
 import { CurrentAuthority } from './current-authority.js';
-import { nameProblem } from './path-rules.js';
+import { allowsUsage, nameProblem } from './path-rules.js';
 import { type Signer, SignerError } from './signer.js';
 import { signHostKey, sshFingerprintOf } from './ssh-authority.js';
 import { verifyIssued } from './verify.js';
@@ -111,9 +112,10 @@ export class CertificateIssuer {
   }
 
   /** Returns why the request would not be signed, whatever the node's keys. Calls no signer. */
-  check(identity: Identity, { tls, ssh }: CertificateRequest): IssueFailure | undefined {
+  check(identity: Identity, request: CertificateRequest): IssueFailure | undefined {
+    const [tls, ssh] = [tlsRequestsOf(request), request.ssh];
     const { signer, sshAuthority } = this.#options;
-    if (tls && signer === undefined) {
+    if (tls.length > 0 && signer === undefined) {
       return failed(
         'SIGNING_FAILED',
         'a TLS certificate was requested, but there is no node CA; set certificates.ca_cert and ca_key, or certificates.vault',
@@ -124,8 +126,14 @@ export class CertificateIssuer {
         'SIGNING_FAILED',
         'an SSH certificate was requested, but certificates.ssh_ca_key is not set',
       );
-    const tlsNames = tls ? (tls.names ?? [identity]) : [];
-    for (const name of [...tlsNames, ...(ssh ? [identity] : [])]) {
+    for (const { usage } of tls)
+      if (usage && !allowsUsage(signer?.chain ?? [], `${usage}Auth`))
+        return failed(
+          'CERTIFICATE_DENIED',
+          `the node CA's extended key usage allows no ${usage} certificate`,
+        );
+    const tlsNames = tls.flatMap(({ names }) => names ?? identity);
+    for (const name of [...tlsNames, ...(ssh ? [identity, ...(ssh.names ?? [])] : [])]) {
       const why =
         this.#denial(name) ?? nameProblem(name, tlsNames.includes(name) ? (signer?.chain ?? []) : []);
       if (why !== undefined)
@@ -142,7 +150,7 @@ export class CertificateIssuer {
     const denied = this.check(identity, request);
     if (denied !== undefined) return denied;
     const { signer, sshAuthority, clock } = this.#options;
-    const { tls, ssh } = request;
+    const { ssh } = request;
     const files: NodeFile[] = [];
     const credentials: Credential[] = [];
     if (ssh && sshAuthority) {
@@ -151,7 +159,7 @@ export class CertificateIssuer {
       const now = clock.now();
       // The certificate has whole seconds.
       const expiresAt = Math.floor((now + ssh.lifetimeMs) / 1_000) * 1_000;
-      const line = signHostKey(sshAuthority.current, sshHostKey, identity, { now, expiresAt });
+      const line = signHostKey(sshAuthority.current, sshHostKey, identity, { now, expiresAt }, ssh.names);
       const file = sshFile(ssh, sshHostKey.type, line);
       const authority = this.#sshFingerprintOf(sshAuthority.current);
       files.push(file);
@@ -163,15 +171,21 @@ export class CertificateIssuer {
         authority,
       });
     }
-    if (!tls || !signer) return { kind: 'ISSUED', files, tlsKey: undefined, credentials };
+    let tlsKey: NodeFile | undefined;
+    const namedKeys: NodeFile[] = [];
+    if (!signer) return { kind: 'ISSUED', files, tlsKey, credentials };
     try {
-      const issued = await this.#issueTls(signer, identity, tls, keys.csrPem);
-      if (issued.kind !== 'ISSUED') return issued;
-      return {
-        ...issued,
-        files: [...issued.files, ...files],
-        credentials: [...issued.credentials, ...credentials],
-      };
+      // Each certificate goes to the front, because older agents expect the SSH certificate last.
+      for (const tls of tlsRequestsOf(request).reverse()) {
+        const csrPem = tls.paths ? keys.namedCsrs?.get(tls.paths.certificate) : keys.csrPem;
+        const issued = await this.#issueTls(signer, identity, tls, csrPem ?? '');
+        if ('reason' in issued) return issued;
+        files.unshift(...issued.files);
+        credentials.unshift(issued.credential);
+        if (tls.paths) namedKeys.unshift(issued.key);
+        else tlsKey = issued.key;
+      }
+      return { kind: 'ISSUED', files, tlsKey, ...(namedKeys.length > 0 && { namedKeys }), credentials };
     } catch (error) {
       if (error instanceof CsrError) return failed(error.reason, error.message);
       if (!(error instanceof SignerError)) throw error;
@@ -188,11 +202,17 @@ export class CertificateIssuer {
     identity: Identity,
     tls: TlsCertificateRequest,
     csrPem: string,
-  ): Promise<IssueResult> {
+  ): Promise<IssueFailure | { files: NodeFile[]; key: NodeFile; credential: Credential }> {
     const { denyList, guard, trusted, clock } = this.#options;
     // A signer may copy names from the CSR, so it may have none but the identity.
     const { publicKeyPem } = checkCsr(csrPem, identity, denyList, []);
-    const request = { csrPem, publicKeyPem, names: tls.names ?? [identity], lifetimeMs: tls.lifetimeMs };
+    const request = {
+      csrPem,
+      publicKeyPem,
+      names: tls.names ?? [identity],
+      lifetimeMs: tls.lifetimeMs,
+      usage: tls.usage,
+    };
     const chain = verifyIssued(await signer.sign(request), request, trusted(), clock.now());
     this.outage = undefined;
     const certificate = chain.slice(0, -1).join('');
@@ -203,11 +223,12 @@ export class CertificateIssuer {
     const credential: Credential = {
       kind: 'TLS_CERTIFICATE',
       state: 'INTACT',
-      path: files[0]?.path,
+      ...(tls.paths && { name: tls.paths.certificate }),
+      path: tlsPathsOf(tls).certificate,
       expiresAt: expiryOf(chain),
       authority: this.#tlsAuthority?.digestOf(chain.slice(1)),
     };
-    return { kind: 'ISSUED', files, tlsKey: tlsKeyFile(tls, publicKeyPem), credentials: [credential] };
+    return { files, key: tlsKeyFile(tls, publicKeyPem, certificate), credential };
   }
 
   #denial(name: string): string | undefined {

@@ -38,6 +38,10 @@ const { digitalSignature, keyEncipherment } = x509.KeyUsageFlags;
 const noAuthority = new x509.BasicConstraintsExtension(false, undefined, true);
 const signingUsage = new x509.KeyUsagesExtension(digitalSignature, true);
 const rsaUsage = new x509.KeyUsagesExtension(digitalSignature | keyEncipherment, true);
+const singleUsages = {
+  server: new x509.ExtendedKeyUsageExtension([x509.ExtendedKeyUsage.serverAuth]),
+  client: new x509.ExtendedKeyUsageExtension([x509.ExtendedKeyUsage.clientAuth]),
+};
 
 /**
  * @param certificatesPem the CA's certificate and its issuers, in any order
@@ -110,7 +114,12 @@ export class LocalSigner implements Signer {
     return this.chain;
   }
 
-  async sign({ publicKeyPem, names, lifetimeMs }: SigningRequest): Promise<readonly X509Certificate[]> {
+  async sign({
+    publicKeyPem,
+    names,
+    lifetimeMs,
+    usage,
+  }: SigningRequest): Promise<readonly X509Certificate[]> {
     const { chain, name: issuer, keyId, usages, key } = this.#authority.current;
     const now = this.#clock.now();
     const problem = datesProblem(chain, now);
@@ -130,7 +139,7 @@ export class LocalSigner implements Signer {
       extensions: [
         noAuthority,
         publicKey.algorithm.name.startsWith('RSA') ? rsaUsage : signingUsage,
-        usages,
+        usage ? singleUsages[usage] : usages,
         // RFC 5280 requires the extension to be critical if the subject is empty.
         new x509.SubjectAlternativeNameExtension(
           names.map((value): x509.JsonGeneralName => ({ type: isIP(value) === 0 ? 'dns' : 'ip', value })),

@@ -10,6 +10,8 @@ export interface SigningRequest {
   /** In the form that `canonicalName` returns. */
   readonly names: readonly string[];
   readonly lifetimeMs: number;
+  /** The only use to allow. */
+  readonly usage?: 'server' | 'client' | undefined;
 }
 
 export interface Signer {

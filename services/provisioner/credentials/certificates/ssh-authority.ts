@@ -50,7 +50,7 @@ export function sshPublicKeyOf(authority: KeyObject): string {
 }
 
 /**
- * Returns the line of a certificate whose only principal is the identity. Without one, it would be valid for every host.
+ * Returns the line of a certificate for the identity and further names. Without a principal, it would be valid for every host.
  *
  * @param validity Unix milliseconds
  */
@@ -59,6 +59,7 @@ export function signHostKey(
   hostKey: SshPublicKey,
   identity: Identity,
   validity: { readonly now: number; readonly expiresAt: number },
+  names: readonly string[] = [],
 ): string {
   const type = `${hostKey.type}-cert-v01@openssh.com`;
   const times = Buffer.alloc(16);
@@ -69,7 +70,7 @@ export function signHostKey(
     sshStrings(type, nonce, ...hostKey.fields),
     serial,
     hostCertificate,
-    sshStrings(identity, sshStrings(identity)),
+    sshStrings(identity, sshStrings(...new Set([identity, ...names]))),
     times,
     // There are no critical options or extensions, and one field is reserved.
     sshStrings('', '', '', sshStrings(keyType, rawPublicKey(authority))),

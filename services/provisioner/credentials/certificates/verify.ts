@@ -126,8 +126,13 @@ export function verifyIssued(
   const outage = datesProblem(issuers, now);
   if (outage !== undefined) throw new SignerError('UNAVAILABLE', outage);
   // A Vault role can issue certificates for clients only.
-  if (usagesOf([leaf, ...issuers]).length === 0)
+  const usages = usagesOf([leaf, ...issuers]);
+  if (usages.length === 0)
     throw fail('has an extended key usage that allows neither a TLS server nor a client');
+  if (request.usage && usages.join() !== `${request.usage}Auth`)
+    throw fail(
+      `allows ${usages.join(' and ')}, but usage is ${request.usage}; remove usage, or change server_flag and client_flag in Vault's role`,
+    );
   const violation = leafProblem(leaf, issuers);
   if (violation !== undefined) throw fail(`is invalid: ${violation}`);
   const expiresAt = expiryOf([leaf]);

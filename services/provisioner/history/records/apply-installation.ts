@@ -1,7 +1,7 @@
 // Computes how a node's reported installation changes its record. No event is needed to recover this change after a
 // crash, because the node's next check-in repeats it.
 
-import { type Credential, earliestExpiry } from '../../../../shared/model/installation.js';
+import { type Credential, credentialId, earliestExpiry } from '../../../../shared/model/installation.js';
 import type { DeliveryMatch } from '../../model/delivery-match.js';
 import { installedRun, type NodeRecord, type RecordedInstallation } from '../../model/node-record.js';
 import type { Change } from './record-change.js';
@@ -18,7 +18,9 @@ export function installed(
   const { profile, revision } = delivery ?? recorded ?? {};
   const expiresAt = earliestExpiry(credentials);
   const unchanged = credentials.filter((each) => before?.credentials.some((old) => isSame(old, each)));
-  const failures = record.renewalFailures?.filter(({ kind }) => unchanged.some((each) => each.kind === kind));
+  const failures = record.renewalFailures?.filter((each) =>
+    unchanged.map(credentialId).includes(credentialId(each)),
+  );
   return {
     installation: { ...details, configurationId, credentials, source },
     ...(before?.configurationId !== configurationId && { assessment: undefined }),
@@ -31,5 +33,7 @@ export function installed(
 }
 
 function isSame(one: Credential, other: Credential): boolean {
-  return one.kind === other.kind && one.state === other.state && one.issuedAt === other.issuedAt;
+  return (
+    credentialId(one) === credentialId(other) && one.state === other.state && one.issuedAt === other.issuedAt
+  );
 }

@@ -2,7 +2,7 @@
 
 import type { CheckIn } from '../../../../shared/model/check-in.js';
 import type { RunId } from '../../../../shared/model/identity.js';
-import { credentialKinds } from '../../../../shared/model/installation.js';
+import { credentialId } from '../../../../shared/model/installation.js';
 import type { EventOf } from '../../model/event.js';
 import { isRenewable } from '../../model/node-condition.js';
 import type { NodeRecord, RecordedUpdate, UpdateState } from '../../model/node-record.js';
@@ -57,7 +57,9 @@ export function updated(
         // The node has not confirmed the request, so there is nothing to retry.
         ...(event.state === 'UNCHANGED' &&
           isOnRequest(run) && {
-            renewalFailures: record.renewalFailures?.filter(({ kind }) => !run.credentials?.includes(kind)),
+            renewalFailures: record.renewalFailures?.filter(
+              (each) => !run.credentials?.includes(credentialId(each)),
+            ),
           }),
       };
     case 'UPDATE_CONFIRMED':
@@ -67,7 +69,9 @@ export function updated(
         updatedBy: runId,
         ...(!event.renewal && { lastDelivered: runId }),
         // The service of a credential that still fails has not been activated.
-        ...(!record.renewalFailures?.some(({ kind }) => run?.credentials?.includes(kind) === false) && {
+        ...(!record.renewalFailures?.some(
+          (each) => run?.credentials?.includes(credentialId(each)) === false,
+        ) && {
           rollbackFailedAt: undefined,
         }),
         credentialExpiresAt: event.credentialExpiresAt,
@@ -89,15 +93,17 @@ function isOnRequest({ cause }: RecordedUpdate): boolean {
 
 /** Notes a failure for each credential of the renewal that needs one. */
 function renewalFailed({ installation, renewalFailures = [] }: NodeRecord, renewal: RecordedUpdate): Change {
-  const { runId, since, reason, message, credentials = credentialKinds } = renewal;
+  const { runId, since, reason, message, credentials } = renewal;
   if (concernsWholeNode(reason)) return undefined;
   const wasRequested = isOnRequest(renewal);
   const failures = (installation?.credentials ?? []).flatMap((credential): RenewalFailure | [] => {
-    const { kind } = credential;
-    const last = renewalFailures.find((each) => each.kind === kind);
-    if (!credentials.includes(kind) || !(wasRequested || isRenewable(credential, since))) return last ?? [];
-    const attempts = (last?.attempts ?? 0) + Number(credentials.length === 1 && last?.runId !== runId);
-    return { kind, attempts, runId, since, reason, message, wasRequested };
+    const { kind, name } = credential;
+    const id = credentialId(credential);
+    const last = renewalFailures.find((each) => credentialId(each) === id);
+    if (credentials?.includes(id) === false || !(wasRequested || isRenewable(credential, since)))
+      return last ?? [];
+    const attempts = (last?.attempts ?? 0) + Number(credentials?.length === 1 && last?.runId !== runId);
+    return { kind, ...(name && { name }), attempts, runId, since, reason, message, wasRequested };
   });
   return { renewalFailures: failures };
 }

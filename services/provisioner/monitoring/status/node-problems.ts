@@ -1,7 +1,7 @@
 // Finds the problems of a confirmed node, with advice for the operator.
 
 import { posix } from 'node:path';
-import { credentialNames } from '../../../../shared/model/installation.js';
+import { credentialId, describeCredential } from '../../../../shared/model/installation.js';
 import { isCallHome } from '../../../../shared/model/route.js';
 import { isWithdrawn } from '../../../../shared/model/withdrawn-update.js';
 import {
@@ -83,9 +83,9 @@ export function problemsOf(record: NodeRecord, isEnrolled: boolean, now: number)
   return [
     ...earlierRollback(record, renewals, now),
     ...(alarm === 'EXPIRED' ? credentials(`has credentials that expired ${span} ago`) : []),
-    ...unusableCredentials(record, now).map(({ kind, fault, path = '' }) => ({
+    ...unusableCredentials(record, now).map(({ kind, name, fault, path = '' }) => ({
       reason: 'CREDENTIALS_UNUSABLE',
-      summary: `cannot use its ${credentialNames[kind]}, which ${faultTexts[fault]}`,
+      summary: `cannot use its ${describeCredential(credentialId({ kind, name }))}, which ${faultTexts[fault]}`,
       message:
         record.installation?.modifiedPaths
           .filter((each) => posix.dirname(each) === posix.dirname(path))
@@ -145,7 +145,10 @@ function renewalsOf(record: NodeRecord, now: number): (Attempt & { readonly titl
   const runs = new Map<string, Attempt>(last && [[last.runId, last]]);
   for (const failure of failures) runs.set(failure.runId, { ...failure, state: 'FAILED' });
   return [...runs].map(([runId, attempt]) => {
-    const names = failures.filter((each) => each.runId === runId).map(({ kind }) => credentialNames[kind]);
+    const names = failures
+      .filter((each) => each.runId === runId)
+      .map(credentialId)
+      .map(describeCredential);
     return {
       ...attempt,
       title: names.length === 0 ? 'a renewal' : `a renewal of its ${names.join(' and ')}`,

@@ -8,7 +8,7 @@ import { unsignedServerClaims } from '../../../../shared/trust/server-token.js';
 import type { HelperDryRun, HelperDryRunner } from '../../configuration/helper/dry-run.js';
 import { encodeInput } from '../../configuration/helper/input.js';
 import type { SigningSource } from '../../credentials/tokens/signing.js';
-import type { HelperInput, HelperReply } from '../../model/helper.js';
+import type { HelperInput, HelperReply, NodeSupport } from '../../model/helper.js';
 import type { DecisionContext } from '../../run/decision.js';
 import type { RunFeatures } from '../../run/run-context.js';
 import { encryptFor } from '../../run/steps/make-credentials.js';
@@ -77,12 +77,9 @@ export async function dryRun(
   );
 }
 
-interface ResolvedInput {
+/** The node's features are known only if the input comes from its last run. */
+interface ResolvedInput extends NodeSupport {
   readonly inputJson: string;
-  /** Known only if the input comes from a host's last run. */
-  readonly nodeSupportsFiles?: boolean | undefined;
-  readonly nodeSupportsDirectories?: boolean | undefined;
-  readonly nodeSupportsCertificates?: boolean | undefined;
 }
 
 async function dryRunOn(
@@ -147,6 +144,8 @@ async function inputOf({ inputs, storedInput }: DryRunOptions, identity: Identit
       nodeSupportsFiles: last.nodeSupportsFiles,
       nodeSupportsDirectories: last.nodeSupportsDirectories,
       nodeSupportsCertificates: last.nodeSupportsCertificates,
+      nodeSupportsNamedCertificates: last.nodeSupportsNamedCertificates,
+      nodeSupportsSecrets: last.nodeSupportsSecrets,
     };
   const message = `no recent helper input is cached for ${identity}; pass one with slipway helper test --input FILE`;
   throw new ControlError('NOT_NOW', 'NOTHING_FETCHED', message);

@@ -4,6 +4,7 @@
 import { formatDuration } from '../../../../shared/config/durations.js';
 import { count } from '../../../../shared/text.js';
 import type { ServerTokenClaims } from '../../../../shared/trust/server-token.js';
+import { tlsRequestsOf } from '../../model/certificate-request.js';
 import type { HelperReply } from '../../model/helper.js';
 import type { FailureReason, OutcomeKind, RefusalReason, UpgradeFailureReason } from '../../model/outcome.js';
 import { type DecisionContext, decide } from '../../run/decision.js';
@@ -74,11 +75,14 @@ export function predictOutcome(
 }
 
 function configured({ configuration, files, msg, issueCertificate }: HelperReply): string {
-  const { tls, ssh } = issueCertificate ?? {};
+  const ssh = issueCertificate?.ssh;
   const parts = [
     ...(configuration.size === 0 ? [] : [count(configuration.size, 'setting')]),
     ...(files.length === 0 ? [] : [count(files.length, 'file')]),
-    ...(tls ? [`a TLS certificate for ${tls.names?.join(', ') ?? 'its identity'} in ${tls.directory}`] : []),
+    ...tlsRequestsOf(issueCertificate).map(
+      (tls) =>
+        `a TLS certificate for ${tls.names?.join(', ') ?? 'its identity'} in ${tls.paths?.certificate ?? tls.directory}`,
+    ),
     ...(ssh ? [`an SSH host certificate in ${ssh.directory}`] : []),
   ];
   return `the node would be configured with ${parts.join(' and ')} and restarted${msg === '' ? '' : `: ${msg}`}`;

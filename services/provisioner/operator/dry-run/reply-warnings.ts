@@ -4,6 +4,7 @@ import { monthWarning } from '../../../../shared/config/durations.js';
 import { suggestion } from '../../../../shared/config/nearest.js';
 import { pathOf } from '../../configuration/helper/fields.js';
 import { type JsonMember, parseJson } from '../../configuration/helper/json.js';
+import { certificateKeys } from '../../configuration/helper/reply-certificates.js';
 import type { HelperReply } from '../../model/helper.js';
 import type { RunFeatures } from '../../run/run-context.js';
 
@@ -33,9 +34,9 @@ const replyKeys = [
 /** The known keys of each fixed-key object in the reply, by path. */
 const fixedObjects: ReadonlyMap<string, readonly string[]> = new Map([
   ['', replyKeys],
-  ['issue_certificate', ['tls', 'ssh']],
-  ['issue_certificate.tls', ['directory', 'names', 'lifetime', 'owner', 'group']],
-  ['issue_certificate.ssh', ['directory', 'lifetime']],
+  ['issue_certificate', certificateKeys.request],
+  ['issue_certificate.tls', certificateKeys.tls],
+  ['issue_certificate.ssh', certificateKeys.ssh],
   ['server_claims', ['ou', 'exp', 'collectives', 'pub_subjects', 'permissions']],
   ['server_claims.permissions', ['submission', 'streams', 'governor', 'service_host']],
 ]);

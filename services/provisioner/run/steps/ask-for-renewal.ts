@@ -1,8 +1,8 @@
 // HELPER step of a renewal: confirms that the node needs new credentials, and decides their names, claims and paths.
 
-import { type Credential, credentialKinds, credentialNames } from '../../../../shared/model/installation.js';
+import { type Credential, credentialId, describeCredential } from '../../../../shared/model/installation.js';
 import { isAbsoluteExp } from '../../credentials/tokens/server-claims.js';
-import { hasKnownFiles, kindsOf } from '../../model/delivery.js';
+import { credentialIdsOf, hasKnownFiles } from '../../model/delivery.js';
 import type { HelperReply } from '../../model/helper.js';
 import { isRenewable } from '../../model/node-condition.js';
 import { failedOnNode } from '../../model/node-record.js';
@@ -40,7 +40,7 @@ const unknownFiles = { profile: '', revision: '', digestKey: '', digests: {} };
 export async function askForRenewal(run: RunContext): Promise<StepResult> {
   const {
     runId,
-    credentials: requested = credentialKinds,
+    credentials: requested,
     record,
     cause,
     lastFailure,
@@ -48,7 +48,7 @@ export async function askForRenewal(run: RunContext): Promise<StepResult> {
   const deliveries = required(run.deliveries, 'the deliveries');
   const match = await orDeferral(matchInstalled(run));
   if ('outcome' in match) return match;
-  const selected = match.credentials.filter(({ kind }) => requested.includes(kind));
+  const selected = match.credentials.filter((each) => requested?.includes(credentialId(each)) ?? true);
   // An older agent cannot confirm its request, so only the rate limits apply to it.
   const isRequested =
     cause === 'REQUESTED' && (failedOnNode(lastFailure) || run.inventory?.renewalDue !== false);
@@ -78,19 +78,19 @@ export async function askForRenewal(run: RunContext): Promise<StepResult> {
   const grant = fresh && !wasDelivered ? current : last;
   if (grant === undefined) return asked;
 
-  const granted = kindsOf(grant.credentials).filter(
-    (kind) => kind !== 'SERVER_TOKEN' || run.settings.features.ed25519,
+  const granted = credentialIdsOf(grant.credentials).filter(
+    (id) => id !== 'SERVER_TOKEN' || run.settings.features.ed25519,
   );
-  const kinds = selected.map(({ kind }) => kind).filter((kind) => granted.includes(kind));
-  const hasFixedExpiry = kinds.includes('SERVER_TOKEN') && isAbsoluteExp(grant.credentials.serverClaims?.exp);
-  const helperSigns = kinds.includes('HELPER_CERTIFICATE');
+  const ids = selected.map(credentialId).filter((id) => granted.includes(id));
+  const hasFixedExpiry = ids.includes('SERVER_TOKEN') && isAbsoluteExp(grant.credentials.serverClaims?.exp);
+  const helperSigns = ids.includes('HELPER_CERTIFICATE');
   if (fresh === undefined && (helperSigns || hasFixedExpiry || match.isRefused || run.reply?.shutdown))
     return asked;
   const fail = (why: string) =>
     endUpdate(run, notUpdatable(`${why}; run "slipway update ${run.task.node.identity}"`));
-  if (!due.some(({ kind }) => kinds.includes(kind)))
+  if (!due.some((each) => ids.includes(credentialId(each))))
     return fail(
-      `the site no longer grants the node's ${due.map(({ kind }) => credentialNames[kind]).join(' or ')}`,
+      `the site no longer grants the node's ${due.map(credentialId).map(describeCredential).join(' or ')}`,
     );
   if (helperSigns && fresh?.certificate === '') return fail('the helper no longer returns a certificate');
 
@@ -107,7 +107,7 @@ export async function askForRenewal(run: RunContext): Promise<StepResult> {
   };
   // An estimate lists credentials that the node may not have.
   const known = match.credentials.filter(({ kind }) => match.source !== 'ESTIMATE' || granted.includes(kind));
-  run.selection = { kinds, staying: known.filter(({ kind }) => !kinds.includes(kind)) };
+  run.selection = { ids, staying: known.filter((each) => !ids.includes(credentialId(each))) };
   run.delivery = {
     ...(installed ?? unknownFiles),
     credentials: installed ? terms : { ...grant.credentials, serverClaims: terms.serverClaims },
@@ -119,11 +119,13 @@ export async function askForRenewal(run: RunContext): Promise<StepResult> {
 
 /** The rate limits were applied to the check-in, which came through discovery, so the node itself must confirm it. */
 function wasReported(
-  { kind, state, expiresAt }: Credential,
+  { kind, name, state, expiresAt }: Credential,
   reported: readonly Credential[] | undefined,
 ): boolean {
   return (
-    reported?.some((each) => each.kind === kind && each.state === state && each.expiresAt === expiresAt) ??
-    true
+    reported?.some(
+      (each) =>
+        each.kind === kind && each.name === name && each.state === state && each.expiresAt === expiresAt,
+    ) ?? true
   );
 }

@@ -1,8 +1,8 @@
 // HELPER step of an update: checks the reply against the plan and the node's installation, and selects the certificates
 // to keep.
 
-import { credentialKinds, credentialNames } from '../../../../shared/model/installation.js';
-import { configurationIdOf, type Delivery, hasKnownFiles } from '../../model/delivery.js';
+import { credentialId, describeCredential, kindOf } from '../../../../shared/model/installation.js';
+import { configurationIdOf, credentialIdsOf, type Delivery, hasKnownFiles } from '../../model/delivery.js';
 import type { DeliveryMatch } from '../../model/delivery-match.js';
 import { fingerprintOf, isPlanned, parseFingerprint } from '../../model/fingerprint.js';
 import type { HelperReply } from '../../model/helper.js';
@@ -62,7 +62,7 @@ async function compare(run: RunContext, match: DeliveryMatch, reply: HelperReply
   const staying = force ? [] : keptCertificates(match, context);
   run.delivery = next;
   run.selection = {
-    kinds: credentialKinds.filter((kind) => !staying.some((each) => each.kind === kind)),
+    ids: credentialIdsOf(next.credentials).filter((id) => !staying.map(credentialId).includes(id)),
     staying,
   };
   return { kind: 'COMPLETED', tries: 1 };
@@ -120,10 +120,10 @@ function checkRemovals(run: RunContext, match: DeliveryMatch, next: Delivery): U
   if (allowRemoval || helperDecides) return undefined;
   const unplanned = removedCertificates(match, next)
     // A dry run does not show whether the helper signs a certificate.
-    .filter((kind) => !(isFromHelper && kind === 'HELPER_CERTIFICATE'))
-    .filter((kind) => !(planned?.removed.includes(kind) ?? isKnown));
+    .filter((id) => !(isFromHelper && id === 'HELPER_CERTIFICATE'))
+    .filter((id) => !(planned?.removed.includes(kindOf(id)) ?? isKnown));
   if (unplanned.length === 0) return undefined;
-  const names = unplanned.map((kind) => credentialNames[kind]).join(' and ');
+  const names = unplanned.map(describeCredential).join(' and ');
   return failed(
     'REMOVAL_NOT_PLANNED',
     `the update would remove the node's ${names}, which the plan does not list; if that is intended, pass --allow-removal`,

@@ -1,6 +1,6 @@
 // HELPER step: calls the site's helper, which decides the node's configuration.
 
-import { HelperError, type HelperInput, type HelperReply } from '../../model/helper.js';
+import { HelperError, type HelperInput, type HelperReply, supportOf } from '../../model/helper.js';
 import { ProfileError } from '../../model/profile.js';
 import { deferralOf, refusalOf } from '../decision.js';
 import { cancelledByBreaker } from '../helper-breaker.js';
@@ -69,9 +69,7 @@ export function inputOf({ task, node, csr, key, inventory, token, tpm, bindings 
     ...(bindings !== undefined && bindings.mode !== 'off' && { nodeKey: node?.nodeKey ?? null }),
     ...(bindings?.tpms && { tpm: tpm ?? null }),
     previous: task.previous,
-    nodeSupportsFiles: required(node, 'the node').features.files,
-    nodeSupportsDirectories: node?.features.directories === true,
-    nodeSupportsCertificates: node?.features.certificates === true,
+    ...supportOf(required(node, 'the node')),
   };
 }
 

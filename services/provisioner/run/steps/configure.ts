@@ -1,6 +1,7 @@
 // CONFIGURE step: sends the whole configuration in one call. The first attempt is the run's point of no
 // return.
 
+import { supportOf } from '../../model/helper.js';
 import { type Caller, type CallLimits, NodeCallError } from '../../model/node-agent.js';
 import { configurationDigestOf } from '../../transport/node-client/convert.js';
 import { configurationFrom } from '../configuration.js';
@@ -16,7 +17,7 @@ export async function configure(run: RunContext, maxAttempts: number): Promise<S
   const reply = required(run.reply, "the helper's reply");
   const refusal = configurationRefusal(
     reply,
-    required(run.node, 'the node').features,
+    supportOf(required(run.node, 'the node')),
     run.enrolment.certificateGuard,
   );
   const isRenewal = run.task.update?.kind === 'renewal';

@@ -1,6 +1,7 @@
 // Stores a run's delivery before Configure, for later plans, updates and renewals.
 
 import { messageOf } from '../../../../shared/errors.js';
+import { credentialId } from '../../../../shared/model/installation.js';
 import { clockSkewMs } from '../../credentials/certificates/signer.js';
 import type { Rejection } from '../../model/binding.js';
 import { termsOf } from '../../model/delivery.js';
@@ -27,7 +28,7 @@ export async function storeDelivery(run: RunContext): Promise<Rejection | undefi
     const sent = sentCredentials(run).map((each) => ({
       ...each,
       ...dates,
-      terms: termsOf(digests, each.kind),
+      terms: termsOf(digests, credentialId(each)),
     }));
     const staying = selection?.staying ?? [];
     const issued = [...sent, ...staying].map(({ path: _path, issuer: _issuer, ...rest }) => rest);
@@ -38,7 +39,11 @@ export async function storeDelivery(run: RunContext): Promise<Rejection | undefi
       [match?.installed?.runId, match?.granted?.runId, match?.lastKnown?.runId],
     );
     run.credentialList = {
-      sent: sent.map(({ kind, path = '', terms = '' }) => ({ kind, path, terms })),
+      sent: sent.map(({ kind, name, path = '', terms = '', authority = '' }) => {
+        const paths = reply.issueCertificate?.named?.find((each) => each.paths?.certificate === name)?.paths;
+        const named = paths && { name: paths.certificate, keyPath: paths.key, caPath: paths.ca, authority };
+        return { kind, path, terms, ...(named && { named }) };
+      }),
       keptPaths: delivery.renewal ? [] : staying.flatMap(({ path }) => path ?? []),
       sentAt,
     };

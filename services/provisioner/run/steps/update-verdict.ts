@@ -1,7 +1,7 @@
 // Decides whether an update or a renewal may go on, and ends it early if it may not.
 
 import type { RunId } from '../../../../shared/model/identity.js';
-import { earliestExpiry, isBroken } from '../../../../shared/model/installation.js';
+import { credentialId, earliestExpiry, isBroken } from '../../../../shared/model/installation.js';
 import type { Rejection } from '../../model/binding.js';
 import type { NodeDescription } from '../../model/node-agent.js';
 import type { UpdateVerdict } from '../run.js';
@@ -32,7 +32,10 @@ export function checkExtends(run: RunContext): UpdateVerdict | undefined {
   const now = run.clock.now();
   const sent = sentCredentials(run);
   const gains = run.due?.some((old) =>
-    sent.some(({ kind, expiresAt }) => kind === old.kind && (isBroken(old) || expiresAt !== old.expiresAt)),
+    sent.some(
+      (each) =>
+        credentialId(each) === credentialId(old) && (isBroken(old) || each.expiresAt !== old.expiresAt),
+    ),
   );
   const expiresAt = earliestExpiry(sent);
   if (expiresAt === undefined) return notUpdatable('the site issues no credentials for this node any more');

@@ -69,7 +69,8 @@ export function toNodeDescription(reply: IdentifyResponse, certificateSha256 = '
   const version = checkVersion(reply.version);
   const { challenge, provisioning } = reply;
   const { jwt = false, ed25519 = false, pki = false, upgrades = false, files = false } = reply.features ?? {};
-  const { directories, certificates, updates, installation, originals } = reply.features ?? {};
+  const { directories, certificates, updates, installation, originals, namedCertificates, secrets } =
+    reply.features ?? {};
   const features = {
     jwt,
     ed25519,
@@ -81,6 +82,8 @@ export function toNodeDescription(reply: IdentifyResponse, certificateSha256 = '
     updates,
     installation,
     originals,
+    namedCertificates,
+    secrets,
   };
   const updateRunId = parseRunId(reply.updateRunId ?? '');
   const description = { identity, bootId, challenge, provisioning, version, features, updateRunId };
@@ -203,6 +206,10 @@ export function toConfigureRequest(configuration: Configuration): ConfigureReque
     ...(configuration.directories.length > 0 && { directories: { items: [...configuration.directories] } }),
     ...(configuration.credentials && { credentials: toWireCredentialList(configuration.credentials) }),
     ...(configuration.keepOriginals && { keepOriginals: true }),
+    ...(configuration.namedKeys && { namedKeys: { items: [...configuration.namedKeys] } }),
+    ...(configuration.secrets && {
+      secrets: { ...configuration.secrets, paths: [...configuration.secrets.paths] },
+    }),
     ...(configuration.tlsKey && { tlsKey: configuration.tlsKey }),
     ...(configuration.credentialsValidForMs !== undefined && {
       credentialsValidFor: toDuration(configuration.credentialsValidForMs),

@@ -8,7 +8,7 @@ import type { Secret } from '../../../../shared/trust/secret.js';
 import { collectivesOf } from '../../credentials/tokens/server-claims.js';
 import type { NodeKeysMode } from '../../model/binding.js';
 import type { Deliveries, Delivery } from '../../model/delivery.js';
-import type { HelperInput, HelperReply } from '../../model/helper.js';
+import type { HelperInput, HelperReply, NodeSupport } from '../../model/helper.js';
 import type { Inventory } from '../../model/inventory.js';
 import type { KeyedStore } from '../../store/keyed-store.js';
 import type { NodeRecordStore } from '../../store/node-record-store.js';
@@ -97,13 +97,13 @@ export class StoredDeliveries implements Deliveries {
     return this.#write(identity, (stored) => stored.map(change));
   }
 
-  /** Replaces the inventory in the inputs of a node's deliveries. @throws the store's error */
-  storeFacts(identity: Identity, inventory: Inventory): Promise<void> {
+  /** Replaces the inventory and the features in the inputs of a node's deliveries. @throws the store's error */
+  storeFacts(identity: Identity, inventory: Inventory, support?: NodeSupport): Promise<void> {
     const { factsDigest } = inventory;
     return this.amend(identity, (delivery) => {
       if (delivery.factsDigest === factsDigest) return delivery;
       const input = delivery.input === undefined ? undefined : unpackInput(delivery.input, { identity });
-      return { ...delivery, factsDigest, input: input && packInput({ ...input, inventory }) };
+      return { ...delivery, factsDigest, input: input && packInput({ ...input, ...support, inventory }) };
     });
   }
 

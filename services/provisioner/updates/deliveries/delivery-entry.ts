@@ -8,7 +8,17 @@ import type { Delivery } from '../../model/delivery.js';
 const text = z.string();
 const texts = z.array(text);
 const flag = z.boolean().exactOptional();
-const place = { directory: text, lifetimeMs: z.number() };
+const place = { directory: text, lifetimeMs: z.number(), names: texts.optional() };
+const tls = z
+  .object({
+    ...place,
+    owner: text,
+    group: text,
+    usage: z.enum(['server', 'client']).optional(),
+    paths: z.object({ certificate: text, key: text, ca: text }).optional(),
+    rsa: z.literal(true).optional(),
+  })
+  .transform(({ names, ...rest }) => ({ ...rest, names }));
 
 const credentials = z.object({
   serverClaims: z
@@ -24,10 +34,8 @@ const credentials = z.object({
     .optional(),
   issueCertificate: z
     .object({
-      tls: z
-        .object({ ...place, names: texts.optional(), owner: text, group: text })
-        .transform(({ names, ...rest }) => ({ ...rest, names }))
-        .exactOptional(),
+      tls: tls.exactOptional(),
+      named: z.array(tls).exactOptional(),
       ssh: z.object(place).exactOptional(),
     })
     .optional(),
@@ -39,6 +47,7 @@ const runId = text.transform((id) => id as RunId);
 const time = z.number().optional();
 const issued = z.object({
   kind: z.enum(credentialKinds),
+  name: text.optional(),
   state: z.enum(credentialStates),
   notBefore: time,
   issuedAt: time,

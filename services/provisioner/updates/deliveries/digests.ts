@@ -3,8 +3,9 @@
 import { createHmac } from 'node:crypto';
 import type { Identity } from '../../../../shared/model/identity.js';
 import { collectivesOf, minAbsoluteExp } from '../../credentials/tokens/server-claims.js';
+import { tlsIdOf, tlsRequestsOf } from '../../model/certificate-request.js';
 import type { Delivery } from '../../model/delivery.js';
-import { partNames, tooManyFiles } from '../../model/delivery.js';
+import { kindOfPart, partNameOf, partNames, tooManyFiles } from '../../model/delivery.js';
 import type { HelperReply } from '../../model/helper.js';
 
 /** A path, its attributes as JSON data, and its content. */
@@ -40,17 +41,29 @@ export function digestsOf(
 }
 
 function* partsOf(reply: HelperReply, hasServerToken: boolean): Generator<Part> {
-  const { configuration, issueCertificate: { tls, ssh } = {}, serverClaims = {} } = reply;
+  const { configuration, issueCertificate, serverClaims = {} } = reply;
+  const secretPaths = new Set(reply.secrets?.paths);
   for (const { path, mode, owner, group, content } of reply.files)
-    yield [path, [mode, owner, group], content];
+    yield [path, [mode, owner, group, ...ifSet(secretPaths.has(path))], content];
   for (const { path, mode, owner, group } of reply.directories) yield [`${path}/`, [mode, owner, group]];
   // Some languages print a map in a different order each time.
-  if (configuration.size > 0) yield ['server.conf', [...configuration].sort(([a], [b]) => (a < b ? -1 : 1))];
+  if (configuration.size > 0)
+    yield [
+      'server.conf',
+      [...configuration].sort(([a], [b]) => (a < b ? -1 : 1)),
+      reply.secrets?.standardFiles ? 'secret' : '',
+    ];
   for (const [name, content] of reply.actionPolicies) yield [`policies/${name}`, [], content];
   for (const [name, content] of reply.opaPolicies) yield [`opa/${name}`, [], content];
-  if (tls)
-    yield [partNames.TLS_CERTIFICATE, [tls.directory, tls.names, tls.lifetimeMs, tls.owner, tls.group]];
-  if (ssh) yield [partNames.SSH_HOST_CERTIFICATE, [ssh.directory, ssh.lifetimeMs]];
+  for (const tls of tlsRequestsOf(issueCertificate)) {
+    const { directory, names, lifetimeMs, owner, group, usage, paths, rsa } = tls;
+    yield [
+      partNameOf(tlsIdOf(tls)),
+      [directory, names, lifetimeMs, owner, group, ...ifSet(usage, paths?.key, paths?.ca, rsa)],
+    ];
+  }
+  const ssh = issueCertificate?.ssh;
+  if (ssh) yield [partNames.SSH_HOST_CERTIFICATE, [ssh.directory, ssh.lifetimeMs, ...ifSet(ssh.names)]];
   // A helper signs a new certificate for each call, but a profile's changes only with an edit.
   if (reply.profile && (reply.certificate !== '' || reply.key))
     yield [partNames.HELPER_CERTIFICATE, reply.certificate, reply.key?.reveal() ?? ''];
@@ -63,11 +76,16 @@ function* partsOf(reply: HelperReply, hasServerToken: boolean): Generator<Part> 
   yield [partNames.SERVER_TOKEN, [ou, lifetime, collectivesOf(reply), pubSubjects, granted.sort()]];
 }
 
+/** Optional attributes must not change the digests that earlier releases stored. */
+function ifSet(...attributes: readonly unknown[]): readonly unknown[] {
+  return attributes.some(Boolean) ? attributes : [];
+}
+
 /** Returns the paths of the files and directories, sorted. */
 export function pathsOf(digests: Delivery['digests']): string[] {
   const others = new Set<string>(Object.values(partNames));
   return Object.keys(digests)
-    .filter((path) => !others.has(path))
+    .filter((path) => !others.has(path) && !kindOfPart(path))
     .sort();
 }
 

@@ -38,6 +38,8 @@ const schema = z.object({
   nodeSupportsFiles: z.boolean().exactOptional(),
   nodeSupportsDirectories: z.boolean().optional(),
   nodeSupportsCertificates: z.boolean().optional(),
+  nodeSupportsNamedCertificates: z.boolean().default(false),
+  nodeSupportsSecrets: z.boolean().default(false),
 });
 
 /** Returns undefined if the input is too large. `previous` is left out, so that more runs have an identical input. */

@@ -7,6 +7,7 @@ import { type Identity, newRunId } from '../../../../shared/model/identity.js';
 import type { Installation } from '../../../../shared/model/installation.js';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
 import { ThrottledWarning } from '../../../../shared/telemetry/throttled-warning.js';
+import { supportOf } from '../../model/helper.js';
 import { type Dial, NodeCallError } from '../../model/node-agent.js';
 import type { SightedNode } from '../../model/node-event.js';
 import { isTransient } from '../../run/retry/retry-policy.js';
@@ -74,7 +75,7 @@ export class Inspector {
       // An enrolled node needs no secret, and ignores the fence of an inspection.
       const caller = new Session(newRunId(), 0n, [], 'inspection').caller(found);
       const inventory = await agent.getInventory(caller, { timeoutMs: rpcTimeoutMs, signal });
-      await deliveries.storeFacts(node.identity, inventory);
+      await deliveries.storeFacts(node.identity, inventory, supportOf(found));
       return inventory.installation;
     } finally {
       agent.close();

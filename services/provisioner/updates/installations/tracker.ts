@@ -15,7 +15,7 @@ import {
   matchDeliveries,
   type NodeReport,
   reportedFiles,
-  supersededKinds,
+  supersededIds,
 } from '../../model/delivery-match.js';
 import type { EventSink } from '../../model/event.js';
 import type { SightedNode } from '../../model/node-event.js';
@@ -125,7 +125,7 @@ export class InstallationTracker {
       factsDigest !== undefined &&
       match.installed !== undefined &&
       match.installed.factsDigest !== factsDigest;
-    const superseded = supersededKinds(stored, match.credentials, clock.now());
+    const superseded = supersededIds(stored, match.credentials, clock.now());
     const change = installed(record, match, {
       runId,
       digest,

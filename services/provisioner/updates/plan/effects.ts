@@ -12,9 +12,10 @@ import {
   sslFolder,
 } from '../../../../shared/agent/state/layout.js';
 import { fileId, isWithin } from '../../../../shared/model/file-rules.js';
-import { credentialKinds, type Installation } from '../../../../shared/model/installation.js';
+import { credentialId, type Installation } from '../../../../shared/model/installation.js';
 import { plannedFiles } from '../../model/certificate-files.js';
-import { partNames, tooManyFiles } from '../../model/delivery.js';
+import { tlsIdOf, tlsRequestsOf } from '../../model/certificate-request.js';
+import { kindOfPart, partNameOf, partNames, tooManyFiles } from '../../model/delivery.js';
 import type { DeliveryMatch } from '../../model/delivery-match.js';
 import type { HelperInput } from '../../model/helper.js';
 import { keptCertificates, type UpdateContext } from '../../model/update-changes.js';
@@ -71,11 +72,11 @@ export function effectsOf(update: PlannedUpdate): Effects {
   const withFate = (fate: Fate, key: 'path' | 'target' = 'path') =>
     dropped.flatMap((each) => (each.fate === fate ? each[key] : [])).sort();
 
-  const kept = keptCertificates(match, update).map(({ kind }) => kind);
+  const kept = keptCertificates(match, update).map(credentialId).map(partNameOf);
   const isWritten = (target: string, { part }: Entry) => {
-    const kind = credentialKinds.find((each) => partNames[each] === part);
+    const kind = kindOfPart(part);
     const isSupplied = kind === 'HELPER_CERTIFICATE' && part in next.digests && !input.csr;
-    if (kind && !isSupplied) return !kept.includes(kind);
+    if (kind && !isSupplied) return !kept.includes(part);
     return (
       !before.has(target) ||
       match.installed?.digests[part] !== next.digests[part] ||
@@ -146,8 +147,9 @@ function entriesOf(
     }
   };
   for (const path of pathsOf(digests)) add(path, path);
-  const { tls, ssh } = credentials.issueCertificate ?? {};
-  if (tls) add(partNames.TLS_CERTIFICATE, ...plannedFiles({ tls }).map(({ path }) => path));
+  const ssh = credentials.issueCertificate?.ssh;
+  for (const tls of tlsRequestsOf(credentials.issueCertificate))
+    add(partNameOf(tlsIdOf(tls)), ...plannedFiles({ tls }).map(({ path }) => path));
   const reported = match.credentials.find(({ kind }) => kind === 'SSH_HOST_CERTIFICATE')?.path;
   for (const { path } of plannedFiles(ssh && { ssh }))
     add(partNames.SSH_HOST_CERTIFICATE, posix.join(path, '..', posix.basename(reported ?? path)));

@@ -3,7 +3,7 @@
 import { setImmediate } from 'node:timers/promises';
 import type { Clock } from '../../../../shared/async/clock.js';
 import type { Identity } from '../../../../shared/model/identity.js';
-import type { CredentialKind } from '../../../../shared/model/installation.js';
+import type { CredentialId } from '../../../../shared/model/installation.js';
 import type { HelperDryRunner } from '../../configuration/helper/dry-run.js';
 import { encodeInput } from '../../configuration/helper/input.js';
 import type { ProfileHelper } from '../../configuration/profiles/profile-helper.js';
@@ -34,7 +34,7 @@ import {
   changesOf,
   hasOtherAuthority,
   type PathChanges,
-  replacedNames,
+  replacedName,
   type UpdateContext,
 } from '../../model/update-changes.js';
 import type { Enrolment } from '../../run/run-context.js';
@@ -397,14 +397,14 @@ function withoutReply(match: DeliveryMatch, { purpose, authorities }: Evaluation
 function compare(
   match: DeliveryMatch,
   context: UpdateContext,
-  dropped: readonly CredentialKind[] = [],
+  dropped: readonly CredentialId[] = [],
 ): Verdict {
   const { installed } = match;
   if (installed === undefined || !hasKnownFiles(installed) || !hasKnownFiles(context.next))
     return unknown('NO_DELIVERY');
   if (context.next.digestKey !== installed.digestKey) return unknown('DIGEST_KEY_CHANGED');
   const found = changesOf(match, context);
-  const removed = [...new Set([...found.removed, ...dropped.map((kind) => replacedNames[kind])])].sort();
+  const removed = [...new Set([...found.removed, ...dropped.map(replacedName)])].sort();
   const changes = { ...found, removed };
   return { result: changedPaths(changes).length > 0 ? 'CHANGED' : 'UNCHANGED', ...changes };
 }

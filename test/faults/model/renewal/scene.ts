@@ -150,7 +150,10 @@ function asReleased<T extends object>(message: T): T {
 }
 
 /** Advances time until an operator's command has settled. */
-export async function complete<T>({ simulation }: Scene, command: Promise<T> | undefined): Promise<T> {
+export async function complete<T>(
+  { simulation }: Pick<Scene, 'simulation'>,
+  command: Promise<T> | undefined,
+): Promise<T> {
   let isSettled = false;
   void Promise.allSettled([command]).then(() => {
     isSettled = true;

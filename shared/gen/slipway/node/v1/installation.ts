@@ -17,7 +17,7 @@ export const CredentialKind = {
   UNSPECIFIED: 0,
   /** SERVER_TOKEN - server.jwt, with server.seed beside it. */
   SERVER_TOKEN: 1,
-  /** TLS_CERTIFICATE - cert.pem from the node CA, with key.pem and ca.pem beside it. */
+  /** TLS_CERTIFICATE - A certificate from the node CA. Unless it has a name, it is cert.pem, with key.pem and ca.pem beside it. */
   TLS_CERTIFICATE: 2,
   /** SSH_HOST_CERTIFICATE - An SSH host certificate, with the host key beside it. */
   SSH_HOST_CERTIFICATE: 3,
@@ -70,7 +70,7 @@ export namespace CredentialState {
 export interface Installation {
   /** The run that provisioned the node, or its last update (UUID). Renewals do not change it. */
   configurationId: string;
-  /** The credentials of that configuration, including missing ones. At most one of each kind. */
+  /** The credentials of that configuration, including missing ones. At most one of each kind and name. */
   credentials: Credential[];
   /** The first 20 delivered files that were edited or deleted on the node. Each path is cut to 200 bytes. */
   modifiedPaths: string[];
@@ -158,6 +158,8 @@ export interface Credential {
   authority: string;
   /** SentCredential.terms of the call that delivered it, or empty. */
   terms: string;
+  /** NamedCertificate.name of the call that delivered it, if there was one. */
+  name?: string | undefined;
 }
 
 /** Identifies the credentials in a Configure call. */
@@ -177,10 +179,24 @@ export interface CredentialList {
 export interface SentCredential {
   /** The credential's kind. */
   kind: CredentialKind;
-  /** For TLS and SSH: the certificate's path in ConfigureRequest.files. Otherwise empty. */
+  /** For TLS and SSH: the certificate's path in ConfigureRequest.files or named_keys. Otherwise empty. */
   path: string;
   /** An opaque digest of the credential's names, claims and lifetime, at most 64 characters. The node stores it. */
   terms: string;
+  /** Set for a named TLS certificate. */
+  named?: NamedCertificate | undefined;
+}
+
+/** One of up to 16 TLS certificates that have their own file names, and are renewed separately. */
+export interface NamedCertificate {
+  /** Identifies the certificate on its node. At most 1,024 bytes. */
+  name: string;
+  /** The key's path in ConfigureRequest.named_keys. For a combined file, it is the certificate's path. */
+  keyPath: string;
+  /** The path of the root certificates in ConfigureRequest.files, or empty. */
+  caPath: string;
+  /** The value for Credential.authority if `ca_path` is empty. */
+  authority: string;
 }
 
 function createBaseInstallation(): Installation {
@@ -627,6 +643,7 @@ function createBaseCredential(): Credential {
     issuer: "",
     authority: "",
     terms: "",
+    name: undefined,
   };
 }
 
@@ -658,6 +675,9 @@ export const Credential: MessageFns<Credential> = {
     }
     if (message.terms !== undefined && message.terms !== "") {
       writer.uint32(74).string(message.terms);
+    }
+    if (message.name !== undefined) {
+      writer.uint32(82).string(message.name);
     }
     return writer;
   },
@@ -747,6 +767,14 @@ export const Credential: MessageFns<Credential> = {
             message.terms = reader.string();
             continue;
           }
+          case 10: {
+            if (tag !== 82) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -773,6 +801,7 @@ export const Credential: MessageFns<Credential> = {
     message.issuer = object.issuer ?? "";
     message.authority = object.authority ?? "";
     message.terms = object.terms ?? "";
+    message.name = object.name ?? undefined;
     return message;
   },
 };
@@ -857,7 +886,7 @@ export const CredentialList: MessageFns<CredentialList> = {
 };
 
 function createBaseSentCredential(): SentCredential {
-  return { kind: 0, path: "", terms: "" };
+  return { kind: 0, path: "", terms: "", named: undefined };
 }
 
 export const SentCredential: MessageFns<SentCredential> = {
@@ -870,6 +899,9 @@ export const SentCredential: MessageFns<SentCredential> = {
     }
     if (message.terms !== undefined && message.terms !== "") {
       writer.uint32(26).string(message.terms);
+    }
+    if (message.named !== undefined) {
+      NamedCertificate.encode(message.named, writer.uint32(34).fork()).join();
     }
     return writer;
   },
@@ -911,6 +943,14 @@ export const SentCredential: MessageFns<SentCredential> = {
             message.terms = reader.string();
             continue;
           }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.named = NamedCertificate.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -931,6 +971,100 @@ export const SentCredential: MessageFns<SentCredential> = {
     message.kind = object.kind ?? 0;
     message.path = object.path ?? "";
     message.terms = object.terms ?? "";
+    message.named = (object.named !== undefined && object.named !== null)
+      ? NamedCertificate.fromPartial(object.named)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseNamedCertificate(): NamedCertificate {
+  return { name: "", keyPath: "", caPath: "", authority: "" };
+}
+
+export const NamedCertificate: MessageFns<NamedCertificate> = {
+  encode(message: NamedCertificate, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== undefined && message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.keyPath !== undefined && message.keyPath !== "") {
+      writer.uint32(18).string(message.keyPath);
+    }
+    if (message.caPath !== undefined && message.caPath !== "") {
+      writer.uint32(26).string(message.caPath);
+    }
+    if (message.authority !== undefined && message.authority !== "") {
+      writer.uint32(34).string(message.authority);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): NamedCertificate {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseNamedCertificate();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.keyPath = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.caPath = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.authority = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<NamedCertificate>): NamedCertificate {
+    return NamedCertificate.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<NamedCertificate>): NamedCertificate {
+    const message = createBaseNamedCertificate();
+    message.name = object.name ?? "";
+    message.keyPath = object.keyPath ?? "";
+    message.caPath = object.caPath ?? "";
+    message.authority = object.authority ?? "";
     return message;
   },
 };

@@ -201,7 +201,15 @@ export interface Features {
     | boolean
     | undefined;
   /** True if the agent implements ConfigureRequest.keep_originals. */
-  originals?: boolean | undefined;
+  originals?:
+    | boolean
+    | undefined;
+  /** True if the agent implements PrepareCertificatesRequest.tls_name and ConfigureRequest.named_keys. */
+  namedCertificates?:
+    | boolean
+    | undefined;
+  /** True if the agent implements ConfigureRequest.secrets. */
+  secrets?: boolean | undefined;
 }
 
 /** The request for GetJwt. */
@@ -313,12 +321,21 @@ export interface PrepareCertificatesRequest {
    * host key is needed.
    */
   sshDirectory: string;
+  /**
+   * The name of the certificate that the TLS key is for. A run makes one call for each of up to 16 names, and the
+   * agent keeps a key for each. Sent only with Features.named_certificates.
+   */
+  tlsName?:
+    | string
+    | undefined;
+  /** True for an RSA-2048 key instead of ECDSA P-256. Sent only with `tls_name`. */
+  rsa?: boolean | undefined;
 }
 
 /** The public keys to certify. A key that was not requested is empty. */
 export interface PrepareCertificatesResponse {
   /**
-   * A PKCS#10 request in PEM format for the new ECDSA P-256 key. Its only name is the common name, which is the
+   * A PKCS#10 request in PEM format for the new key. Its only name is the common name, which is the
    * node's identity.
    */
   csrPem: string;
@@ -357,8 +374,10 @@ export interface UpdateReleaseResponse {
  * If `directories` has at least one item, `files` is hashed even if it is empty, and `directories` follows in
  * the same form, without content.
  *
- * If `tls_key` is set, `files` and `directories` are hashed even if they are empty, and `tls_key` follows like a
- * list of one file.
+ * If the request has keys, `files` and `directories` are hashed even if they are empty. The items of `named_keys`
+ * and then `tls_key` follow as one list of files.
+ *
+ * If `secrets` is set, its salt is hashed last.
  */
 export interface ConfigureRequest {
   /**
@@ -422,7 +441,18 @@ export interface ConfigureRequest {
    * Keeps the original of each of the machine's own files that this configuration replaces. The agent restores it when
    * a later configuration drops the file, whether or not that one sets this field. Sent only with Features.originals.
    */
-  keepOriginals?: boolean | undefined;
+  keepOriginals?:
+    | boolean
+    | undefined;
+  /**
+   * Like `tls_key`, for each named certificate. In a combined file, the certificates precede the public key, and the
+   * agent replaces only the key. Sent only with Features.named_certificates.
+   */
+  namedKeys?:
+    | FileList
+    | undefined;
+  /** Set if the configuration contains secrets. Sent only with Features.secrets. */
+  secrets?: SecretUse | undefined;
 }
 
 export interface ConfigureRequest_ActionPoliciesEntry {
@@ -433,6 +463,19 @@ export interface ConfigureRequest_ActionPoliciesEntry {
 export interface ConfigureRequest_OpaPoliciesEntry {
   key: string;
   value: string;
+}
+
+/**
+ * The parts of a configuration that contain secrets. The agent must neither report nor log the output of a hook that may
+ * read them, until a later configuration has replaced them.
+ */
+export interface SecretUse {
+  /** Paths in ConfigureRequest.files. */
+  paths: string[];
+  /** True if `configuration_json` or `key_pem` contains a secret. */
+  standardFiles: boolean;
+  /** 32 random bytes. The configuration digest appears in events, and must not let a reader test guesses of a secret. */
+  salt: Buffer;
 }
 
 /** The directories of a configuration: at most 1,000. */
@@ -819,6 +862,8 @@ function createBaseFeatures(): Features {
     updates: undefined,
     installation: undefined,
     originals: undefined,
+    namedCertificates: undefined,
+    secrets: undefined,
   };
 }
 
@@ -853,6 +898,12 @@ export const Features: MessageFns<Features> = {
     }
     if (message.originals !== undefined) {
       writer.uint32(80).bool(message.originals);
+    }
+    if (message.namedCertificates !== undefined) {
+      writer.uint32(88).bool(message.namedCertificates);
+    }
+    if (message.secrets !== undefined) {
+      writer.uint32(96).bool(message.secrets);
     }
     return writer;
   },
@@ -950,6 +1001,22 @@ export const Features: MessageFns<Features> = {
             message.originals = reader.bool();
             continue;
           }
+          case 11: {
+            if (tag !== 88) {
+              break;
+            }
+
+            message.namedCertificates = reader.bool();
+            continue;
+          }
+          case 12: {
+            if (tag !== 96) {
+              break;
+            }
+
+            message.secrets = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -977,6 +1044,8 @@ export const Features: MessageFns<Features> = {
     message.updates = object.updates ?? undefined;
     message.installation = object.installation ?? undefined;
     message.originals = object.originals ?? undefined;
+    message.namedCertificates = object.namedCertificates ?? undefined;
+    message.secrets = object.secrets ?? undefined;
     return message;
   },
 };
@@ -1680,7 +1749,7 @@ export const GenerateCsrResponse: MessageFns<GenerateCsrResponse> = {
 };
 
 function createBasePrepareCertificatesRequest(): PrepareCertificatesRequest {
-  return { tls: false, sshDirectory: "" };
+  return { tls: false, sshDirectory: "", tlsName: undefined, rsa: undefined };
 }
 
 export const PrepareCertificatesRequest: MessageFns<PrepareCertificatesRequest> = {
@@ -1690,6 +1759,12 @@ export const PrepareCertificatesRequest: MessageFns<PrepareCertificatesRequest> 
     }
     if (message.sshDirectory !== undefined && message.sshDirectory !== "") {
       writer.uint32(18).string(message.sshDirectory);
+    }
+    if (message.tlsName !== undefined) {
+      writer.uint32(26).string(message.tlsName);
+    }
+    if (message.rsa !== undefined) {
+      writer.uint32(32).bool(message.rsa);
     }
     return writer;
   },
@@ -1723,6 +1798,22 @@ export const PrepareCertificatesRequest: MessageFns<PrepareCertificatesRequest> 
             message.sshDirectory = reader.string();
             continue;
           }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.tlsName = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.rsa = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1742,6 +1833,8 @@ export const PrepareCertificatesRequest: MessageFns<PrepareCertificatesRequest> 
     const message = createBasePrepareCertificatesRequest();
     message.tls = object.tls ?? false;
     message.sshDirectory = object.sshDirectory ?? "";
+    message.tlsName = object.tlsName ?? undefined;
+    message.rsa = object.rsa ?? undefined;
     return message;
   },
 };
@@ -1953,6 +2046,8 @@ function createBaseConfigureRequest(): ConfigureRequest {
     credentialsValidFor: undefined,
     credentials: undefined,
     keepOriginals: undefined,
+    namedKeys: undefined,
+    secrets: undefined,
   };
 }
 
@@ -2005,6 +2100,12 @@ export const ConfigureRequest: MessageFns<ConfigureRequest> = {
     }
     if (message.keepOriginals !== undefined) {
       writer.uint32(128).bool(message.keepOriginals);
+    }
+    if (message.namedKeys !== undefined) {
+      FileList.encode(message.namedKeys, writer.uint32(138).fork()).join();
+    }
+    if (message.secrets !== undefined) {
+      SecretUse.encode(message.secrets, writer.uint32(146).fork()).join();
     }
     return writer;
   },
@@ -2156,6 +2257,22 @@ export const ConfigureRequest: MessageFns<ConfigureRequest> = {
             message.keepOriginals = reader.bool();
             continue;
           }
+          case 17: {
+            if (tag !== 138) {
+              break;
+            }
+
+            message.namedKeys = FileList.decode(reader, reader.uint32());
+            continue;
+          }
+          case 18: {
+            if (tag !== 146) {
+              break;
+            }
+
+            message.secrets = SecretUse.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2215,6 +2332,12 @@ export const ConfigureRequest: MessageFns<ConfigureRequest> = {
       ? CredentialList.fromPartial(object.credentials)
       : undefined;
     message.keepOriginals = object.keepOriginals ?? undefined;
+    message.namedKeys = (object.namedKeys !== undefined && object.namedKeys !== null)
+      ? FileList.fromPartial(object.namedKeys)
+      : undefined;
+    message.secrets = (object.secrets !== undefined && object.secrets !== null)
+      ? SecretUse.fromPartial(object.secrets)
+      : undefined;
     return message;
   },
 };
@@ -2349,6 +2472,85 @@ export const ConfigureRequest_OpaPoliciesEntry: MessageFns<ConfigureRequest_OpaP
     const message = createBaseConfigureRequest_OpaPoliciesEntry();
     message.key = object.key ?? "";
     message.value = object.value ?? "";
+    return message;
+  },
+};
+
+function createBaseSecretUse(): SecretUse {
+  return { paths: [], standardFiles: false, salt: Buffer.alloc(0) };
+}
+
+export const SecretUse: MessageFns<SecretUse> = {
+  encode(message: SecretUse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.paths ?? []) {
+      writer.uint32(10).string(v!);
+    }
+    if (message.standardFiles !== undefined && message.standardFiles !== false) {
+      writer.uint32(16).bool(message.standardFiles);
+    }
+    if (message.salt !== undefined && message.salt.length !== 0) {
+      writer.uint32(26).bytes(message.salt);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SecretUse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSecretUse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.paths.push(reader.string());
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.standardFiles = reader.bool();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.salt = Buffer.from(reader.bytes());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<SecretUse>): SecretUse {
+    return SecretUse.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<SecretUse>): SecretUse {
+    const message = createBaseSecretUse();
+    message.paths = object.paths?.map((e) => e) || [];
+    message.standardFiles = object.standardFiles ?? false;
+    message.salt = object.salt ?? Buffer.alloc(0);
     return message;
   },
 };

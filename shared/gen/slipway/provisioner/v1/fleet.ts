@@ -314,7 +314,11 @@ export interface NodeCredential {
   /** If its last renewal failed: the reason, as in UpdateStatus. Otherwise empty. */
   renewalFailure: string;
   /** Identifies its CAs, as in slipway.node.v1.Credential. Not set if they are unknown. */
-  authority?: string | undefined;
+  authority?:
+    | string
+    | undefined;
+  /** For one of several TLS certificates: its path as the profile or the helper wrote it. */
+  name?: string | undefined;
 }
 
 /** Two machines that run under one name. */
@@ -1387,6 +1391,7 @@ function createBaseNodeCredential(): NodeCredential {
     issuer: "",
     renewalFailure: "",
     authority: undefined,
+    name: undefined,
   };
 }
 
@@ -1415,6 +1420,9 @@ export const NodeCredential: MessageFns<NodeCredential> = {
     }
     if (message.authority !== undefined) {
       writer.uint32(66).string(message.authority);
+    }
+    if (message.name !== undefined) {
+      writer.uint32(74).string(message.name);
     }
     return writer;
   },
@@ -1496,6 +1504,14 @@ export const NodeCredential: MessageFns<NodeCredential> = {
             message.authority = reader.string();
             continue;
           }
+          case 9: {
+            if (tag !== 74) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1521,6 +1537,7 @@ export const NodeCredential: MessageFns<NodeCredential> = {
     message.issuer = object.issuer ?? "";
     message.renewalFailure = object.renewalFailure ?? "";
     message.authority = object.authority ?? undefined;
+    message.name = object.name ?? undefined;
     return message;
   },
 };

@@ -11,7 +11,7 @@ export const CredentialKind = {
   UNSPECIFIED: "UNSPECIFIED",
   /** SERVER_TOKEN - server.jwt, with server.seed beside it. */
   SERVER_TOKEN: "SERVER_TOKEN",
-  /** TLS_CERTIFICATE - cert.pem from the node CA, with key.pem and ca.pem beside it. */
+  /** TLS_CERTIFICATE - A certificate from the node CA. Unless it has a name, it is cert.pem, with key.pem and ca.pem beside it. */
   TLS_CERTIFICATE: "TLS_CERTIFICATE",
   /** SSH_HOST_CERTIFICATE - An SSH host certificate, with the host key beside it. */
   SSH_HOST_CERTIFICATE: "SSH_HOST_CERTIFICATE",

@@ -922,7 +922,10 @@ export interface UpdateStarted {
   deadline?:
     | Date
     | undefined;
-  /** For a renewal: the kinds of credential to replace, as in DeliveredCredential. Empty means all. */
+  /**
+   * For a renewal: the kinds of credential to replace, as in DeliveredCredential. Empty means all. A named
+   * certificate appears as "TLS_CERTIFICATE:" followed by its path.
+   */
   credentials: string[];
   /** For a renewal: DUE, EXPIRED, MISSING, KEY_MISMATCH, NOT_YET_VALID, CA_ROTATED, or REQUESTED if only the node finds it due. */
   cause?:

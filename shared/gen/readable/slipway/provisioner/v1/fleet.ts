@@ -296,7 +296,11 @@ export interface NodeCredential {
   /** If its last renewal failed: the reason, as in UpdateStatus. Otherwise empty. */
   renewalFailure: string;
   /** Identifies its CAs, as in slipway.node.v1.Credential. Not set if they are unknown. */
-  authority?: string | undefined;
+  authority?:
+    | string
+    | undefined;
+  /** For one of several TLS certificates: its path as the profile or the helper wrote it. */
+  name?: string | undefined;
 }
 
 /** Two machines that run under one name. */

@@ -1,0 +1,119 @@
+// Follows a node with several certificates from a helper through renewals, updates and a restore of the store.
+
+import { createPrivateKey, generateKeyPairSync, X509Certificate } from 'node:crypto';
+import { expect, test } from 'vitest';
+import { Secret } from '../../../../shared/trust/secret.js';
+import { FakeClock } from '../../../support/fakes/fake-clock.js';
+import { newAuthority } from '../../simulation/issuer.js';
+import { Simulation } from '../../simulation/simulation.js';
+import { SimulatedStorage } from '../../simulation/storage.js';
+import { readText } from './disk.js';
+import { complete } from './scene.js';
+import { hourMs, minuteMs } from './site-configuration.js';
+
+const plain = { directory: '/plain', lifetime: '9h' };
+const short = { bundle: '/short.pem', lifetime: '1h' };
+const long = { cert_file: '/long.crt', key_file: '/keys/long.key', ca_file: '/ca.crt', lifetime: '20h' };
+const files = {
+  plain: ['/plain/cert.pem', '/plain/key.pem'],
+  short: ['/short.pem'],
+  long: ['/long.crt', '/keys/long.key'],
+};
+
+async function open(request: object = { tls: plain, certificates: [short, long] }) {
+  const site = { request };
+  const authorities = {
+    tls: { current: await newAuthority(new FakeClock().now()) },
+    ssh: { current: generateKeyPairSync('ed25519').privateKey },
+  };
+  const simulation = await Simulation.open({
+    ...{ nodeKeys: true, isLongRunning: true, storage: new SimulatedStorage(), authorities },
+    settings: { helper_dry_run: true },
+    decide: () => ({ issue_certificate: site.request }),
+  });
+  const node = simulation.addNode(
+    'n1.example.net',
+    new Secret(await simulation.site.keys.token(simulation.clock.now() / 1_000, { maxUses: 1 })),
+  );
+  node.start();
+  await simulation.advance(2 * minuteMs);
+  const keys = new Set<string>();
+  /** Checks that every certificate is usable, and returns those with a key that has not been seen before. */
+  const replaced = () =>
+    Object.entries(files).flatMap(([name, paths]) => {
+      const [pem, key = pem] = paths.map((path) => readText(node, `helper-files${path}`));
+      if (pem === undefined || key === undefined) return [];
+      const certificate = new X509Certificate(pem);
+      expect(certificate.checkPrivateKey(createPrivateKey(key))).toBe(true);
+      expect(Date.parse(certificate.validTo)).toBeGreaterThan(simulation.clock.now());
+      const publicKey = String(certificate.publicKey.export({ type: 'spki', format: 'pem' }));
+      return keys.size < keys.add(publicKey).size ? name : [];
+    });
+  const after = async (ms: number) => {
+    await simulation.advance(ms);
+    return replaced();
+  };
+  const plan = async () => {
+    const page = { filter: {}, after: '', limit: 1, timeoutMs: 60_000 };
+    return (
+      await complete({ simulation }, simulation.provisioner?.planner.page(page, new AbortController().signal))
+    ).nodes[0];
+  };
+  const update = async () => {
+    const deadline = Math.round(simulation.clock.now() + hourMs);
+    void simulation.provisioner?.updater.request(node.identity, {
+      by: 'operator',
+      force: false,
+      revision: '',
+      deadline,
+    });
+    return await after(3 * minuteMs);
+  };
+  return { simulation, site, authorities, node, first: replaced(), after, plan, update };
+}
+
+test('each certificate has its own key and schedule, and recovers after the node was off', async () => {
+  const { node, first, after, plan } = await open();
+  expect(first).toEqual(['plain', 'short', 'long']);
+  expect(await after(4 * hourMs)).toEqual(['short']);
+  expect(await after(3 * hourMs)).toEqual(['plain', 'short']);
+  node.crash({ downMs: 14 * hourMs });
+  expect(await after(14.2 * hourMs)).toEqual(first);
+  await node.files.remove(`${node.directory}/helper-files/keys/long.key`);
+  expect(await after(10 * minuteMs)).toEqual(['long']);
+  expect(await plan()).toMatchObject({ result: 'UNCHANGED' });
+});
+
+test('an update replaces only the certificates that its plan lists', async () => {
+  const { simulation, site, authorities, node, plan, update } = await open();
+  site.request = { tls: plain, certificates: [{ ...long, usage: 'client' }, short] };
+  expect(await plan()).toMatchObject({ added: [], changed: ['(TLS certificate /long.crt)'], removed: [] });
+  expect(await update()).toEqual(['long']);
+  site.request = { certificates: [plain, short] };
+  expect(await plan()).toMatchObject({
+    added: ['(TLS certificate /plain/cert.pem)'],
+    removed: ['(TLS certificate /long.crt)'],
+  });
+  expect(await update()).toEqual(['plain']);
+  expect(readText(node, 'helper-files/keys/long.key')).toBeUndefined();
+  authorities.tls.current = await newAuthority(simulation.clock.now());
+  expect((await plan())?.changed).toHaveLength(2);
+  expect(await update()).toEqual(['plain', 'short']);
+  expect(await plan()).toMatchObject({ result: 'UNCHANGED' });
+});
+
+test('renewal continues with a store from before the certificates', async () => {
+  const { simulation, site, after, update } = await open({ tls: plain });
+  const backup = { keyedStore: simulation.keyedStore.copy(), storage: await simulation.storage?.copy() };
+  site.request = { tls: plain, certificates: [short, long] };
+  expect(await update()).toEqual(['short', 'long']);
+  simulation.crashProvisioner();
+  Object.assign(simulation, backup);
+  expect(await after(2 * hourMs)).toEqual(['short']);
+  expect(await after(12 * hourMs)).toEqual(['plain', 'short', 'long']);
+});
+
+test('a combined file alone is a configuration', async () => {
+  const { first, after } = await open({ tls: short });
+  expect([first, await after(hourMs)]).toEqual([['short'], ['short']]);
+});
