@@ -17,6 +17,7 @@ import {
 import { ConfigError, type Problem } from '../config-error.js';
 import { errorCode, messageOf } from '../errors.js';
 import { maxFileBytes, readTextFile, TextFileError } from '../files/text-file.js';
+import { quotingHint, resolveAliases, type YamlFinding } from './aliases.js';
 import { describeKind } from './describe.js';
 import { isMap } from './freeze.js';
 import { whitespaceProblems, whitespaceWarnings } from './whitespace.js';
@@ -79,7 +80,9 @@ export function parseConfig(text: string, absolute: string, schema: SchemaOption
       message: `${positionOf(error.pos[0])}: ${describeYamlError(error, text)}`,
     }),
   );
-  if (problems.length === 0) problems.push(...aliasProblems(document, positionOf));
+  const aliases = problems.length === 0 ? resolveAliases(document) : { problems: [], warnings: [] };
+  const located = ({ offset, message }: YamlFinding) => `${positionOf(offset)}: ${message}`;
+  for (const problem of aliases.problems) problems.push({ path: '', message: located(problem) });
   const whitespace = whitespaceProblems(text);
   const whitespaceHints = whitespace.map(({ message }) => message);
   if (problems.length > 0) {
@@ -95,6 +98,7 @@ export function parseConfig(text: string, absolute: string, schema: SchemaOption
       ...document.warnings.map(
         (warning) => `${positionOf(warning.pos[0])}: ${describeYamlError(warning, text)}`,
       ),
+      ...aliases.warnings.map(located),
       ...whitespaceWarnings(text),
     ].map((warning) => `${absolute}, ${warning}`),
     lineOf: (path) => lineOf(document, lines, path),
@@ -190,21 +194,6 @@ function describeYamlError(error: YAMLError, text: string): string {
     default:
       return `invalid YAML: ${error.message}`;
   }
-}
-
-const quotingHint = 'quote values that contain special characters';
-
-/** Finds aliases without an anchor. `toJS()` would also report them, but its message quotes the alias. */
-function aliasProblems(document: Document, positionOf: (offset: number) => string): Problem[] {
-  const problems: Problem[] = [];
-  visit(document, {
-    Alias: (_key, alias) => {
-      if (alias.resolve(document) !== undefined) return;
-      const message = `undefined YAML alias (a value that starts with *); ${quotingHint}`;
-      problems.push({ path: '', message: `${positionOf(alias.range?.[0] ?? 0)}: ${message}` });
-    },
-  });
-  return problems;
 }
 
 function describeReadError(error: unknown): string {
