@@ -2,14 +2,17 @@
 
 import { execFile } from 'node:child_process';
 import { chmodSync, existsSync, readFileSync, statSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 import { promisify } from 'node:util';
+import { ProfileFiles } from '../../services/provisioner/configuration/profiles/files.js';
+import { readProfilesFile } from '../../services/provisioner/configuration/profiles/profiles-file.js';
 import { messageOf } from '../../shared/errors.js';
 import { maxFileBytes, readTextFile } from '../../shared/files/text-file.js';
 import { CommandError, UsageError } from '../command-error.js';
 import { type NewFile, writeAtomically } from '../files/write.js';
 import { projectRoot } from '../launch/project.js';
 import { sitePaths, systemDirectory } from '../site/layout.js';
+import { readSettings } from '../site/settings.js';
 import { authorityFiles } from './authorities.js';
 import { SettingsFile } from './settings-file.js';
 
@@ -60,9 +63,24 @@ export async function startUnderSystemd(): Promise<void> {
     await run('chown', '--', name, ...present);
   }
   if (existsSync(dataDirectory)) await run('chown', '-hR', 'slipway-provisioner:', dataDirectory);
+  for (const directory of (await secretsDirectories()).filter(existsSync))
+    await run('chown', '-hR', '--from=0:0', 'slipway-provisioner', directory);
   for (const unit of unitFiles()) await writeAtomically(unit, true);
   await run('systemctl', 'daemon-reload');
   for (const action of ['enable', 'restart']) await run('systemctl', action, ...Object.keys(privateFiles));
+}
+
+/** Returns secrets_dir if it is a directory of its own within the site. After a restore, root owns it. */
+async function secretsDirectories(): Promise<string[]> {
+  const path = readSettings(systemDirectory, 'provisioner').get('profiles');
+  if (path === undefined) return [];
+  // The provisioner reports invalid profiles when it starts.
+  const file = await readProfilesFile(new ProfileFiles(path), false).catch(() => undefined);
+  const directory = resolve(dirname(path), file?.settings.secrets_dir ?? '/');
+  const isOwn =
+    directory.startsWith(`${systemDirectory}/`) &&
+    directory !== join(systemDirectory, sitePaths.certificates);
+  return isOwn ? [directory] : [];
 }
 
 /** Returns the units as they are installed. */

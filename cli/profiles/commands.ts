@@ -2,7 +2,11 @@
 
 import type { Command } from 'commander';
 import { ProfileFiles } from '../../services/provisioner/configuration/profiles/files.js';
-import { type LoadedProfiles, loadProfiles } from '../../services/provisioner/configuration/profiles/load.js';
+import {
+  type LoadedProfiles,
+  type LoadOptions,
+  loadProfiles,
+} from '../../services/provisioner/configuration/profiles/load.js';
 import { evaluateProfiles } from '../../services/provisioner/configuration/profiles/profile-set.js';
 import { ProfileError } from '../../services/provisioner/model/profile.js';
 import { ConfigError } from '../../shared/config-error.js';
@@ -20,6 +24,7 @@ const defaultFile = 'profiles.yaml';
 
 interface CheckOptions {
   readonly strict?: true;
+  readonly secrets: boolean;
   readonly json?: true;
 }
 
@@ -34,6 +39,7 @@ export function defineProfiles(profiles: Command, terminal: Terminal): void {
     .description('Validate a profiles file with its data and templates')
     .argument('[FILE]', 'profiles file', defaultFile)
     .option('--strict', 'also fail if there are warnings')
+    .option('--no-secrets', 'do not read the secrets (default if secrets_dir is missing or empty)')
     .option('--json', 'print JSON')
     .addHelpText('after', '\nExit codes: 0 valid, 2 invalid.')
     .action((file: string, options: CheckOptions) => check(file, options, terminal));
@@ -53,8 +59,8 @@ export function defineProfiles(profiles: Command, terminal: Terminal): void {
 }
 
 /** Returns the error instead of throwing it. */
-function load(file: string, { env }: Terminal): Promise<LoadedProfiles | ConfigError> {
-  return loadProfiles(new ProfileFiles(expandHome(file, env))).catch((error: unknown) => {
+function load(file: string, { env }: Terminal, options: LoadOptions): Promise<LoadedProfiles | ConfigError> {
+  return loadProfiles(new ProfileFiles(expandHome(file, env)), undefined, options).catch((error: unknown) => {
     if (error instanceof ConfigError) return error;
     throw error;
   });
@@ -66,7 +72,7 @@ function reportInvalid({ message }: ConfigError, terminal: Terminal): SilentExit
 }
 
 async function check(file: string, options: CheckOptions, terminal: Terminal): Promise<void> {
-  const loaded = await load(file, terminal);
+  const loaded = await load(file, terminal, { secrets: options.secrets ? 'READ_IF_PRESENT' : 'MASK' });
   if (loaded instanceof ConfigError) {
     if (!options.json) throw reportInvalid(loaded, terminal);
     terminal.out(jsonDocument({ ok: false, problems: loaded.problems, warnings: [] }));
@@ -75,12 +81,23 @@ async function check(file: string, options: CheckOptions, terminal: Terminal): P
   const { set, warnings } = loaded;
   const ok = !options.strict || warnings.length === 0;
   const [profiles, rows] = [set.profiles.length, set.data?.rows.size ?? 0];
+  const unreadSecrets = [...set.secrets].flatMap(([name, value]) => (value ? [] : name));
   if (options.json) {
     terminal.out(
-      jsonDocument({ ok, problems: [], warnings, revision: set.revision, profiles, dataRows: rows }),
+      jsonDocument({
+        ok,
+        problems: [],
+        warnings,
+        revision: set.revision,
+        profiles,
+        dataRows: rows,
+        ...(set.secrets.size > 0 && { unreadSecrets }),
+      }),
     );
   } else {
     for (const warning of warnings) terminal.err(`warning: ${printable(warning)}\n`);
+    if (unreadSecrets.length > 0)
+      terminal.err(`note: these secrets were not read: ${unreadSecrets.join(', ')}\n`);
     if (ok)
       terminal.out(
         `ok: ${count(profiles, 'profile')}, ${count(rows, 'data row')}, revision ${set.revision}\n`,
@@ -92,7 +109,7 @@ async function check(file: string, options: CheckOptions, terminal: Terminal): P
 async function renderNode(name: string, options: RenderOptions, terminal: Terminal): Promise<void> {
   const identity = identityOf(name);
   const values = await readNodeValues(options, terminal);
-  const loaded = await load(options.profiles, terminal);
+  const loaded = await load(options.profiles, terminal, { secrets: 'MASK' });
   if (loaded instanceof ConfigError) throw reportInvalid(loaded, terminal);
   try {
     const evaluation = evaluateProfiles(loaded.set, { identity, ...values });

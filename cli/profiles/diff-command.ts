@@ -72,7 +72,8 @@ async function diff(old: string, file: string, options: Options, terminal: Termi
 }
 
 async function loadSets(old: string, file: string, terminal: Terminal): Promise<Sets> {
-  const next = await loadProfiles(new ProfileFiles(file)).catch((cause: unknown) => {
+  const load = (files: ProfileFiles) => loadProfiles(files, undefined, { secrets: 'MASK' });
+  const next = await load(new ProfileFiles(file)).catch((cause: unknown) => {
     if (!(cause instanceof ConfigError)) throw cause;
     throw new UsageError(`cannot load the profiles file NEW: ${cause.message}`, { cause });
   });
@@ -80,7 +81,7 @@ async function loadSets(old: string, file: string, terminal: Terminal): Promise<
   // A branch can have the name of a directory.
   const isFile = (await stat(path).catch(() => undefined))?.isDirectory() === false;
   const files = isFile ? new ProfileFiles(path) : filesAtRevision(old, file, terminal);
-  const { set } = await loadProfiles(files).catch((cause: unknown) => {
+  const { set } = await load(files).catch((cause: unknown) => {
     if (!(cause instanceof ConfigError)) throw cause;
     throw new UsageError(`cannot load OLD (${old}): ${cause.message}`, { cause });
   });

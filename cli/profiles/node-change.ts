@@ -97,7 +97,10 @@ function render(set: ProfileSet, input: ProfileInput): Rendering {
 /** Every line starts with its setting's name, so that a changed line is clear without its context. */
 function settingLines(value: unknown, path: readonly string[]): string[] {
   if (value === undefined || value === null) return [];
-  if (Array.isArray(value)) return value.flatMap((item) => settingLines(item, path));
+  if (Array.isArray(value))
+    return value.flatMap((item, index) =>
+      settingLines(item, typeof item === 'object' ? [...path, String(index)] : path),
+    );
   if (typeof value !== 'object')
     return String(value)
       .split('\n')

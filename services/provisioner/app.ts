@@ -39,6 +39,7 @@ import { openTrust } from './startup/trust.js';
 import { waitForDatabase } from './startup/wait-for-database.js';
 import { watchProblems } from './startup/watch-problems.js';
 import { prepareDataDir } from './store/local/data-dir.js';
+import { storedDigestKey } from './updates/deliveries/digest-key.js';
 import type { RolloutAttention } from './updates/rollouts/attention.js';
 import { reportRollouts } from './updates/rollouts/metrics.js';
 import type { Rollouts } from './updates/rollouts/rollouts.js';
@@ -159,10 +160,12 @@ export async function createApp(
   };
 
   try {
-    profiles?.watch();
     // This comes before any other I/O, so that it reads the events that retention is about to remove.
     // In a cluster, each partition is restored when this member takes it over.
     if (!membership.isShared) await provisioner.restore(allPartitions);
+    const digestKey = async () => config.digestKey ?? (await storedDigestKey(stores.keyed));
+    await waitForDatabase(async () => profiles?.useDigestKey(digestKey), config, context);
+    profiles?.watch();
     await checkNodeKeysMode(config.node_keys, stores.keyed);
     await webhooks.register();
     // Restore the pause before the API can change it.

@@ -168,12 +168,16 @@ test('a broken profile is rolled back, and slipway why names the service', async
 });
 
 test('a wiped host is restored under systemd, and renews its node', async () => {
-  await site.run(`cd /; umask 077; slipway backup /root/site.tar.gz
+  await site.run(`cd /; umask 077
+    mkdir /etc/slipway/secrets; echo password >/etc/slipway/secrets/db
+    sed -i -e '1i secrets_dir: secrets' -e 's/^  - name: db$/&\\n    secrets: [db]/' /etc/slipway/profiles.yaml
+    slipway backup /root/site.tar.gz
     systemctl disable --now slipway-discovery slipway-provisioner
     rm -r /etc/slipway /var/lib/slipway /etc/systemd/system/slipway-*.service ~/.config/slipway
     userdel slipway-discovery; userdel slipway-provisioner
     slipway restore /root/site.tar.gz /etc/slipway --systemd`);
   await site.waitFor(`curl --noproxy '*' -fs http://127.0.0.1:7421/readyz | grep -q 'enrolment is closed'`);
+  expect(await site.run('slipway status --json')).toMatch(/"revision": ?"\w{16}-\w{8}"/);
   await web.run('rm /etc/nginx/tls/cert.pem; systemctl restart slipway-agent');
   await web.waitFor('test -s /etc/nginx/tls/cert.pem');
 });

@@ -6,6 +6,17 @@ import type { HelperReply } from './helper.js';
 export class ProfileError extends Error {
   override readonly name = 'ProfileError';
   readonly reason = 'PROFILE_FAILED';
+  /** The message for a user who can read the files. It may name a word of a template, so it must not be logged. */
+  readonly #detail: string | undefined;
+
+  constructor(message: string, options: ErrorOptions & { readonly detail?: string } = {}) {
+    super(message, options);
+    this.#detail = options.detail;
+  }
+
+  get detail(): string {
+    return this.#detail ?? this.message;
+  }
 }
 
 /** A reply that was produced without the helper. */

@@ -2,32 +2,42 @@
 
 import { isUtf8 } from 'node:buffer';
 import { findSettingProblem } from '../../../../shared/agent/core/arguments.js';
+import { maxFilesBytes } from '../../../../shared/model/node-files.js';
 import { ProfileError } from '../../model/profile.js';
-import { columnName } from './data-table.js';
+import { normalizeCell } from './column-types.js';
+import { columnName, columnProblem, type DataTable } from './data-table.js';
 import type { ProfileFiles } from './files.js';
-import { buildReply, type Profile } from './profile-set.js';
-import type { Content, ProfileSettings } from './schema.js';
-import { columnProblem, Template, type Use } from './template.js';
-
-export type KeyPath = readonly (string | number)[];
+import type { Use } from './liquid/values.js';
+import { buildReply, type Profile, Source } from './profile-set.js';
+import { actions, type Content, type KeyPath, type Match, type ProfileSettings } from './schema.js';
+import type { Locate, Template } from './template.js';
+import type { TemplateLoader } from './template-loader.js';
+import { isSelectedByNode } from './warnings.js';
 
 export interface CompileContext {
   readonly files: ProfileFiles;
-  /** Those of the data file; undefined if there is none. */
-  readonly columns: readonly string[] | undefined;
+  readonly table: DataTable | undefined;
+  readonly templates: TemplateLoader;
   /** Returns the file and line of a key path within the profile, or of a row of the text at that path. */
   readonly locate: (path: KeyPath, row?: number) => string;
-  /** The compiled content of each file, shared by all profiles. */
-  readonly cache: Map<string, Template | string>;
+  /** The content of each source, shared by all profiles. */
+  readonly sources: Map<string, Source>;
 }
 
-/** The keys that end a run without a configuration. */
-const actions = ['refuse', 'defer', 'shutdown'] as const;
+/** The places that can take a secret. The others appear in logs and plans, or in files that every user can read. */
+const secretPlaces =
+  /^(?:files\.\d+\.(?:content|template)$|configuration\.(?!(?:main_)?collectives?$)|supplied_certificate\.key\.)/;
 
 /** How the value of each key is used, and a valid value that stands in for its template when the profile is checked. */
 const scalars = {
   path: ['path', 'path'],
   directory: ['path', 'directory'],
+  bundle: ['path', 'bundle'],
+  cert_file: ['path', 'cert'],
+  key_file: ['path', 'key'],
+  ca_file: ['path', 'ca'],
+  key_type: ['name', 'p256'],
+  usage: ['name', 'both'],
   ssldir: ['path', ''],
   mode: ['name', '0644'],
   owner: ['name', ''],
@@ -43,22 +53,31 @@ const scalars = {
 
 /** @throws ProfileError for the first problem that does not depend on a node */
 export async function compileProfile(settings: ProfileSettings, context: CompileContext): Promise<Profile> {
-  const compiler = new Compiler(context);
+  const compiler = new Compiler(settings, context);
   const fail = (path: KeyPath, message: string) => new ProfileError(`${context.locate(path)}: ${message}`);
-  for (const key of Object.keys(settings.match.data ?? {})) {
-    const problem = columnProblem(columnName(key), context.columns);
-    if (problem !== undefined) throw fail(['match', 'data', key], `match.data.${key}: ${problem}`);
-  }
+  const match = typedMatch(settings.match, context);
   const [action, second] = actions.filter((each) => settings[each] !== undefined);
   if (second !== undefined) throw fail([second], `expected one of ${action} and ${second}, got both`);
   if (action !== 'defer' && action !== 'refuse' && settings.retry_after !== undefined)
     throw fail(['retry_after'], 'retry_after needs defer or refuse');
-  const reply =
-    action === undefined ? await compiler.configuration(settings) : compiler.action(settings, action);
-  const profile = { settings, reply, locate: context.locate, hasReportedNames: compiler.hasReportedNames };
-  const sample = buildReply(
-    profile,
-    (template) => template.literal ?? compiler.samples.get(template) ?? '',
+  if (action === undefined && settings.secrets && isSelectedByNode(match))
+    throw fail(
+      ['match'],
+      `the profile ${settings.name} has secrets, but is selected only by facts or labels, and a node can report anything; also match identity, data or extensions`,
+    );
+  const reply = action === undefined ? await compiler.configuration() : compiler.action(action);
+  const { hasReportedNames, secretUse, fixedBytes } = compiler;
+  if (fixedBytes > maxFilesBytes)
+    throw fail(['files'], `files: has ${fixedBytes} bytes of content; the limit is 16 MiB`);
+  const profile = {
+    settings: { ...settings, match },
+    reply,
+    locate: context.locate,
+    hasReportedNames,
+    secretUse,
+  };
+  const sample = buildReply(profile, (part) =>
+    part instanceof Source ? '' : (compiler.samples.get(part) ?? part.literal ?? ''),
   ).reply;
   const { files, configuration, issueCertificate, upgrade } = sample;
   for (const key of configuration.keys()) {
@@ -75,28 +94,53 @@ export async function compileProfile(settings: ProfileSettings, context: Compile
   return profile;
 }
 
+/** Gives the conditions on typed columns the form of their cells, so that `yes` matches TRUE. @throws ProfileError */
+function typedMatch(match: Match, { table, locate }: CompileContext): Match {
+  const conditions = Object.entries(match.data ?? {}).map(([key, globs]) => {
+    const fail = (problem: string) =>
+      new ProfileError(`${locate(['match', 'data', key])}: match.data.${key}: ${problem}`);
+    const problem = columnProblem(columnName(key), table?.columns);
+    if (problem !== undefined) throw fail(problem);
+    const normalized = globs.map((glob) => {
+      const text = /[*?[]/.test(glob) ? glob : normalizeCell(glob, table?.types.get(columnName(key)));
+      if (typeof text !== 'string') throw fail(text.problem);
+      return text;
+    });
+    return [key, normalized] as const;
+  });
+  return match.data ? { ...match, data: Object.fromEntries(conditions) } : match;
+}
+
 class Compiler {
+  /** The text that stands in for a template when the profile is checked. */
   readonly samples = new Map<Template, string>();
+  readonly secretUse = { files: new Set<number>(), standardFiles: false };
   hasReportedNames = false;
+  /** The size of the files that are the same for every node. */
+  fixedBytes = 0;
+  readonly #settings: ProfileSettings;
   readonly #context: CompileContext;
 
-  constructor(context: CompileContext) {
+  constructor(settings: ProfileSettings, context: CompileContext) {
+    this.#settings = settings;
     this.#context = context;
   }
 
-  action(settings: ProfileSettings, action: (typeof actions)[number]): object {
+  action(action: (typeof actions)[number]): object {
+    const settings = this.#settings;
     const key = settings[action] === '' && settings.msg ? 'msg' : action;
     // A block scalar ends with a line break.
     const reason = settings[key]?.trim() || `the node's profile has ${action} set`;
     const { retry_after } = settings;
     return {
       [action]: true,
-      msg: this.#inline(reason, 'text', [key]),
+      msg: this.#template(reason, 'text', [key]),
       ...this.#scalars({ retry_after }, []),
     };
   }
 
-  async configuration(settings: ProfileSettings): Promise<object> {
+  async configuration(): Promise<object> {
+    const settings = this.#settings;
     const { certificate: tls, ssh_host_certificate: ssh, supplied_certificate: supplied = {} } = settings;
     const { ssldir, ...pem } = supplied;
     const files = [];
@@ -104,13 +148,22 @@ class Compiler {
       const path = ['files', index];
       if (source !== undefined && rest.encoding !== undefined)
         throw new ProfileError(`${this.#context.locate(path)}: encoding does not apply to source`);
+      const attributes = this.#scalars(rest, path);
+      const compiled = await this.#content({ content, template, source }, path, 'base64');
+      if (compiled instanceof Source) this.fixedBytes += compiled.bytes;
+      else if (rest.encoding !== 'base64') {
+        // Text needs no further check, which would be repeated for each profile that shares it.
+        this.fixedBytes += Buffer.byteLength(compiled.literal ?? '');
+        this.samples.set(compiled, '');
+      }
       files.push({
-        ...this.#scalars(rest, path),
+        ...attributes,
+        ...(rest.mode === undefined && this.secretUse.files.has(index) && { mode: '0600' }),
         ...(source !== undefined && { encoding: 'base64' }),
-        content: await this.#content({ content, template, source }, path, 'base64'),
+        content: compiled,
       });
     }
-    const line = (text: string | undefined, ...path: string[]) => text && this.#inline(text, 'line', path);
+    const line = (text: string | undefined, ...path: string[]) => text && this.#template(text, 'line', path);
     return {
       msg: line(settings.msg?.trim(), 'msg'),
       upgrade: line(settings.upgrade, 'upgrade'),
@@ -124,6 +177,9 @@ class Compiler {
       ),
       issue_certificate: {
         tls: tls && this.#scalars(tls, ['certificate']),
+        certificates: settings.certificates?.map((each, index) =>
+          this.#scalars(each, ['certificates', index]),
+        ),
         ssh: typeof ssh === 'object' ? this.#scalars(ssh, ['ssh_host_certificate']) : ssh,
       },
       ...this.#scalars({ ssldir }, ['supplied_certificate']),
@@ -140,11 +196,11 @@ class Compiler {
       if (Array.isArray(value)) return value.map((item, index) => compile(key, item, [...at, index]));
       if (typeof value !== 'string' || !(key in scalars)) return value;
       const [use, sample] = scalars[key as keyof typeof scalars];
-      const template = this.#inline(value, use, at);
+      const template = this.#template(value, use, at);
       // Sample paths must differ from each other.
-      this.samples.set(template, use === 'path' ? `\u2026${sample}${this.samples.size}` : sample);
-      if (key === 'names' && template.variables.some((name) => name === 'facts' || name === 'labels'))
-        this.hasReportedNames = true;
+      if (template.literal === undefined)
+        this.samples.set(template, use === 'path' ? `\u2026${sample}${this.samples.size}` : sample);
+      if (key === 'names' && template.reads('facts', 'labels')) this.hasReportedNames = true;
       return template;
     };
     return Object.fromEntries(
@@ -167,33 +223,45 @@ class Compiler {
     { content = '', template, source }: Content,
     path: KeyPath,
     encoding: 'utf8' | 'base64',
-  ): Promise<Template | string> {
+  ): Promise<Template | Source> {
     const name = template ?? source;
-    if (name === undefined) return this.#inline(content, 'text', [...path, 'content']);
-    const { files, columns, locate, cache } = this.#context;
-    const kind = template === undefined ? 'source' : 'template';
-    const key = `${kind} ${encoding} ${name}`;
-    const known = cache.get(key);
-    if (known !== undefined) return known;
-    const readSource = async () => {
-      const bytes = await files.read(name, kind);
-      if (encoding === 'utf8' && !isUtf8(bytes)) throw new ProfileError(`${name} is not valid UTF-8`);
-      return bytes.toString(encoding);
+    if (name === undefined) return this.#template(content, 'text', [...path, 'content']);
+    const { files, locate, sources } = this.#context;
+    const at = [...path, template === undefined ? 'source' : 'template'];
+    const fail = (cause: unknown): never => {
+      throw cause instanceof ProfileError
+        ? new ProfileError(`${locate(at)}: ${cause.message}`, { cause })
+        : cause;
     };
-    const text = await (kind === 'source' ? readSource() : files.readText(name, kind)).catch(
-      (cause: unknown) => {
-        if (!(cause instanceof ProfileError)) throw cause;
-        throw new ProfileError(`${locate([...path, kind])}: ${cause.message}`, { cause });
-      },
-    );
-    const compiled =
-      kind === 'source' ? text : new Template(text, 'text', (row) => `${name}, line ${row}`, columns);
-    cache.set(key, compiled);
+    if (template !== undefined)
+      return this.#template(
+        await files.readText(name, 'template').catch(fail),
+        'text',
+        at,
+        (row) => `${name}, line ${row}`,
+      );
+    const bytes = await files.read(name, 'source').catch(fail);
+    if (encoding === 'utf8' && !isUtf8(bytes)) fail(new ProfileError(`${name} is not valid UTF-8`));
+    const key = `${encoding} ${name}`;
+    const compiled = sources.get(key) ?? new Source(bytes, encoding);
+    sources.set(key, compiled);
     return compiled;
   }
 
-  #inline(text: string, use: Use, path: KeyPath): Template {
-    const { locate, columns } = this.#context;
-    return new Template(text, use, (row) => locate(path, row), columns);
+  #template(
+    text: string,
+    use: Use,
+    path: KeyPath,
+    locate: Locate = (row) => this.#context.locate(path, row),
+  ): Template {
+    const template = this.#context.templates.load(text, use, locate, this.#settings);
+    if (!template.reads('secrets')) return template;
+    if (!secretPlaces.test(path.join('.')))
+      throw new ProfileError(
+        `${this.#context.locate(path)}: a secret would not stay private here; use it in a file's content, a setting or supplied_certificate.key`,
+      );
+    if (path[0] === 'files') this.secretUse.files.add(Number(path[1]));
+    else this.secretUse.standardFiles = true;
+    return template;
   }
 }

@@ -61,7 +61,7 @@ test.each<[string | Buffer, string]>([
   ['identity,Rack,rack\n', 'line 1: the column rack occurs twice'],
   [`${clean}N1,8,\n`, 'line 5: n1 already has a different row on line 2'],
   [`${clean}n3,1,a,b\n`, 'line 5: the row has 4 cells and the header has 3'],
-  [`${clean}n 3,1,a\n`, 'line 5: "n 3" is not a valid identity'],
+  [`${clean}n 3,1,a\n`, 'line 5: the cell in the column identity is not a valid identity'],
   [`${clean}n3,1,"a\nn4,1,b\n`, 'line 5: a quote is not closed'],
   [`${clean}n3,1,"a\nn4,1,"b"\n`, 'line 5: a quote is not closed'],
   [Buffer.concat([Buffer.from(`${clean}n3,1,`), Buffer.of(0xe9)]), 'line 5: the text is damaged'],

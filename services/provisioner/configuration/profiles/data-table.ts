@@ -1,18 +1,23 @@
-// Parses the data file of a profile set: CSV as spreadsheets and inventory systems save it. Every cell stays text.
+// Parses the data file of a profile set: CSV as spreadsheets and inventory systems save it.
 
 import { isUtf8 } from 'node:buffer';
 import { pipeline } from 'node:stream/promises';
 import { setImmediate } from 'node:timers/promises';
 import { CsvError, parse } from 'csv-parse';
+import { suggestion } from '../../../../shared/config/nearest.js';
 import { decodeText } from '../../../../shared/files/text-file.js';
 import { type Identity, parseIdentity } from '../../../../shared/model/identity.js';
+import { clip } from '../../../../shared/text.js';
 import { ProfileError } from '../../model/profile.js';
+import { type ColumnType, normalizeCell } from './column-types.js';
 
 export interface DataTable {
   /** The file's name, for messages. */
   readonly name: string;
   /** As returned by {@link columnName}. A column without a heading has an empty name. */
   readonly columns: readonly string[];
+  /** The cells of these columns are in the form that `normalizeCell` returns. */
+  readonly types: ReadonlyMap<string, ColumnType>;
   readonly rows: ReadonlyMap<Identity, { readonly line: number; readonly cells: readonly string[] }>;
 }
 
@@ -39,10 +44,12 @@ export async function parseDataTable(
   name: string,
   bytes: Buffer,
   warn: (warning: string) => void,
+  types: DataTable['types'] = new Map(),
 ): Promise<DataTable> {
   const text = decode(name, bytes, warn).replaceAll(/\r+\n?/g, '\n');
   const { offset, linesAbove, delimiter } = findHeader(name, text);
-  const builder = new TableBuilder(name, linesAbove + 1, warn);
+  if (hasTooManyRows(text.slice(offset), delimiter)) throw new ProfileError(`${name}: ${tooManyRows}`);
+  const builder = new TableBuilder({ name, types, delimiter }, linesAbove + 1, warn);
   const parser = parse({
     delimiter,
     record_delimiter: '\n',
@@ -64,12 +71,23 @@ export async function parseDataTable(
     // The library's messages quote cells, which may be secret.
     const isLong = cause.code === 'CSV_MAX_RECORD_SIZE';
     const size = `the row is longer than ${maxRowCharacters} characters, or `;
-    throw builder.error(`${isLong ? size : ''}${unclosedQuote}`, cause);
+    throw builder.error(`${isLong ? size : ''}${unclosedQuote}`);
   }
   return builder;
 }
 
 const unclosedQuote = 'a quote is not closed; write a quote inside a quoted cell as ""';
+
+const tooManyRows = `the file has more than ${maxRows} rows`;
+
+/** Counts the identities without the parser, which takes many seconds to reach the limit. Quotes need the parser. */
+function hasTooManyRows(text: string, delimiter: string): boolean {
+  if (text.length < 2 * maxRows || text.includes('"')) return false;
+  const [header = '', ...lines] = text.split('\n', 2 * maxRows);
+  if (lines.length <= maxRows) return false;
+  const index = header.split(delimiter).map(columnName).indexOf('identity');
+  return lines.filter((line) => /^\w/.test(line.split(delimiter, index + 1)[index] ?? '')).length > maxRows;
+}
 
 async function* chunksOf(bytes: Buffer): AsyncGenerator<Buffer> {
   for (let start = 0; start < bytes.length; start += chunkBytes) {
@@ -119,20 +137,28 @@ function findHeader(name: string, text: string): { offset: number; linesAbove: n
 class TableBuilder implements DataTable {
   readonly name: string;
   readonly rows = new Map<Identity, { line: number; cells: string[] }>();
+  readonly types: DataTable['types'];
   columns: string[] = [];
+  readonly #delimiter: string;
   readonly #warn: (warning: string) => void;
   /** The line on which the current record starts. */
   #line: number;
   #warnings = 0;
 
-  constructor(name: string, line: number, warn: (warning: string) => void) {
+  constructor(
+    { name, types, delimiter }: Pick<DataTable, 'name' | 'types'> & { delimiter: string },
+    line: number,
+    warn: (warning: string) => void,
+  ) {
     this.name = name;
+    this.types = types;
+    this.#delimiter = delimiter;
     this.#line = line;
     this.#warn = warn;
   }
 
-  error(message: string, cause?: unknown): ProfileError {
-    return new ProfileError(`${this.name}, line ${this.#line}: ${message}`, { cause });
+  error(message: string): ProfileError {
+    return new ProfileError(`${this.name}, line ${this.#line}: ${message}`);
   }
 
   add(parsed: readonly string[]): void {
@@ -174,18 +200,29 @@ class TableBuilder implements DataTable {
       return;
     }
     if (identity === undefined)
-      throw this.error(`${JSON.stringify(typed.slice(0, 80))} is not a valid identity`);
+      throw this.error(
+        `the cell in the column identity is not a valid identity${cells.length < columns.length ? `; ${counts}, so check its separator` : ''}`,
+      );
     if (cells[0]?.startsWith('#'))
       this.#warning('the row starts with "#", but is used, because it has a valid identity');
     if (cells.length < columns.length) this.#warning(`${counts}; the last cells are taken as empty`);
     if (cells.some((cell) => /[^\P{Cc}\t\n]/u.test(cell)))
       this.#warning('a cell contains a control character');
     cells[index] = identity;
+    if (this.types.size > 0) this.#normalize(cells);
     const earlier = this.rows.get(identity);
     if (earlier === undefined) this.rows.set(identity, { line: this.#line, cells });
     else if (columns.some((column, at) => column !== '' && (earlier.cells[at] ?? '') !== (cells[at] ?? '')))
       throw this.error(`${identity} already has a different row on line ${earlier.line}`);
-    if (this.rows.size > maxRows) throw this.error(`the file has more than ${maxRows} rows`);
+    if (this.rows.size > maxRows) throw this.error(tooManyRows);
+  }
+
+  #normalize(cells: string[]): void {
+    for (const [at, column] of this.columns.entries()) {
+      const cell = normalizeCell(cells[at] ?? '', this.types.get(column), this.#delimiter !== ',');
+      if (typeof cell !== 'string') throw this.error(`the cell in the column ${column} ${cell.problem}`);
+      cells[at] = cell;
+    }
   }
 
   #warning(message: string): void {
@@ -201,4 +238,12 @@ export function rowOf(table: DataTable | undefined, identity: Identity): Record<
   return Object.fromEntries(
     table.columns.flatMap((column, at) => (column === '' ? [] : [[column, cells[at] ?? '']])),
   );
+}
+
+/** Returns undefined if the data file has the column. */
+export function columnProblem(column: string, columns: readonly string[] | undefined): string | undefined {
+  if (columns === undefined) return 'the profiles file names no data file';
+  if (columns.includes(column)) return undefined;
+  const named = columns.filter((each) => each !== '');
+  return `the data file has no such column${suggestion(column, named) || `; it has ${clip(named.join(', '), 300)}`}`;
 }

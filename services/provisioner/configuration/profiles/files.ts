@@ -6,11 +6,18 @@ import { dirname, resolve } from 'node:path';
 import { errorCode, messageOf } from '../../../../shared/errors.js';
 import { versionOf } from '../../../../shared/files/file-version.js';
 import { decodeText, TextFileError } from '../../../../shared/files/text-file.js';
+import { isWithin } from '../../../../shared/model/file-rules.js';
 import { maxFilesBytes } from '../../../../shared/model/node-files.js';
 import { ProfileError } from '../../model/profile.js';
 
 /** In bytes. The YAML parser and Liquid block the event loop, so their inputs are small. */
-const maxBytes = { profiles: 2 ** 18, template: 2 ** 18, source: maxFilesBytes, data: 64 * 2 ** 20 };
+const maxBytes = {
+  profiles: 2 ** 18,
+  template: 2 ** 18,
+  source: maxFilesBytes,
+  data: 64 * 2 ** 20,
+  secret: 2 ** 20,
+};
 const maxTotalBytes = 256 * 2 ** 20;
 
 const readProblems: Readonly<Record<string, string>> = {
@@ -25,9 +32,12 @@ export type FileReader = (path: string, limit: number) => Promise<Buffer>;
 export class ProfileFiles {
   /** The absolute path of the profiles file. */
   readonly path: string;
+  /** The absolute path of secrets_dir, once it is known. */
+  secretsDirectory: string | undefined;
   /** The version of each file just before it was read, including files that could not be read. */
   readonly #versions = new Map<string, string>();
   readonly #contents = new Map<string, Buffer>();
+  readonly #texts = new Map<Buffer, string>();
   readonly #hash = createHash('sha256');
   readonly #reader: FileReader;
   #totalBytes = 0;
@@ -37,7 +47,7 @@ export class ProfileFiles {
     this.path = resolve(path);
   }
 
-  /** A digest of the files that were read. It does not depend on where the set is stored. */
+  /** A digest of the files that were read, except secrets. It does not depend on where the set is stored. */
   get revision(): string {
     return this.#hash.copy().digest('hex').slice(0, 16);
   }
@@ -47,6 +57,11 @@ export class ProfileFiles {
     const path = resolve(dirname(this.path), name);
     const known = this.#contents.get(`${kind} ${path}`);
     if (known !== undefined) return known;
+    // Its content would be neither masked nor kept out of the revision.
+    if (kind !== 'secret' && this.secretsDirectory !== undefined && isWithin(path, this.secretsDirectory))
+      throw new ProfileError(
+        `${name} is in secrets_dir; list it under secrets and write {{ secrets.NAME }}, or move it`,
+      );
     if (!this.#versions.has(path)) this.#versions.set(path, await versionOf(path));
     const content = await this.#reader(path, maxBytes[kind]).catch((cause: unknown) => {
       const why = readProblems[errorCode(cause) ?? ''] ?? `cannot be used: ${messageOf(cause)}`;
@@ -55,8 +70,10 @@ export class ProfileFiles {
     });
     this.#totalBytes += content.length;
     if (this.#totalBytes > maxTotalBytes)
-      throw new ProfileError(`the files exceed ${maxTotalBytes} bytes in total`);
-    this.#hash.update(`${content.length}:`).update(content);
+      throw new ProfileError(
+        `with ${name}, the files exceed ${maxTotalBytes} bytes in total, which is the limit`,
+      );
+    if (kind !== 'secret') this.#hash.update(`${content.length}:`).update(content);
     this.#contents.set(`${kind} ${path}`, content);
     return content;
   }
@@ -64,15 +81,24 @@ export class ProfileFiles {
   /** Reads UTF-8 or UTF-16, and converts line endings to LF. @throws ProfileError */
   async readText(name: string, kind: keyof typeof maxBytes): Promise<string> {
     try {
-      return decodeText(await this.read(name, kind), { strictEncoding: true }).replaceAll(/\r+\n/g, '\n');
+      const bytes = await this.read(name, kind);
+      const text =
+        this.#texts.get(bytes) ??
+        decodeText(bytes, { strictEncoding: true }).replaceAll(/(?<!\r)\r+\n/g, '\n');
+      this.#texts.set(bytes, text);
+      return text;
     } catch (cause) {
-      throw cause instanceof TextFileError ? new ProfileError(`${name} ${cause.message}`, { cause }) : cause;
+      const hint = kind === 'secret' ? ', or in base64 if it is binary' : '';
+      throw cause instanceof TextFileError
+        ? new ProfileError(`${name} ${cause.message}${hint}`, { cause })
+        : cause;
     }
   }
 
   /** Frees the content. The versions remain. */
   release(): void {
     this.#contents.clear();
+    this.#texts.clear();
   }
 
   /** Follows symbolic links, so it also detects a link that points elsewhere. */

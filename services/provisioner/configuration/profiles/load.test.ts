@@ -194,3 +194,10 @@ describe('warnings', () => {
     ]);
   });
 });
+
+test('names the limit if sources add up to more than a string can hold', async () => {
+  const files = Array.from({ length: 40 }, (_, index) => `{ path: f${index}, source: s }`);
+  await expect(loaded(oneProfile(`files: [${files}]`), { s: Buffer.alloc(2 ** 24) })).rejects.toThrow(
+    'the limit is 16 MiB',
+  );
+});

@@ -1,19 +1,19 @@
-// Loads and validates a profiles file, with its data file, templates and sources.
+// Loads and validates a profiles file, with its data file, templates, sources and secrets.
 
-import { basename } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
-import type { z } from 'zod';
-import { type ConfigFile, parseConfig } from '../../../../shared/config/config-file.js';
-import { describeKind } from '../../../../shared/config/describe.js';
-import { defaultIssueMessage, dotted } from '../../../../shared/config/issues.js';
-import { ConfigError } from '../../../../shared/config-error.js';
+import type { Secret } from '../../../../shared/trust/secret.js';
 import { ProfileError } from '../../model/profile.js';
-import { compileProfile, type KeyPath } from './compile.js';
-import { parseDataTable } from './data-table.js';
+import { compileProfile } from './compile.js';
+import { columnName, columnProblem, type DataTable, parseDataTable } from './data-table.js';
 import type { ProfileFiles } from './files.js';
+import { mergeParts } from './parts.js';
 import type { Profile, ProfileSet } from './profile-set.js';
-import { profilesSchema } from './schema.js';
-import { profileWarnings, type SiteFeatures } from './warnings.js';
+import { invalid, type ParsedProfiles, readProfilesFile } from './profiles-file.js';
+import { hasAction } from './schema.js';
+import { hasSecretFiles, readSecret } from './secrets.js';
+import { TemplateLoader } from './template-loader.js';
+import { profileWarnings, type SiteFeatures, unusedParts } from './warnings.js';
 
 export interface LoadedProfiles {
   readonly set: ProfileSet;
@@ -21,7 +21,15 @@ export interface LoadedProfiles {
   readonly warnings: readonly string[];
 }
 
-const maxProblems = 20;
+export interface LoadOptions {
+  /** READ is the default. MASK reads no secret, and neither does READ_IF_PRESENT if secrets_dir has no files. */
+  readonly secrets?: 'READ' | 'READ_IF_PRESENT' | 'MASK';
+  /** True if the messages go to a log or to viewers, so that they must not quote an unknown word. */
+  readonly isLogged?: boolean;
+}
+
+/** Parts can multiply the work that a small file causes. */
+const maxEntries = 200_000;
 
 /**
  * Loads a set. It yields to the event loop between profiles and within the data file.
@@ -29,9 +37,14 @@ const maxProblems = 20;
  * @param features the provisioner's, if they are known
  * @throws ConfigError whose problems each start with a file and, if possible, a line
  */
-export async function loadProfiles(files: ProfileFiles, features?: SiteFeatures): Promise<LoadedProfiles> {
+export async function loadProfiles(
+  files: ProfileFiles,
+  features?: SiteFeatures,
+  options: LoadOptions = {},
+): Promise<LoadedProfiles> {
   try {
-    return await load(files, features);
+    const file = await readProfilesFile(files, options.isLogged ?? false);
+    return await new Loader(files, file, options).load(features);
   } catch (cause) {
     throw cause instanceof ProfileError ? invalid(files, [cause.message], cause) : cause;
   } finally {
@@ -39,96 +52,113 @@ export async function loadProfiles(files: ProfileFiles, features?: SiteFeatures)
   }
 }
 
-async function load(files: ProfileFiles, features: SiteFeatures | undefined): Promise<LoadedProfiles> {
-  const text = await files.readText(files.path, 'profiles');
-  const file = parseYaml(text, files);
-  const locate = locator(file, text);
-  const parsed = profilesSchema.safeParse(file.settings, { error: issueMessage });
-  if (!parsed.success) {
-    const problems = parsed.error.issues.flatMap((issue) => flatten(issue, []));
-    const hints = file.whitespaceHints.map((hint) => `${basename(files.path)}, ${hint}`);
-    throw invalid(files, [
-      ...hints,
-      ...problems.map(({ path, message }) => `${locate(path)}: ${dotted(path)}: ${message}`),
-    ]);
+class Loader {
+  readonly #files: ProfileFiles;
+  readonly #file: ParsedProfiles;
+  readonly #options: LoadOptions;
+  readonly #problems = new Set<string>();
+  readonly #warnings: Set<string>;
+
+  constructor(files: ProfileFiles, file: ParsedProfiles, options: LoadOptions) {
+    this.#files = files;
+    this.#file = file;
+    this.#options = options;
+    this.#warnings = new Set(file.warnings);
   }
-  const warnings = [...file.warnings];
-  const { data: name } = parsed.data;
-  const data =
-    name === undefined
-      ? undefined
-      : await parseDataTable(name, await files.read(name, 'data'), (warning) => warnings.push(warning));
-  const context = { files, columns: data?.columns, cache: new Map() };
-  const profiles: Profile[] = [];
-  const problems = new Set<string>();
-  for (const [index, settings] of parsed.data.profiles.entries()) {
-    await setImmediate();
-    const within = (path: KeyPath, row?: number) => locate(['profiles', index, ...path], row);
-    if (profiles.some((earlier) => earlier.settings.name === settings.name))
-      problems.add(`${within(['name'])}: an earlier profile is also named ${settings.name}`);
-    try {
-      profiles.push(await compileProfile(settings, { ...context, locate: within }));
-    } catch (error) {
-      if (!(error instanceof ProfileError)) throw error;
-      problems.add(error.message);
+
+  async load(features: SiteFeatures | undefined): Promise<LoadedProfiles> {
+    const files = this.#files;
+    const { secrets_dir: directory } = this.#file.settings;
+    files.secretsDirectory = directory && resolve(dirname(files.path), directory);
+    const data = await this.#readData();
+    const profiles = await this.#compile(data);
+    const secrets = await this.#readSecrets(profiles);
+    if (this.#problems.size > 0) throw invalid(files, [...this.#problems]);
+    const set = { revision: files.revision, profiles, data, secrets };
+    return {
+      set,
+      warnings: [...this.#warnings, ...unusedParts(this.#file), ...profileWarnings(set, features)],
+    };
+  }
+
+  async #readData(): Promise<DataTable | undefined> {
+    const { data: name, columns = {} } = this.#file.settings;
+    const types = new Map(Object.entries(columns).map(([key, type]) => [columnName(key), type]));
+    const table =
+      name === undefined
+        ? undefined
+        : await parseDataTable(name, await this.#files.read(name, 'data'), this.#warn, types);
+    for (const [key, type] of Object.entries(columns)) {
+      const problem =
+        types.get(columnName(key)) === type
+          ? columnProblem(columnName(key), table?.columns)
+          : 'the column has two types';
+      if (problem !== undefined)
+        throw new ProfileError(`${this.#file.locate(['columns', key])}: columns.${key}: ${problem}`);
     }
+    return table;
   }
-  if (problems.size > 0) throw invalid(files, [...problems]);
-  return {
-    set: { revision: files.revision, profiles, data },
-    warnings: [...warnings, ...profileWarnings(profiles, features)],
-  };
-}
 
-function parseYaml(text: string, files: ProfileFiles): ConfigFile {
-  const name = basename(files.path);
-  try {
-    return parseConfig(text, name, { schema: 'failsafe', merge: true });
-  } catch (cause) {
-    if (!(cause instanceof ConfigError)) throw cause;
-    throw invalid(
-      files,
-      cause.problems.map(({ message }) => `${name}, ${message}`),
-      cause,
-    );
+  async #compile(table: DataTable | undefined): Promise<Profile[]> {
+    const { settings, locate } = this.#file;
+    const context = { files: this.#files, table, templates: new TemplateLoader(table), sources: new Map() };
+    const profiles = new Map<string, Profile>();
+    let entries = 0;
+    for (const [index, own] of settings.profiles.entries()) {
+      await setImmediate();
+      const at = ['profiles', index];
+      if (profiles.has(own.name))
+        this.#problems.add(`${locate([...at, 'name'])}: an earlier profile is also named ${own.name}`);
+      await this.#attempt(async () => {
+        const merged = mergeParts(own, at, settings.parts ?? {}, locate);
+        for (const value of Object.values(merged.settings))
+          if (typeof value === 'object') entries += Object.keys(value).length;
+        profiles.set(own.name, await compileProfile(merged.settings, { ...context, locate: merged.locate }));
+      });
+      if (entries > maxEntries)
+        throw new ProfileError(
+          `${locate(at)}: with their parts, the profiles exceed the limit of ${maxEntries} files, settings and other entries`,
+        );
+    }
+    for (const warning of context.templates.warnings) this.#warn(this.#messageOf(warning));
+    return [...profiles.values()];
   }
-}
 
-function invalid({ path }: ProfileFiles, messages: readonly string[], cause?: unknown): ConfigError {
-  const notes = messages.length > maxProblems ? [`${messages.length - maxProblems} more are not shown`] : [];
-  const problems = messages.slice(0, maxProblems).map((message) => ({ path: '', message }));
-  return new ConfigError(`the profiles (${path})`, problems, { cause, notes });
-}
+  async #readSecrets(profiles: readonly Profile[]): Promise<ProfileSet['secrets']> {
+    const { secrets_dir: directory } = this.#file.settings;
+    const { secrets: mode = 'READ' } = this.#options;
+    const reads =
+      mode === 'READ' ||
+      (mode === 'READ_IF_PRESENT' && (await hasSecretFiles(this.#files.secretsDirectory ?? '')));
+    const secrets = new Map<string, Secret | undefined>();
+    for (const { settings, locate } of profiles.filter((each) => !hasAction(each.settings))) {
+      for (const [index, name] of (settings.secrets ?? []).entries()) {
+        if (secrets.has(name)) continue;
+        secrets.set(name, undefined);
+        await this.#attempt(
+          async () => {
+            if (directory === undefined)
+              throw new ProfileError('set secrets_dir to the directory that holds the secrets');
+            if (reads) secrets.set(name, await readSecret(this.#files, join(directory, name), this.#warn));
+          },
+          `${locate(['secrets', index])}: `,
+        );
+      }
+    }
+    return secrets;
+  }
 
-/** Returns a function that names the file and line of a key path, or of a row of the text at that path. */
-function locator(file: ConfigFile, text: string): (path: KeyPath, row?: number) => string {
-  const lines = text.split('\n');
-  return (path, row) => {
-    let line: number | undefined;
-    // A key that is missing, or that comes from an alias, has the line of its nearest parent.
-    for (let length = path.length; line === undefined && length > 0; length--)
-      line = file.keyLineOf(path.slice(0, length));
-    if (line === undefined) return file.source;
-    const isBlock = /:\s+(?:&\S+\s+)?\|[-+\d]*\s*(?:#.*)?$/.test(lines[line - 1] ?? '');
-    return `${file.source}, line ${line + (isBlock ? (row ?? 0) : 0)}`;
-  };
-}
+  /** Records a failure and continues, so that one check reports all problems. */
+  async #attempt(work: () => Promise<void>, prefix = ''): Promise<void> {
+    await work().catch((error: unknown) => {
+      if (!(error instanceof ProfileError)) throw error;
+      this.#problems.add(prefix + this.#messageOf(error));
+    });
+  }
 
-/** Never quotes a value of the wrong type, because file content may be secret. */
-function issueMessage(issue: z.core.$ZodRawIssue): string | undefined {
-  const message = defaultIssueMessage(issue);
-  if (issue.code !== 'invalid_type') return message;
-  return message?.replace(/, got .*/s, `, got ${describeKind(issue.input)}`);
-}
+  #messageOf(error: ProfileError): string {
+    return this.#options.isLogged ? error.message : error.detail;
+  }
 
-/** Returns one problem for each unknown key, and the problems of the alternative that has the value's type. */
-function flatten(issue: z.core.$ZodIssue, prefix: KeyPath): { path: KeyPath; message: string }[] {
-  const path = [...prefix, ...(issue.path as KeyPath)];
-  if (issue.code === 'unrecognized_keys')
-    return issue.message
-      .split('\n')
-      .map((message, index) => ({ path: [...path, issue.keys[index] ?? ''], message }));
-  const alternatives = issue.code === 'invalid_union' ? issue.errors : [];
-  const inner = alternatives.find(([first]) => first?.code !== 'invalid_type' || first.path.length > 0);
-  return inner?.flatMap((each) => flatten(each, path)) ?? [{ path, message: issue.message }];
+  readonly #warn = (warning: string): void => void this.#warnings.add(warning);
 }

@@ -8,7 +8,13 @@ import type { AskOptions, Helper, HelperInput, HelperReply } from '../../model/h
 import { ProfileError } from '../../model/profile.js';
 import type { HelperDryRun, HelperDryRunner } from '../helper/dry-run.js';
 import { parseReply } from '../helper/reply.js';
-import { type Evaluation, evaluateProfiles, type ProfileInput, readJson } from './profile-set.js';
+import {
+  type Evaluation,
+  evaluateProfiles,
+  type ProfileInput,
+  type ProfileSet,
+  readJson,
+} from './profile-set.js';
 import type { ProfileSource } from './profile-source.js';
 
 export interface ProfileHelperOptions {
@@ -57,7 +63,8 @@ export class ProfileHelper implements Helper, HelperDryRunner {
     const startedAt = clock.monotonic();
     let verdict: HelperDryRun['verdict'];
     try {
-      const evaluation = profiles && (await this.#evaluate(this.#readInput(input.toString()), signal));
+      const evaluation =
+        profiles && (await this.#evaluate(this.#readInput(input.toString()), signal, evaluateMasked));
       if (evaluation === undefined && helper !== undefined)
         return await helper.dryRun(input, signal, identity);
       verdict = { kind: 'REPLY', ...(evaluation ?? this.#unmatched()) };
@@ -68,11 +75,15 @@ export class ProfileHelper implements Helper, HelperDryRunner {
     return { verdict, exitCode: undefined, stderr: '', durationMs: clock.monotonic() - startedAt };
   }
 
-  #evaluate(input: ProfileInput | undefined, signal: AbortSignal): Promise<Evaluation | undefined> {
+  #evaluate(
+    input: ProfileInput | undefined,
+    signal: AbortSignal,
+    evaluate = evaluateProfiles,
+  ): Promise<Evaluation | undefined> {
     return this.#slicer.run(() => {
       signal.throwIfAborted();
       const { profiles } = this.#options;
-      return profiles && input && evaluateProfiles(profiles.current, input);
+      return profiles && input && evaluate(profiles.current, input);
     });
   }
 
@@ -100,4 +111,11 @@ export class ProfileHelper implements Helper, HelperDryRunner {
       labels: this.#options.labelsOf(identity),
     };
   }
+}
+
+/** Fails like a run, but returns masks for secrets. The supplied key stays, because a dry run checks it and never shows it. */
+function evaluateMasked(set: ProfileSet, input: ProfileInput): Evaluation | undefined {
+  const real = evaluateProfiles(set, input);
+  const masked = real?.reply.secrets && evaluateProfiles({ ...set, secrets: new Map() }, input);
+  return masked ? { ...masked, reply: { ...masked.reply, key: real.reply.key } } : real;
 }

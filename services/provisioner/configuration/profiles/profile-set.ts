@@ -2,6 +2,7 @@
 
 import { isMap } from '../../../../shared/config/freeze.js';
 import { matchesNamePattern } from '../../../../shared/model/name-pattern.js';
+import { maxFilesBytes } from '../../../../shared/model/node-files.js';
 import { HelperError, type HelperInput, type HelperReply } from '../../model/helper.js';
 import type { Inventory } from '../../model/inventory.js';
 import { ProfileError, type ProfileReply } from '../../model/profile.js';
@@ -9,24 +10,40 @@ import { tpmFields } from '../../model/tpm.js';
 import { JsonError, type JsonValue, parseJson } from '../helper/json.js';
 import { parseReply } from '../helper/reply.js';
 import { columnName, type DataTable, rowOf } from './data-table.js';
+import { RenderBudget } from './liquid/render-budget.js';
 import type { Match, ProfileSettings } from './schema.js';
-import { RenderBudget, Template, type Variables } from './template.js';
+import { type SharedValues, Template, type Variables } from './template.js';
 
 export interface ProfileSet {
-  /** A digest of all the set's files. */
+  /** A digest of the set's files. Only the provisioner adds the secrets; see `withKeyedRevision`. */
   readonly revision: string;
   readonly profiles: readonly Profile[];
   readonly data: DataTable | undefined;
+  /** Every secret that a profile lists. */
+  readonly secrets: SharedValues['secrets'];
 }
 
 export interface Profile {
   readonly settings: ProfileSettings;
-  /** The helper reply as JSON data, with a Template in place of each string that is rendered. */
+  /** The helper reply as JSON data, with a Template or a Source in place of most strings. */
   readonly reply: object;
   /** Returns the file and line of a key path within the profile. */
   readonly locate: (path: readonly (string | number)[]) => string;
   /** Whether a certificate's names depend on facts or labels. */
   readonly hasReportedNames: boolean;
+  /** The indexes of the files that use a secret, and whether a setting or the supplied key does. */
+  readonly secretUse: { readonly files: ReadonlySet<number>; readonly standardFiles: boolean };
+}
+
+/** The content of a file that is sent unchanged. */
+export class Source {
+  readonly bytes: number;
+  readonly text: string;
+
+  constructor(content: Buffer, encoding: 'utf8' | 'base64') {
+    this.bytes = content.length;
+    this.text = content.toString(encoding);
+  }
 }
 
 /** The part of a helper's input that profiles read, and the node's labels. */
@@ -60,12 +77,25 @@ export function evaluateProfiles(set: ProfileSet, input: ProfileInput): Evaluati
   const variables = variablesOf(set, input);
   const profile = set.profiles.find(({ settings }) => matches(settings.match, variables));
   if (profile === undefined) return undefined;
-  const { name } = profile.settings;
+  const { name, vars, secrets: listed = [] } = profile.settings;
+  const shared = {
+    table: set.data,
+    vars,
+    secrets: new Map(listed.map((each) => [each, set.secrets.get(each)])),
+  };
+  const isMasked = [...shared.secrets.values()].includes(undefined);
   const budget = new RenderBudget();
   const source = { profile: { name, revision: set.revision } };
   try {
-    const { reply, text } = buildReply(profile, (template) => template.render(variables, budget));
-    return { reply: { ...reply, ...source }, text };
+    const { reply, text } = buildReply(
+      profile,
+      (part) => (part instanceof Source ? part.text : part.render(variables, shared, budget)),
+      isMasked,
+    );
+    const { files, standardFiles } = profile.secretUse;
+    const paths = [...files].flatMap((index) => reply.files[index]?.path ?? []);
+    const secrets = (paths.length > 0 || standardFiles) && { secrets: { paths, standardFiles } };
+    return { reply: { ...reply, ...source, ...secrets }, text };
   } catch (cause) {
     if (!(cause instanceof ProfileError)) throw cause;
     const msg = `${cause.message} (profile ${name})`;
@@ -79,16 +109,44 @@ export function evaluateProfiles(set: ProfileSet, input: ProfileInput): Evaluati
 /** The keys of a profile that have another name in a reply. */
 const profileKeys: readonly (readonly [RegExp, string])[] = [
   [/^issue_certificate\.tls/, 'certificate'],
+  [/^issue_certificate\.certificates/, 'certificates'],
+  [/^issue_certificate(?=:)/, 'certificates'],
   [/^issue_certificate\.ssh/, 'ssh_host_certificate'],
 ];
 
-/** Renders a profile's reply, and validates it with the parser for a helper's output. @throws ProfileError */
+/** Far more than a valid reply has, and far less than a string can hold. */
+const maxReplyLength = 4 * maxFilesBytes;
+
+/**
+ * Renders a profile's reply, and validates it with the parser for a helper's output.
+ *
+ * @param isMasked true if `textOf` masks secrets
+ * @throws ProfileError
+ */
 export function buildReply(
   profile: Profile,
-  render: (template: Template) => string,
+  textOf: (part: Template | Source) => string,
+  isMasked = false,
 ): { readonly reply: HelperReply; readonly text: string } {
-  const text = JSON.stringify(profile.reply, (_key, value: unknown) => {
-    if (value instanceof Template) return render(value);
+  let length = 0;
+  // The forms in which the parser's messages could quote a data cell.
+  const quotations: string[] = [];
+  const render = (part: Template | Source) => {
+    const text = textOf(part);
+    length += text.length;
+    if (length > maxReplyLength)
+      throw new ProfileError(`${profile.locate([])}: the content is too large; the limit is 16 MiB`);
+    if (part instanceof Template && text !== '' && part.reads('data', 'rows')) {
+      if (part.use === 'name') quotations.push(` ${JSON.stringify(text.slice(0, 100))}`);
+      if (part.use === 'path') quotations.push(` ${text}`);
+    }
+    return text;
+  };
+  const text = JSON.stringify(profile.reply, function (this: { content?: unknown }, key, value: unknown) {
+    if (value instanceof Template || value instanceof Source) return render(value);
+    // A mask is not valid base64.
+    if (isMasked && key === 'encoding' && this.content instanceof Template && this.content.reads('secrets'))
+      return undefined;
     if (!Array.isArray(value) || !(value[0] instanceof Template)) return value;
     // An empty name is left out, so that a list can have optional entries.
     return value.map(render).filter((name) => name !== '');
@@ -97,11 +155,14 @@ export function buildReply(
     return { reply: parseReply(text, { filesEnabled: true }), text };
   } catch (cause) {
     if (!(cause instanceof HelperError)) throw cause;
-    const message = profileKeys.reduce((each, [key, name]) => each.replace(key, name), cause.message);
+    const redacted = quotations
+      .sort((a, b) => b.length - a.length)
+      .reduce((each, quotation) => each.replaceAll(quotation, ' (from the data file)'), cause.message);
+    const message = profileKeys.reduce((each, [key, name]) => each.replace(key, name), redacted);
     const path = (message.split(':', 1)[0]?.match(/\w+/g) ?? []).map((part) =>
       /^\d+$/.test(part) ? Number(part) : part,
     );
-    throw new ProfileError(`${profile.locate(path)}: ${message}`, { cause });
+    throw new ProfileError(`${profile.locate(path)}: ${message}`);
   }
 }
 

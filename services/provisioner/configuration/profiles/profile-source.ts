@@ -6,9 +6,11 @@ import { messageOf } from '../../../../shared/errors.js';
 import { FilePoller } from '../../../../shared/files/file-poller.js';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
 import { clip } from '../../../../shared/text.js';
+import type { Secret } from '../../../../shared/trust/secret.js';
 import { ProfileFiles } from './files.js';
 import { type LoadedProfiles, loadProfiles } from './load.js';
 import type { ProfileSet } from './profile-set.js';
+import { withKeyedRevision } from './secrets.js';
 import type { SiteFeatures } from './warnings.js';
 
 export interface ProfileSourceOptions {
@@ -41,12 +43,15 @@ export class ProfileSource extends FilePoller {
   #files: ProfileFiles;
   /** When the files are loaded again although they have not changed, in monotonic milliseconds. */
   #dueAt = 0;
+  /** The result of loading `#files` just after a change. */
+  #candidate: LoadedProfiles | string | undefined;
+  #digestKey: (() => Promise<Secret>) | undefined;
   #listener: (() => void) | undefined;
 
   /** Loads the profiles and logs their warnings. @throws ConfigError */
   static async open(path: string, options: ProfileSourceOptions): Promise<ProfileSource> {
     const files = new ProfileFiles(path);
-    return new ProfileSource(files, await loadProfiles(files, options.features), options);
+    return new ProfileSource(files, await loadProfiles(files, options.features, { isLogged: true }), options);
   }
 
   private constructor(files: ProfileFiles, { set, warnings }: LoadedProfiles, options: ProfileSourceOptions) {
@@ -69,6 +74,12 @@ export class ProfileSource extends FilePoller {
     return { revision, ...counts, loadedAt: this.#loadedAt, problem: this.problem ?? '' };
   }
 
+  /** Adds the secrets to this and all later revisions. Call it once, before the set is used. @throws the error of `digestKey` */
+  async useDigestKey(digestKey: () => Promise<Secret>): Promise<void> {
+    this.#digestKey = digestKey;
+    this.#set = await this.#keyed(this.#set);
+  }
+
   /** Sets the only listener, which is called when another revision comes into use. */
   onChange(listener: () => void): void {
     this.#listener = listener;
@@ -84,20 +95,33 @@ export class ProfileSource extends FilePoller {
 
   /**
    * Checks the files once. A partly written file can be valid, so a set is used only if none of its files has changed
-   * since the previous poll. The first load after a change only finds out which files the set now has.
+   * since the previous poll.
    */
   async poll(): Promise<void> {
-    const { clock, features } = this.#options;
     const previous = this.#files;
     const hasChanged = await previous.hasChanged();
-    if (!hasChanged && clock.monotonic() < this.#dueAt) return;
-    const files = new ProfileFiles(previous.path);
-    const result = await loadProfiles(files, features).catch(problemOf);
-    this.#files = files;
-    this.#dueAt = 0;
-    if (hasChanged || (await previous.hasChanged())) return;
+    if (!hasChanged && this.#options.clock.monotonic() < this.#dueAt) return;
+    const result = (hasChanged ? undefined : this.#candidate) ?? (await this.#load());
+    const isSettled = !hasChanged && !(await previous.hasChanged());
+    this.#candidate = isSettled ? undefined : result;
+    if (!isSettled) return;
     if (typeof result === 'string') this.#reject(result);
     else this.#use(result);
+  }
+
+  /** Returns the set or its problem. */
+  async #load(): Promise<LoadedProfiles | string> {
+    const files = new ProfileFiles(this.#files.path);
+    const result = await loadProfiles(files, this.#options.features, { isLogged: true })
+      .then(async ({ set, warnings }) => ({ set: await this.#keyed(set), warnings }))
+      .catch(problemOf);
+    this.#files = files;
+    this.#dueAt = 0;
+    return result;
+  }
+
+  async #keyed(set: ProfileSet): Promise<ProfileSet> {
+    return set.secrets.size > 0 && this.#digestKey ? withKeyedRevision(set, await this.#digestKey()) : set;
   }
 
   #use({ set, warnings }: LoadedProfiles): void {

@@ -4,6 +4,7 @@
 import { z } from 'zod';
 import { suggestion } from '../../../../shared/config/nearest.js';
 import { namePatternProblem } from '../../../../shared/model/name-pattern.js';
+import { columnTypes } from './column-types.js';
 
 /** Editors apply YAML's usual types, so the JSON Schema has to accept them. */
 const text = z.string().meta({ type: ['string', 'number', 'boolean'] });
@@ -84,14 +85,31 @@ const attributes = {
   ...account,
 };
 
-const profile = map({
-  name: filled.refine((name) => /^\P{Cc}{0,63}$/u.test(name), 'expected one line of up to 63 characters'),
-  match: match.describe('The conditions, all of which must hold.'),
-  refuse: reason.optional().describe('Refuses the node, with this reason.'),
-  defer: reason.optional().describe('Skips the node for now, with this reason.'),
-  shutdown: reason.optional().describe("Stops the node's agent, with this reason."),
-  retry_after: filled.optional().describe('How long a deferred or refused node waits, such as 10m.'),
-  msg: text.optional().describe('An explanation for the logs.'),
+const certificate = map({
+  directory: filled
+    .optional()
+    .describe('Receives cert.pem, key.pem and ca.pem, or the files that are named here.'),
+  bundle: filled.optional().describe('One file for the certificate, its intermediates and its key.'),
+  cert_file: filled.optional(),
+  key_file: filled.optional(),
+  ca_file: filled.optional().describe('Receives the root certificates.'),
+  names: oneOrMore(z.string()).optional().describe('DNS names and IP addresses. Default: the identity.'),
+  key_type: filled.optional().describe('p256 (the default) or rsa.'),
+  usage: filled.optional().describe('server, client or both (the default).'),
+  lifetime,
+  ...account,
+}).meta({ id: 'certificate' });
+
+const secretName = z
+  .string()
+  .regex(/^\w[\w.-]{0,252}$/, 'expected a file name of letters, digits, "_", "." and "-"');
+
+/** The keys that a part can have too. */
+const partFields = {
+  vars: z.record(z.string(), z.unknown()).optional().describe('Values for templates, as vars.NAME.'),
+  secrets: oneOrMore(secretName)
+    .optional()
+    .describe('The files in secrets_dir that templates may use, as secrets.NAME.'),
   files: z
     .array(
       map({ ...attributes, ...contentFields, encoding: z.enum(['text', 'base64']).optional() }).check(
@@ -101,16 +119,13 @@ const profile = map({
     .optional(),
   directories: z.array(map(attributes)).optional(),
   configuration: z.record(z.string(), text).optional().describe("The settings for the node's server.conf."),
-  certificate: map({
-    directory: filled.describe('Receives cert.pem, key.pem and ca.pem.'),
-    names: oneOrMore(z.string()).optional().describe('DNS names and IP addresses. Default: the identity.'),
-    lifetime,
-    ...account,
-  })
+  certificate: certificate.optional().describe('Issues a TLS certificate.'),
+  certificates: z
+    .array(certificate)
     .optional()
-    .describe('Issues a TLS certificate.'),
+    .describe('Issues TLS certificates, each with its own key and renewal.'),
   ssh_host_certificate: z
-    .union([flag, map({ directory: filled.optional(), lifetime })])
+    .union([flag, map({ directory: filled.optional(), lifetime, names: oneOrMore(z.string()).optional() })])
     .optional()
     .describe("Signs the node's SSH host key."),
   supplied_certificate: map({ certificate: document, ca: document, key: document, ssldir: filled })
@@ -130,14 +145,49 @@ const profile = map({
   action_policies: z.record(z.string(), document).optional().describe('Policy files, ending in .policy.'),
   opa_policies: z.record(z.string(), document).optional().describe('Policy files, ending in .rego.'),
   upgrade: text.optional().describe('The release to install first.'),
+};
+
+const part = map(partFields);
+
+const profile = map({
+  name: filled.refine((name) => /^\P{Cc}{0,63}$/u.test(name), 'expected one line of up to 63 characters'),
+  match: match.describe('The conditions, all of which must hold.'),
+  refuse: reason.optional().describe('Refuses the node, with this reason.'),
+  defer: reason.optional().describe('Skips the node for now, with this reason.'),
+  shutdown: reason.optional().describe("Stops the node's agent, with this reason."),
+  retry_after: filled.optional().describe('How long a deferred or refused node waits, such as 10m.'),
+  msg: text.optional().describe('An explanation for the logs.'),
+  include: oneOrMore(filled).optional().describe('The parts to add.'),
+  ...partFields,
 });
 
 const maxProfiles = 1_000;
 
 export const profilesSchema = map({
   data: filled.optional().describe('A CSV file with one row for each node and a column "identity".'),
-  profiles: z.array(profile).max(maxProfiles).describe('The first profile that matches a node applies.'),
+  columns: z
+    .record(z.string(), z.enum(columnTypes))
+    .optional()
+    .describe('The types of columns. Others stay text.'),
+  secrets_dir: filled
+    .optional()
+    .describe('A directory with one file for each secret, relative to this file.'),
+  parts: z.record(z.string(), part).optional().describe('Settings that profiles can include, by name.'),
+  profiles: z
+    .array(profile)
+    .max(maxProfiles, `has more than ${maxProfiles} profiles, which is the limit`)
+    .describe('The first profile that matches a node applies.'),
 }).meta({ title: 'Slipway profiles' });
 
+export type KeyPath = readonly (string | number)[];
+export type ProfilesFile = z.output<typeof profilesSchema>;
+export type PartSettings = z.output<typeof part>;
 export type ProfileSettings = z.output<typeof profile>;
 export type Match = ProfileSettings['match'];
+
+/** The keys that end a run without a configuration. */
+export const actions = ['refuse', 'defer', 'shutdown'] as const;
+
+export function hasAction(settings: ProfileSettings): boolean {
+  return actions.some((action) => settings[action] !== undefined);
+}

@@ -1,8 +1,11 @@
 // Finds profiles that are valid, but that trust a node too much or have no effect.
 
+import type { NodeKeysMode } from '../../model/binding.js';
 import type { CertificateSettings } from '../../model/certificate-settings.js';
-import type { Profile } from './profile-set.js';
-import type { Match, ProfileSettings } from './schema.js';
+import type { Profile, ProfileSet } from './profile-set.js';
+import type { ParsedProfiles } from './profiles-file.js';
+import { shadowingProfiles } from './reachability.js';
+import { hasAction, type Match, type ProfileSettings } from './schema.js';
 
 /** The provisioner's features that profiles depend on. */
 export interface SiteFeatures {
@@ -11,54 +14,81 @@ export interface SiteFeatures {
   readonly upgrades: boolean;
   readonly nodeCa: boolean;
   readonly sshCa: boolean;
+  readonly nodeKeys?: boolean;
 }
 
 export function siteFeatures(config: {
   readonly features: Omit<SiteFeatures, 'nodeCa' | 'sshCa'>;
   readonly certificates: CertificateSettings;
+  readonly node_keys: NodeKeysMode;
 }): SiteFeatures {
   const { ca_cert, vault, ssh_ca_key } = config.certificates;
   return {
     ...config.features,
+    nodeKeys: config.node_keys !== 'off',
     nodeCa: (ca_cert ?? vault.url) !== undefined,
     sshCa: ssh_ca_key !== undefined,
   };
 }
 
+const maxUnusedParts = 100;
+
 /** The keys that are used together with refuse, defer or shutdown. */
-const actionKeys = ['name', 'match', 'refuse', 'defer', 'shutdown', 'retry_after', 'msg'];
+const actionKeys = ['name', 'match', 'refuse', 'defer', 'shutdown', 'retry_after', 'msg', 'vars'];
 
 /** Each warning starts with the profile's file and line. */
-export function profileWarnings(profiles: readonly Profile[], features: SiteFeatures | undefined): string[] {
+export function profileWarnings(set: ProfileSet, features: SiteFeatures | undefined): string[] {
+  const { profiles } = set;
   const last = profiles.findIndex(({ settings }) => matchesEveryNode(settings.match));
+  const shadowing = shadowingProfiles(set);
   return profiles.flatMap((profile, index) => {
-    const hidden = `is never used, because ${profiles[last]?.settings.name} matches every node first`;
-    const warnings = last !== -1 && index > last ? [hidden] : warningsOf(profile, features);
+    const earlier = shadowing[index]?.join(' or ');
+    const cause =
+      last !== -1 && index > last
+        ? `${profiles[last]?.settings.name} matches every node first`
+        : earlier &&
+          `${earlier} matches each of its nodes first; move it up, and share settings through parts`;
+    const warnings = cause ? [`is never used, because ${cause}`] : warningsOf(profile, features);
     return warnings.map(
       (warning) => `${profile.locate([])}: the profile ${profile.settings.name} ${warning}`,
     );
   });
 }
 
+/** A part's templates are checked only with the profiles that include it. */
+export function unusedParts({ settings: { parts = {}, profiles }, locate }: ParsedProfiles): string[] {
+  const included = new Set(profiles.flatMap(({ include = [] }) => include));
+  return Object.keys(parts)
+    .filter((name) => !included.has(name))
+    .slice(0, maxUnusedParts)
+    .map((name) => `${locate(['parts', name])}: no profile includes the part ${name}`);
+}
+
+/** Returns true if only unverified values decide the match. */
+export function isSelectedByNode(match: Match): boolean {
+  return (match.facts ?? match.labels) !== undefined && !isVouchedFor(match) && allowsAnyName(match);
+}
+
+function isVouchedFor({ data, extensions, tpm }: Match): boolean {
+  return (data ?? extensions ?? tpm) !== undefined;
+}
+
 function warningsOf({ settings, hasReportedNames }: Profile, features: SiteFeatures | undefined): string[] {
-  const { match, certificate, ssh_host_certificate: ssh } = settings;
-  const hasAction = [settings.refuse, settings.defer, settings.shutdown].some((each) => each !== undefined);
-  const unused = hasAction ? Object.keys(settings).filter((key) => !actionKeys.includes(key)) : [];
-  const isVouchedFor = (match.data ?? match.extensions ?? match.tpm) !== undefined;
+  const { match, certificate = settings.certificates?.[0], ssh_host_certificate: ssh } = settings;
+  const configures = !hasAction(settings);
+  const unused = configures ? [] : Object.keys(settings).filter((key) => !actionKeys.includes(key));
   const lacks = (feature: keyof SiteFeatures, key: keyof ProfileSettings) =>
     features?.[feature] === false &&
     settings[key] !== undefined &&
     `has ${key}, which is ignored because features.${feature} is off`;
   return [
-    (match.facts ?? match.labels) !== undefined &&
-      !isVouchedFor &&
-      allowsAnyName(match) &&
+    isSelectedByNode(match) &&
       'is selected only by facts or labels, and a node can report anything; also match identity, data or extensions',
     hasReportedNames &&
       "takes a certificate's names from facts or labels, and a node can report anything; use identity or data",
     Boolean(certificate ?? ssh) &&
-      !hasAction &&
-      !isVouchedFor &&
+      configures &&
+      !isVouchedFor(match) &&
       !match.identity?.every(hasFixedDomain) &&
       'issues certificates for a name that the node chooses; match a data row, a token extension or a fixed domain such as "*.example.net"',
     unused.length > 0 && `does not configure the node, so it ignores ${unused.join(', ')}`,
@@ -67,12 +97,16 @@ function warningsOf({ settings, hasReportedNames }: Profile, features: SiteFeatu
       'never matches, because extensions need features.jwt',
     features?.nodeCa === false &&
       certificate !== undefined &&
-      !hasAction &&
+      configures &&
       'fails for every node, because there is no node CA; set certificates.ca_cert and ca_key, or certificates.vault',
     features?.sshCa === false &&
       Boolean(ssh) &&
-      !hasAction &&
+      configures &&
       'fails for every node, because certificates.ssh_ca_key is not set',
+    features?.nodeKeys === false &&
+      settings.secrets !== undefined &&
+      configures &&
+      'cannot deliver its secrets, because node_keys is off',
     lacks('upgrades', 'upgrade'),
     lacks('ed25519', 'server_claims'),
   ].filter((warning) => warning !== false);

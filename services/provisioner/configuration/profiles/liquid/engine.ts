@@ -1,0 +1,160 @@
+// Parses and renders Liquid. Every inserted value is checked against the place where it is used, so that text from a node
+// cannot add a line, leave a directory or widen a name.
+
+import {
+  CaptureTag,
+  Context,
+  Liquid,
+  type Template as Node,
+  Parser,
+  Token,
+  Tokenizer,
+  TypeGuards,
+  toValue,
+  toValueSync,
+  Value,
+} from 'liquidjs';
+import { LineCounter } from 'yaml';
+import { memoizeLast } from '../../../../../shared/memoize-last.js';
+import { maxFilesBytes } from '../../../../../shared/model/node-files.js';
+import { adaptFilters } from './filters.js';
+import type { RenderBudget } from './render-budget.js';
+import { emptyNumber, rules, TemplateError, TrustedText, trusted, type Use } from './values.js';
+
+/** The first use of a variable such as `data`, or of one of its keys. */
+export interface Reference {
+  readonly name: string;
+  /** Undefined if there is none, or if it is computed. */
+  readonly key: string | undefined;
+  readonly row: number;
+  /** True if the template gives it a default somewhere. */
+  readonly isOptional: boolean;
+}
+
+export interface ParsedTemplate {
+  readonly nodes: Node[];
+  readonly references: readonly Reference[];
+}
+
+/**
+ * The characters and list items that one template's filters and ranges may allocate. A node's facts can set their
+ * size, and the time limit cannot interrupt them.
+ */
+const maxAllocation = 5_000_000;
+
+/** Counts inserted and captured text, which may be larger. */
+function countText(context: Context, text: string): void {
+  const total = context.getRegister<number>('characters') + text.length;
+  if (total > 2 * maxFilesBytes) throw new TemplateError('the template builds too much text');
+  context.setRegister('characters', total);
+}
+
+function checkOutput(this: { context: Context }, output: unknown): string {
+  const value: unknown = toValue(output);
+  if (output === emptyNumber) throw new TemplateError('the cell is empty; use the filter default');
+  if (value === null || value === undefined)
+    throw new TemplateError('the value is null; use the filter default');
+  if (typeof value === 'object')
+    throw new TemplateError('the value is a list or a map; use the filter join or json');
+  const text = String(value);
+  countText(this.context, text);
+  const { forbidden, problem } = rules[this.context.getRegister<Use>('use')];
+  if (!(output instanceof TrustedText) && forbidden.test(text))
+    throw new TemplateError(`the value ${problem}`);
+  return text;
+}
+
+export const liquid = new Liquid({
+  strictVariables: true,
+  strictFilters: true,
+  templates: {},
+  outputEscape: checkOutput,
+});
+
+adaptFilters(liquid);
+
+for (const name of ['include', 'render', 'layout']) {
+  liquid.registerTag(name, {
+    parse: () => {
+      throw new TemplateError(`${name} is not available, because a template cannot read other files`);
+    },
+    render: () => '',
+  });
+}
+
+liquid.registerTag(
+  'capture',
+  class extends CaptureTag {
+    override *render(context: Context): Generator<unknown, void, string> {
+      yield* super.render(context);
+      const scope = context.bottom() as Record<string, unknown>;
+      const text = String(scope[this.variable]);
+      countText(context, text);
+      scope[this.variable] = trusted(text, context.getRegister<Use>('use'));
+    }
+  },
+);
+
+const linesOf = memoizeLast((text: string): LineCounter => {
+  const lines = new LineCounter();
+  lines.addNewLine(0);
+  for (const { index } of text.matchAll(/\n/g)) lines.addNewLine(index + 1);
+  return lines;
+});
+
+// The library scans from the start of the template for each variable's position, which takes quadratic time.
+Token.prototype.getPosition = function (this: Token): number[] {
+  const { line, col } = linesOf(this.input).linePos(this.begin);
+  return [line, col];
+};
+
+/** @throws the library's errors, which can quote the text */
+export function parseTemplate(text: string): ParsedTemplate {
+  const tokens = new Tokenizer(text, liquid.options.operators).readTopLevelTokens(liquid.options).reverse();
+  // The parser takes each token with `shift`, which would move all the others in a long list.
+  const nodes = new Parser(liquid).parseTokens(Object.assign(tokens, { shift: tokens.pop }));
+  const optional = new Set<string>();
+  allowDefaults(nodes, optional);
+  const references = new Map<string, Reference>();
+  for (const { segments, location } of Object.values(
+    liquid.analyzeSync(nodes, { partials: false }).globals,
+  ).flat()) {
+    const [name, key] = segments.map((segment) => (typeof segment === 'string' ? segment : undefined));
+    const id = `${name}.${key}`;
+    // `continue` is the keyword in `offset: continue`.
+    if (name !== undefined && name !== 'continue' && !references.has(id))
+      references.set(id, { name, key, row: location.row, isOptional: optional.has(id) });
+  }
+  return { nodes, references: [...references.values()] };
+}
+
+/** @throws the library's errors, which can quote the text and the values */
+export function renderTemplate(
+  { nodes }: ParsedTemplate,
+  scope: object,
+  use: Use,
+  budget: RenderBudget,
+): string {
+  const context = new Context(scope, liquid.options, { sync: true, memoryLimit: maxAllocation }, { liquid });
+  context.renderLimit.check = () => budget.check();
+  context.setRegister('use', use);
+  context.setRegister('characters', 0);
+  return budget.measure(() => liquid.renderSync(nodes, context));
+}
+
+export function childrenOf(node: Node): Node[] {
+  return node.children === undefined ? [] : toValueSync(node.children(false, true));
+}
+
+/** Lets `default` replace an undefined variable. Liquid's own option for this also hides typos in conditions. */
+function allowDefaults(nodes: readonly Node[], optional: Set<string>): void {
+  for (const node of nodes) {
+    for (const argument of node.arguments?.() ?? []) {
+      if (!(argument instanceof Value) || argument.filters[0]?.name !== 'default') continue;
+      argument.value = (context) => Value.prototype.value.call(argument, context, true);
+      for (const { literalPath = [] } of argument.initial.postfix.filter(TypeGuards.isPropertyAccessToken))
+        optional.add(literalPath.slice(0, 2).join('.'));
+    }
+    allowDefaults(childrenOf(node), optional);
+  }
+}

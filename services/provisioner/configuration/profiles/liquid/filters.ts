@@ -1,0 +1,65 @@
+// Adapts Liquid's filters: arithmetic accepts only numbers, and a masked secret stays masked.
+
+import { type Context, type Liquid, toValue, toValueSync } from 'liquidjs';
+import { emptyNumber, MaskedSecret, TemplateError } from './values.js';
+
+/** `raw` would bypass the rules for inserted text. The others would give a node different files at different times. */
+const removedFilters = /^(?:raw$|sample$|date)/;
+
+export const arithmeticFilters: ReadonlySet<string> = new Set([
+  'abs',
+  'at_least',
+  'at_most',
+  'ceil',
+  'divided_by',
+  'floor',
+  'minus',
+  'modulo',
+  'plus',
+  'round',
+  'sum',
+  'times',
+]);
+
+export function adaptFilters(liquid: Liquid): void {
+  for (const [name, filter] of Object.entries(liquid.filters)) {
+    if (removedFilters.test(name)) {
+      liquid.unregisterFilter(name);
+      continue;
+    }
+    const handler = typeof filter === 'function' ? filter : filter.handler;
+    liquid.registerFilter(name, function (...values: [unknown, ...unknown[]]) {
+      const secret = values.find((value) => value instanceof MaskedSecret);
+      if (secret !== undefined) return MaskedSecret.filtered(secret, name);
+      if (!arithmeticFilters.has(name)) return handler.apply(this, values);
+      for (const operand of operandsOf(name, values, this.context)) checkNumber(name, toValue(operand));
+      const result: unknown = toValueSync(handler.apply(this, values));
+      if (Number.isFinite(result)) return result;
+      throw new TemplateError(`${name} has no numeric result, as after a division by zero`);
+    });
+  }
+}
+
+function operandsOf(name: string, values: readonly unknown[], context: Context): readonly unknown[] {
+  const [input, argument] = values;
+  // This is Liquid's idiom for converting text to a number.
+  if (name === 'plus' && argument === 0 && (input === '' || input === emptyNumber)) return [];
+  // Its third value is a flag.
+  if (name === 'divided_by') return [input, argument];
+  if (name !== 'sum') return values;
+  const items = [toValue(input)].flat();
+  return argument
+    ? items.map((item) => toValueSync(context._getFromScope(item, String(toValue(argument)), false)))
+    : items;
+}
+
+function checkNumber(filter: string, value: unknown): void {
+  const text = typeof value === 'string' || typeof value === 'number' ? String(value).trim() : undefined;
+  if (text && Number.isFinite(Number(text))) return;
+  const isEmpty = text === '' || value === null || value === undefined;
+  throw new TemplateError(
+    isEmpty
+      ? `${filter} needs a number, but the value is empty; use the filter default`
+      : `${filter} needs a number, but the value is not one; if it is a data cell, give its column a type under columns`,
+  );
+}

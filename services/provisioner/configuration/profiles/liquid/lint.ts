@@ -1,0 +1,214 @@
+// Finds conditions and comparisons that Liquid evaluates without an error, but not as their author expects. It infers types
+// through `assign` and `for`, and reports nothing about a value whose type is unknown.
+
+import {
+  AssignTag,
+  CaseTag,
+  type Filter,
+  ForTag,
+  IfTag,
+  type Template as Node,
+  Output,
+  type Token,
+  TypeGuards,
+  UnlessTag,
+  Value,
+} from 'liquidjs';
+import { isMap } from '../../../../../shared/config/freeze.js';
+import { ignoreErrors } from '../../../../../shared/errors.js';
+import { childrenOf, liquid } from './engine.js';
+import type { Finding } from './errors.js';
+import { arithmeticFilters } from './filters.js';
+
+export interface LintScope {
+  /** Returns `untyped` for a column without a declared type, and undefined if there is no such column. */
+  readonly typeOfColumn: (column: string) => 'untyped' | 'text' | 'number' | 'boolean' | undefined;
+  readonly vars: unknown;
+}
+
+interface Inferred {
+  readonly type: 'text' | 'number' | 'boolean' | 'nil' | 'row' | 'rows' | 'labels' | 'vars' | 'unknown';
+  /** Names the cell, label or variable. Undefined for a literal. */
+  readonly subject?: string;
+  readonly isUntyped?: boolean;
+  /** For `vars`: the map. */
+  readonly value?: unknown;
+}
+
+const unknown: Inferred = { type: 'unknown' };
+const maxFindings = 10;
+const textFilters = /^(?:downcase|upcase|capitalize|[lr]?strip|strip_newlines)$/;
+const selectingFilters = /^(?:where|reject|find|find_index|has)(?:_exp)?$/;
+const columnFilters = /^(?:map|sort|sort_natural|sum|group_by)$/;
+const listFilters = /^(?:(?:where|reject)(?:_exp)?|sort|sort_natural|reverse|slice|uniq|compact)$/;
+const itemFilters = /^(?:first|last|find|find_exp)$/;
+
+export function lintTemplate(nodes: readonly Node[], scope: LintScope): Finding[] {
+  const linter = new Linter(scope);
+  linter.visit(nodes);
+  return linter.findings;
+}
+
+class Linter {
+  readonly findings: Finding[] = [];
+  readonly #scope: LintScope;
+  readonly #variables: Map<unknown, Inferred>;
+  /** The position of the next finding. */
+  #token: Token | undefined;
+
+  constructor(scope: LintScope) {
+    this.#scope = scope;
+    this.#variables = new Map<unknown, Inferred>([
+      ['data', { type: 'row' }],
+      ['rows', { type: 'rows' }],
+      ['labels', { type: 'labels' }],
+      ['vars', { type: 'vars', subject: 'vars', value: scope.vars }],
+    ]);
+  }
+
+  visit(nodes: readonly Node[]): void {
+    for (const node of nodes) {
+      const [first = unknown] = [...(node.arguments?.() ?? [])].map((argument) => {
+        this.#token = argument instanceof Value ? argument.initial.postfix[0] : argument;
+        const inferred =
+          argument instanceof Value
+            ? this.#value(argument, node instanceof Output || node instanceof AssignTag)
+            : this.#operand(argument);
+        if (node instanceof IfTag || node instanceof UnlessTag) this.#condition(inferred);
+        return inferred;
+      });
+      for (const token of node instanceof CaseTag ? node.branches.flatMap(({ values }) => values) : []) {
+        this.#token = token;
+        this.#comparison('==', first, this.#operand(token));
+      }
+      for (const { content } of node.localScope?.() ?? [])
+        this.#variables.set(content, node instanceof AssignTag ? first : unknown);
+      const item = first.type === 'rows' ? 'row' : 'unknown';
+      this.#with(node instanceof ForTag ? node.variable : '', { type: item }, () =>
+        this.visit(childrenOf(node)),
+      );
+    }
+  }
+
+  #with(name: string, inferred: Inferred, visit: () => void): void {
+    const outer = this.#variables.get(name) ?? unknown;
+    this.#variables.set(name, inferred);
+    visit();
+    this.#variables.set(name, outer);
+  }
+
+  /** @param isResult true if the value is inserted or assigned */
+  #value({ initial, filters }: Value, isResult = false): Inferred {
+    const stack: Inferred[] = [];
+    for (const token of initial.postfix) {
+      if (!TypeGuards.isOperatorToken(token)) {
+        stack.push(this.#operand(token));
+        continue;
+      }
+      const { operator } = token;
+      const [left = unknown, right = unknown] = stack.splice(operator === 'not' ? -1 : -2);
+      if (operator === 'or' && isResult && (right.type === 'text' || right.type === 'number'))
+        this.#warn('"or" gives true or false, not one of its values; use the filter default');
+      else if (['and', 'or', 'not'].includes(operator))
+        for (const each of [left, right]) this.#condition(each);
+      else if (operator !== 'contains') this.#comparison(operator, left, right);
+      stack.push({ type: 'boolean' });
+    }
+    return filters.reduce((input, filter) => this.#filter(input, filter), stack[0] ?? unknown);
+  }
+
+  #operand(token: unknown): Inferred {
+    if (TypeGuards.isQuotedToken(token)) return token.content === '' ? unknown : { type: 'text' };
+    if (TypeGuards.isNumberToken(token)) return { type: 'number' };
+    if (TypeGuards.isLiteralToken(token)) {
+      if (typeof token.content === 'boolean') return { type: 'boolean' };
+      return ['nil', 'null'].includes(token.literal) ? { type: 'nil' } : unknown;
+    }
+    const [name, ...keys] = (TypeGuards.isPropertyAccessToken(token) && token.literalPath) || [];
+    return keys.reduce(
+      (parent: Inferred, key) => this.#property(parent, String(key)),
+      this.#variables.get(name) ?? unknown,
+    );
+  }
+
+  #property(parent: Inferred, key: string): Inferred {
+    if (key === 'size' && !(parent.type === 'row' && this.#scope.typeOfColumn(key))) return unknown;
+    if (parent.type === 'rows') return { type: 'row' };
+    if (parent.type === 'row') return this.#cell(key);
+    if (parent.type === 'labels') return { type: 'text', subject: `labels.${key}` };
+    const value = isMap(parent.value) ? parent.value[key] : undefined;
+    const [type, subject] = [typeof value, `${parent.subject}.${key}`];
+    if (type === 'string') return { type: 'text', subject };
+    return type === 'number' || type === 'boolean' ? { type, subject } : { type: 'vars', subject, value };
+  }
+
+  #cell(column: string): Inferred {
+    const type = this.#scope.typeOfColumn(column);
+    const isUntyped = type === 'untyped';
+    if (type !== undefined)
+      return { type: isUntyped ? 'text' : type, subject: `the column ${column}`, isUntyped };
+    this.#warn('the data file has no such column', `the data file has no column ${column}`);
+    return unknown;
+  }
+
+  #filter(input: Inferred, { name, args }: Filter): Inferred {
+    const [first = unknown] = args.map((argument) => this.#operand(argument));
+    if (input.type === 'rows') this.#filterOfRows(name, args);
+    if (arithmeticFilters.has(name)) return { type: 'number' };
+    if (input.type === 'rows' && itemFilters.test(name)) return { type: 'row' };
+    if (input.type === 'rows') return listFilters.test(name) ? input : unknown;
+    if (name !== 'default') return input.type === 'text' && textFilters.test(name) ? input : unknown;
+    const isFalse = TypeGuards.isLiteralToken(args[0]) && args[0].content === false;
+    if (input.type === 'boolean' && input.subject && args.length === 1 && !isFalse)
+      this.#warn(`default also replaces false in ${input.subject}; add allow_false: true`);
+    // `default: false` tests whether a value is present.
+    return isFalse || first.type === 'nil' ? unknown : input;
+  }
+
+  #filterOfRows(name: string, [first, second]: Filter['args']): void {
+    if (!TypeGuards.isQuotedToken(first) || first.content.includes('.')) return;
+    if (columnFilters.test(name)) this.#cell(first.content);
+    if (!selectingFilters.test(name)) return;
+    if (name.endsWith('_exp')) {
+      const value = TypeGuards.isQuotedToken(second) && ignoreErrors(() => new Value(second.content, liquid));
+      if (value) this.#with(first.content, { type: 'row' }, () => this.#condition(this.#value(value)));
+    } else if (second === undefined) this.#condition(this.#cell(first.content));
+    else this.#comparison('==', this.#cell(first.content), this.#operand(second));
+  }
+
+  #condition({ type, subject, isUntyped }: Inferred): void {
+    const advice = isUntyped ? ', or give it the type boolean under columns' : '';
+    if (type === 'text' && subject)
+      this.#warn(
+        `${subject} is text, so the condition holds even if it is empty or FALSE; compare it with a text${advice}`,
+      );
+  }
+
+  #comparison(operator: string, left: Inferred, right: Inferred): void {
+    const [{ type, subject, isUntyped }, other] =
+      right.isUntyped || !left.subject ? [right, left] : [left, right];
+    if (subject === undefined) return;
+    if (operator !== '==' && operator !== '!=') {
+      if (isUntyped)
+        this.#warn(
+          `${subject} is text, so ${operator} may not compare it as a number; give it a type under columns`,
+        );
+      return;
+    }
+    const scalars: Partial<Record<Inferred['type'], string>> = {
+      text: 'text',
+      number: 'a number',
+      boolean: 'true or false',
+    };
+    const advice = isUntyped ? '; give it a type under columns' : '';
+    if (other.type === 'nil' && isUntyped)
+      this.#warn(`${subject} is text, which never equals nil; compare it with ""`);
+    if (scalars[type] && scalars[other.type] && type !== other.type)
+      this.#warn(`${subject} is ${scalars[type]}, which never equals ${scalars[other.type]}${advice}`);
+  }
+
+  #warn(message: string, detail?: string): void {
+    const [row = 1] = this.#token?.getPosition() ?? [];
+    if (this.findings.length < maxFindings) this.findings.push({ row, message, detail });
+  }
+}

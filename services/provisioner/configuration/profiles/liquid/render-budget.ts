@@ -1,0 +1,38 @@
+// Limits the time and the output of all templates of one node together.
+
+import { maxFilesBytes } from '../../../../../shared/model/node-files.js';
+import { TemplateError } from './values.js';
+
+const maxMs = 500;
+/** The process's time includes its other threads, so these first tags and pieces of text never count as too slow. */
+const exemptSteps = 1_000;
+
+export class RenderBudget {
+  characters = 2 * maxFilesBytes;
+  #steps = 0;
+  #usedMs = 0;
+  #startedAt = { wall: 0, cpu: 0 };
+
+  /** Counts the time that `render` takes. */
+  measure(render: () => string): string {
+    this.#startedAt = { wall: performance.now(), cpu: cpuMs() };
+    try {
+      return render();
+    } finally {
+      this.#usedMs += Math.min(performance.now() - this.#startedAt.wall, cpuMs() - this.#startedAt.cpu);
+    }
+  }
+
+  /** Liquid calls this between tags. Time in which the process waits for a processor does not count. */
+  check(): void {
+    if (++this.#steps <= exemptSteps) return;
+    const leftMs = maxMs - this.#usedMs;
+    if (performance.now() - this.#startedAt.wall > leftMs && cpuMs() - this.#startedAt.cpu > leftMs)
+      throw new TemplateError(`rendering took more than ${maxMs} ms of processor time`);
+  }
+}
+
+function cpuMs(): number {
+  const { user, system } = process.cpuUsage();
+  return (user + system) / 1_000;
+}

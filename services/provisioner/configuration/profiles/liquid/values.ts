@@ -1,0 +1,96 @@
+// Defines the rules for inserted text, and the values that carry more than their text through a template.
+
+import { Drop, toValue } from 'liquidjs';
+import { isMap } from '../../../../../shared/config/freeze.js';
+
+/** A failure whose message contains neither a value nor the template's text. */
+export class TemplateError extends Error {
+  override readonly name = 'TemplateError';
+  readonly reason = 'TEMPLATE_FAILED';
+}
+
+export const controlCharacter = /[^\P{Cc}\t]|[\u2028\u2029]/u;
+
+/** The text that a value must not contain, for each use of a template's output. */
+export const rules = {
+  text: {
+    forbidden: controlCharacter,
+    problem:
+      'contains a line break or another control character; use the filter json or strip_newlines, or a for loop',
+  },
+  line: { forbidden: controlCharacter, problem: 'contains a line break or another control character' },
+  path: { forbidden: /[/\p{Cc}\u2028\u2029]|^\.{0,2}$/u, problem: 'is not a single file name' },
+  name: {
+    forbidden: /[^\w.:-]/,
+    problem:
+      'may have only letters, digits, ".", ":", "-" and "_", unless it is a data cell without a filter',
+  },
+} as const;
+
+export type Use = keyof typeof rules;
+
+/** Text that is exempt from the rules: the site's own, or a capture whose values were already checked. */
+export class TrustedText extends Drop {
+  readonly #text: string;
+
+  constructor(text: string) {
+    super();
+    this.#text = text;
+  }
+
+  override valueOf(): string {
+    return this.#text;
+  }
+
+  toJSON(): string {
+    return this.#text;
+  }
+
+  get size(): number {
+    return this.#text.length;
+  }
+}
+
+/** Exempts every string in JSON data from the rules. */
+export function trusted(value: unknown, use: Use): unknown {
+  if (typeof value === 'string')
+    return value !== '' && rules[use].forbidden.test(value) ? new TrustedText(value) : value;
+  if (Array.isArray(value)) return value.map((item) => trusted(item, use));
+  if (value instanceof Drop || !isMap(value)) return value;
+  return Object.fromEntries(Object.entries(value).map(([key, inner]) => [key, trusted(inner, use)]));
+}
+
+/** Stands in for a secret, and for anything that a filter derives from it. */
+export class MaskedSecret extends TrustedText {
+  readonly #label: string;
+
+  constructor(label: string) {
+    super(`[secret ${label}]`);
+    this.#label = label;
+  }
+
+  static filtered(secret: MaskedSecret, filter: string): MaskedSecret {
+    return new MaskedSecret(`${secret.#label} | ${filter}`);
+  }
+
+  override liquidMethodMissing(): MaskedSecret {
+    return this;
+  }
+}
+
+function rejectOrder(): never {
+  throw new TemplateError(
+    'an empty cell is neither larger nor smaller than a number; use the filter default',
+  );
+}
+
+/** An empty cell of a number column. It is nil, except that Liquid would order nil like 0. */
+export const emptyNumber: Drop = Object.assign(new (class extends Drop {})(), {
+  valueOf: () => null,
+  toJSON: () => null,
+  equals: (other: unknown) => (toValue(other) ?? '') === '',
+  gt: rejectOrder,
+  geq: rejectOrder,
+  lt: rejectOrder,
+  leq: rejectOrder,
+});

@@ -1,0 +1,112 @@
+// Parses the templates of a profile set, and checks their variables. A text that many profiles share is parsed once.
+
+import { suggestion } from '../../../../shared/config/nearest.js';
+import type { ProfileError } from '../../model/profile.js';
+import { columnProblem, type DataTable } from './data-table.js';
+import { type ParsedTemplate, parseTemplate, type Reference } from './liquid/engine.js';
+import { describeError, type Finding, notLiquidHint } from './liquid/errors.js';
+import { lintTemplate } from './liquid/lint.js';
+import type { Use } from './liquid/values.js';
+import type { ProfileSettings } from './schema.js';
+import { type Locate, located, Template } from './template.js';
+
+const variableNames = ['identity', 'data', 'extensions', 'tpm', 'labels', 'facts', 'rows', 'vars', 'secrets'];
+/** Converting the rows for templates blocks the event loop. */
+const maxCellsInRows = 1_000_000;
+const maxWarnings = 1_000;
+
+interface Entry {
+  readonly parsed: ParsedTemplate | undefined;
+  /** The linter's findings, by the types of the variables that the template reads. */
+  readonly findings: Map<string, readonly Finding[]>;
+}
+
+export class TemplateLoader {
+  readonly warnings: ProfileError[] = [];
+  readonly #table: DataTable | undefined;
+  readonly #entries = new Map<string, Entry | Finding>();
+
+  constructor(table: DataTable | undefined) {
+    this.#table = table;
+  }
+
+  /** @throws ProfileError for a syntax error, or for a variable that no node of the profile can have */
+  load(text: string, use: Use, locate: Locate, profile: ProfileSettings): Template {
+    const entry = this.#entries.get(text) ?? parse(text);
+    this.#entries.set(text, entry);
+    if ('message' in entry) throw located(entry, locate);
+    for (const reference of entry.parsed?.references ?? []) {
+      const problem = this.#problemOf(reference, profile);
+      if (problem !== undefined) throw located({ row: reference.row, ...problem }, locate);
+    }
+    if (this.warnings.length < maxWarnings)
+      for (const finding of this.#lint(entry, profile.vars)) this.warnings.push(located(finding, locate));
+    return new Template(text, entry.parsed, use, locate);
+  }
+
+  #lint({ parsed, findings }: Entry, vars: ProfileSettings['vars']): readonly Finding[] {
+    if (parsed === undefined) return [];
+    const used = parsed.references.filter(({ name }) => name === 'vars').map(({ key = '' }) => vars?.[key]);
+    const types = JSON.stringify(used, (_key, value: unknown) =>
+      typeof value === 'object' ? value : typeof value,
+    );
+    const typeOfColumn = (column: string) =>
+      this.#table?.columns.includes(column) ? (this.#table.types.get(column) ?? 'untyped') : undefined;
+    const found = findings.get(types) ?? lintTemplate(parsed.nodes, { vars, typeOfColumn });
+    findings.set(types, found);
+    return found;
+  }
+
+  #problemOf(reference: Reference, profile: ProfileSettings): Omit<Finding, 'row'> | undefined {
+    const { name, key } = reference;
+    if (variableNames.includes(name)) {
+      const problem = this.#whyUndefined(reference, profile);
+      return problem
+        ? { message: `undefined variable: ${key ? `${name}.${key}` : name}: ${problem}` }
+        : undefined;
+    }
+    const groups = {
+      data: this.#table?.columns,
+      vars: Object.keys(profile.vars ?? {}),
+      secrets: profile.secrets,
+    };
+    const [group] = Object.entries(groups).find(([, names]) => names?.includes(name)) ?? [];
+    const hint = group
+      ? `; did you mean ${group}.${name}?`
+      : suggestion(name, variableNames) || `; expected one of ${variableNames.join(', ')}${notLiquidHint}`;
+    return { message: `undefined variable${hint}`, detail: `undefined variable: ${name}${hint}` };
+  }
+
+  #whyUndefined(
+    { name, key, isOptional }: Reference,
+    { name: profile, vars = {}, secrets = [] }: ProfileSettings,
+  ): string | undefined {
+    const table = this.#table;
+    if (name === 'rows') {
+      if (table === undefined) return 'the profiles file names no data file';
+      const cells = table.rows.size * table.columns.length;
+      return cells > maxCellsInRows
+        ? `the data file has ${cells} cells; the limit for rows is ${maxCellsInRows}`
+        : undefined;
+    }
+    if (name === 'secrets' && secrets.length === 0) return `the profile ${profile} lists no secrets`;
+    if (key === undefined) return undefined;
+    if (name === 'secrets' && !secrets.includes(key)) {
+      const dotted = secrets.find((each) => each.startsWith(`${key}.`));
+      return dotted
+        ? `write secrets["${dotted}"]`
+        : `the profile ${profile} does not list it under secrets${suggestion(key, secrets)}`;
+    }
+    if (name === 'vars' && !isOptional && !Object.hasOwn(vars, key))
+      return `the profile ${profile} does not set it under vars${suggestion(key, Object.keys(vars))}`;
+    return name === 'data' ? columnProblem(key, table?.columns) : undefined;
+  }
+}
+
+function parse(text: string): Entry | Finding {
+  try {
+    return { parsed: /\{[{%]/.test(text) ? parseTemplate(text) : undefined, findings: new Map() };
+  } catch (error) {
+    return describeError(error, text, 'PARSE');
+  }
+}
