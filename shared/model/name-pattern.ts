@@ -22,15 +22,33 @@ export function namePatternProblem(pattern: string): string | undefined {
 
 /** Matches the whole name. Takes at most pattern length × name length steps, unlike a regular expression. */
 export function matchesNamePattern(pattern: string, name: string): boolean {
+  return matchesElements(pattern, name.toLowerCase(), matchesCharacter);
+}
+
+/** Returns true only if the pattern matches every name that `inner` does. It misses some unusual such pairs. */
+export function coversNamePattern(pattern: string, inner: string): boolean {
+  return matchesElements(pattern, elementsOf(inner.toLowerCase()), (element, item) => {
+    if (item === '*' || item === '?') return element === item;
+    if (item.length === 1 || element === '?') return matchesCharacter(element, item);
+    return rangesOf(item).every(([low, high]) =>
+      rangesOf(element).some(([from, to]) => from <= low && high <= to),
+    );
+  });
+}
+
+function matchesElements(
+  pattern: string,
+  text: ArrayLike<string>,
+  matches: (element: string, item: string) => boolean,
+): boolean {
   const elements = elementsOf(pattern.toLowerCase());
-  const text = name.toLowerCase();
   let next = 0;
   let star: { readonly next: number; at: number } | undefined;
   for (let at = 0; at < text.length; ) {
     const element = elements[next];
     if (element === '*') {
       star = { next: ++next, at };
-    } else if (element !== undefined && matchesCharacter(element, text.charAt(at))) {
+    } else if (element !== undefined && matches(element, text[at] ?? '')) {
       next++;
       at++;
     } else if (star !== undefined) {
