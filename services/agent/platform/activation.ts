@@ -2,7 +2,6 @@
 // The journal records each step, so the next start continues wherever a crash or a reboot interrupted it.
 
 import { rmSync } from 'node:fs';
-import { join } from 'node:path';
 import { stagingDirectory } from '../../../shared/agent/state/layout.js';
 import {
   type CommittedConfiguration,
@@ -35,7 +34,7 @@ import { type Journal, readJournal, type Transaction, writeJournal } from './jou
 import { readMachineId } from './machine-id.js';
 import { pruneOriginals, restorableOriginals, saveOriginals } from './originals.js';
 import { lstatIfExists } from './paths.js';
-import { failureLogName } from './private-output.js';
+import { removeHookLogs } from './private-output.js';
 import { ProgressFile } from './progress-file.js';
 import type { Service } from './service.js';
 import { Targets } from './targets.js';
@@ -107,7 +106,7 @@ export class Activation {
   async #retireFormerNode(): Promise<void> {
     const { directories, hooks, services, log } = this.#options;
     const paths = removeDeliveredCredentials(this.#journal, directories);
-    rmSync(join(this.#stateDir, failureLogName), { force: true });
+    removeHookLogs(this.#stateDir);
     const wasServing = this.#journal.has_activated;
     const affected = services.filter((service) => paths.some((path) => service.owns(path)));
     // The journal is written first, so that each hook runs at most once, even if it reboots the machine.
@@ -139,7 +138,8 @@ export class Activation {
     this.#journal = {
       ...this.#journal,
       run_kind: kind,
-      secret_paths: this.#secretPaths(this.#journal.secret_paths, configuration.secretPaths),
+      secret_paths: this.#secretPaths(this.#journal.secret_paths),
+      new_secret_paths: configuration.secretPaths && [...configuration.secretPaths],
     };
     const isInstalled = this.#journal.transaction?.phase === 'ACTIVATED';
     log.info(
@@ -219,7 +219,8 @@ export class Activation {
 
   /** Adds the installed configuration's own files, which a journal that was deleted does not list. */
   #secretPaths(...lists: readonly (readonly string[] | undefined)[]): string[] | undefined {
-    const paths = [...lists, this.#store.state.configuration?.secretPaths].flatMap((list) => list ?? []);
+    const { status, secretPaths } = this.#store.state.configuration ?? {};
+    const paths = [...lists, status === 'COMMITTED' ? [] : secretPaths].flatMap((list) => list ?? []);
     return paths.length === 0 ? undefined : [...new Set(paths)];
   }
 
@@ -290,7 +291,13 @@ export class Activation {
     pruneOriginals(this.#journal, this.#stateDir);
     // These keep Slipway's content, which a later activation must not take for an original.
     const stuck = transaction.changes.filter(({ path }) => unrestored.some((each) => each.path === path));
-    if (stuck.length > 0) this.#journal = withInstalled(this.#journal, stuck);
+    if (stuck.length > 0) {
+      const { secret_paths: before, new_secret_paths: added } = this.#journal;
+      this.#journal = {
+        ...withInstalled(this.#journal, stuck),
+        secret_paths: this.#secretPaths(before, added),
+      };
+    }
     const problems = unrestored.map(({ description }) => description);
     const configuration = this.#next;
     if (configuration?.runId === runId) {

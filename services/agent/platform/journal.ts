@@ -56,8 +56,10 @@ const journalSchema = z.object({
   replaced: z.array(z.string()).optional(),
   /** The originals of installed files. Unset if an older version made the last activation. */
   originals: z.array(originalSchema).optional(),
-  /** The files whose installed or pending content holds a secret. */
+  /** The files that hold a secret. */
   secret_paths: z.array(z.string()).optional(),
+  /** The same for the configuration of the last activation, which may be in progress or have been rolled back. */
+  new_secret_paths: z.array(z.string()).optional(),
   /** Set from when the node's name changes until the former node's credentials are removed. */
   renamed: z.boolean().optional(),
   /** Directories that Slipway created. One is removed only if a file takes its place. */

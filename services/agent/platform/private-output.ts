@@ -1,5 +1,6 @@
 // Keeps the output of a failed hook on the node if the hook may have read a secret.
 
+import { readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { messageOf } from '../../../shared/errors.js';
 import { replaceFile } from '../../../shared/files/safe-fs.js';
@@ -15,7 +16,8 @@ interface Settings {
 }
 
 /** A hook's own log is not enough, because the rollback can run the same hook again. */
-export const failureLogName = 'hook-failures.log';
+const failureLogName = 'hook-failures.log';
+const hookLogPattern = /^(?:service-[\w-]+\.)?(?:activate|check|rollback|deactivate|upgrade)\.log$/;
 const maxLogBytes = 64 * 1_024;
 
 /**
@@ -44,9 +46,16 @@ export function withholdOutput(
   }
 }
 
+/** Removes the output of a former node's hooks from the state directory. */
+export function removeHookLogs(stateDir: string): void {
+  for (const name of readdirSync(stateDir))
+    if (name === failureLogName || hookLogPattern.test(name)) rmSync(join(stateDir, name), { force: true });
+}
+
 /** Any service may use a file that belongs to none. */
 function mayReadSecret({ state_dir: stateDir, services }: Settings, service: string | undefined): boolean {
-  return (readJournal(stateDir).secret_paths ?? []).some((path) => {
+  const { secret_paths: installed = [], new_secret_paths: activated = [] } = readJournal(stateDir);
+  return [...installed, ...activated].some((path) => {
     const owners = Object.entries(services)
       .filter(([, { paths }]) => resolvableDirectories(paths).some((directory) => isWithin(path, directory)))
       .map(([name]) => name);

@@ -193,7 +193,7 @@ describe("a failing hook's output", () => {
     ['node.activate', false],
     ['b.activate', true],
   ])('is reported for %s only if it cannot have the secret: %s', async (hook, isReported) => {
-    const node = new Node({ [hook]: failing, 'a.rollback': failing.replace('false', 'true') });
+    const node = new Node({ [hook]: failing });
     await node.provision({ ...node.files(), secrets: secretIn(node, 'a/f') });
     expect(`${await node.failure()}${node.logged}`.includes('planted')).toBe(isReported);
     expect(stateEntries(node.stateDir).includes(join(node.stateDir, 'hook-failures.log'))).toBe(!isReported);
@@ -212,6 +212,24 @@ describe("a failing hook's output", () => {
     node.setHooks({});
     await node.provision(node.files('3'));
     expect(await fail()).toContain('planted');
+  });
+
+  test('is reported again after a secret was rolled back', async () => {
+    const node = new Node({ 'a.activate': failing });
+    node.write('a/f', 'own');
+    await node.provision({ ...node.files(), secrets: secretIn(node, 'a/f') });
+    await node.provision(node.files());
+    expect(await node.failure()).toContain('planted');
+  });
+
+  test('is deleted with the secret when the disk boots under another name', async () => {
+    const node = new Node({ 'a.activate': 'echo planted' });
+    await node.provision({ ...node.files(), secrets: secretIn(node, 'a/f') });
+    node.identity = 'clone' as Identity;
+    await node.boot();
+    expect(
+      [join(node.allowed, 'a/f'), join(node.stateDir, 'service-a.activate.log')].filter(existsSync),
+    ).toEqual([]);
   });
 
   test('stays on the node if a setting holds a secret', async () => {

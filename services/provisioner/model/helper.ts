@@ -37,8 +37,9 @@ export interface NodeSupport {
   readonly nodeSupportsDirectories?: boolean | undefined;
   readonly nodeSupportsCertificates?: boolean | undefined;
   readonly nodeSupportsNamedCertificates?: boolean | undefined;
-  /** False also if the node is not enrolled. */
   readonly nodeSupportsSecrets?: boolean | undefined;
+  /** Plans ignore it, because only an enrolled node can be updated. */
+  readonly nodeIsEnrolled?: boolean | undefined;
 }
 
 /** A node whose key the site uses counts as enrolled, because its run ends at the ENROL step otherwise. */
@@ -48,7 +49,8 @@ export function supportOf({ features, enrolment }: NodeDescription): NodeSupport
     nodeSupportsDirectories: features.directories === true,
     nodeSupportsCertificates: features.certificates === true,
     nodeSupportsNamedCertificates: features.namedCertificates === true,
-    nodeSupportsSecrets: features.secrets === true && enrolment !== undefined,
+    nodeSupportsSecrets: features.secrets === true,
+    nodeIsEnrolled: enrolment !== undefined,
   };
 }
 

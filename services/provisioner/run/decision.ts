@@ -178,7 +178,9 @@ function missingFeature(reply: HelperReply, node: NodeSupport): string | undefin
   if (reply.issueCertificate?.named && node.nodeSupportsNamedCertificates === false)
     return "the node's agent does not support a list of certificates, other file names, combined files or RSA keys; upgrade the agent";
   if (reply.secrets && node.nodeSupportsSecrets === false)
-    return "the profile uses secrets, which go only to an enrolled node whose agent keeps its hooks' output private; upgrade the agent, and check that node_keys is not off";
+    return "the profile uses secrets, but the node's agent would report them in its hooks' output; upgrade the agent";
+  if (reply.secrets && node.nodeIsEnrolled === false)
+    return 'the profile uses secrets, which go only to enrolled nodes; the node has no key, or node_keys is off';
   return undefined;
 }
 

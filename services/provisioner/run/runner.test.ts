@@ -70,6 +70,7 @@ describe('a successful run', () => {
         nodeSupportsCertificates: false,
         nodeSupportsNamedCertificates: false,
         nodeSupportsSecrets: false,
+        nodeIsEnrolled: false,
       },
     ]);
     expect(harness.node.committed).toEqual([

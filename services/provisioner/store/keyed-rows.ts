@@ -23,7 +23,7 @@ export interface KeyedContents {
 
 /** A space and a key together must fit in a PostgreSQL index entry. */
 const maxNameBytes = 1_024;
-const maxValueBytes = 256 * 1_024;
+export const maxValueBytes = 256 * 1_024;
 
 /** Returns true if the text can be a space, a key or a counter. PostgreSQL stores neither NUL nor lone surrogates. */
 export function isStorableName(name: string): boolean {

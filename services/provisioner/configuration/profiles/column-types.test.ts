@@ -53,12 +53,19 @@ test.each([
   ['{% assign rows = "own" %}{% assign secrets = 1 %}{{ rows }}{{ secrets }}', 'n1', 'own1'],
   ['{% if data.none == "" and data.text != blank %}a{% endif %}', 'n1', 'a'],
   ['{% assign n = data.none | plus: 0 %}{% if n < 1 and vars.port == 80 %}a{% endif %}', 'n1', 'a'],
+  [
+    '{% assign x = false %}{% for r in rows %}{% assign x = r.text %}{% endfor %}{% if x %}a{% endif %}',
+    'n1',
+    'a',
+  ],
 ])('renders %s without a warning', async (template, identity, expected) => {
   expect([await render(template, identity), (await load(template)).warnings]).toEqual([expected, []]);
 });
 
 test.each([
   ['{{ data.cores }}', 'the cell is empty'],
+  ['{{ data.cores | append: "G" }}', 'the cell is empty'],
+  ['{{ rows | map: "cores" | join }}', 'the cell is empty'],
   ['{% if data.cores < 4 %}{% endif %}', 'an empty cell is neither'],
   ['{{ data.none | plus: 1 }}', 'plus needs a number'],
   ['{{ data.text | plus: 0 }}', 'plus needs a number'],
@@ -86,6 +93,7 @@ test.each([
   '{{ rows | map: "idenity" | join }}',
   '{{ data.admin | default: true }}',
   '{{ labels.zone or "eu" }}',
+  '{% if labels.n > "9" %}{% endif %}',
 ])('warns about %s', async (template) => {
   expect((await load(`\n${template}`)).warnings).toEqual([expect.stringMatching(/^t, line 2: /)]);
 });
@@ -108,4 +116,20 @@ test('time in which the process does not run is not counted as rendering', async
   const clock = vi.spyOn(performance, 'now').mockImplementation(() => ++now * 1_000);
   onTestFinished(() => clock.mockRestore());
   expect(replyFor(set)?.files[0]?.content).toHaveLength(600);
+});
+
+test('warns about sorting numbers as text, and about a row of totals', async () => {
+  const { warnings } = await load(
+    '{{ rows | sort: "text" | size }}',
+    `${csv.replace('16 GB', '16')}Total;24;;;`,
+  );
+  expect(warnings).toEqual([
+    expect.stringContaining('a total'),
+    expect.stringContaining('10 sorts before 9'),
+  ]);
+});
+
+test('joins cells of several lines as text', async () => {
+  const { set } = await load('{{ rows | map: "text" | join | json }}', csv.replace('16 GB', '"a\nb"'));
+  expect(replyFor(set)?.files[0]?.content.toString()).toBe('"a\\nb b c"');
 });

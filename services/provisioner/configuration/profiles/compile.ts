@@ -82,7 +82,9 @@ export async function compileProfile(settings: ProfileSettings, context: Compile
   const { files, configuration, issueCertificate, upgrade } = sample;
   for (const key of configuration.keys()) {
     const problem = findSettingProblem(key, '');
-    if (problem !== undefined) throw fail(['configuration', key], `configuration: ${problem}`);
+    if (problem === undefined) continue;
+    const place = `${context.locate(['configuration', key])}: configuration`;
+    throw new ProfileError(`${place}: a setting's key is not valid`, { detail: `${place}: ${problem}` });
   }
   const isEmpty =
     files.length + configuration.size === 0 && !issueCertificate && !upgrade && !settings.upgrade;

@@ -218,6 +218,8 @@ class TableBuilder implements DataTable {
   }
 
   #normalize(cells: string[]): void {
+    if (/^(?:total|sum)$/.test(cells[this.columns.indexOf('identity')] ?? ''))
+      this.#warning('the row looks like a total, but is used as a node');
     for (const [at, column] of this.columns.entries()) {
       const cell = normalizeCell(cells[at] ?? '', this.types.get(column), this.#delimiter !== ',');
       if (typeof cell !== 'string') throw this.error(`the cell in the column ${column} ${cell.problem}`);

@@ -1,7 +1,7 @@
 // Reads the files of a profile set, and records their versions and a digest of their content.
 
 import { createHash } from 'node:crypto';
-import { readFile, stat } from 'node:fs/promises';
+import { readFile, realpath, stat } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import { errorCode, messageOf } from '../../../../shared/errors.js';
 import { versionOf } from '../../../../shared/files/file-version.js';
@@ -58,12 +58,17 @@ export class ProfileFiles {
     const known = this.#contents.get(`${kind} ${path}`);
     if (known !== undefined) return known;
     // Its content would be neither masked nor kept out of the revision.
-    if (kind !== 'secret' && this.secretsDirectory !== undefined && isWithin(path, this.secretsDirectory))
+    if (kind !== 'secret' && (await this.#isAmongSecrets(path)))
       throw new ProfileError(
         `${name} is in secrets_dir; list it under secrets and write {{ secrets.NAME }}, or move it`,
       );
     if (!this.#versions.has(path)) this.#versions.set(path, await versionOf(path));
     const content = await this.#reader(path, maxBytes[kind]).catch((cause: unknown) => {
+      // The name may be content that was put under the wrong key.
+      if ((kind === 'template' || kind === 'source') && /[\n=]|: |^.{256}/.test(name))
+        throw new ProfileError(
+          `${kind} does not name a readable file (${errorCode(cause) ?? 'invalid'}); for inline text, use content`,
+        );
       const why = readProblems[errorCode(cause) ?? ''] ?? `cannot be used: ${messageOf(cause)}`;
       const hint = /\{[{%]/.test(name) ? `; the path in ${kind} is never rendered` : '';
       throw new ProfileError(`${path} ${why}${hint}`, { cause });
@@ -105,6 +110,15 @@ export class ProfileFiles {
   async hasChanged(): Promise<boolean> {
     for (const [path, version] of this.#versions) if ((await versionOf(path)) !== version) return true;
     return false;
+  }
+
+  async #isAmongSecrets(path: string): Promise<boolean> {
+    const directory = this.secretsDirectory;
+    const real = (each: string) => realpath(each).catch(() => each);
+    return (
+      directory !== undefined &&
+      (isWithin(path, directory) || isWithin(await real(path), await real(directory)))
+    );
   }
 }
 

@@ -56,9 +56,8 @@ export function mergeParts(
       throw fail(`include: there is no part ${name}${suggestion(name, Object.keys(parts))}`);
   const merged: Record<string, unknown> = {};
   const origins = new Map<string, KeyPath>();
-  for (const key of names.length === 0 || hasAction(profile)
-    ? []
-    : (Object.keys(shapes) as (keyof PartSettings)[])) {
+  const keys = hasAction(profile) ? (['vars'] as const) : (Object.keys(shapes) as (keyof PartSettings)[]);
+  for (const key of names.length === 0 ? [] : keys) {
     const own = entriesOf(profile, key, at);
     const overridden = new Set(own.map(({ id }) => id));
     const inherited = new Map<string, Entry>();

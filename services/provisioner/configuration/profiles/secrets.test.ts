@@ -1,3 +1,5 @@
+import { symlinkSync } from 'node:fs';
+import { join } from 'node:path';
 import { inspect } from 'node:util';
 import { expect, test } from 'vitest';
 import { systemClock } from '../../../../shared/async/clock.js';
@@ -136,6 +138,8 @@ test.each([
   ].map((content) => `files: [{ path: f, content: ${JSON.stringify(content)} }]`),
   'files: [{ path: f, content: a,planted }]',
   'configuration: { a: b,planted }',
+  'configuration: { a=planted: b }',
+  'files: [{ path: f, template: "password planted\\n" }]',
   'files: [{ path: "{{ data.cell }}/", content: "" }]',
   'files: [{ path: f, mode: "{{ data.cell }}", content: "" }]',
   'certificate: { directory: t, names: "{{ data.cell }}" }',
@@ -146,4 +150,22 @@ test.each([
     .catch((cause: unknown) => cause);
   expect(String(error)).toContain('profiles.yaml, line 4');
   expect(inspect(error, { depth: 9 })).not.toContain('planted');
+});
+
+test.each([
+  ['{{ "user:" | append: secrets.pw }}', '[secret "user:" | append: pw]'],
+  ['{{ identity | default: secrets.pw }} {{ labels.a | default: secrets.pw }}', 'n1 [secret pw]'],
+  [
+    '{% capture c %}1{{ secrets.pw }}{% endcapture %}{{ c }} {{ c | abs }}',
+    '1[secret pw] [secret "1[secret pw]" | abs]',
+  ],
+])('masks only the secret in %s', async (content, expected) => {
+  const { set } = await load(`files: [{ path: f, content: '${content}' }]`);
+  expect(replyFor({ ...set, secrets: new Map() })?.files[0]?.content.toString()).toBe(expected);
+});
+
+test('rejects a source that is a link to a secret', async () => {
+  const path = writeProfiles(yaml('files: [{ path: f, source: link }]'), { 's/pw': 'x' });
+  symlinkSync('s/pw', join(path, '../link'));
+  await expect(loadProfiles(new ProfileFiles(path))).rejects.toThrow('link is in secrets_dir');
 });

@@ -52,10 +52,17 @@ export class TemplateLoader {
     );
     const typeOfColumn = (column: string) =>
       this.#table?.columns.includes(column) ? (this.#table.types.get(column) ?? 'untyped') : undefined;
-    const found = findings.get(types) ?? lintTemplate(parsed.nodes, { vars, typeOfColumn });
+    const found =
+      findings.get(types) ?? lintTemplate(parsed.nodes, { vars, typeOfColumn, hasNumbers: this.#hasNumbers });
     findings.set(types, found);
     return found;
   }
+
+  /** Judges a column by its first row. */
+  readonly #hasNumbers = (column: string): boolean => {
+    const [first] = this.#table?.rows.values() ?? [];
+    return /^\d+$/.test(first?.cells[this.#table?.columns.indexOf(column) ?? 0] ?? '');
+  };
 
   #problemOf(reference: Reference, profile: ProfileSettings): Omit<Finding, 'row'> | undefined {
     const { name, key } = reference;

@@ -34,7 +34,7 @@ export function siteFeatures(config: {
 const maxUnusedParts = 100;
 
 /** The keys that are used together with refuse, defer or shutdown. */
-const actionKeys = ['name', 'match', 'refuse', 'defer', 'shutdown', 'retry_after', 'msg', 'vars'];
+const actionKeys = ['name', 'match', 'refuse', 'defer', 'shutdown', 'retry_after', 'msg', 'vars', 'include'];
 
 /** Each warning starts with the profile's file and line. */
 export function profileWarnings(set: ProfileSet, features: SiteFeatures | undefined): string[] {
@@ -113,7 +113,9 @@ function warningsOf({ settings, hasReportedNames }: Profile, features: SiteFeatu
 }
 
 function allowsAnyName({ identity }: Match): boolean {
-  return identity?.some((glob) => /^[*?.]*\*[*?.]*$/.test(glob)) ?? true;
+  return (
+    identity?.some((glob) => /^[*?.]*\*[*?.]*$/.test(glob.replaceAll(/\[[^\]]*-[^\]]*\]/g, '?'))) ?? true
+  );
 }
 
 function matchesEveryNode({ identity = [], ...others }: Match): boolean {

@@ -146,6 +146,7 @@ async function inputOf({ inputs, storedInput }: DryRunOptions, identity: Identit
       nodeSupportsCertificates: last.nodeSupportsCertificates,
       nodeSupportsNamedCertificates: last.nodeSupportsNamedCertificates,
       nodeSupportsSecrets: last.nodeSupportsSecrets,
+      nodeIsEnrolled: last.nodeIsEnrolled,
     };
   const message = `no recent helper input is cached for ${identity}; pass one with slipway helper test --input FILE`;
   throw new ControlError('NOT_NOW', 'NOTHING_FETCHED', message);

@@ -15,6 +15,7 @@ import { parseReply } from '../../configuration/helper/reply.js';
 import type { Deliveries, Delivery } from '../../model/delivery.js';
 import { matchDeliveries } from '../../model/delivery-match.js';
 import { changesBetween, isUnchanged } from '../../model/update-changes.js';
+import { decodeEntry, encodeEntry } from './delivery-entry.js';
 import { readDigestKeyFile } from './digest-key.js';
 
 const n1 = identity('n1');
@@ -218,4 +219,20 @@ test("a profile's supplied certificate is part of its content", async () => {
   const next = await deliveries.describe(newRunId(), inputFor('n1'), { ...reply, certificate: 'a' });
   const older = matchDeliveries([{ ...next, digests: await digestsWith('') }], next, undefined);
   expect(isUnchanged(older, { next, authorities: {}, now: undefined })).toBe(true);
+});
+
+test('drops older inputs from an entry that would be too large', () => {
+  const common = {
+    profile: '',
+    revision: '',
+    digestKey: 'k',
+    digests: {},
+    credentials: { helperSigns: false, ssldir: '' },
+  };
+  const all = ['a', 'b', 'c'].map((id) => ({ ...common, runId: run(id), input: id.repeat(100_000) }));
+  expect(decodeEntry(encodeEntry(all, 0)).map((each) => each.input?.[0])).toEqual([
+    undefined,
+    undefined,
+    'c',
+  ]);
 });

@@ -4,6 +4,7 @@ import { z } from 'zod';
 import type { RunId } from '../../../../shared/model/identity.js';
 import { credentialKinds, credentialStates } from '../../../../shared/model/installation.js';
 import type { Delivery } from '../../model/delivery.js';
+import { maxValueBytes } from '../../store/keyed-rows.js';
 
 const text = z.string();
 const texts = z.array(text);
@@ -80,8 +81,22 @@ const schema = z.object({
   ),
 });
 
-/** @param storedAt Unix milliseconds */
+/**
+ * Keeps only the newest input if the entry would exceed the store's limit.
+ *
+ * @param storedAt Unix milliseconds
+ */
 export function encodeEntry(deliveries: readonly Delivery[], storedAt: number): object {
+  const entry = encode(deliveries, storedAt);
+  if (Buffer.byteLength(JSON.stringify(entry)) <= maxValueBytes) return entry;
+  const newest = deliveries.at(-1)?.input;
+  return encode(
+    deliveries.map((each) => (each.input === newest ? each : { ...each, input: undefined })),
+    storedAt,
+  );
+}
+
+function encode(deliveries: readonly Delivery[], storedAt: number): object {
   const inputs = [...new Set(deliveries.flatMap(({ input }) => input ?? []))];
   const digestsJson = deliveries.map(({ digests }) => JSON.stringify(Object.entries(digests)));
   const distinct = [...new Set(digestsJson)];

@@ -19,7 +19,16 @@ import { memoizeLast } from '../../../../../shared/memoize-last.js';
 import { maxFilesBytes } from '../../../../../shared/model/node-files.js';
 import { adaptFilters } from './filters.js';
 import type { RenderBudget } from './render-budget.js';
-import { emptyNumber, rules, TemplateError, TrustedText, trusted, type Use } from './values.js';
+import {
+  emptyNumber,
+  MaskedSecret,
+  rejectEmptyCell,
+  rules,
+  TemplateError,
+  TrustedText,
+  trusted,
+  type Use,
+} from './values.js';
 
 /** The first use of a variable such as `data`, or of one of its keys. */
 export interface Reference {
@@ -51,7 +60,9 @@ function countText(context: Context, text: string): void {
 
 function checkOutput(this: { context: Context }, output: unknown): string {
   const value: unknown = toValue(output);
-  if (output === emptyNumber) throw new TemplateError('the cell is empty; use the filter default');
+  if (output === emptyNumber) rejectEmptyCell();
+  if (output instanceof MaskedSecret)
+    this.context.setRegister('masks', this.context.getRegister('masks', 0) + 1);
   if (value === null || value === undefined)
     throw new TemplateError('the value is null; use the filter default');
   if (typeof value === 'object')
@@ -86,11 +97,15 @@ liquid.registerTag(
   'capture',
   class extends CaptureTag {
     override *render(context: Context): Generator<unknown, void, string> {
+      const masks = context.getRegister('masks', 0);
       yield* super.render(context);
       const scope = context.bottom() as Record<string, unknown>;
       const text = String(scope[this.variable]);
       countText(context, text);
-      scope[this.variable] = trusted(text, context.getRegister<Use>('use'));
+      const isMasked = context.getRegister('masks', 0) > masks;
+      scope[this.variable] = isMasked
+        ? new MaskedSecret(JSON.stringify(text), text)
+        : trusted(text, context.getRegister<Use>('use'));
     }
   },
 );

@@ -1,10 +1,13 @@
 // Adapts Liquid's filters: arithmetic accepts only numbers, and a masked secret stays masked.
 
 import { type Context, type Liquid, toValue, toValueSync } from 'liquidjs';
-import { emptyNumber, MaskedSecret, TemplateError } from './values.js';
+import { emptyNumber, MaskedSecret, rejectEmptyCell, TemplateError } from './values.js';
 
 /** `raw` would bypass the rules for inserted text. The others would give a node different files at different times. */
 const removedFilters = /^(?:raw$|sample$|date)/;
+
+/** The filters for which an empty number cell has a meaning. */
+const nilFilters = /^(?:default|json|plus|where|reject|find|has|push)$/;
 
 export const arithmeticFilters: ReadonlySet<string> = new Set([
   'abs',
@@ -29,8 +32,12 @@ export function adaptFilters(liquid: Liquid): void {
     }
     const handler = typeof filter === 'function' ? filter : filter.handler;
     liquid.registerFilter(name, function (...values: [unknown, ...unknown[]]) {
-      const secret = values.find((value) => value instanceof MaskedSecret);
-      if (secret !== undefined) return MaskedSecret.filtered(secret, name);
+      if ((name === 'default' ? values.slice(0, 1) : values).some((value) => value instanceof MaskedSecret)) {
+        const masked = MaskedSecret.filtered(name, values);
+        this.context.memoryLimit.use(masked.size);
+        return masked;
+      }
+      if (values.includes(emptyNumber) && !nilFilters.test(name)) rejectEmptyCell();
       if (!arithmeticFilters.has(name)) return handler.apply(this, values);
       for (const operand of operandsOf(name, values, this.context)) checkNumber(name, toValue(operand));
       const result: unknown = toValueSync(handler.apply(this, values));
@@ -59,7 +66,7 @@ function checkNumber(filter: string, value: unknown): void {
   const isEmpty = text === '' || value === null || value === undefined;
   throw new TemplateError(
     isEmpty
-      ? `${filter} needs a number, but the value is empty; use the filter default`
+      ? `${filter} needs a number, but the value is empty; use ${filter === 'sum' ? 'map and compact first' : 'the filter default'}`
       : `${filter} needs a number, but the value is not one; if it is a data cell, give its column a type under columns`,
   );
 }

@@ -23,6 +23,7 @@ import { arithmeticFilters } from './filters.js';
 export interface LintScope {
   /** Returns `untyped` for a column without a declared type, and undefined if there is no such column. */
   readonly typeOfColumn: (column: string) => 'untyped' | 'text' | 'number' | 'boolean' | undefined;
+  readonly hasNumbers: (column: string) => boolean;
   readonly vars: unknown;
 }
 
@@ -66,7 +67,7 @@ class Linter {
     ]);
   }
 
-  visit(nodes: readonly Node[]): void {
+  visit(nodes: readonly Node[], isNested = false): void {
     for (const node of nodes) {
       const [first = unknown] = [...(node.arguments?.() ?? [])].map((argument) => {
         this.#token = argument instanceof Value ? argument.initial.postfix[0] : argument;
@@ -81,11 +82,14 @@ class Linter {
         this.#token = token;
         this.#comparison('==', first, this.#operand(token));
       }
-      for (const { content } of node.localScope?.() ?? [])
-        this.#variables.set(content, node instanceof AssignTag ? first : unknown);
+      for (const { content } of node.localScope?.() ?? []) {
+        // Within a block, the variable may also keep its earlier value.
+        const isCertain = !isNested || (this.#variables.get(content) ?? first).type === first.type;
+        this.#variables.set(content, node instanceof AssignTag && isCertain ? first : unknown);
+      }
       const item = first.type === 'rows' ? 'row' : 'unknown';
       this.#with(node instanceof ForTag ? node.variable : '', { type: item }, () =>
-        this.visit(childrenOf(node)),
+        this.visit(childrenOf(node), true),
       );
     }
   }
@@ -167,7 +171,9 @@ class Linter {
 
   #filterOfRows(name: string, [first, second]: Filter['args']): void {
     if (!TypeGuards.isQuotedToken(first) || first.content.includes('.')) return;
-    if (columnFilters.test(name)) this.#cell(first.content);
+    const { isUntyped, subject } = columnFilters.test(name) ? this.#cell(first.content) : unknown;
+    if (isUntyped && name.startsWith('sort') && this.#scope.hasNumbers(first.content))
+      this.#warn(`${subject} is text, so 10 sorts before 9; give it a type under columns`);
     if (!selectingFilters.test(name)) return;
     if (name.endsWith('_exp')) {
       const value = TypeGuards.isQuotedToken(second) && ignoreErrors(() => new Value(second.content, liquid));
@@ -180,7 +186,7 @@ class Linter {
     const advice = isUntyped ? ', or give it the type boolean under columns' : '';
     if (type === 'text' && subject)
       this.#warn(
-        `${subject} is text, so the condition holds even if it is empty or FALSE; compare it with a text${advice}`,
+        `${subject} is text, so the condition holds even if it is empty or FALSE; compare it with a string${advice}`,
       );
   }
 
@@ -193,6 +199,8 @@ class Linter {
         this.#warn(
           `${subject} is text, so ${operator} may not compare it as a number; give it a type under columns`,
         );
+      else if (subject.startsWith('labels.') && other.type === 'text')
+        this.#warn(`${subject} is text, so ${operator} puts "10" before "9"; compare it with a number`);
       return;
     }
     const scalars: Partial<Record<Inferred['type'], string>> = {

@@ -4,8 +4,8 @@ import { maxFilesBytes } from '../../../../../shared/model/node-files.js';
 import { TemplateError } from './values.js';
 
 const maxMs = 500;
-/** The process's time includes its other threads, so these first tags and pieces of text never count as too slow. */
-const exemptSteps = 1_000;
+/** The process's time includes its other threads, so a small template gets more room. */
+const small = { steps: 1_000, maxMs: 1_500 };
 
 export class RenderBudget {
   characters = 2 * maxFilesBytes;
@@ -25,8 +25,7 @@ export class RenderBudget {
 
   /** Liquid calls this between tags. Time in which the process waits for a processor does not count. */
   check(): void {
-    if (++this.#steps <= exemptSteps) return;
-    const leftMs = maxMs - this.#usedMs;
+    const leftMs = (++this.#steps <= small.steps ? small.maxMs : maxMs) - this.#usedMs;
     if (performance.now() - this.#startedAt.wall > leftMs && cpuMs() - this.#startedAt.cpu > leftMs)
       throw new TemplateError(`rendering took more than ${maxMs} ms of processor time`);
   }

@@ -42,6 +42,11 @@ export class TrustedText extends Drop {
     return this.#text;
   }
 
+  /** The filter `join` calls this. */
+  override toString(): string {
+    return this.#text;
+  }
+
   toJSON(): string {
     return this.#text;
   }
@@ -64,18 +69,26 @@ export function trusted(value: unknown, use: Use): unknown {
 export class MaskedSecret extends TrustedText {
   readonly #label: string;
 
-  constructor(label: string) {
-    super(`[secret ${label}]`);
+  constructor(label: string, text = `[secret ${label}]`) {
+    super(text);
     this.#label = label;
   }
 
-  static filtered(secret: MaskedSecret, filter: string): MaskedSecret {
-    return new MaskedSecret(`${secret.#label} | ${filter}`);
+  /** The mask shows the filter and its other values, so that a diff notices when they change. */
+  static filtered(filter: string, values: readonly unknown[]): MaskedSecret {
+    const [input, ...rest] = values.map((value) =>
+      value instanceof MaskedSecret ? value.#label : JSON.stringify(value),
+    );
+    return new MaskedSecret(`${input} | ${filter}${rest.length > 0 ? `: ${rest.join(', ')}` : ''}`);
   }
 
   override liquidMethodMissing(): MaskedSecret {
     return this;
   }
+}
+
+export function rejectEmptyCell(): never {
+  throw new TemplateError('the cell is empty; use the filter default, or compact for a list');
 }
 
 function rejectOrder(): never {
@@ -88,6 +101,7 @@ function rejectOrder(): never {
 export const emptyNumber: Drop = Object.assign(new (class extends Drop {})(), {
   valueOf: () => null,
   toJSON: () => null,
+  toString: rejectEmptyCell,
   equals: (other: unknown) => (toValue(other) ?? '') === '',
   gt: rejectOrder,
   geq: rejectOrder,
