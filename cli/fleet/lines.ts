@@ -143,7 +143,7 @@ function rowOf(record: NodeRecord, view: View): StyledText[] {
     isRetryAhead ? formatDistance(nextRetryAt, view) : '',
     expiryCell(record, view),
     lastSeenAt === undefined ? '' : formatRoughSpan(view.now - lastSeenAt.getTime()),
-    profile ? printable(`${profile}@${revision.slice(0, 8)}`) : '',
+    profile ? printable(`${profile}@${revision.replaceAll(/(\w{8})\w+/g, '$1')}`) : '',
     printable(record.address),
     printable(record.version),
     {

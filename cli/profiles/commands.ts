@@ -96,8 +96,9 @@ async function check(file: string, options: CheckOptions, terminal: Terminal): P
     );
   } else {
     for (const warning of warnings) terminal.err(`warning: ${printable(warning)}\n`);
+    const why = options.secrets ? ', because secrets_dir is missing, unreadable or empty' : '';
     if (unreadSecrets.length > 0)
-      terminal.err(`note: these secrets were not read: ${unreadSecrets.join(', ')}\n`);
+      terminal.err(`note: these secrets were not read${why}: ${unreadSecrets.join(', ')}\n`);
     if (ok)
       terminal.out(
         `ok: ${count(profiles, 'profile')}, ${count(rows, 'data row')}, revision ${set.revision}\n`,

@@ -1,4 +1,4 @@
-// Keeps the output of a failed hook on the node if the hook may have read a secret.
+// Keeps the output of a failed hook on the node if the hook may have read a secret, or has printed a private key.
 
 import { readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -35,7 +35,7 @@ export function withholdOutput(
 ): string | undefined {
   const path = join(settings.state_dir, failureLogName);
   try {
-    if (!mayReadSecret(settings, service)) return undefined;
+    if (!failure.includes('PRIVATE KEY-----') && !mayReadSecret(settings, service)) return undefined;
     replaceFile(
       path,
       lastBytes(`${readOrEmpty(path)}${new Date(now).toISOString()} ${failure}\n`, maxLogBytes),

@@ -232,6 +232,12 @@ describe("a failing hook's output", () => {
     ).toEqual([]);
   });
 
+  test('stays on the node if it has the end of a private key', async () => {
+    const node = new Node({ 'b.activate': 'echo planted; echo -----END RSA PRIVATE KEY-----; false' });
+    await node.provision(node.files());
+    expect(await node.failure()).toMatch(/code 1\nThe output may contain a secret.*hook-failures.log$/);
+  });
+
   test('stays on the node if a setting holds a secret', async () => {
     const node = new Node({ 'b.activate': failing });
     await node.provision({

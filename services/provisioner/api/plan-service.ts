@@ -80,6 +80,6 @@ export function planService(
 /** Each node is updated by its owner, so one member's plan would be wrong for the nodes of the others. */
 function refuseIfAny(differing: readonly string[]): void {
   if (differing.length === 0) return;
-  const message = `cannot plan: the cluster's members have different profiles (${differing.join(', ')} and the one that answered); give all members the same profiles, templates and data`;
+  const message = `cannot plan: the cluster's members have different profiles (${differing.join(', ')} and the one that answered); give all members the same profiles, templates, data, secrets and digest key`;
   throw new RpcError(status.FAILED_PRECONDITION, message, { reason: 'PROFILES_DIFFER' });
 }

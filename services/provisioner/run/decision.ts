@@ -176,9 +176,9 @@ function missingFeature(reply: HelperReply, node: NodeSupport): string | undefin
   if (reply.issueCertificate && node.nodeSupportsCertificates === false)
     return 'a certificate was requested for the node, but its agent does not support issued certificates; upgrade the agent';
   if (reply.issueCertificate?.named && node.nodeSupportsNamedCertificates === false)
-    return "the node's agent does not support a list of certificates, other file names, combined files or RSA keys; upgrade the agent";
+    return "the node's agent does not support a list of certificates, other file names, combined files or RSA keys; upgrade the agent to 0.4.0 or later";
   if (reply.secrets && node.nodeSupportsSecrets === false)
-    return "the profile uses secrets, but the node's agent would report them in its hooks' output; upgrade the agent";
+    return "the profile uses secrets, but the node's agent would report them in its hooks' output; upgrade the agent to 0.4.0 or later";
   if (reply.secrets && node.nodeIsEnrolled === false)
     return 'the profile uses secrets, which go only to enrolled nodes; the node has no key, or node_keys is off';
   return undefined;

@@ -169,3 +169,8 @@ test('rejects a source that is a link to a secret', async () => {
   symlinkSync('s/pw', join(path, '../link'));
   await expect(loadProfiles(new ProfileFiles(path))).rejects.toThrow('link is in secrets_dir');
 });
+
+test('warns about a group that the default mode shuts out', async () => {
+  const { warnings } = await load(file.replace('path: f', 'path: f, group: app'));
+  expect(warnings).toEqual([expect.stringContaining('set mode: 0640')]);
+});

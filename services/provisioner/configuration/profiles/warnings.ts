@@ -73,10 +73,16 @@ function isVouchedFor({ data, extensions, tpm }: Match): boolean {
   return (data ?? extensions ?? tpm) !== undefined;
 }
 
-function warningsOf({ settings, hasReportedNames }: Profile, features: SiteFeatures | undefined): string[] {
+function warningsOf(
+  { settings, hasReportedNames, secretUse }: Profile,
+  features: SiteFeatures | undefined,
+): string[] {
   const { match, certificate = settings.certificates?.[0], ssh_host_certificate: ssh } = settings;
   const configures = !hasAction(settings);
   const unused = configures ? [] : Object.keys(settings).filter((key) => !actionKeys.includes(key));
+  const unreadable = settings.files?.find(
+    ({ owner, group, mode }, index) => secretUse.files.has(index) && group && !owner && !mode,
+  );
   const lacks = (feature: keyof SiteFeatures, key: keyof ProfileSettings) =>
     features?.[feature] === false &&
     settings[key] !== undefined &&
@@ -107,6 +113,8 @@ function warningsOf({ settings, hasReportedNames }: Profile, features: SiteFeatu
       settings.secrets !== undefined &&
       configures &&
       'cannot deliver its secrets, because node_keys is off',
+    unreadable !== undefined &&
+      `gives ${unreadable.path} a group that cannot read it, because a file with a secret has mode 0600; set mode: 0640`,
     lacks('upgrades', 'upgrade'),
     lacks('ed25519', 'server_claims'),
   ].filter((warning) => warning !== false);

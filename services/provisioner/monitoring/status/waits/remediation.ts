@@ -11,8 +11,7 @@ export const adviceByReason: Readonly<Record<Reason, string>> = {
   IDENTITY_MISMATCH:
     'If the address was reassigned, the next report corrects it. Otherwise, look for two machines behind one address, which need trust_advertised_host in discovery',
   NOT_PROVISIONING: 'Nothing, if the node is configured. Otherwise, return it to provisioning mode',
-  FEATURE_MISSING:
-    'Give the node a provisioning token, upgrade its agent, or disable the feature. Secrets also need node_keys',
+  FEATURE_MISSING: 'Give the node a provisioning token, upgrade its agent, or disable the feature',
   PROOF_INVALID:
     "Add the node's secret to token or token_file. During a rotation, list both the old and the new secret",
   SECRET_MISMATCH:
@@ -82,7 +81,7 @@ export const updateAdvice: ReadonlyMap<string, string> = new Map([
   ['NODE_REFUSED', 'If the node is yours, change the profiles or the helper. Otherwise, retire it'],
   [
     'NOT_UPDATABLE',
-    'Check that the node is enrolled and that its agent is current. slipway plan shows what its profile needs',
+    'Check that the node is enrolled and its agent is current, and that its profile still has its certificates. slipway plan shows what its profile needs',
   ],
   ['PROFILES_CHANGED', 'Review the changed profiles with slipway plan'],
   ['PLAN_CHANGED', "Review the effect of the node's new facts with slipway plan"],
