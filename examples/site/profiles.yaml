@@ -22,12 +22,10 @@ profiles:
     secrets: [stats_password]
     certificates:
       - { bundle: /etc/haproxy/site.pem, names: [www.example.net], key_type: rsa, usage: server }
-      - {
-          bundle: /etc/haproxy/client.pem,
-          ca_file: /etc/haproxy/ca.pem,
-          names: [balancer.example.net],
-          usage: client,
-        }
+      - bundle: /etc/haproxy/client.pem
+        ca_file: /etc/haproxy/ca.pem
+        names: [balancer.example.net]
+        usage: client
     files:
       - { path: /etc/haproxy/haproxy.cfg, template: templates/haproxy.cfg }
 
@@ -43,13 +41,11 @@ profiles:
     include: [base]
     secrets: [db_password]
     certificates:
-      - {
-          directory: /etc/postgresql/site,
-          cert_file: server.crt,
-          key_file: server.key,
-          owner: postgres,
-          usage: server,
-        }
+      - directory: /etc/postgresql/site
+        cert_file: server.crt
+        key_file: server.key
+        owner: postgres
+        usage: server
     files:
       - { path: /etc/postgresql/15/main/conf.d/site.conf, template: templates/postgresql.conf }
       - { path: /etc/postgresql/15/main/pg_hba.conf, source: templates/pg_hba.conf }

@@ -85,7 +85,10 @@ export class Template {
     const { identity, extensions, tpm, labels, data } = variables;
     const { use } = this;
     const scope = {
-      ...{ identity, extensions, tpm, labels },
+      identity,
+      extensions,
+      tpm,
+      labels,
       // The first use of the facts parses them, which can take longer than the rendering.
       facts: this.reads('facts') ? variables.facts : undefined,
       data: typedRow(data, table, use),

@@ -19,7 +19,9 @@ export class RenderBudget {
     try {
       return render();
     } finally {
-      this.#usedMs += Math.min(performance.now() - this.#startedAt.wall, cpuMs() - this.#startedAt.cpu);
+      const wallMs = performance.now() - this.#startedAt.wall;
+      // Reading the processor time is a system call, which a quick template does not need.
+      this.#usedMs += wallMs < 0.1 ? wallMs : Math.min(wallMs, cpuMs() - this.#startedAt.cpu);
     }
   }
 
