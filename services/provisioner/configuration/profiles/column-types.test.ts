@@ -50,6 +50,8 @@ test.each([
   ['{{ rows | where: "admin" | map: "identity" | join }}', 'other', 'n2'],
   ['{{ rows | where: "cores" | sort: "cores" | map: "cores" | json }}', 'n1', '[8,16]'],
   ['{{ rows | map: "cores" | compact | sum }}', 'n1', '24'],
+  ['{% for i in (1..data.cores) %}a{% endfor %}{% for i in (1..data.none) %}b{% endfor %}', 'n3', ''],
+  ['{% assign x = "a" %}{% if x and not data.admin %}a{% endif %}', 'n1', 'a'],
   ['{% assign rows = "own" %}{% assign secrets = 1 %}{{ rows }}{{ secrets }}', 'n1', 'own1'],
   ['{% if data.none == "" and data.text != blank %}a{% endif %}', 'n1', 'a'],
   ['{% assign n = data.none | plus: 0 %}{% if n < 1 and vars.port == 80 %}a{% endif %}', 'n1', 'a'],
@@ -71,6 +73,7 @@ test.each([
   ['{{ data.text | plus: 0 }}', 'plus needs a number'],
   ['{{ 1 | times: data.admin }}', 'times needs a number'],
   ['{{ rows | sum: "text" }}', 'sum needs a number'],
+  ['{% for i in (1..data.text) %}{% endfor %}', 'a range needs a number'],
   ['{{ 1 | modulo: 0 }}', 'modulo has no numeric result'],
 ])('fails the node on %s', async (template, message) => {
   await expect(render(`\n${template}`, 'n3')).rejects.toThrow(`t, line 2: ${message}`);
@@ -93,6 +96,8 @@ test.each([
   '{{ rows | map: "idenity" | join }}',
   '{{ data.admin | default: true }}',
   '{{ labels.zone or "eu" }}',
+  '{% if data.text == "a" or "b" %}{% endif %}',
+  '{% if data.cores == 1 or 2 %}{% endif %}',
   '{% if labels.n > "9" %}{% endif %}',
 ])('warns about %s', async (template) => {
   expect((await load(`\n${template}`)).warnings).toEqual([expect.stringMatching(/^t, line 2: /)]);

@@ -5,18 +5,23 @@ import type { ProfileError } from '../../model/profile.js';
 import { columnProblem, type DataTable } from './data-table.js';
 import { type ParsedTemplate, parseTemplate, type Reference } from './liquid/engine.js';
 import { describeError, type Finding, notLiquidHint } from './liquid/errors.js';
+import { findIgnoredText } from './liquid/ignored-text.js';
 import { lintTemplate } from './liquid/lint.js';
 import type { Use } from './liquid/values.js';
 import type { ProfileSettings } from './schema.js';
 import { type Locate, located, Template } from './template.js';
 
 const variableNames = ['identity', 'data', 'extensions', 'tpm', 'labels', 'facts', 'rows', 'vars', 'secrets'];
+/** Profiles that were written for an earlier release cannot read these. */
+const newerVariables = ['rows', 'vars', 'secrets'];
 /** Converting the rows for templates blocks the event loop. */
 const maxCellsInRows = 1_000_000;
 const maxWarnings = 1_000;
+const maxWarningsOfTemplate = 10;
 
 interface Entry {
   readonly parsed: ParsedTemplate | undefined;
+  readonly ignored: readonly Finding[];
   /** The linter's findings, by the types of the variables that the template reads. */
   readonly findings: Map<string, readonly Finding[]>;
 }
@@ -44,7 +49,7 @@ export class TemplateLoader {
     return new Template(text, entry.parsed, use, locate);
   }
 
-  #lint({ parsed, findings }: Entry, vars: ProfileSettings['vars']): readonly Finding[] {
+  #lint({ parsed, ignored, findings }: Entry, vars: ProfileSettings['vars']): readonly Finding[] {
     if (parsed === undefined) return [];
     const used = parsed.references.filter(({ name }) => name === 'vars').map(({ key = '' }) => vars?.[key]);
     const types = JSON.stringify(used, (_key, value: unknown) =>
@@ -53,7 +58,11 @@ export class TemplateLoader {
     const typeOfColumn = (column: string) =>
       this.#table?.columns.includes(column) ? (this.#table.types.get(column) ?? 'untyped') : undefined;
     const found =
-      findings.get(types) ?? lintTemplate(parsed.nodes, { vars, typeOfColumn, hasNumbers: this.#hasNumbers });
+      findings.get(types) ??
+      [...ignored, ...lintTemplate(parsed.nodes, { vars, typeOfColumn, hasNumbers: this.#hasNumbers })].slice(
+        0,
+        maxWarningsOfTemplate,
+      );
     findings.set(types, found);
     return found;
   }
@@ -112,7 +121,11 @@ export class TemplateLoader {
 
 function parse(text: string): Entry | Finding {
   try {
-    return { parsed: /\{[{%]/.test(text) ? parseTemplate(text) : undefined, findings: new Map() };
+    const parsed = /\{[{%]/.test(text) ? parseTemplate(text) : undefined;
+    const ignored = findIgnoredText(parsed?.nodes ?? []);
+    // An older template must keep its output, so it only gets a warning.
+    const isStrict = parsed?.references.some(({ name }) => newerVariables.includes(name));
+    return (isStrict && ignored[0]) || { parsed, ignored, findings: new Map() };
   } catch (error) {
     return describeError(error, text, 'PARSE');
   }

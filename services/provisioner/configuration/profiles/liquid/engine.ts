@@ -17,7 +17,7 @@ import {
 import { LineCounter } from 'yaml';
 import { memoizeLast } from '../../../../../shared/memoize-last.js';
 import { maxFilesBytes } from '../../../../../shared/model/node-files.js';
-import { adaptFilters } from './filters.js';
+import { adaptFilters, notANumber } from './filters.js';
 import type { RenderBudget } from './render-budget.js';
 import {
   emptyNumber,
@@ -152,6 +152,12 @@ export function renderTemplate(
 ): string {
   const context = new Context(scope, liquid.options, { sync: true, memoryLimit: maxAllocation }, { liquid });
   context.renderLimit.check = () => budget.check();
+  const allocate = context.memoryLimit.use.bind(context.memoryLimit);
+  // Liquid reports the size of each range here, and would take one whose bound is not a number as empty.
+  context.memoryLimit.use = (size) => {
+    if (Number.isNaN(size)) throw new TemplateError(`a range needs a number, ${notANumber}`);
+    allocate(size);
+  };
   context.setRegister('use', use);
   context.setRegister('characters', 0);
   return budget.measure(() => liquid.renderSync(nodes, context));

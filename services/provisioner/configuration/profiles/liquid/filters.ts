@@ -24,6 +24,10 @@ export const arithmeticFilters: ReadonlySet<string> = new Set([
   'times',
 ]);
 
+/** Ends the message about an operand. */
+export const notANumber =
+  'but the value is not one; if it is a data cell, give its column a type under columns';
+
 export function adaptFilters(liquid: Liquid): void {
   for (const [name, filter] of Object.entries(liquid.filters)) {
     if (removedFilters.test(name)) {
@@ -67,6 +71,6 @@ function checkNumber(filter: string, value: unknown): void {
   throw new TemplateError(
     isEmpty
       ? `${filter} needs a number, but the value is empty; use ${filter === 'sum' ? 'map and compact first' : 'the filter default'}`
-      : `${filter} needs a number, but the value is not one; if it is a data cell, give its column a type under columns`,
+      : `${filter} needs a number, ${notANumber}`,
   );
 }

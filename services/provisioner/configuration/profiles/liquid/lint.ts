@@ -32,12 +32,13 @@ interface Inferred {
   /** Names the cell, label or variable. Undefined for a literal. */
   readonly subject?: string;
   readonly isUntyped?: boolean;
+  /** True for a string or a number that is written in the expression itself. */
+  readonly isLiteral?: boolean;
   /** For `vars`: the map. */
   readonly value?: unknown;
 }
 
 const unknown: Inferred = { type: 'unknown' };
-const maxFindings = 10;
 const textFilters = /^(?:downcase|upcase|capitalize|[lr]?strip|strip_newlines)$/;
 const selectingFilters = /^(?:where|reject|find|find_index|has)(?:_exp)?$/;
 const columnFilters = /^(?:map|sort|sort_natural|sum|group_by)$/;
@@ -85,7 +86,10 @@ class Linter {
       for (const { content } of node.localScope?.() ?? []) {
         // Within a block, the variable may also keep its earlier value.
         const isCertain = !isNested || (this.#variables.get(content) ?? first).type === first.type;
-        this.#variables.set(content, node instanceof AssignTag && isCertain ? first : unknown);
+        this.#variables.set(
+          content,
+          node instanceof AssignTag && isCertain ? { ...first, isLiteral: false } : unknown,
+        );
       }
       const item = first.type === 'rows' ? 'row' : 'unknown';
       this.#with(node instanceof ForTag ? node.variable : '', { type: item }, () =>
@@ -122,8 +126,9 @@ class Linter {
   }
 
   #operand(token: unknown): Inferred {
-    if (TypeGuards.isQuotedToken(token)) return token.content === '' ? unknown : { type: 'text' };
-    if (TypeGuards.isNumberToken(token)) return { type: 'number' };
+    if (TypeGuards.isQuotedToken(token))
+      return token.content === '' ? unknown : { type: 'text', isLiteral: true };
+    if (TypeGuards.isNumberToken(token)) return { type: 'number', isLiteral: true };
     if (TypeGuards.isLiteralToken(token)) {
       if (typeof token.content === 'boolean') return { type: 'boolean' };
       return ['nil', 'null'].includes(token.literal) ? { type: 'nil' } : unknown;
@@ -182,8 +187,12 @@ class Linter {
     else this.#comparison('==', this.#cell(first.content), this.#operand(second));
   }
 
-  #condition({ type, subject, isUntyped }: Inferred): void {
-    const advice = isUntyped ? ', or give it the type boolean under columns' : '';
+  #condition({ type, subject, isUntyped, isLiteral }: Inferred): void {
+    if (isLiteral)
+      this.#warn('a string or a number is always true; repeat the comparison for each alternative');
+    let advice = isUntyped ? ', or give it the type boolean under columns' : '';
+    if (subject?.startsWith('vars.'))
+      advice = ', or set it to true or false, in lower case and without quotes';
     if (type === 'text' && subject)
       this.#warn(
         `${subject} is text, so the condition holds even if it is empty or FALSE; compare it with a string${advice}`,
@@ -217,6 +226,6 @@ class Linter {
 
   #warn(message: string, detail?: string): void {
     const [row = 1] = this.#token?.getPosition() ?? [];
-    if (this.findings.length < maxFindings) this.findings.push({ row, message, detail });
+    this.findings.push({ row, message, detail });
   }
 }
