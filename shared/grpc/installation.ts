@@ -53,6 +53,8 @@ function toWireCredential(credential: Credential): wire.Credential {
     authority,
     terms,
     name: credential.name,
+    keyPath: credential.keyPath,
+    caPath: credential.caPath,
   };
 }
 
@@ -70,6 +72,8 @@ export function fromWireInstallation(message: wire.Installation | undefined): In
       ...(each.name && { name: clean(each.name, maxBytes.name) }),
       state: credentialStates.find((state) => wire.CredentialState[state] === each.state) ?? 'EDITED',
       path: clean(each.path, maxBytes.path),
+      ...(each.keyPath && { keyPath: clean(each.keyPath, maxBytes.name) }),
+      ...(each.caPath && { caPath: clean(each.caPath, maxBytes.name) }),
       notBefore: timeOf(each.notBefore),
       issuedAt: timeOf(each.issuedAt ?? each.notBefore),
       expiresAt: timeOf(each.expiresAt),

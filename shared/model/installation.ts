@@ -51,6 +51,9 @@ export interface Credential {
   readonly name?: string | undefined;
   readonly state: (typeof credentialStates)[number];
   readonly path?: string | undefined;
+  /** Set for a named TLS certificate, as far as it has these files. */
+  readonly keyPath?: string | undefined;
+  readonly caPath?: string | undefined;
   readonly notBefore?: number | undefined;
   readonly issuedAt?: number | undefined;
   readonly expiresAt?: number | undefined;

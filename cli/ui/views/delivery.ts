@@ -46,8 +46,8 @@ export function deliveryDetails(response: Extra<GetDeliveryResponse>): Details {
   };
 }
 
-function credentialField({ kind, directory, names, lifetime }: DeliveredCredential): Field {
-  const terms = [directory && `in ${directory}`, lifetime && `for ${formatWireDuration(lifetime)}`];
+function credentialField({ kind, directory, name, names, lifetime }: DeliveredCredential): Field {
+  const terms = [directory && `in ${name ?? directory}`, lifetime && `for ${formatWireDuration(lifetime)}`];
   const issuer = kind === 'HELPER_CERTIFICATE' ? 'Signed by the helper' : 'Issued';
   const lines = [names.join(', '), [issuer, ...terms.toReversed()].filter(Boolean).join(' ')];
   return [kinds.get(kind) ?? printable(kind), lines.map(printable)];

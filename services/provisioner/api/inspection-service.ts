@@ -108,7 +108,10 @@ function credentialsOf({ credentials, digests }: Delivery, identity: Identity): 
     lifetime: toDuration(lifetimeMs),
   });
   return [
-    ...tlsRequestsOf(issueCertificate).map((tls) => issued('TLS_CERTIFICATE', tls)),
+    ...tlsRequestsOf(issueCertificate).map((tls) => ({
+      ...issued('TLS_CERTIFICATE', tls),
+      name: tls.paths?.certificate,
+    })),
     ...(ssh ? [issued('SSH_HOST_CERTIFICATE', { ...ssh, names: [identity, ...(ssh.names ?? [])] })] : []),
     ...(helperSigns ? [{ kind: 'HELPER_CERTIFICATE', directory: ssldir }] : []),
     ...(includesServerToken(digests) ? [{ kind: 'SERVER_TOKEN' }] : []),

@@ -6,7 +6,6 @@ import {
   type CredentialId,
   type CredentialKind,
   credentialKinds,
-  describeCredential,
   kindOf,
 } from '../../../shared/model/installation.js';
 import { tlsPathsOf } from './certificate-files.js';
@@ -22,6 +21,8 @@ export interface Delivery {
   readonly configurationId?: RunId | undefined;
   /** True if the site has since refused the node or replaced its key. Only a reply that accepts it permits a renewal. */
   readonly refused?: true | undefined;
+  /** True if a profile has inserted secrets. A renewal runs the hooks too, so it needs an agent that protects them. */
+  readonly hasSecrets?: true | undefined;
   /** Empty if the helper replied. */
   readonly profile: string;
   readonly revision: string;
@@ -64,7 +65,7 @@ export const partNames = {
 /** Returns a credential's key in `digests`. */
 export function partNameOf(id: CredentialId): string {
   const kind = kindOf(id);
-  return id === kind ? partNames[kind] : `(${describeCredential(id)})`;
+  return id === kind ? partNames[kind] : `${partNames[kind].slice(0, -1)} ${id.slice(kind.length + 1)})`;
 }
 
 /** Returns the kind of credential that a key of `digests` stands for, if any. */
@@ -92,7 +93,7 @@ export function credentialIdsOf({ issueCertificate, helperSigns }: CredentialTer
   return [...credentialKinds.filter((kind) => has[kind]), ...(issueCertificate?.named ?? []).map(tlsIdOf)];
 }
 
-/** Returns the TLS certificates whose path has a certificate in `next` too. Its ID differs if it gains or loses its name. */
+/** Returns the installed TLS certificates whose path `next` also uses, possibly under another ID. */
 export function continuedCertificates(
   installed: CredentialTerms | undefined,
   next: CredentialTerms,

@@ -50,6 +50,7 @@ export type FailureReason =
 /** Why an update or a renewal failed, in addition to the reasons of other runs. */
 export type UpdateFailureReason =
   | 'NOT_UPDATABLE'
+  | 'FEATURE_MISSING'
   | 'PROFILES_CHANGED'
   | 'PLAN_CHANGED'
   | 'PROFILE_LOST'

@@ -1,65 +1,103 @@
 // Combines the names and claims that the site grants a node with the paths that the node's own configuration expects.
 
 import { posix } from 'node:path';
-import type { CredentialId } from '../../../shared/model/installation.js';
-import { credentialId } from '../../../shared/model/installation.js';
-import { certificateRequest, tlsIdOf, tlsRequestsOf } from './certificate-request.js';
-import { type CredentialTerms, type Delivery, hasKnownFiles, termsOf } from './delivery.js';
+import {
+  type Credential,
+  type CredentialId,
+  credentialId,
+  kindOf,
+} from '../../../shared/model/installation.js';
+import { tlsPathsOf } from './certificate-files.js';
+import { pairCertificates } from './certificate-pairs.js';
+import {
+  type CertificatePaths,
+  certificateRequest,
+  type TlsCertificateRequest,
+  tlsIdOf,
+  tlsRequestsOf,
+} from './certificate-request.js';
+import { type CredentialTerms, credentialIdsOf, type Delivery, hasKnownFiles, termsOf } from './delivery.js';
 import type { DeliveryMatch } from './delivery-match.js';
 import type { RenewalFailure } from './node-record.js';
 
-/**
- * Returns the terms of the node's credentials. Those of a credential that is no longer granted stay as they were
- * installed, and the caller must not renew it.
- */
+export interface RenewalTerms {
+  readonly terms: CredentialTerms;
+  /** The credentials that may be renewed, by the IDs that they have on the node. */
+  readonly grantedIds: readonly CredentialId[];
+}
+
+/** Returns the terms of the node's credentials. Those of a credential that is no longer granted stay as they were installed. */
 export function renewalTerms(
   match: DeliveryMatch,
   grant: Delivery,
   lastFailure: RenewalFailure | undefined,
-): CredentialTerms {
+): RenewalTerms {
   const { installed, lastKnown } = match;
   if (installed !== undefined && hasKnownFiles(installed))
     return withGrant(installed.credentials, grant.credentials);
   // An older agent rejects other paths and claims than it has, but reports neither. Every other retry assumes that
   // the store has lost only renewals.
-  if (lastKnown !== undefined && lastFailure?.reason === 'RPC_FAILED' && lastFailure.attempts % 2 === 0)
-    return {
-      ...withGrant(lastKnown.credentials, grant.credentials),
-      serverClaims: lastKnown.credentials.serverClaims,
-    };
+  if (lastKnown !== undefined && lastFailure?.reason === 'RPC_FAILED' && lastFailure.attempts % 2 === 0) {
+    const { terms, grantedIds } = withGrant(lastKnown.credentials, grant.credentials);
+    return { terms: { ...terms, serverClaims: lastKnown.credentials.serverClaims }, grantedIds };
+  }
   return atReportedPaths(match, grant);
 }
 
-function withGrant(
-  installed: CredentialTerms,
-  { serverClaims, issueCertificate: granted }: CredentialTerms,
-): CredentialTerms {
+function withGrant(installed: CredentialTerms, granted: CredentialTerms): RenewalTerms {
+  const own = tlsRequestsOf(installed.issueCertificate);
+  const grants = pairCertificates(
+    own.map((tls) => ({ id: tlsIdOf(tls), path: tlsPathsOf(tls).certificate, request: tls })),
+    tlsRequestsOf(granted.issueCertificate),
+  );
   const ssh = installed.issueCertificate?.ssh;
   const issueCertificate = certificateRequest(
-    tlsRequestsOf(installed.issueCertificate).map((tls) => {
-      const { directory, paths, owner, group } = tls;
-      const grant = tlsRequestsOf(granted).find((each) => tlsIdOf(each) === tlsIdOf(tls));
-      return { ...(grant ?? tls), directory, paths, owner, group };
-    }),
-    ssh && { ...(granted?.ssh ?? ssh), directory: ssh.directory },
+    own.map((tls) => placed(grants.get(tlsIdOf(tls)) ?? tls, tls)),
+    ssh && { ...(granted.issueCertificate?.ssh ?? ssh), directory: ssh.directory },
   );
-  return { ...installed, serverClaims, issueCertificate };
+  return {
+    terms: { ...installed, serverClaims: granted.serverClaims, issueCertificate },
+    grantedIds: grantedIds(granted, grants),
+  };
 }
 
 function atReportedPaths(
   { credentials }: DeliveryMatch,
   { credentials: granted, digests }: Delivery,
-): CredentialTerms {
+): RenewalTerms {
   const placeOf = (id: CredentialId) => {
     const { path, terms } = credentials.find((each) => credentialId(each) === id) ?? {};
     if (!path || (terms !== undefined && terms === termsOf(digests, id))) return undefined;
     // Without an owner, the agent keeps that of the installed files.
     return { directory: posix.dirname(path), owner: '', group: '' };
   };
-  const ssh = granted.issueCertificate?.ssh;
-  const issueCertificate = certificateRequest(
-    tlsRequestsOf(granted.issueCertificate).map((tls) => ({ ...tls, ...placeOf(tlsIdOf(tls)) })),
-    ssh && { ...ssh, ...placeOf('SSH_HOST_CERTIFICATE') },
+  const own = credentials.filter(({ kind }) => kind === 'TLS_CERTIFICATE');
+  const grants = pairCertificates(
+    own.map((each) => ({ id: credentialId(each), path: each.name ?? each.path })),
+    tlsRequestsOf(granted.issueCertificate),
   );
-  return { ...granted, issueCertificate, ssldir: placeOf('HELPER_CERTIFICATE')?.directory ?? granted.ssldir };
+  const tls = own.flatMap((each) => {
+    const [grant, place] = [grants.get(credentialId(each)), placeOf(credentialId(each))];
+    return grant && place ? placed(grant, { ...place, paths: reportedPaths(each) }) : (grant ?? []);
+  });
+  const ssh = granted.issueCertificate?.ssh;
+  const issueCertificate = certificateRequest(tls, ssh && { ...ssh, ...placeOf('SSH_HOST_CERTIFICATE') });
+  const ssldir = placeOf('HELPER_CERTIFICATE')?.directory ?? granted.ssldir;
+  return { terms: { ...granted, issueCertificate, ssldir }, grantedIds: grantedIds(granted, grants) };
+}
+
+function grantedIds(granted: CredentialTerms, tls: ReadonlyMap<CredentialId, unknown>): CredentialId[] {
+  return [...credentialIdsOf(granted).filter((id) => kindOf(id) !== 'TLS_CERTIFICATE'), ...tls.keys()];
+}
+
+/** Only a named certificate can have an RSA key. */
+function placed(
+  grant: TlsCertificateRequest,
+  { directory, paths, owner, group }: Pick<TlsCertificateRequest, 'directory' | 'paths' | 'owner' | 'group'>,
+): TlsCertificateRequest {
+  return { ...grant, directory, paths, owner, group, rsa: paths && grant.rsa };
+}
+
+function reportedPaths({ name, keyPath, caPath = '' }: Credential): CertificatePaths | undefined {
+  return name ? { certificate: name, key: keyPath ?? name, ca: caPath } : undefined;
 }

@@ -167,6 +167,9 @@ export function configurationRefusal(
   return { kind: 'FAILED', reason: 'EMPTY_CONFIGURATION', message: 'the helper returned no configuration' };
 }
 
+export const secretsUnsupported =
+  "the profile uses secrets, but the node's agent would report them in its hooks' output; upgrade the agent to 0.4.0 or later";
+
 function missingFeature(reply: HelperReply, node: NodeSupport): string | undefined {
   const unsupported = (key: string) =>
     `the helper returned ${key}, but the node's agent does not support ${key}; upgrade the agent, or return no ${key} for this node`;
@@ -177,10 +180,9 @@ function missingFeature(reply: HelperReply, node: NodeSupport): string | undefin
     return 'a certificate was requested for the node, but its agent does not support issued certificates; upgrade the agent';
   if (reply.issueCertificate?.named && node.nodeSupportsNamedCertificates === false)
     return "the node's agent does not support a list of certificates, other file names, combined files or RSA keys; upgrade the agent to 0.4.0 or later";
-  if (reply.secrets && node.nodeSupportsSecrets === false)
-    return "the profile uses secrets, but the node's agent would report them in its hooks' output; upgrade the agent to 0.4.0 or later";
+  if (reply.secrets && node.nodeSupportsSecrets === false) return secretsUnsupported;
   if (reply.secrets && node.nodeIsEnrolled === false)
-    return 'the profile uses secrets, which go only to enrolled nodes; the node has no key, or node_keys is off';
+    return 'the profile uses secrets, which go only to enrolled nodes; turn node_keys on, or give the node an agent that has a node key';
   return undefined;
 }
 

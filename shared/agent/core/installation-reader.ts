@@ -65,7 +65,11 @@ export class InstallationReader {
     const { named } = file;
     const credential = {
       ...describe(file, [...texts, ...hostKeys], isEdited),
-      ...(named && { name: named.name }),
+      ...(named && {
+        name: named.name,
+        keyPath: named.keyPath === file.path ? undefined : named.keyPath,
+        caPath: named.caPath || undefined,
+      }),
       // The node cannot compute the digest without the root certificates.
       ...(named?.caPath === '' && { authority: named.authority }),
     };

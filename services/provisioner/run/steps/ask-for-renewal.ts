@@ -2,11 +2,12 @@
 
 import { type Credential, credentialId, describeCredential } from '../../../../shared/model/installation.js';
 import { isAbsoluteExp } from '../../credentials/tokens/server-claims.js';
-import { credentialIdsOf, hasKnownFiles } from '../../model/delivery.js';
+import { hasKnownFiles } from '../../model/delivery.js';
 import type { HelperReply } from '../../model/helper.js';
 import { isRenewable } from '../../model/node-condition.js';
 import { failedOnNode } from '../../model/node-record.js';
 import { renewalTerms } from '../../model/renewal-terms.js';
+import { secretsUnsupported } from '../decision.js';
 import { outcomeOf, type RunContext, required, type StepResult } from '../run-context.js';
 import { inputOf } from './ask-helper.js';
 import { askAndNoteRefusal, matchInstalled } from './installed.js';
@@ -62,6 +63,8 @@ export async function askForRenewal(run: RunContext): Promise<StepResult> {
   );
   if (due.length === 0) return endUpdate(run, { state: 'UNCHANGED' });
   run.due = due;
+  if (match.installed?.hasSecrets && !run.node?.features.secrets)
+    return endUpdate(run, { state: 'FAILED', reason: 'FEATURE_MISSING', message: secretsUnsupported });
 
   const asked = await askAndNoteRefusal(run);
   if (run.reply?.refuse || run.cancellation.end !== undefined) return asked;
@@ -78,24 +81,23 @@ export async function askForRenewal(run: RunContext): Promise<StepResult> {
   const grant = fresh && !wasDelivered ? current : last;
   if (grant === undefined) return asked;
 
-  const granted = credentialIdsOf(grant.credentials).filter(
-    (id) => id !== 'SERVER_TOKEN' || run.settings.features.ed25519,
-  );
+  const { terms, grantedIds } = renewalTerms(match, grant, lastFailure);
+  const granted = grantedIds.filter((id) => id !== 'SERVER_TOKEN' || run.settings.features.ed25519);
   const ids = selected.map(credentialId).filter((id) => granted.includes(id));
   const hasFixedExpiry = ids.includes('SERVER_TOKEN') && isAbsoluteExp(grant.credentials.serverClaims?.exp);
   const helperSigns = ids.includes('HELPER_CERTIFICATE');
   if (fresh === undefined && (helperSigns || hasFixedExpiry || match.isRefused || run.reply?.shutdown))
     return asked;
-  const fail = (why: string) =>
-    endUpdate(run, notUpdatable(`${why}; run "slipway update ${run.task.node.identity}"`));
+  const fail = (why: string, otherRemedy = '') =>
+    endUpdate(run, notUpdatable(`${why}; ${otherRemedy}run "slipway update ${run.task.node.identity}"`));
   if (!due.some((each) => ids.includes(credentialId(each))))
     return fail(
       `the site no longer grants the node's ${due.map(credentialId).map(describeCredential).join(' or ')}`,
+      'add it to the profile or the helper again if it is needed, and ',
     );
   if (helperSigns && fresh?.certificate === '') return fail('the helper no longer returns a certificate');
 
   const installed = match.installed && hasKnownFiles(match.installed) ? match.installed : undefined;
-  const terms = renewalTerms(match, grant, lastFailure);
   const { exp: grantedExp, ...claims } = terms.serverClaims ?? {};
   const exp = hasFixedExpiry ? fresh?.serverClaims?.exp : grantedExp;
   run.reply = {

@@ -31,7 +31,9 @@ export async function storeDelivery(run: RunContext): Promise<Rejection | undefi
       terms: termsOf(digests, credentialId(each)),
     }));
     const staying = selection?.staying ?? [];
-    const issued = [...sent, ...staying].map(({ path: _path, issuer: _issuer, ...rest }) => rest);
+    const issued = [...sent, ...staying].map(
+      ({ path: _path, keyPath: _key, caPath: _ca, issuer: _issuer, ...rest }) => rest,
+    );
     const match = run.match ?? (await matchLastDelivered(run));
     await deliveries.store(
       task.node.identity,

@@ -59,6 +59,7 @@ export class StoredDeliveries implements Deliveries {
       runId,
       profile: reply.profile?.name ?? '',
       revision: reply.profile?.revision ?? '',
+      ...(reply.secrets && { hasSecrets: true }),
       input: packInput(input),
       factsDigest: input.inventory.factsDigest,
       ...(await this.digest(input.identity, reply)),

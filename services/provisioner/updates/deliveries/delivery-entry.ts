@@ -68,6 +68,7 @@ const schema = z.object({
       configurationId: runId.optional(),
       renewal: z.literal(true).optional(),
       refused: z.literal(true).optional(),
+      hasSecrets: z.literal(true).optional(),
       profile: text,
       revision: text,
       credentialExpiresAt: z.number().optional(),

@@ -41,7 +41,7 @@ async function open(request: object = { tls: plain, certificates: [short, long] 
   /** Checks that every certificate is usable, and returns those with a key that has not been seen before. */
   const replaced = () =>
     Object.entries(files).flatMap(([name, paths]) => {
-      const [pem, key = pem] = paths.map((path) => readText(node, `helper-files${path}`));
+      const [pem, key] = [paths[0], paths.at(-1)].map((path) => readText(node, `helper-files${path}`));
       if (pem === undefined || key === undefined) return [];
       const certificate = new X509Certificate(pem);
       expect(certificate.checkPrivateKey(createPrivateKey(key))).toBe(true);
@@ -116,4 +116,59 @@ test('renewal continues with a store from before the certificates', async () => 
 test('a combined file alone is a configuration', async () => {
   const { first, after } = await open({ tls: short });
   expect([first, await after(hourMs)]).toEqual([['short'], ['short']]);
+});
+
+const certificateAt = ({ node }: Awaited<ReturnType<typeof open>>, path: string) =>
+  new X509Certificate(readText(node, `helper-files${path}`) ?? '');
+
+test.each([
+  ['moved into the list', { tls: plain }, { certificates: [plain, short] }, ['plain']],
+  ['moved out of the list', { certificates: [plain] }, { tls: plain }, ['plain']],
+  ['got an RSA key', { tls: plain }, { tls: { ...plain, key_type: 'rsa' } }, ['plain']],
+  ['became a bundle', { tls: plain }, { tls: { ...short, bundle: '/new.pem' } }, ['plain']],
+  [
+    'moved beside another',
+    { certificates: [long, short] },
+    { certificates: [{ ...short, bundle: '/new.pem' }, long] },
+    ['short'],
+  ],
+])('renews on a snapshot from before the certificate %s', async (_, before, next, renewed) => {
+  const { site, node, after, update, plan } = await open(before);
+  const snapshot = node.files.snapshot();
+  site.request = next;
+  await update();
+  node.crash();
+  node.files.restore(snapshot);
+  expect(await after(8 * hourMs)).toEqual(renewed);
+  expect(await plan()).toMatchObject({ result: 'CHANGED' });
+  await update();
+  expect(await plan()).toMatchObject({ result: 'UNCHANGED' });
+});
+
+test('a snapshot does not put the names of a new certificate into a removed one', async () => {
+  const scene = await open({ certificates: [long, { ...short, names: ['old.example.net'] }] });
+  const { simulation, site, node, update } = scene;
+  const [snapshot, { serialNumber }] = [node.files.snapshot(), certificateAt(scene, '/short.pem')];
+  site.request = { certificates: [long, { bundle: '/new.pem', names: ['new.example.net'] }] };
+  await update();
+  node.crash();
+  node.files.restore(snapshot);
+  await simulation.advance(2 * hourMs);
+  expect(certificateAt(scene, '/short.pem').serialNumber).toBe(serialNumber);
+});
+
+test.each([
+  ['moved into the list', { tls: plain }, { certificates: [plain] }, 'plain'],
+  ['moved out of the list', { certificates: [plain] }, { tls: plain }, 'plain'],
+  ['became a bundle', { tls: plain }, { tls: short }, 'short'],
+  ['got other files', { tls: { ...long, key_file: '/old.key', ca_file: '/old.crt' } }, { tls: long }, 'long'],
+])('renews with a store and a helper from before the certificate %s', async (_, before, next, name) => {
+  const { simulation, site, after, update } = await open(before);
+  const backup = { keyedStore: simulation.keyedStore.copy(), storage: await simulation.storage?.copy() };
+  site.request = next;
+  await update();
+  simulation.crashProvisioner();
+  Object.assign(simulation, backup);
+  site.request = before;
+  expect([await after(15 * hourMs), await after(15 * hourMs)]).toEqual([[name], [name]]);
 });

@@ -115,6 +115,26 @@ test('a released agent renews after a restore although its claims and directory 
   await expectValidFor(scene, 3 * lifetimesMs.ssh);
 });
 
+test('a node with a secret does not renew while its agent is too old to protect it', async () => {
+  const scene = await openScene(await SiteConfiguration.open(true, undefined, 1));
+  const { simulation, site } = scene;
+  const [node = expect.fail()] = simulation.nodes;
+  site.overrides[node.identity] = {
+    secrets: 'password',
+    configuration: { password: '{{ secrets.password }}' },
+  };
+  await site.edit({});
+  await complete(scene, scene.operator()?.update(node.identity, true));
+  await simulation.advance(lifetimesMs.tls);
+  site.released = node.identity;
+  await simulation.advance(lifetimesMs.tls);
+  expect(readDisk(node, site, simulation.clock.now()).problems).toContain('tls has expired');
+  expect(scene.describe(node.identity)).toContain('FEATURE_MISSING');
+  site.released = undefined;
+  await simulation.advance(recoveryMs);
+  await expectValidFor(scene, lifetimesMs.tls);
+});
+
 test('a failing hook releases no edit after a restore has lost the last delivery', async () => {
   const scene = await openScene(await SiteConfiguration.open(false, undefined));
   const { simulation, site } = scene;

@@ -144,7 +144,7 @@ export async function openScene(site: SiteConfiguration, options: SceneOptions =
 /** Removes the fields that released agents do not send. */
 function asReleased<T extends object>(message: T): T {
   const copy = { ...message };
-  for (const field of ['installation', 'installationDigest', 'factsDigest', 'outsideValidity'])
+  for (const field of ['installation', 'installationDigest', 'factsDigest', 'outsideValidity', 'secrets'])
     Reflect.deleteProperty(copy, field);
   return copy;
 }

@@ -36,7 +36,7 @@ export class SiteConfiguration {
   profiles: ProfileSource | undefined;
   readonly authorities: Authorities;
   /** The node that behaves like a released agent. Its claims and directory never change. */
-  readonly released: string | undefined;
+  released: string | undefined;
   readonly identities: readonly string[];
   /** By node: keys that replace those of its profile from the next edit on. */
   readonly overrides: Record<string, object> = {};
@@ -119,6 +119,10 @@ export class SiteConfiguration {
       match: { identity: name },
       ...this.#profile(name),
     }));
-    return writeProfiles(JSON.stringify({ profiles }), {}, this.#folder);
+    return writeProfiles(
+      JSON.stringify({ secrets_dir: 'secrets', profiles }),
+      { 'secrets/password': 'planted' },
+      this.#folder,
+    );
   }
 }

@@ -159,7 +159,15 @@ export interface Credential {
   /** SentCredential.terms of the call that delivered it, or empty. */
   terms: string;
   /** NamedCertificate.name of the call that delivered it, if there was one. */
-  name?: string | undefined;
+  name?:
+    | string
+    | undefined;
+  /** For a named certificate: the absolute path of its key. Not set for a combined file. */
+  keyPath?:
+    | string
+    | undefined;
+  /** For a named certificate: the absolute path of its root certificates, if it has any. */
+  caPath?: string | undefined;
 }
 
 /** Identifies the credentials in a Configure call. */
@@ -644,6 +652,8 @@ function createBaseCredential(): Credential {
     authority: "",
     terms: "",
     name: undefined,
+    keyPath: undefined,
+    caPath: undefined,
   };
 }
 
@@ -678,6 +688,12 @@ export const Credential: MessageFns<Credential> = {
     }
     if (message.name !== undefined) {
       writer.uint32(82).string(message.name);
+    }
+    if (message.keyPath !== undefined) {
+      writer.uint32(90).string(message.keyPath);
+    }
+    if (message.caPath !== undefined) {
+      writer.uint32(98).string(message.caPath);
     }
     return writer;
   },
@@ -775,6 +791,22 @@ export const Credential: MessageFns<Credential> = {
             message.name = reader.string();
             continue;
           }
+          case 11: {
+            if (tag !== 90) {
+              break;
+            }
+
+            message.keyPath = reader.string();
+            continue;
+          }
+          case 12: {
+            if (tag !== 98) {
+              break;
+            }
+
+            message.caPath = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -802,6 +834,8 @@ export const Credential: MessageFns<Credential> = {
     message.authority = object.authority ?? "";
     message.terms = object.terms ?? "";
     message.name = object.name ?? undefined;
+    message.keyPath = object.keyPath ?? undefined;
+    message.caPath = object.caPath ?? undefined;
     return message;
   },
 };

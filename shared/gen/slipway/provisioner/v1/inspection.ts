@@ -89,7 +89,11 @@ export interface DeliveredCredential {
   /** The names that it certifies. Empty if they are unknown. */
   names: string[];
   /** The requested lifetime. Not set if it is unknown. */
-  lifetime: Duration | undefined;
+  lifetime:
+    | Duration
+    | undefined;
+  /** For a named TLS certificate: its path as the profile or the helper wrote it. */
+  name?: string | undefined;
 }
 
 /** The request for ListProfileInputs. */
@@ -540,7 +544,7 @@ export const Delivery: MessageFns<Delivery> = {
 };
 
 function createBaseDeliveredCredential(): DeliveredCredential {
-  return { kind: "", directory: "", names: [], lifetime: undefined };
+  return { kind: "", directory: "", names: [], lifetime: undefined, name: undefined };
 }
 
 export const DeliveredCredential: MessageFns<DeliveredCredential> = {
@@ -556,6 +560,9 @@ export const DeliveredCredential: MessageFns<DeliveredCredential> = {
     }
     if (message.lifetime !== undefined) {
       Duration.encode(message.lifetime, writer.uint32(34).fork()).join();
+    }
+    if (message.name !== undefined) {
+      writer.uint32(42).string(message.name);
     }
     return writer;
   },
@@ -605,6 +612,14 @@ export const DeliveredCredential: MessageFns<DeliveredCredential> = {
             message.lifetime = Duration.decode(reader, reader.uint32());
             continue;
           }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -628,6 +643,7 @@ export const DeliveredCredential: MessageFns<DeliveredCredential> = {
     message.lifetime = (object.lifetime !== undefined && object.lifetime !== null)
       ? Duration.fromPartial(object.lifetime)
       : undefined;
+    message.name = object.name ?? undefined;
     return message;
   },
 };

@@ -299,7 +299,7 @@ export interface NodeCredential {
   authority?:
     | string
     | undefined;
-  /** For one of several TLS certificates: its path as the profile or the helper wrote it. */
+  /** For a named TLS certificate: its path as the profile or the helper wrote it. */
   name?: string | undefined;
 }
 

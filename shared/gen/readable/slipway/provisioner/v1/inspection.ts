@@ -72,7 +72,11 @@ export interface DeliveredCredential {
   /** The names that it certifies. Empty if they are unknown. */
   names: string[];
   /** The requested lifetime. Not set if it is unknown. */
-  lifetime?: Duration | undefined;
+  lifetime?:
+    | Duration
+    | undefined;
+  /** For a named TLS certificate: its path as the profile or the helper wrote it. */
+  name?: string | undefined;
 }
 
 /** The request for ListProfileInputs. */
