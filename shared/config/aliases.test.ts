@@ -22,3 +22,21 @@ test.each(['&planted', '&planted rest', '#planted'])(
     expect(warnings).toEqual([expect.stringMatching(/^f, line 1, (?!.*planted).*quote values/)]);
   },
 );
+
+test('gives no warning for a comment below an empty setting', () => {
+  expect(parseConfig('paths:\n  #/etc/app\nother: 1\n', 'f').warnings).toEqual([]);
+});
+
+test('locates a value at its alias', () => {
+  const file = parseConfig('a: &x abc\nb: &y { c: 1 }\nport: *x\nd: { <<: *y }\n', 'f', { merge: true });
+  expect([file.lineOf(['port']), file.lineOf(['a']), file.settings.d]).toEqual([3, 1, { c: 1 }]);
+});
+
+test('rejects a long chain of aliases', () => {
+  const chain = (length: number) =>
+    ['k: &a0 { k: 1 }', ...Array.from({ length }, (_, at) => `k${at}: &a${at + 1} { <<: *a${at} }`)].join(
+      '\n',
+    );
+  expect(parseConfig(chain(32), 'f', { merge: true }).settings.k31).toEqual({ k: 1 });
+  expect(() => parseConfig(chain(33), 'f', { merge: true })).toThrow('the limit of 32 levels');
+});

@@ -80,7 +80,7 @@ export function parseConfig(text: string, absolute: string, schema: SchemaOption
       message: `${positionOf(error.pos[0])}: ${describeYamlError(error, text)}`,
     }),
   );
-  const aliases = problems.length === 0 ? resolveAliases(document) : { problems: [], warnings: [] };
+  const aliases = problems.length === 0 ? resolveAliases(document, text) : { problems: [], warnings: [] };
   const located = ({ offset, message }: YamlFinding) => `${positionOf(offset)}: ${message}`;
   for (const problem of aliases.problems) problems.push({ path: '', message: located(problem) });
   const whitespace = whitespaceProblems(text);
