@@ -51,7 +51,9 @@ export async function forgetCommand(settings: Directories, notify: (line: string
     }
     syncDirectory(stateDir);
     return [
-      ...removed.map((path) => `Removed ${printable(path)}`),
+      ...removed.map(
+        (path) => `${existsSync(path) ? 'Restored the original of' : 'Removed'} ${printable(path)}`,
+      ),
       `Removed the node key and the state. The agent ${wasRunning ? 'was stopped' : 'is not running'}, and creates a new key when it next starts.`,
       '',
     ].join('\n');

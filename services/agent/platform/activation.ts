@@ -217,7 +217,7 @@ export class Activation {
     }
   }
 
-  /** Adds the installed configuration's own files, which a journal that was deleted does not list. */
+  /** Merges the lists with the manifest's secret paths, in case the journal was deleted. */
   #secretPaths(...lists: readonly (readonly string[] | undefined)[]): string[] | undefined {
     const { status, secretPaths } = this.#store.state.configuration ?? {};
     const paths = [...lists, status === 'COMMITTED' ? [] : secretPaths].flatMap((list) => list ?? []);

@@ -6,7 +6,9 @@ import { seedFile, serverTokenFile } from '../../../shared/agent/state/layout.js
 import { syncDirectory, withPinnedParent, withRegularFile } from '../../../shared/files/safe-fs.js';
 import { maxFileBytes } from '../../../shared/files/text-file.js';
 import type { Journal } from './journal.js';
+import { restorableOriginals, restoreOriginal } from './originals.js';
 import { canonicalPath, lstatIfExists } from './paths.js';
+import { Targets } from './targets.js';
 import { type Directories, WritePolicy } from './write-policy.js';
 
 const certificateName = /^(?:cert|certificate|csr)\.pem$|-cert\.pub$/;
@@ -14,10 +16,10 @@ const certificateName = /^(?:cert|certificate|csr)\.pem$|-cert\.pub$/;
 /**
  * Removes the server token and seed, each file with a private key or a secret, and each file that Slipway created and
  * that is a certificate or is not world-readable. Other files that Slipway only replaced stay, because the machine may
- * need them.
+ * need them. A file with a secret is replaced by the machine's original, if one was kept.
  * Paths that the agent may not write stay too: after a copy to other directories, they are the original's.
  *
- * @returns the removed paths, and those that were already missing: a crash may have interrupted an earlier call
+ * @returns the removed or restored paths, and those that were already missing: a crash may have interrupted an earlier call
  * @throws file system errors
  */
 export function removeDeliveredCredentials(journal: Journal, directories: Directories): string[] {
@@ -33,6 +35,7 @@ export function removeDeliveredCredentials(journal: Journal, directories: Direct
       if (created.has(path) && ((mode & 0o004) === 0 || certificateName.test(basename(path)))) return true;
       return size <= maxFileBytes.tls && readFileSync(descriptor).includes('PRIVATE KEY-----');
     });
+  const originals = restorableOriginals(journal, directories.state_dir, new Targets(policy, journal, []));
   const present = standard.filter((path) => lstatIfExists(path) !== undefined);
   return [...new Set([...created, ...(journal.replaced ?? []), ...present])].filter((path) => {
     if (!policy.allows(path)) return false;
@@ -40,7 +43,9 @@ export function removeDeliveredCredentials(journal: Journal, directories: Direct
     if (stats?.isFile() !== true) return stats === undefined;
     const isRemoved = withPinnedParent(path, (pinned) => {
       if (!isCredential(path, pinned)) return false;
-      unlinkSync(pinned);
+      const original = journal.secret_paths?.includes(path) && originals.find((each) => each.path === path);
+      if (original) restoreOriginal(original, pinned, directories.state_dir);
+      else unlinkSync(pinned);
       return true;
     });
     if (isRemoved) syncDirectory(dirname(path));

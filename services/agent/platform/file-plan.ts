@@ -38,8 +38,16 @@ export async function planFiles(request: FilePlanRequest, directories: Directori
 
   const locate = async (field: string, { path, mode, owner, group }: NodeDirectory) => {
     const target = await attempt(`${field}.path`, () => policy.resolve(absolute(path)));
-    const uid = await attempt(`${field}.owner`, () => resolveAccount(accounts, 'user', owner));
-    const gid = await attempt(`${field}.group`, () => resolveAccount(accounts, 'group', group));
+    // The index alone is no help if the entry comes from a part or a certificate.
+    const withPath = (cause: unknown): never => {
+      throw new Error(`${messageOf(cause)} (for ${path})`, { cause });
+    };
+    const uid = await attempt(`${field}.owner`, () =>
+      resolveAccount(accounts, 'user', owner).catch(withPath),
+    );
+    const gid = await attempt(`${field}.group`, () =>
+      resolveAccount(accounts, 'group', group).catch(withPath),
+    );
     return target === undefined ? undefined : { path: target, mode, uid, gid };
   };
 

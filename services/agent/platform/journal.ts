@@ -58,7 +58,7 @@ const journalSchema = z.object({
   originals: z.array(originalSchema).optional(),
   /** The files that hold a secret. */
   secret_paths: z.array(z.string()).optional(),
-  /** The same for the configuration of the last activation, which may be in progress or have been rolled back. */
+  /** The files with a secret in the latest activation, even if it is in progress or was rolled back. */
   new_secret_paths: z.array(z.string()).optional(),
   /** Set from when the node's name changes until the former node's credentials are removed. */
   renamed: z.boolean().optional(),

@@ -1,7 +1,7 @@
 // Stores private copies of the machine's own files that Slipway replaces. A copy counts only while the journal lists it.
 
 import { hash } from 'node:crypto';
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { stateDirectory } from '../../../shared/agent/state/layout.js';
 import { errorCode } from '../../../shared/errors.js';
@@ -9,6 +9,7 @@ import { withoutGroupAccess } from '../../../shared/files/metadata.js';
 import {
   assignableOwner,
   createFile,
+  createSuccessor,
   syncDirectory,
   withPinnedParent,
   withRegularFile,
@@ -106,6 +107,21 @@ export function restorableOriginals(
 /** @throws file system errors */
 export function readOriginal(stateDir: string, path: string): Buffer {
   return readFileSync(copyPath(stateDir, path));
+}
+
+/**
+ * Puts an original back outside an activation. The caller syncs the directory.
+ *
+ * @param pinned the original's path, from `withPinnedParent`
+ * @throws file system errors
+ */
+export function restoreOriginal(original: Original, pinned: string, stateDir: string): void {
+  const temporary = join(dirname(pinned), '.slipway-original.tmp');
+  rmSync(temporary, { force: true });
+  withRegularFile(pinned, (current) =>
+    createSuccessor(temporary, readOriginal(stateDir, original.path), original, current, () => {}),
+  );
+  renameSync(temporary, pinned);
 }
 
 /** Deletes the copies that the journal does not list. Call it only when no transaction can still be committed. */

@@ -1,13 +1,13 @@
 // Keeps the output of a failed hook on the node if the hook may have read a secret, or has printed a private key.
 
-import { readdirSync, rmSync } from 'node:fs';
+import { readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { messageOf } from '../../../shared/errors.js';
-import { replaceFile } from '../../../shared/files/safe-fs.js';
+import { replaceFile, withRegularFile } from '../../../shared/files/safe-fs.js';
 import { readOrEmpty } from '../../../shared/files/text-file.js';
 import { lastBytes } from './hook-output.js';
 import { readJournal } from './journal.js';
-import { isWithin } from './paths.js';
+import { isWithin, lstatIfExists } from './paths.js';
 import { resolvableDirectories } from './write-policy.js';
 
 interface Settings {
@@ -19,6 +19,8 @@ interface Settings {
 const failureLogName = 'hook-failures.log';
 const hookLogPattern = /^(?:service-[\w-]+\.)?(?:activate|check|rollback|deactivate|upgrade)\.log$/;
 const maxLogBytes = 64 * 1_024;
+/** Shorter lines, such as a brace, occur in any output. */
+const minQuotedLength = 6;
 
 /**
  * Appends the failure to the node's log if it must not be reported.
@@ -35,7 +37,12 @@ export function withholdOutput(
 ): string | undefined {
   const path = join(settings.state_dir, failureLogName);
   try {
-    if (!failure.includes('PRIVATE KEY-----') && !mayReadSecret(settings, service)) return undefined;
+    const { secret_paths: installed = [], new_secret_paths: attempted = [] } = readJournal(
+      settings.state_dir,
+    );
+    const isPrivate = (each: string) => mayRead(settings, service, each) || quotesFile(failure, each);
+    if (!failure.includes('PRIVATE KEY-----') && ![...installed, ...attempted].some(isPrivate))
+      return undefined;
     replaceFile(
       path,
       lastBytes(`${readOrEmpty(path)}${new Date(now).toISOString()} ${failure}\n`, maxLogBytes),
@@ -52,13 +59,19 @@ export function removeHookLogs(stateDir: string): void {
     if (name === failureLogName || hookLogPattern.test(name)) rmSync(join(stateDir, name), { force: true });
 }
 
-/** Any service may use a file that belongs to none. */
-function mayReadSecret({ state_dir: stateDir, services }: Settings, service: string | undefined): boolean {
-  const { secret_paths: installed = [], new_secret_paths: activated = [] } = readJournal(stateDir);
-  return [...installed, ...activated].some((path) => {
-    const owners = Object.entries(services)
-      .filter(([, { paths }]) => resolvableDirectories(paths).some((directory) => isWithin(path, directory)))
-      .map(([name]) => name);
-    return service === undefined || owners.length === 0 || owners.includes(service);
-  });
+/** A file outside every service's paths counts for all services. */
+function mayRead({ services }: Settings, service: string | undefined, path: string): boolean {
+  const owners = Object.entries(services)
+    .filter(([, { paths }]) => resolvableDirectories(paths).some((directory) => isWithin(path, directory)))
+    .map(([name]) => name);
+  return service === undefined || owners.length === 0 || owners.includes(service);
+}
+
+/** One service's configuration can include a file of another, so its check can quote a line from there. */
+function quotesFile(output: string, path: string): boolean {
+  if (lstatIfExists(path)?.isFile() !== true) return false;
+  return withRegularFile(path, (descriptor) => readFileSync(descriptor, 'utf8'))
+    .split('\n')
+    .map((line) => line.trim())
+    .some((line) => line.length >= minQuotedLength && output.includes(line));
 }

@@ -1,4 +1,4 @@
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, symlinkSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import type { Identity } from '../../../shared/model/identity.js';
@@ -199,6 +199,14 @@ describe("a failing hook's output", () => {
     expect(stateEntries(node.stateDir).includes(join(node.stateDir, 'hook-failures.log'))).toBe(!isReported);
   });
 
+  test("stays on the node if it quotes another service's file with a secret", async () => {
+    const node = new Node();
+    node.setHooks({ 'b.activate': `echo "error in line 2: $(tail -n 1 ${node.allowed}/a/f)"; false` });
+    const files = [node.file('a/f', '{\n  password planted\n'), node.file('b/f')];
+    await node.provision({ files, secrets: secretIn(node, 'a/f') });
+    expect(await node.failure()).toMatch(/code 1\nThe output may contain a secret.*hook-failures.log$/);
+  });
+
   test('stays on the node until a configuration without the secret is active', async () => {
     const node = new Node();
     await node.provision({ ...node.files('1'), secrets: secretIn(node, 'a/f') });
@@ -232,10 +240,29 @@ describe("a failing hook's output", () => {
     ).toEqual([]);
   });
 
+  test("is deleted on a rename, and the machine's own file takes the place of the secret", async () => {
+    const node = new Node();
+    node.write('a/f', 'own');
+    const path = join(node.allowed, 'a/f');
+    const { mode } = statSync(path);
+    const files = [node.file('a/f', 'planted', { mode: 0o600 })];
+    await node.provision({ files, keepOriginals: true, secrets: secretIn(node, 'a/f') });
+    node.identity = 'clone' as Identity;
+    await node.boot();
+    expect([readFileSync(path, 'utf8'), statSync(path).mode]).toEqual(['own', mode]);
+  });
+
   test('stays on the node if it has the end of a private key', async () => {
     const node = new Node({ 'b.activate': 'echo planted; echo -----END RSA PRIVATE KEY-----; false' });
     await node.provision(node.files());
     expect(await node.failure()).toMatch(/code 1\nThe output may contain a secret.*hook-failures.log$/);
+  });
+
+  test("is reported if a profile's file only has the name of the settings file", async () => {
+    const node = new Node({ 'b.activate': failing });
+    const files = [node.file('b/server.conf')];
+    await node.provision({ files, configurationJson: '{}', secrets: { paths: [], standardFiles: true } });
+    expect(await node.failure()).toContain('planted');
   });
 
   test('stays on the node if a setting holds a secret', async () => {

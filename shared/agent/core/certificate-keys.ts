@@ -53,6 +53,7 @@ export class CertificateKeys {
     if (this.#runId !== runId) this.#tls.clear();
     this.#runId = runId;
     let key = this.#tls.get(tlsName);
+    // One more entry is for the certificate without a name.
     if (key === undefined && this.#tls.size > maxNamedCertificates) {
       const violations = [{ field: 'tls_name', description: `a run may use ${maxNamedCertificates} names` }];
       throw new RefusedError({ reason: 'ARGUMENT_INVALID', violations });
@@ -73,7 +74,7 @@ export class CertificateKeys {
     for (const { publicKeyPem, privateKeyPem } of this.#tls.values())
       if (text.endsWith(publicKeyPem))
         return { ...file, content: Buffer.from(text.slice(0, -publicKeyPem.length) + privateKeyPem) };
-    const message = 'tls_key: is not the key from the latest PrepareCertificates';
+    const message = `${file.path}: the public key is not from the latest PrepareCertificates`;
     throw new RefusedError({ reason: 'KEY_CHANGED', message });
   };
 }

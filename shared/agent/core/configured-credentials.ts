@@ -47,9 +47,14 @@ export function secretPaths(
 ): string[] | undefined {
   const { secrets, keyPem } = configuration;
   const standard = secrets?.standardFiles ? [settingsFile, keyPem && privateKeyName] : [];
+  // The requested files come last, and can have the same names.
+  const others = planned.slice(
+    0,
+    planned.length - configuration.files.length - tlsKeysOf(configuration).length,
+  );
   return secrets?.paths
     .flatMap((path) => plannedPath(configuration, planned, path) ?? [])
-    .concat(standard.flatMap((name) => planned.find(({ path }) => basename(path) === name)?.path ?? []));
+    .concat(standard.flatMap((name) => others.find(({ path }) => basename(path) === name)?.path ?? []));
 }
 
 function plannedPath(
