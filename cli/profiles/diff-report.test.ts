@@ -102,3 +102,10 @@ test.each([
   const report = compareNodes(await setOf(file('a')), await setOf(file('b')), [node('n1')], limits);
   await expect(report).rejects.toMatchObject({ exitCode: 1 });
 });
+
+test('shows only the certificate that was removed from a list', async () => {
+  const list = (...names: string[]) =>
+    oneProfile(`certificates: [${names.map((name) => `{ bundle: ${name} }`)}]`);
+  const changed = (await text(list('/a', '/b'), list('/b'))).match(/^[-+]issue.*/gm);
+  expect(changed).toEqual(['-issue_certificate.certificates./a.bundle: /a']);
+});

@@ -12,6 +12,7 @@ import {
   RenderError,
 } from '../../services/provisioner/configuration/profiles/profile-set.js';
 import { ProfileError } from '../../services/provisioner/model/profile.js';
+import { isMap } from '../../shared/config/freeze.js';
 import type { NodeDirectory } from '../../shared/model/node-files.js';
 import { count } from '../../shared/text.js';
 
@@ -98,9 +99,7 @@ function render(set: ProfileSet, input: ProfileInput): Rendering {
 function settingLines(value: unknown, path: readonly string[]): string[] {
   if (value === undefined || value === null) return [];
   if (Array.isArray(value))
-    return value.flatMap((item, index) =>
-      settingLines(item, typeof item === 'object' ? [...path, String(index)] : path),
-    );
+    return value.flatMap((item) => settingLines(item, isMap(item) ? [...path, certificateName(item)] : path));
   if (typeof value !== 'object')
     return String(value)
       .split('\n')
@@ -109,6 +108,12 @@ function settingLines(value: unknown, path: readonly string[]): string[] {
   // An empty map can request something, as in `ssh_host_certificate: {}`.
   if (entries.length === 0 && path.length > 1) return settingLines('{}', path);
   return entries.flatMap(([key, inner]) => settingLines(inner, [...path, key]));
+}
+
+/** Certificates are the only maps in a list. With an index, removing one would seem to change all the later ones. */
+function certificateName({ directory, bundle, cert_file: file }: Readonly<Record<string, unknown>>): string {
+  const name = String(bundle ?? file ?? '');
+  return posix.join(posix.isAbsolute(name) ? '' : String(directory ?? ''), name);
 }
 
 function compareFile(path: string, before: Entry | undefined, after: Entry | undefined): FileChange[] {

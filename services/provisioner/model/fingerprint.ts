@@ -11,8 +11,9 @@ export interface Fingerprint {
   readonly source: 'profile' | 'estimate' | 'helper';
   /** A digest of keyed digests. Empty if there was no reply. */
   readonly digest: string;
-  /** The kinds of which the plan leaves all certificates alone, and those of which it removes one. */
+  /** The kinds with no changed certificate in the plan. */
   readonly kept: readonly CredentialKind[];
+  /** The kinds with at least one removed certificate. */
   readonly removed: readonly CredentialKind[];
   /** A short digest of the node's stored facts and labels. */
   readonly input?: string | undefined;

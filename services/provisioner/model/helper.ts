@@ -42,7 +42,7 @@ export interface NodeSupport {
   readonly nodeIsEnrolled?: boolean | undefined;
 }
 
-/** A node whose key the site uses counts as enrolled, because its run ends at the ENROL step otherwise. */
+/** `enrolment` is set before the ENROL step runs. That is enough, because a failed ENROL ends the run. */
 export function supportOf({ features, enrolment }: NodeDescription): NodeSupport {
   return {
     nodeSupportsFiles: features.files,

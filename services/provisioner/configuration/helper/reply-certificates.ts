@@ -62,11 +62,11 @@ export function checkCertificateFiles({ issueCertificate, files, directories }: 
     : [];
   if (violation === undefined) return;
   const { field, description } = violation;
-  const hint =
-    issueCertificate?.named && description.endsWith('twice')
-      ? '; give each certificate its own cert_file, key_file and ca_file'
-      : '';
-  throw new FieldError(`issue_certificate: with its files, ${field}: ${description}${hint}`);
+  if (issueCertificate?.named && description.endsWith('twice'))
+    throw new FieldError(
+      `issue_certificate: ${description}; give each certificate its own directory, or its own cert_file, key_file and ca_file`,
+    );
+  throw new FieldError(`issue_certificate: with its files, ${field}: ${description}`);
 }
 
 function readList(field: Field | undefined): TlsCertificateRequest[] {

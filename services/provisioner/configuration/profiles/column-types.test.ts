@@ -64,11 +64,16 @@ test.each([
   expect([await render(template, identity), (await load(template)).warnings]).toEqual([expected, []]);
 });
 
+const emptyCell = 'the cell in the column cores on line 4 of d is empty';
+
 test.each([
-  ['{{ data.cores }}', 'the cell is empty'],
-  ['{{ data.cores | append: "G" }}', 'the cell is empty'],
-  ['{{ rows | map: "cores" | join }}', 'the cell is empty'],
-  ['{% if data.cores < 4 %}{% endif %}', 'an empty cell is neither'],
+  ['{{ rows | sum: "cores" }}', emptyCell],
+  ['{{ data.cores | plus: 1 }}', emptyCell],
+  ['{% assign r = rows | find: "text", "x" %}{{ r.identity }}', 'undefined variable: r; check that'],
+  ['{{ data.cores }}', emptyCell],
+  ['{{ data.cores | append: "G" }}', emptyCell],
+  ['{{ rows | map: "cores" | join }}', emptyCell],
+  ['{% if data.cores < 4 %}{% endif %}', emptyCell],
   ['{{ data.none | plus: 1 }}', 'plus needs a number'],
   ['{{ data.text | plus: 0 }}', 'plus needs a number'],
   ['{{ 1 | times: data.admin }}', 'times needs a number'],

@@ -201,3 +201,12 @@ test('names the limit if sources add up to more than a string can hold', async (
     'the limit is 16 MiB',
   );
 });
+
+test('warns about usage only if Vault signs', async () => {
+  const yaml = oneProfile('certificates: [{ bundle: /a }, { bundle: /b, usage: client }]').replace('*', 'n1');
+  const features = { jwt: true, ed25519: true, upgrades: true, nodeCa: true, sshCa: true };
+  expect((await loaded(yaml, {}, features)).warnings).toEqual([]);
+  expect((await loaded(yaml, {}, { ...features, vault: true })).warnings).toEqual([
+    expect.stringContaining("Vault's role"),
+  ]);
+});

@@ -1,6 +1,6 @@
-import { renameSync, symlinkSync, writeFileSync } from 'node:fs';
+import { chmodSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { systemClock } from '../../../../shared/async/clock.js';
 import { silentLogger } from '../../../../shared/telemetry/logger.js';
 import { oneProfile, replyFor, writeProfiles } from '../../../../test/support/profiles.js';
@@ -9,9 +9,9 @@ import { ProfileSource } from './profile-source.js';
 
 const using = (template: string) => oneProfile(`files: [{ path: f, template: ${template} }]`);
 
-async function open(path: string) {
+async function open(path: string, log = silentLogger()) {
   const features = { jwt: true, ed25519: true, upgrades: true, nodeCa: true, sshCa: true };
-  const source = await ProfileSource.open(path, { features, clock: systemClock, log: silentLogger() });
+  const source = await ProfileSource.open(path, { features, clock: systemClock, log });
   const contentAfter = async (polls: number) => {
     for (let poll = 0; poll < polls; poll++) await source.poll();
     return replyFor(source.current)?.files[0]?.content.toString();
@@ -68,4 +68,17 @@ test('waits for a change to be in use, for a limited time', async () => {
   await source.poll();
   await waiting;
   expect(await contentAfter(0)).toBe('newer');
+});
+
+test('warns about a secret that every user can read', async () => {
+  const yaml = `${oneProfile('secrets: [a, b]', 'configuration: { k: v }')}secrets_dir: s`;
+  const path = writeProfiles(yaml, { 's/a': 'x', 's/b': 'y' });
+  chmodSync(join(path, '../s/a'), 0o600);
+  chmodSync(join(path, '../s/b'), 0o644);
+  const log = silentLogger();
+  const warn = vi.spyOn(log, 'warn');
+  await open(path, log);
+  await expect
+    .poll(() => warn.mock.calls)
+    .toEqual([[{ event: 'file_world_readable' }, expect.stringContaining('/s/b ')]]);
 });

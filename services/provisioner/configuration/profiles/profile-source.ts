@@ -1,9 +1,11 @@
 // Holds the current profile set, and reloads it when one of its files changes.
 
+import { join } from 'node:path';
 import { type Clock, sleep } from '../../../../shared/async/clock.js';
 import { ConfigError } from '../../../../shared/config-error.js';
 import { messageOf } from '../../../../shared/errors.js';
 import { FilePoller } from '../../../../shared/files/file-poller.js';
+import { warnIfWorldReadable } from '../../../../shared/files/world-readable.js';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
 import { clip } from '../../../../shared/text.js';
 import type { Secret } from '../../../../shared/trust/secret.js';
@@ -151,7 +153,10 @@ export class ProfileSource extends FilePoller {
   }
 
   #warn(warnings: readonly string[]): void {
-    for (const warning of warnings) this.#options.log.warn({ event: 'profiles_warning' }, warning);
+    const { log } = this.#options;
+    for (const warning of warnings) log.warn({ event: 'profiles_warning' }, warning);
+    for (const name of this.#set.secrets.keys())
+      void warnIfWorldReadable('secrets_dir', join(this.#files.secretsDirectory ?? '', name), log);
   }
 }
 

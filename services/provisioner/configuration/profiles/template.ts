@@ -1,5 +1,6 @@
 // A template at one place in a profile, and the variables with which it is rendered for a node.
 
+import type { Identity } from '../../../../shared/model/identity.js';
 import { maxFilesBytes } from '../../../../shared/model/node-files.js';
 import { printable } from '../../../../shared/telemetry/printable.js';
 import { clip } from '../../../../shared/text.js';
@@ -10,7 +11,7 @@ import { type DataTable, rowOf } from './data-table.js';
 import { type ParsedTemplate, renderTemplate } from './liquid/engine.js';
 import { describeError, type Finding } from './liquid/errors.js';
 import type { RenderBudget } from './liquid/render-budget.js';
-import { controlCharacter, emptyNumber, MaskedSecret, rules, trusted, type Use } from './liquid/values.js';
+import { controlCharacter, EmptyNumber, MaskedSecret, rules, trusted, type Use } from './liquid/values.js';
 
 /** The variables of one node. */
 export interface Variables {
@@ -106,20 +107,33 @@ export class Template {
       return renderTemplate(parsed, scope, use, budget);
     } catch (error) {
       const { row, message } = describeError(error, this.#text, 'RENDER');
-      const lacksRow = data === undefined && message.startsWith('undefined variable: data');
       throw located(
-        { row, message: lacksRow ? `${message}; the data file has no row for ${identity}` : message },
+        { row, message: message + hintFor(message, variables, Object.keys(scope)) },
         this.#locate,
       );
     }
   }
 }
 
+/** @param globals the names of the variables that a template does not assign itself */
+function hintFor(message: string, { identity, data }: Variables, globals: readonly string[]): string {
+  if (data === undefined && message.startsWith('undefined variable: data'))
+    return `; the data file has no row for ${identity}`;
+  const name = /^undefined variable: ([\w-]+)$/.exec(message)?.[1];
+  return name === undefined || globals.includes(name)
+    ? ''
+    : '; check that it was assigned a value, and that find or first has found a row';
+}
+
 function typedRow(row: Variables['data'], table: DataTable | undefined, use: Use): object {
+  const emptyNumber = (column: string) => {
+    const { line } = table?.rows.get(row?.identity as Identity) ?? {};
+    return new EmptyNumber(`the cell in the column ${column} on line ${line} of ${table?.name}`);
+  };
   return Object.fromEntries(
     Object.entries(row ?? {}).map(([column, cell]) => [
       column,
-      trusted(typedValue(cell, table?.types.get(column)) ?? emptyNumber, use),
+      trusted(typedValue(cell, table?.types.get(column)) ?? emptyNumber(column), use),
     ]),
   );
 }

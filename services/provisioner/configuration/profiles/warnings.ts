@@ -15,6 +15,7 @@ export interface SiteFeatures {
   readonly nodeCa: boolean;
   readonly sshCa: boolean;
   readonly nodeKeys?: boolean;
+  readonly vault?: boolean;
 }
 
 export function siteFeatures(config: {
@@ -27,6 +28,7 @@ export function siteFeatures(config: {
     ...config.features,
     nodeKeys: config.node_keys !== 'off',
     nodeCa: (ca_cert ?? vault.url) !== undefined,
+    vault: vault.url !== undefined,
     sshCa: ssh_ca_key !== undefined,
   };
 }
@@ -105,6 +107,12 @@ function warningsOf(
       certificate !== undefined &&
       configures &&
       'fails for every node, because there is no node CA; set certificates.ca_cert and ca_key, or certificates.vault',
+    features?.vault === true &&
+      [settings.certificate, ...(settings.certificates ?? [])].some((each) =>
+        /^(?:server|client)$/i.test(each?.usage ?? ''),
+      ) &&
+      configures &&
+      "fails unless Vault's role allows exactly the usage of its certificates; remove usage, because the role decides it",
     features?.sshCa === false &&
       Boolean(ssh) &&
       configures &&

@@ -151,8 +151,8 @@ export class CertificateIssuer {
     if (denied !== undefined) return denied;
     const { signer, sshAuthority, clock } = this.#options;
     const { ssh } = request;
-    const files: NodeFile[] = [];
-    const credentials: Credential[] = [];
+    const sshFiles: NodeFile[] = [];
+    const sshCredentials: Credential[] = [];
     if (ssh && sshAuthority) {
       const { sshHostKey } = keys;
       if (sshHostKey === undefined) return failed('REPLY_INVALID', 'the node sent no SSH host key');
@@ -162,8 +162,8 @@ export class CertificateIssuer {
       const line = signHostKey(sshAuthority.current, sshHostKey, identity, { now, expiresAt }, ssh.names);
       const file = sshFile(ssh, sshHostKey.type, line);
       const authority = this.#sshFingerprintOf(sshAuthority.current);
-      files.push(file);
-      credentials.push({
+      sshFiles.push(file);
+      sshCredentials.push({
         kind: 'SSH_HOST_CERTIFICATE',
         state: 'INTACT',
         path: file.path,
@@ -173,18 +173,22 @@ export class CertificateIssuer {
     }
     let tlsKey: NodeFile | undefined;
     const namedKeys: NodeFile[] = [];
-    if (!signer) return { kind: 'ISSUED', files, tlsKey, credentials };
+    if (!signer) return { kind: 'ISSUED', files: sshFiles, tlsKey, credentials: sshCredentials };
+    const files: NodeFile[] = [];
+    const credentials: Credential[] = [];
     try {
-      // Each certificate goes to the front, because older agents expect the SSH certificate last.
-      for (const tls of tlsRequestsOf(request).reverse()) {
+      for (const tls of tlsRequestsOf(request)) {
         const csrPem = tls.paths ? keys.namedCsrs?.get(tls.paths.certificate) : keys.csrPem;
         const issued = await this.#issueTls(signer, identity, tls, csrPem ?? '');
         if ('reason' in issued) return issued;
-        files.unshift(...issued.files);
-        credentials.unshift(issued.credential);
-        if (tls.paths) namedKeys.unshift(issued.key);
+        files.push(...issued.files);
+        credentials.push(issued.credential);
+        if (tls.paths) namedKeys.push(issued.key);
         else tlsKey = issued.key;
       }
+      // Older agents expect the SSH certificate last.
+      files.push(...sshFiles);
+      credentials.push(...sshCredentials);
       return { kind: 'ISSUED', files, tlsKey, ...(namedKeys.length > 0 && { namedKeys }), credentials };
     } catch (error) {
       if (error instanceof CsrError) return failed(error.reason, error.message);

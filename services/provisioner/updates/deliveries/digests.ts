@@ -42,9 +42,10 @@ export function digestsOf(
 
 function* partsOf(reply: HelperReply, hasServerToken: boolean): Generator<Part> {
   const { configuration, issueCertificate, serverClaims = {} } = reply;
+  // Secrets mark the digests, so that moving a value into a secret causes an update.
   const secretPaths = new Set(reply.secrets?.paths);
   for (const { path, mode, owner, group, content } of reply.files)
-    yield [path, [mode, owner, group, ...ifSet(secretPaths.has(path))], content];
+    yield [path, [mode, owner, group, ...omitIfAllUnset(secretPaths.has(path))], content];
   for (const { path, mode, owner, group } of reply.directories) yield [`${path}/`, [mode, owner, group]];
   // Some languages print a map in a different order each time.
   if (configuration.size > 0)
@@ -59,11 +60,12 @@ function* partsOf(reply: HelperReply, hasServerToken: boolean): Generator<Part> 
     const { directory, names, lifetimeMs, owner, group, usage, paths, rsa } = tls;
     yield [
       partNameOf(tlsIdOf(tls)),
-      [directory, names, lifetimeMs, owner, group, ...ifSet(usage, paths?.key, paths?.ca, rsa)],
+      [directory, names, lifetimeMs, owner, group, ...omitIfAllUnset(usage, paths?.key, paths?.ca, rsa)],
     ];
   }
   const ssh = issueCertificate?.ssh;
-  if (ssh) yield [partNames.SSH_HOST_CERTIFICATE, [ssh.directory, ssh.lifetimeMs, ...ifSet(ssh.names)]];
+  if (ssh)
+    yield [partNames.SSH_HOST_CERTIFICATE, [ssh.directory, ssh.lifetimeMs, ...omitIfAllUnset(ssh.names)]];
   // A helper signs a new certificate for each call, but a profile's changes only with an edit.
   if (reply.profile && (reply.certificate !== '' || reply.key))
     yield [partNames.HELPER_CERTIFICATE, reply.certificate, reply.key?.reveal() ?? ''];
@@ -77,7 +79,7 @@ function* partsOf(reply: HelperReply, hasServerToken: boolean): Generator<Part> 
 }
 
 /** Optional attributes must not change the digests that earlier releases stored. */
-function ifSet(...attributes: readonly unknown[]): readonly unknown[] {
+function omitIfAllUnset(...attributes: readonly unknown[]): readonly unknown[] {
   return attributes.some(Boolean) ? attributes : [];
 }
 

@@ -19,16 +19,7 @@ import { memoizeLast } from '../../../../../shared/memoize-last.js';
 import { maxFilesBytes } from '../../../../../shared/model/node-files.js';
 import { adaptFilters, notANumber } from './filters.js';
 import type { RenderBudget } from './render-budget.js';
-import {
-  emptyNumber,
-  MaskedSecret,
-  rejectEmptyCell,
-  rules,
-  TemplateError,
-  TrustedText,
-  trusted,
-  type Use,
-} from './values.js';
+import { EmptyNumber, MaskedSecret, rules, TemplateError, TrustedText, trusted, type Use } from './values.js';
 
 /** The first use of a variable such as `data`, or of one of its keys. */
 export interface Reference {
@@ -60,7 +51,7 @@ function countText(context: Context, text: string): void {
 
 function checkOutput(this: { context: Context }, output: unknown): string {
   const value: unknown = toValue(output);
-  if (output === emptyNumber) rejectEmptyCell();
+  if (output instanceof EmptyNumber) throw output.error;
   if (output instanceof MaskedSecret)
     this.context.setRegister('masks', this.context.getRegister('masks', 0) + 1);
   if (value === null || value === undefined)

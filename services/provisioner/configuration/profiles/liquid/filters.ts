@@ -1,7 +1,7 @@
 // Adapts Liquid's filters: arithmetic accepts only numbers, and a masked secret stays masked.
 
 import { type Context, type Liquid, toValue, toValueSync } from 'liquidjs';
-import { emptyNumber, MaskedSecret, rejectEmptyCell, TemplateError } from './values.js';
+import { EmptyNumber, MaskedSecret, TemplateError } from './values.js';
 
 /** `raw` would bypass the rules for inserted text. The others would give a node different files at different times. */
 const removedFilters = /^(?:raw$|sample$|date)/;
@@ -41,9 +41,10 @@ export function adaptFilters(liquid: Liquid): void {
         this.context.memoryLimit.use(masked.size);
         return masked;
       }
-      if (values.includes(emptyNumber) && !nilFilters.test(name)) rejectEmptyCell();
+      const empty = values.find((value) => value instanceof EmptyNumber);
+      if (empty && !nilFilters.test(name)) throw empty.error;
       if (!arithmeticFilters.has(name)) return handler.apply(this, values);
-      for (const operand of operandsOf(name, values, this.context)) checkNumber(name, toValue(operand));
+      for (const operand of operandsOf(name, values, this.context)) checkNumber(name, operand);
       const result: unknown = toValueSync(handler.apply(this, values));
       if (Number.isFinite(result)) return result;
       throw new TemplateError(`${name} has no numeric result, as after a division by zero`);
@@ -54,7 +55,7 @@ export function adaptFilters(liquid: Liquid): void {
 function operandsOf(name: string, values: readonly unknown[], context: Context): readonly unknown[] {
   const [input, argument] = values;
   // This is Liquid's idiom for converting text to a number.
-  if (name === 'plus' && argument === 0 && (input === '' || input === emptyNumber)) return [];
+  if (name === 'plus' && argument === 0 && (input === '' || input instanceof EmptyNumber)) return [];
   // Its third value is a flag.
   if (name === 'divided_by') return [input, argument];
   if (name !== 'sum') return values;
@@ -64,7 +65,9 @@ function operandsOf(name: string, values: readonly unknown[], context: Context):
     : items;
 }
 
-function checkNumber(filter: string, value: unknown): void {
+function checkNumber(filter: string, operand: unknown): void {
+  if (operand instanceof EmptyNumber) throw operand.error;
+  const value: unknown = toValue(operand);
   const text = typeof value === 'string' || typeof value === 'number' ? String(value).trim() : undefined;
   if (text && Number.isFinite(Number(text))) return;
   const isEmpty = text === '' || value === null || value === undefined;

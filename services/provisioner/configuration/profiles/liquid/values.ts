@@ -87,24 +87,49 @@ export class MaskedSecret extends TrustedText {
   }
 }
 
-export function rejectEmptyCell(): never {
-  throw new TemplateError('the cell is empty; use the filter default, or compact for a list');
-}
-
-function rejectOrder(): never {
-  throw new TemplateError(
-    'an empty cell is neither larger nor smaller than a number; use the filter default',
-  );
-}
-
 /** An empty cell of a number column. It is nil, except that Liquid would order nil like 0. */
-export const emptyNumber: Drop = Object.assign(new (class extends Drop {})(), {
-  valueOf: () => null,
-  toJSON: () => null,
-  toString: rejectEmptyCell,
-  equals: (other: unknown) => (toValue(other) ?? '') === '',
-  gt: rejectOrder,
-  geq: rejectOrder,
-  lt: rejectOrder,
-  leq: rejectOrder,
-});
+export class EmptyNumber extends Drop {
+  readonly #subject: string;
+
+  /** @param subject names the cell, which can be in another node's row */
+  constructor(subject: string) {
+    super();
+    this.#subject = subject;
+  }
+
+  override valueOf(): null {
+    return null;
+  }
+
+  toJSON(): null {
+    return null;
+  }
+
+  override toString(): never {
+    throw this.error;
+  }
+
+  get error(): TemplateError {
+    return new TemplateError(`${this.#subject} is empty; use the filter default, or compact for a list`);
+  }
+
+  equals(other: unknown): boolean {
+    return (toValue(other) ?? '') === '';
+  }
+
+  gt(): never {
+    throw this.error;
+  }
+
+  geq(): never {
+    throw this.error;
+  }
+
+  lt(): never {
+    throw this.error;
+  }
+
+  leq(): never {
+    throw this.error;
+  }
+}
