@@ -109,9 +109,15 @@ export class Activation {
     removeHookLogs(this.#stateDir);
     const wasServing = this.#journal.has_activated;
     const affected = services.filter((service) => paths.some((path) => service.owns(path)));
+    // A restored file belongs to the machine again.
+    const restored = paths.filter((path) => lstatIfExists(path) !== undefined);
+    const { originals, replaced, secret_paths: secretPaths } = this.#journal;
     // The journal is written first, so that each hook runs at most once, even if it reboots the machine.
     this.#journal = {
       ...this.#journal,
+      originals: originals?.filter(({ path }) => !restored.includes(path)),
+      replaced: replaced?.filter((path) => !restored.includes(path)),
+      secret_paths: secretPaths?.filter((path) => !restored.includes(path)),
       renamed: undefined,
       has_activated: false,
       services_to_deactivate: namesOf([...this.#named(this.#journal.services_to_deactivate), ...affected]),

@@ -44,8 +44,7 @@ export function removeDeliveredCredentials(journal: Journal, directories: Direct
     const isRemoved = withPinnedParent(path, (pinned) => {
       if (!isCredential(path, pinned)) return false;
       const original = journal.secret_paths?.includes(path) && originals.find((each) => each.path === path);
-      if (original) restoreOriginal(original, pinned, directories.state_dir);
-      else unlinkSync(pinned);
+      if (!original || !restoreOriginal(original, pinned, directories.state_dir)) unlinkSync(pinned);
       return true;
     });
     if (isRemoved) syncDirectory(dirname(path));

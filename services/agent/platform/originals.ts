@@ -110,18 +110,25 @@ export function readOriginal(stateDir: string, path: string): Buffer {
 }
 
 /**
- * Puts an original back outside an activation. The caller syncs the directory.
+ * Puts an original back outside an activation, unless it has a private key, which clones must not share. The caller syncs
+ * the directory.
  *
  * @param pinned the original's path, from `withPinnedParent`
- * @throws file system errors
+ * @returns false if the file is unchanged, as on a full disk
  */
-export function restoreOriginal(original: Original, pinned: string, stateDir: string): void {
+export function restoreOriginal(original: Original, pinned: string, stateDir: string): boolean {
   const temporary = join(dirname(pinned), '.slipway-original.tmp');
-  rmSync(temporary, { force: true });
-  withRegularFile(pinned, (current) =>
-    createSuccessor(temporary, readOriginal(stateDir, original.path), original, current, () => {}),
-  );
-  renameSync(temporary, pinned);
+  try {
+    const content = readOriginal(stateDir, original.path);
+    if (content.includes('PRIVATE KEY-----')) return false;
+    rmSync(temporary, { force: true });
+    withRegularFile(pinned, (current) => createSuccessor(temporary, content, original, current, () => {}));
+    renameSync(temporary, pinned);
+    return true;
+  } catch {
+    rmSync(temporary, { force: true });
+    return false;
+  }
 }
 
 /** Deletes the copies that the journal does not list. Call it only when no transaction can still be committed. */

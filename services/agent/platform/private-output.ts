@@ -19,8 +19,8 @@ interface Settings {
 const failureLogName = 'hook-failures.log';
 const hookLogPattern = /^(?:service-[\w-]+\.)?(?:activate|check|rollback|deactivate|upgrade)\.log$/;
 const maxLogBytes = 64 * 1_024;
-/** Shorter lines, such as a brace, occur in any output. */
-const minQuotedLength = 6;
+/** Shorter lines, such as a keyword, occur in any output. */
+const minQuotedLength = 8;
 
 /**
  * Appends the failure to the node's log if it must not be reported.
@@ -70,8 +70,14 @@ function mayRead({ services }: Settings, service: string | undefined, path: stri
 /** One service's configuration can include a file of another, so its check can quote a line from there. */
 function quotesFile(output: string, path: string): boolean {
   if (lstatIfExists(path)?.isFile() !== true) return false;
-  return withRegularFile(path, (descriptor) => readFileSync(descriptor, 'utf8'))
+  const text = withRegularFile(path, (descriptor) => readFileSync(descriptor, 'utf8'));
+  // The output is cut to its end, so it can hold only part of a long line.
+  return hasLineOf(output, text) || hasLineOf(text, output);
+}
+
+function hasLineOf(text: string, source: string): boolean {
+  return source
     .split('\n')
     .map((line) => line.trim())
-    .some((line) => line.length >= minQuotedLength && output.includes(line));
+    .some((line) => line.length >= minQuotedLength && text.includes(line));
 }

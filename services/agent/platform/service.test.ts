@@ -199,13 +199,16 @@ describe("a failing hook's output", () => {
     expect(stateEntries(node.stateDir).includes(join(node.stateDir, 'hook-failures.log'))).toBe(!isReported);
   });
 
-  test("stays on the node if it quotes another service's file with a secret", async () => {
-    const node = new Node();
-    node.setHooks({ 'b.activate': `echo "error in line 2: $(tail -n 1 ${node.allowed}/a/f)"; false` });
-    const files = [node.file('a/f', '{\n  password planted\n'), node.file('b/f')];
-    await node.provision({ files, secrets: secretIn(node, 'a/f') });
-    expect(await node.failure()).toMatch(/code 1\nThe output may contain a secret.*hook-failures.log$/);
-  });
+  test.each([0, 5_000])(
+    "stays on the node if it quotes another service's secret after %i spaces",
+    async (spaces) => {
+      const node = new Node();
+      node.setHooks({ 'b.activate': `echo "error in line 2: $(tail -n 1 ${node.allowed}/a/f)"; false` });
+      const files = [node.file('a/f', `{\n  password ${' '.repeat(spaces)}is-planted\n`), node.file('b/f')];
+      await node.provision({ files, secrets: secretIn(node, 'a/f') });
+      expect(await node.failure()).toMatch(/code 1\nThe output may contain a secret.*hook-failures.log$/);
+    },
+  );
 
   test('stays on the node until a configuration without the secret is active', async () => {
     const node = new Node();
@@ -250,6 +253,19 @@ describe("a failing hook's output", () => {
     node.identity = 'clone' as Identity;
     await node.boot();
     expect([readFileSync(path, 'utf8'), statSync(path).mode]).toEqual(['own', mode]);
+    node.write('a/f', 'edited');
+    node.identity = 'second-clone' as Identity;
+    await node.boot();
+    expect(readFileSync(path, 'utf8')).toBe('edited');
+  });
+
+  test("is deleted on a rename, which does not bring back the machine's own private key", async () => {
+    const node = new Node();
+    node.write('a/f', '-----BEGIN PRIVATE KEY-----');
+    await node.provision({ ...node.files(), keepOriginals: true, secrets: secretIn(node, 'a/f') });
+    node.identity = 'clone' as Identity;
+    await node.boot();
+    expect(existsSync(join(node.allowed, 'a/f'))).toBe(false);
   });
 
   test('stays on the node if it has the end of a private key', async () => {
