@@ -64,7 +64,7 @@ test.each([
   expect([await render(template, identity), (await load(template)).warnings]).toEqual([expected, []]);
 });
 
-const emptyCell = 'the cell in the column cores on line 4 of d is empty';
+const emptyCell = 'the column cores of d is empty on line 4';
 
 test.each([
   ['{{ rows | sum: "cores" }}', emptyCell],
@@ -142,4 +142,15 @@ test('warns about sorting numbers as text, and about a row of totals', async () 
 test('joins cells of several lines as text', async () => {
   const { set } = await load('{{ rows | map: "text" | join | json }}', csv.replace('16 GB', '"a\nb"'));
   expect(replyFor(set)?.files[0]?.content.toString()).toBe('"a\\nb b c"');
+});
+
+test('treats the empty cells of a column as one value, and lists their lines', async () => {
+  const twice = `${csv}n4;;;d;\n`;
+  const counts = await load(
+    '{{ rows | group_by: "cores" | size }} {{ rows | map: "cores" | uniq | size }}',
+    twice,
+  );
+  expect(replyFor(counts.set)?.files[0]?.content.toString()).toBe('3 3');
+  const { set } = await load('{{ rows | sum: "cores" }}', twice);
+  expect(() => replyFor(set)).toThrow(`${emptyCell}, 5;`);
 });

@@ -94,12 +94,7 @@ export class Template {
       facts: this.reads('facts') ? variables.facts : undefined,
       data: typedRow(data, table, use),
       vars: vars && cached(vars, use, () => trusted(vars, use)),
-      rows:
-        table && this.reads('rows')
-          ? cached(table, use, () =>
-              [...table.rows.keys()].map((each) => typedRow(rowOf(table, each), table, use)),
-            )
-          : undefined,
+      rows: table && this.reads('rows') ? cached(table, use, () => typedRows(table, use)) : undefined,
       // A template that reaches for the secrets in a way that the parser misses has no protection, so it gets none.
       secrets: this.reads('secrets') ? trusted(reveal(secrets), use) : undefined,
     };
@@ -125,10 +120,21 @@ function hintFor(message: string, { identity, data }: Variables, globals: readon
     : '; check that it was assigned a value, and that find or first has found a row';
 }
 
-function typedRow(row: Variables['data'], table: DataTable | undefined, use: Use): object {
+function typedRows(table: DataTable, use: Use): object[] {
+  const emptyNumbers = new Map<string, EmptyNumber>();
+  return [...table.rows.keys()].map((each) => typedRow(rowOf(table, each), table, use, emptyNumbers));
+}
+
+function typedRow(
+  row: Variables['data'],
+  table: DataTable | undefined,
+  use: Use,
+  emptyNumbers = new Map<string, EmptyNumber>(),
+): object {
   const emptyNumber = (column: string) => {
-    const { line } = table?.rows.get(row?.identity as Identity) ?? {};
-    return new EmptyNumber(`the cell in the column ${column} on line ${line} of ${table?.name}`);
+    const value = emptyNumbers.get(column) ?? new EmptyNumber(column, table?.name ?? '');
+    emptyNumbers.set(column, value);
+    return value.at(table?.rows.get(row?.identity as Identity)?.line ?? 0);
   };
   return Object.fromEntries(
     Object.entries(row ?? {}).map(([column, cell]) => [

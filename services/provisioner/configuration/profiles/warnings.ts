@@ -112,7 +112,7 @@ function warningsOf(
         /^(?:server|client)$/i.test(each?.usage ?? ''),
       ) &&
       configures &&
-      "fails unless Vault's role allows exactly the usage of its certificates; remove usage, because the role decides it",
+      "sets usage, but Vault's role decides it, and issuing fails if they differ; remove usage",
     features?.sshCa === false &&
       Boolean(ssh) &&
       configures &&

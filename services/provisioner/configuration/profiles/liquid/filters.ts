@@ -24,7 +24,7 @@ export const arithmeticFilters: ReadonlySet<string> = new Set([
   'times',
 ]);
 
-/** Ends the message about an operand. */
+/** The shared end of the "needs a number" messages. */
 export const notANumber =
   'but the value is not one; if it is a data cell, give its column a type under columns';
 

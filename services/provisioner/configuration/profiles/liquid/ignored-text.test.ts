@@ -6,12 +6,16 @@ const load = (t: string) => loaded(yaml, { t, d: 'identity,role\nn1,web\nn2,db\n
 const facts = { list: ['b', 'a', 'c'], n: 8 };
 
 test.each([
-  ['{% for x in facts.list | sort %}{{ x }}{% endfor %}', 'bac', 'for ignores'],
-  ['{% for x in facts.list if x == "a" %}{{ x }}{% endfor %}', 'bac', 'for ignores'],
-  ['{% for x in facts.list limit 2 %}{{ x }}{% endfor %}', 'b', 'for ignores'],
-  ['{% for x in facts.list limt: 2 %}{{ x }}{% endfor %}', 'bac', 'for ignores'],
-  ['{% if true %}{% for x in facts.list reverse %}{{ x }}{% endfor %}{% endif %}', 'bac', 'for ignores'],
-  ['{% case "b" %}{% when "a" "b" %}x{% endcase %}', '', 'when ignores'],
+  ['{% for x in facts.list | sort %}{{ x }}{% endfor %}', 'bac', 'the "for" tag ignores'],
+  ['{% for x in facts.list if x == "a" %}{{ x }}{% endfor %}', 'bac', 'the "for" tag ignores'],
+  ['{% for x in facts.list limit 2 %}{{ x }}{% endfor %}', 'b', 'the "for" tag ignores'],
+  ['{% for x in facts.list limt: 2 %}{{ x }}{% endfor %}', 'bac', 'the "for" tag ignores'],
+  [
+    '{% if true %}{% for x in facts.list reverse %}{{ x }}{% endfor %}{% endif %}',
+    'bac',
+    'the "for" tag ignores',
+  ],
+  ['{% case "b" %}{% when "a" "b" %}x{% endcase %}', '', 'the "when" tag ignores'],
   ['{{ facts.n -2 }}', '8', 'a value is ignored'],
   ['{% if facts.n <> 7 %}x{% endif %}', '', 'an operator lacks a value'],
 ])('%s keeps its output with a warning, and is an error beside rows', async (template, output, message) => {
@@ -24,13 +28,16 @@ test.each([
 test.each([
   '{% for node in rows | where: "role", "web" %}{{ node.identity }}{% endfor %}',
   '{% tablerow x in vars.list | sort %}{% endtablerow %}',
-])('rejects the filter in %s', async (template) => {
-  await expect(load(template)).rejects.toThrow('assign the filtered list first');
+  '{% tablerow x in vars.list reversed %}{% endtablerow %}',
+  '{% for x in vars.list cols: 1 %}{% endfor %}',
+])('rejects the ignored text in %s', async (template) => {
+  await expect(load(template)).rejects.toThrow('assign it first');
 });
 
 test.each([
   '{% for x in rows reversed limit: 1, offset: continue -%}{% endfor %}',
   '{% for x in (1..rows.size), limit:2 %}{% endfor %}',
+  '{% for x in vars.list reversed: true %}{% endfor %}',
   '{% tablerow x in vars.list cols: 2 %}{% endtablerow %}',
   '{% case rows.size %}{% when 1, 2 or 3 %}{% when 4 -%}{% when\n5\n%}{% endcase %}',
   '{% liquid\nfor x in rows\ncase x.role\nwhen "web"\necho 1\nendcase\nendfor %}',

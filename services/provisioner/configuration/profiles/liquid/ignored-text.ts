@@ -4,7 +4,6 @@ import { CaseTag, ForTag, type Template as Node, TablerowTag, type Token, TypeGu
 import { childrenOf } from './engine.js';
 import type { Finding } from './errors.js';
 
-const loopParameter = /^(?:limit|offset|cols)$/;
 /** The text that can follow a value of `when`. */
 const afterAlternative = /\s*(?:,|or\b|-?%\})|[ \t]*\n/y;
 
@@ -15,15 +14,20 @@ export function findIgnoredText(nodes: readonly Node[]): Finding[] {
 
 function* findingsOf(node: Node): Generator<Finding> {
   const at = (token: Token, message: string): Finding => ({ row: token.getPosition()[0] ?? 1, message });
-  if ((node instanceof ForTag || node instanceof TablerowTag) && hasIgnoredText(node))
-    yield at(
-      node.token,
-      `${node.name} ignores a filter or a condition, and takes only "limit: N", "offset: N" and reversed; assign the filtered list first`,
-    );
+  if (node instanceof ForTag || node instanceof TablerowTag) {
+    const [{ hash }, other] = node instanceof ForTag ? [node.hash, 'reversed'] : [node.args, 'cols'];
+    const isUsed = ([name, value]: [string, unknown]) =>
+      ['limit', 'offset', other].includes(name) && (value !== undefined || name === 'reversed');
+    if (node.token.tokenizer.remaining().trim() !== '' || !Object.entries(hash).every(isUsed))
+      yield at(
+        node.token,
+        `the "${node.name}" tag ignores text other than "limit: N", "offset: N" and ${other}; to filter a list, assign it first`,
+      );
+  }
   for (const token of node instanceof CaseTag ? node.branches.flatMap(({ values }) => values) : []) {
     afterAlternative.lastIndex = token.end;
     if (!afterAlternative.test(token.input))
-      yield at(token, 'when ignores the text after its value; separate alternatives with commas');
+      yield at(token, 'the "when" tag ignores the text after its value; separate alternatives with commas');
   }
   for (const argument of node.arguments?.() ?? []) {
     const { postfix = [] } = argument instanceof Value ? argument.initial : {};
@@ -39,14 +43,4 @@ function* findingsOf(node: Node): Generator<Finding> {
         : 'an operator lacks a value; the comparisons are ==, !=, <, <=, > and >=',
     );
   }
-}
-
-function hasIgnoredText(loop: ForTag | TablerowTag): boolean {
-  const { hash } = loop instanceof ForTag ? loop.hash : loop.args;
-  return (
-    loop.token.tokenizer.remaining().trim() !== '' ||
-    Object.entries(hash).some(([name, value]) =>
-      value === undefined ? name !== 'reversed' : !loopParameter.test(name),
-    )
-  );
 }

@@ -188,8 +188,7 @@ class Linter {
   }
 
   #condition({ type, subject, isUntyped, isLiteral }: Inferred): void {
-    if (isLiteral)
-      this.#warn('a string or a number is always true; repeat the comparison for each alternative');
+    if (isLiteral) this.#warn('a string or a number is always true; write x == "a" or x == "b"');
     let advice = isUntyped ? ', or give it the type boolean under columns' : '';
     if (subject?.startsWith('vars.'))
       advice = ', or set it to true or false, in lower case and without quotes';

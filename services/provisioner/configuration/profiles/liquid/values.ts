@@ -87,14 +87,27 @@ export class MaskedSecret extends TrustedText {
   }
 }
 
-/** An empty cell of a number column. It is nil, except that Liquid would order nil like 0. */
-export class EmptyNumber extends Drop {
-  readonly #subject: string;
+const maxListedLines = 10;
 
-  /** @param subject names the cell, which can be in another node's row */
-  constructor(subject: string) {
+/**
+ * The empty cells of a number column. It is nil, except that Liquid would order nil like 0. The cells share one instance,
+ * because `uniq` and `group_by` compare by identity.
+ */
+export class EmptyNumber extends Drop {
+  readonly #column: string;
+  readonly #file: string;
+  readonly #lines: number[] = [];
+
+  constructor(column: string, file: string) {
     super();
-    this.#subject = subject;
+    this.#column = column;
+    this.#file = file;
+  }
+
+  /** Records where one of the cells is, for the error. */
+  at(line: number): this {
+    if (this.#lines.length <= maxListedLines) this.#lines.push(line);
+    return this;
   }
 
   override valueOf(): null {
@@ -110,7 +123,10 @@ export class EmptyNumber extends Drop {
   }
 
   get error(): TemplateError {
-    return new TemplateError(`${this.#subject} is empty; use the filter default, or compact for a list`);
+    const lines = this.#lines.map((line, index) => (index < maxListedLines ? line : 'others')).join(', ');
+    return new TemplateError(
+      `the column ${this.#column} of ${this.#file} is empty on line ${lines}; use the filter default, or compact for a list`,
+    );
   }
 
   equals(other: unknown): boolean {
