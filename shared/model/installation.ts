@@ -51,7 +51,7 @@ export interface Credential {
   readonly name?: string | undefined;
   readonly state: (typeof credentialStates)[number];
   readonly path?: string | undefined;
-  /** Set for a named TLS certificate, as far as it has these files. */
+  /** Only for a named TLS certificate. `caPath` is undefined if it has no CA file. */
   readonly keyPath?: string | undefined;
   readonly caPath?: string | undefined;
   readonly notBefore?: number | undefined;

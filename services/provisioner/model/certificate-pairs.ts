@@ -13,31 +13,39 @@ export interface InstalledCertificate {
   readonly request?: TlsCertificateRequest;
 }
 
-type Rule = (own: InstalledCertificate, grant: TlsCertificateRequest) => boolean;
+type Rule = (certificate: InstalledCertificate, grant: TlsCertificateRequest) => boolean;
 
-/** In order of precedence. No rule pairs unrelated certificates, which would give one service the names of another. */
-const rules: readonly Rule[] = [
-  ({ path }, grant) => path === tlsPathsOf(grant).certificate,
-  ({ id }, grant) => id === tlsIdOf(grant),
-  ({ request }, { names, usage }) =>
-    request !== undefined && isDeepStrictEqual(request.names, names) && request.usage === usage,
-];
+const hasSamePath: Rule = ({ path }, grant) => path === tlsPathsOf(grant).certificate;
+const hasSameId: Rule = ({ id }, grant) => id === tlsIdOf(grant);
+const hasOnlyMoved: Rule = ({ request }, grant) =>
+  request !== undefined &&
+  (['names', 'usage', 'rsa', 'owner', 'group'] as const).every((key) =>
+    isDeepStrictEqual(request[key], grant[key]),
+  );
 
-/** Returns the grants by the ID on the node, each at most once. A node's only certificate gets the only grant. */
+/**
+ * Returns the grants by the ID on the node. A match must be unique on both sides, because a wrong one would give one
+ * service the names of another.
+ */
 export function pairCertificates(
   installed: readonly InstalledCertificate[],
   granted: readonly TlsCertificateRequest[],
 ): Map<CredentialId, TlsCertificateRequest> {
-  const areOnlyOnes: Rule = ({ path }) =>
-    path !== undefined && installed.length === 1 && granted.length === 1;
+  // A profile's single certificate gains or loses its name with an edit such as `bundle`.
+  const isSoleCertificate: Rule = ({ id, path, request }, { paths, usage }) =>
+    installed.length === 1 &&
+    granted.length === 1 &&
+    path !== undefined &&
+    (id === 'TLS_CERTIFICATE' || paths === undefined) &&
+    (usage === undefined || usage === request?.usage);
   const pairs = new Map<CredentialId, TlsCertificateRequest>();
-  const unpaired = new Set(granted);
-  for (const rule of [...rules, areOnlyOnes]) {
-    for (const own of installed.filter(({ id }) => !pairs.has(id))) {
-      const grant = [...unpaired].find((each) => rule(own, each));
-      if (grant === undefined) continue;
-      unpaired.delete(grant);
-      pairs.set(own.id, grant);
+  for (const rule of [hasSamePath, hasSameId, hasOnlyMoved, isSoleCertificate]) {
+    const certificates = installed.filter(({ id }) => !pairs.has(id));
+    const grants = granted.filter((each) => ![...pairs.values()].includes(each));
+    for (const grant of grants) {
+      const [certificate, another] = certificates.filter((each) => rule(each, grant));
+      if (certificate && !another && grants.filter((each) => rule(certificate, each)).length === 1)
+        pairs.set(certificate.id, grant);
     }
   }
   return pairs;

@@ -52,7 +52,7 @@ function withGrant(installed: CredentialTerms, granted: CredentialTerms): Renewa
   );
   const ssh = installed.issueCertificate?.ssh;
   const issueCertificate = certificateRequest(
-    own.map((tls) => placed(grants.get(tlsIdOf(tls)) ?? tls, tls)),
+    own.map((tls) => withLocation(grants.get(tlsIdOf(tls)) ?? tls, tls)),
     ssh && { ...(granted.issueCertificate?.ssh ?? ssh), directory: ssh.directory },
   );
   return {
@@ -78,7 +78,9 @@ function atReportedPaths(
   );
   const tls = own.flatMap((each) => {
     const [grant, place] = [grants.get(credentialId(each)), placeOf(credentialId(each))];
-    return grant && place ? placed(grant, { ...place, paths: reportedPaths(each) }) : (grant ?? []);
+    return grant && place
+      ? withLocation(grant, { ...place, paths: reportedPaths(each, grant) })
+      : (grant ?? []);
   });
   const ssh = granted.issueCertificate?.ssh;
   const issueCertificate = certificateRequest(tls, ssh && { ...ssh, ...placeOf('SSH_HOST_CERTIFICATE') });
@@ -90,14 +92,20 @@ function grantedIds(granted: CredentialTerms, tls: ReadonlyMap<CredentialId, unk
   return [...credentialIdsOf(granted).filter((id) => kindOf(id) !== 'TLS_CERTIFICATE'), ...tls.keys()];
 }
 
-/** Only a named certificate can have an RSA key. */
-function placed(
+/** Returns the grant with the node's paths and owner. Drops `rsa` for a certificate without a name, which cannot use it. */
+function withLocation(
   grant: TlsCertificateRequest,
   { directory, paths, owner, group }: Pick<TlsCertificateRequest, 'directory' | 'paths' | 'owner' | 'group'>,
 ): TlsCertificateRequest {
   return { ...grant, directory, paths, owner, group, rsa: paths && grant.rsa };
 }
 
-function reportedPaths({ name, keyPath, caPath = '' }: Credential): CertificatePaths | undefined {
-  return name ? { certificate: name, key: keyPath ?? name, ca: caPath } : undefined;
+/** Uses the grant's files if the agent reports only the certificate's name. */
+function reportedPaths(
+  { name, path, keyPath, caPath = '' }: Credential,
+  grant: TlsCertificateRequest,
+): CertificatePaths | undefined {
+  if (!name) return undefined;
+  if (keyPath === undefined) return { ...tlsPathsOf(grant), certificate: name };
+  return { certificate: name, key: keyPath === path ? name : keyPath, ca: caPath };
 }

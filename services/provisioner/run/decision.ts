@@ -168,7 +168,7 @@ export function configurationRefusal(
 }
 
 export const secretsUnsupported =
-  "the profile uses secrets, but the node's agent would report them in its hooks' output; upgrade the agent to 0.4.0 or later";
+  "the configuration has secrets, but the node's agent would report them in its hooks' output; upgrade the agent to 0.4.0 or later";
 
 function missingFeature(reply: HelperReply, node: NodeSupport): string | undefined {
   const unsupported = (key: string) =>

@@ -67,7 +67,7 @@ export class InstallationReader {
       ...describe(file, [...texts, ...hostKeys], isEdited),
       ...(named && {
         name: named.name,
-        keyPath: named.keyPath === file.path ? undefined : named.keyPath,
+        keyPath: named.keyPath,
         caPath: named.caPath || undefined,
       }),
       // The node cannot compute the digest without the root certificates.

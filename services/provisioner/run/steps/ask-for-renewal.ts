@@ -88,12 +88,12 @@ export async function askForRenewal(run: RunContext): Promise<StepResult> {
   const helperSigns = ids.includes('HELPER_CERTIFICATE');
   if (fresh === undefined && (helperSigns || hasFixedExpiry || match.isRefused || run.reply?.shutdown))
     return asked;
-  const fail = (why: string, otherRemedy = '') =>
-    endUpdate(run, notUpdatable(`${why}; ${otherRemedy}run "slipway update ${run.task.node.identity}"`));
+  const update = `run "slipway update ${run.task.node.identity}"`;
+  const fail = (why: string, remedy = update) => endUpdate(run, notUpdatable(`${why}; ${remedy}`));
   if (!due.some((each) => ids.includes(credentialId(each))))
     return fail(
       `the site no longer grants the node's ${due.map(credentialId).map(describeCredential).join(' or ')}`,
-      'add it to the profile or the helper again if it is needed, and ',
+      `add it again if the node needs it, then ${update}`,
     );
   if (helperSigns && fresh?.certificate === '') return fail('the helper no longer returns a certificate');
 

@@ -42,7 +42,7 @@ export function digestsOf(
 
 function* partsOf(reply: HelperReply, hasServerToken: boolean): Generator<Part> {
   const { configuration, issueCertificate, serverClaims = {} } = reply;
-  // Secrets mark the digests, so that moving a value into a secret causes an update.
+  // A digest records whether its file holds a secret, so that moving a value into a secret causes an update.
   const secretPaths = new Set(reply.secrets?.paths);
   for (const { path, mode, owner, group, content } of reply.files)
     yield [path, [mode, owner, group, ...omitIfAllUnset(secretPaths.has(path))], content];

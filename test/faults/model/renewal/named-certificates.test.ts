@@ -145,17 +145,20 @@ test.each([
   expect(await plan()).toMatchObject({ result: 'UNCHANGED' });
 });
 
-test('a snapshot does not put the names of a new certificate into a removed one', async () => {
-  const scene = await open({ certificates: [long, { ...short, names: ['old.example.net'] }] });
-  const { simulation, site, node, update } = scene;
-  const [snapshot, { serialNumber }] = [node.files.snapshot(), certificateAt(scene, '/short.pem')];
-  site.request = { certificates: [long, { bundle: '/new.pem', names: ['new.example.net'] }] };
-  await update();
-  node.crash();
-  node.files.restore(snapshot);
-  await simulation.advance(2 * hourMs);
-  expect(certificateAt(scene, '/short.pem').serialNumber).toBe(serialNumber);
-});
+test.each([[[long]], [[]]])(
+  'a snapshot does not get a new certificate in place of a removed one, beside %j',
+  async (others) => {
+    const scene = await open({ certificates: [...others, { ...short, names: ['old.example.net'] }] });
+    const { simulation, site, node, update } = scene;
+    const [snapshot, { serialNumber }] = [node.files.snapshot(), certificateAt(scene, '/short.pem')];
+    site.request = { certificates: [...others, { bundle: '/new.pem', names: ['new.example.net'] }] };
+    await update();
+    node.crash();
+    node.files.restore(snapshot);
+    await simulation.advance(2 * hourMs);
+    expect(certificateAt(scene, '/short.pem').serialNumber).toBe(serialNumber);
+  },
+);
 
 test.each([
   ['moved into the list', { tls: plain }, { certificates: [plain] }, 'plain'],

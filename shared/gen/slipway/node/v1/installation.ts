@@ -162,7 +162,7 @@ export interface Credential {
   name?:
     | string
     | undefined;
-  /** For a named certificate: the absolute path of its key. Not set for a combined file. */
+  /** For a named certificate: the absolute path of its key. For a combined file, it equals `path`. */
   keyPath?:
     | string
     | undefined;
