@@ -145,6 +145,8 @@ export const agentSchema = z
         timeout: duration({ min: '100ms', max: '1d' }).prefault('90s'),
       })
       .prefault({}),
+    /** Accept services, discovery's addresses and upgrades from the site, which gives the site root on this node. */
+    managed: flag().default(false),
     /** Hooks that run only if a file below their paths has changed, in this order. */
     services: services.default({}),
     /** How long the start waits for cloud-init to finish. 0s turns the wait off. */
