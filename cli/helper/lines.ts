@@ -63,6 +63,7 @@ function replyFields(reply: HelperReply): Field[] {
       Object.entries(reply.configuration).map(([name, value]) => `${printable(name)} = ${printable(value)}`),
     ],
     ['policies', describePolicies(reply)],
+    ['managed agent', printable(reply.managedJson ?? '')],
     ['directories', reply.directories?.items.map((each) => describeEntry(each, [])) ?? []],
     ['files', reply.files?.items.map((each) => describeEntry(each, [count(each.size, 'byte')])) ?? []],
   ];

@@ -24,6 +24,7 @@ export async function bundleAgent(home: string, version: string): Promise<string
     entryPoints: {
       main: 'services/agent/main.ts',
       'collect-facts': 'services/agent/platform/collect-facts.ts',
+      'select-version': 'services/agent/managed/select-version.ts',
       'print-purge-list': 'packaging/agent/print-purge-list.ts',
     },
     outdir: join(home, 'services/agent'),

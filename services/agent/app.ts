@@ -23,13 +23,23 @@ import { newStore, readState, readStatus, resetState } from './control/state-dir
 import { statusOf } from './control/status.js';
 import type { Credentials } from './credentials.js';
 import { Lifecycle } from './lifecycle.js';
+import { ManagedNode } from './managed/managed-node.js';
+import { trialRegistry } from './managed/trial.js';
+import { Versions } from './managed/versions.js';
 import { LinuxPlatform } from './platform/linux-platform.js';
 import { Reporting } from './reporting.js';
+import { probeSite } from './site-probe.js';
 import { Tpm } from './tpm/tpm.js';
 
 export interface AgentDependencies {
   /** The environment that hooks inherit. */
   readonly env: NodeJS.ProcessEnv;
+  /** The command line, without the program. */
+  readonly args?: readonly string[];
+  /** The file with the settings. */
+  readonly settingsPath?: string;
+  /** True if another version runs this one on trial. */
+  readonly isTrial?: boolean;
   readonly clock?: Clock;
 }
 
@@ -37,6 +47,9 @@ export interface AgentDependencies {
 const upgradedExitCode = 75;
 
 const listenerGraceMs = 1_000;
+
+/** An upgraded agent that runs for this long has started well. */
+const stableMs = 60_000;
 
 /**
  * Starts the agent. Resolves when it listens; the first boot, which may activate a configuration, follows.
@@ -64,7 +77,7 @@ async function start(
   initial: Credentials,
   control: ControlSocket,
   baseLog: Logger,
-  { env, clock = systemClock }: AgentDependencies,
+  { env, args = [], settingsPath, isTrial = false, clock = systemClock }: AgentDependencies,
 ): Promise<App> {
   const stateDir = config.state_dir;
   const identity = await readSavedState(config, (line) => baseLog.warn({ event: 'identity_derived' }, line));
@@ -76,8 +89,9 @@ async function start(
 
   let lifecycle: Lifecycle | undefined;
   ca.onChange(() => lifecycle?.current?.reporter?.reportNow());
-  const { discovery: addresses, proxy } = config;
-  const recovery = new CaRecovery({ ca, addresses, proxy, clock, random: systemRandom, log });
+  const addresses = () => management?.addresses ?? config.discovery;
+  let management: ManagedNode | undefined;
+  const recovery = new CaRecovery({ ca, addresses, proxy: config.proxy, clock, random: systemRandom, log });
   const server = await listen({
     listen: config.call_home ? undefined : config.listen,
     currentBoot: () => lifecycle?.current,
@@ -90,18 +104,54 @@ async function start(
   });
 
   const { accept } = server;
-  const newReporting = () =>
-    new Reporting({ config, anchor: ca.anchor, token: credentials.token, recovery, accept, clock, log });
-  let reporting = newReporting();
+  const reportingTo = (addresses: readonly string[]) => {
+    return { config, addresses, anchor: ca.anchor, token: credentials.token, recovery, accept, clock, log };
+  };
+  const reconnect = () => {
+    reporting.close();
+    reporting = new Reporting(reportingTo(addresses()));
+  };
+  const probe = (to = addresses()) => probeSite({ ...reportingTo(to), identity, port: server.port, signal });
+  const versions = isTrial ? undefined : Versions.ofThisProcess();
+  if (config.managed) {
+    const onMoved = () => running.beforeNextBoot(reconnect);
+    const onUpgraded = () => running.exitForUpgrade();
+    management = new ManagedNode({
+      config,
+      versions,
+      args,
+      env,
+      probe,
+      onMoved,
+      onUpgraded,
+      clock,
+      signal,
+      log,
+    });
+  }
+  let reporting = new Reporting(reportingTo(addresses()));
+  const trial = isTrial
+    ? trialRegistry({ stateDir, probe, clock, signal }, log, () => void running.shutDown())
+    : undefined;
 
-  const running = new Lifecycle({
+  const running: Lifecycle = new Lifecycle({
     boot: {
       identity,
       host: config.advertise_host ?? '',
       port: server.port,
       labels: config.labels,
       version: productVersion(),
-      platform: new LinuxPlatform({ config, identity, env, signal, clock, log }),
+      platform: new LinuxPlatform({
+        config,
+        identity,
+        management,
+        settingsPath,
+        isTrial,
+        env,
+        signal,
+        clock,
+        log,
+      }),
       newStore: () => newStore(stateDir, identity),
       openNodeKey: () => NodeKey.open(diskFiles, stateDir, identity),
       caTrust: () => ca.trust,
@@ -119,7 +169,7 @@ async function start(
       secret: credentials.claims?.secret,
       provisioningByDefault: credentials.claims?.provisioningByDefault ?? false,
       pinsFor: (enrolment) => ca.enrolmentPins(enrolment),
-      registry: reporting.forBoot(certificate),
+      registry: trial ?? reporting.forBoot(certificate),
     }),
     exitAfterUpgrade: config.exit_after_upgrade,
     signal,
@@ -131,6 +181,7 @@ async function start(
       readStatus(stateDir, {
         identity,
         listen: server.address,
+        ...(management && { managed: true, discovery: management.addresses }),
         lastReport: reporting.lastReport,
         streamOpen: reporting.isStreamOpen,
         error: running.startError,
@@ -157,12 +208,12 @@ async function start(
     running.beforeNextBoot(() => {
       credentials = next;
       ca.use(next);
-      reporting.close();
-      reporting = newReporting();
+      reconnect();
       log.info({ event: 'credentials_reloaded' }, 'the token or the CA has changed and is in use');
     });
   };
 
+  const stable = clock.setTimer(stableMs, () => versions?.clearStarts());
   let exitCode = 0;
   const done = running.run().then((cause) => {
     if (cause === 'UPGRADED') exitCode = upgradedExitCode;
@@ -178,6 +229,8 @@ async function start(
       stopping.abort();
       recovery.close();
       await done;
+      stable.cancel();
+      versions?.clearStarts();
       reporting.close();
       await server.stop(listenerGraceMs);
       control.close();

@@ -2,6 +2,11 @@
 
 import { z } from 'zod';
 import { parseProxyUrl } from '../../shared/agent/call-home/connect-proxy.js';
+import {
+  maxServices,
+  serviceNamePattern,
+  serviceNameRule,
+} from '../../shared/agent/state/managed-settings.js';
 import { logFields } from '../../shared/config/common.js';
 import type { ConfigFile } from '../../shared/config/config-file.js';
 import { expectedButGot } from '../../shared/config/describe.js';
@@ -74,8 +79,6 @@ const proxy = secret().transform((url, context) => {
 
 const hook = text('a shell command (put true and false in quotes)').meta({ format: 'shell' }).optional();
 
-const maxServices = 64;
-
 const service = z.object({
   /** The directories that hold the service's files. A configuration may write to them. */
   paths: oneOrList(allowedDirectory),
@@ -85,16 +88,13 @@ const service = z.object({
   deactivate: hook,
 });
 
-// A name becomes part of file names. It starts with a letter, because JavaScript reorders numeric keys.
 const services = z
   .record(z.string(), service, { error: ({ input }) => expectedButGot('a map of services by name', input) })
   .superRefine((map, context) => {
     const names = Object.keys(map);
     if (names.length > maxServices) context.addIssue(`expected at most ${maxServices} services`);
-    for (const name of names.filter((each) => !/^[a-z][\w-]{0,62}$/i.test(each)))
-      context.addIssue(
-        expectedButGot('a name of 1 to 63 letters, digits, "_" or "-", starting with a letter', name),
-      );
+    for (const name of names.filter((each) => !serviceNamePattern.test(each)))
+      context.addIssue(expectedButGot(serviceNameRule, name));
   });
 
 export const agentSchema = z

@@ -38,7 +38,7 @@ export class Lifecycle {
   #startError: string | undefined;
   /** True while an accepted stop or upgrade is about to end the boot. */
   #isEnding = false;
-  #isShutDown = false;
+  #exitCause: ExitCause | undefined;
 
   constructor(options: LifecycleOptions) {
     this.#options = options;
@@ -61,7 +61,7 @@ export class Lifecycle {
     let failures = 0;
     while (!signal.aborted) {
       for (const task of this.#tasks.splice(0)) await task();
-      if (this.#isShutDown) return 'SHUTDOWN';
+      if (this.#exitCause !== undefined) return this.#exitCause;
       try {
         const end = await this.#runBoot();
         if (end === 'Shutdown') return 'SHUTDOWN';
@@ -89,7 +89,14 @@ export class Lifecycle {
   /** Ends the current boot and starts no other. Waits for an activation. */
   shutDown(): Promise<void> {
     return this.betweenBoots(async () => {
-      this.#isShutDown = true;
+      this.#exitCause = 'SHUTDOWN';
+    });
+  }
+
+  /** Ends the agent after the running activation, so that the service manager starts another version. */
+  exitForUpgrade(): void {
+    this.beforeNextBoot(() => {
+      this.#exitCause ??= 'UPGRADED';
     });
   }
 

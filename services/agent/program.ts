@@ -1,7 +1,8 @@
 // Parses the agent's command line, and runs the agent or one of its local commands.
 
+import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
-import type { ConfigSource } from '../../shared/config/load.js';
+import { type ConfigSource, chooseFile } from '../../shared/config/load.js';
 import { ConfigError } from '../../shared/config-error.js';
 import { errorCode, messageOf } from '../../shared/errors.js';
 import { runService } from '../../shared/process/run-service.js';
@@ -12,6 +13,8 @@ import { checkAgent } from './check.js';
 import { type AgentConfig, loadAgentConfig } from './config.js';
 import { resetCommand, statusCommand } from './control/commands.js';
 import { forgetCommand } from './control/forget.js';
+import { recoverCommand } from './control/recover.js';
+import { trialVariable } from './managed/trial.js';
 
 const usage = `Usage: slipway agent [COMMAND] [--config FILE]
 
@@ -22,6 +25,7 @@ Commands:
   reset            Return this node to provisioning mode; installed files stay in place
   reset --forget   Stop the agent, and remove the node key, the state and the delivered credentials.
                    Run it before you capture an image
+  recover          Complete or undo the files of an interrupted installation. The package runs it at boot
   check            Check the configuration, the token and the CA
 
 Options:
@@ -42,7 +46,7 @@ export async function runAgent(process: NodeJS.Process): Promise<void> {
   try {
     const { command, config: file, help, version, ...flags } = parseCommandLine(process.argv.slice(2));
     if (help) process.stdout.write(usage);
-    else if (command === undefined || version) await serve(process);
+    else if (command === undefined || version) await serve(process, file);
     else process.stdout.write(await runCommand(command, { file, env: process.env }, flags, process));
   } catch (error) {
     const isInvalid = error instanceof UsageError || error instanceof ConfigError;
@@ -52,19 +56,25 @@ export async function runAgent(process: NodeJS.Process): Promise<void> {
   }
 }
 
-function serve(process: NodeJS.Process): Promise<void> {
+function serve(process: NodeJS.Process, file: string | undefined): Promise<void> {
+  const { env } = process;
+  const isTrial = Boolean(env[trialVariable]);
+  // It is not a setting.
+  delete env[trialVariable];
+  const settingsPath = resolve(chooseFile({ file, env }, 'agent').path);
   return runService<AgentConfig>(
     {
       name: 'agent',
       load: loadAgentConfig,
       logging: ({ loglevel, logfile }) => ({ service: 'agent', site: 'default', level: loglevel, logfile }),
-      start: (config, log) => createApp(config, log, { env: process.env }),
+      start: (config, log) =>
+        createApp(config, log, { env, args: process.argv.slice(2), settingsPath, isTrial }),
     },
     process,
   );
 }
 
-const commands = ['status', 'reset', 'check'] as const;
+const commands = ['status', 'reset', 'recover', 'check'] as const;
 
 async function runCommand(
   command: (typeof commands)[number],
@@ -78,6 +88,8 @@ async function runCommand(
       return await statusCommand(loadAgentConfig(source).config, json, process.env);
     case 'reset':
       return await (forget ? forgetCommand : resetCommand)(loadAgentConfig(source).config, notify);
+    case 'recover':
+      return await recoverCommand(loadAgentConfig(source).config, notify);
     case 'check':
       await checkAgent(source, (warning) => notify(`warning: ${warning}`));
       return 'ok: the agent can start with this configuration\n';

@@ -23,6 +23,8 @@ import { FailoverRegistry } from './failover-registry.js';
 
 export interface ReportingOptions {
   readonly config: AgentConfig;
+  /** The host:port of each discovery service. */
+  readonly addresses: readonly string[];
   readonly anchor: RegistryAnchor;
   readonly recovery: CaRecovery;
   readonly token: Secret | undefined;
@@ -43,7 +45,7 @@ export class Reporting {
     this.#options = options;
     const { config, anchor, recovery, clock, log } = options;
     const { proxy } = config;
-    for (const address of config.discovery) {
+    for (const address of options.addresses) {
       const failures = new ReportFailureLog(clock, (message) =>
         log.warn({ event: 'report_failed', discovery: address }, message),
       );

@@ -64,7 +64,13 @@ export async function createApp(
   const { discovery } = config;
   let files = readCredentialFiles(config, clock, log);
   const { root, ca } = await openState(config, log);
-  const recovery = new CaRecovery({ ca, addresses: discovery ? [discovery] : [], clock, random, log });
+  const recovery = new CaRecovery({
+    ca,
+    addresses: () => (discovery ? [discovery] : []),
+    clock,
+    random,
+    log,
+  });
   const personas = new SwarmPersonas(config.personas, random);
   if (personas.counts !== undefined)
     log.info({ event: 'personas_assigned', ...personas.counts }, 'personas assigned');

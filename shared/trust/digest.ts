@@ -28,6 +28,7 @@ export function configurationDigest(request: ConfigureRequest): Buffer {
   const last = lists.findLastIndex((list) => list.length > 0);
   for (const list of lists.slice(0, last + 1)) addEntries(hash, list);
   if (request.secrets) addBytes(hash, request.secrets.salt);
+  if (request.managedJson !== undefined) addBytes(hash, Buffer.from(request.managedJson));
   return hash.digest();
 }
 

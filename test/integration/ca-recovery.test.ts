@@ -43,7 +43,7 @@ async function start({ trusted = [b], text = rotation, settings = {} } = {}) {
 function newNode(addresses: string[], proxy?: CaRecoveryOptions['proxy']) {
   const ca = new SiteCa({ claims: a.pin, pin: a.pin, caPem: undefined }, undefined, silentLogger());
   const [clock, log] = [new FakeClock(), { debug: vi.fn(), warn: vi.fn() }];
-  const recovery = new CaRecovery({ ca, addresses, proxy, clock, random: () => 0.5, log });
+  const recovery = new CaRecovery({ ca, addresses: () => addresses, proxy, clock, random: () => 0.5, log });
   const fail = (error = rejected) => recovery.reportFailed(error).then(() => ca.trust.caStatement);
   return { ca, recovery, fail, clock, log };
 }

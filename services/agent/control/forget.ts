@@ -8,6 +8,7 @@ import { StartError } from '../../../shared/process/start-error.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { removeDeliveredCredentials, withInstalled } from '../platform/delivered-credentials.js';
 import { readJournal } from '../platform/journal.js';
+import { withServicePaths } from '../platform/management.js';
 import { type Directories, WritePolicy } from '../platform/write-policy.js';
 import { ControlSocket, send } from './socket.js';
 import { readState } from './state-dir.js';
@@ -29,6 +30,7 @@ export async function forgetCommand(settings: Directories, notify: (line: string
   const lock = await ControlSocket.lock(stateDir);
   try {
     const journal = readJournal(stateDir);
+    const directories = withServicePaths(settings, journal.managed);
     if (journal.transaction !== undefined)
       throw new StartError(
         'an activation was interrupted; start the agent to finish it, then repeat this command',
@@ -40,9 +42,9 @@ export async function forgetCommand(settings: Directories, notify: (line: string
         { ...journal, created: journal.created.filter((path) => existsSync(path)) },
         state?.configuration?.files ?? [],
       ),
-      settings,
+      directories,
     );
-    const policy = new WritePolicy(settings);
+    const policy = new WritePolicy(directories);
     const installed = [...journal.created, ...(journal.replaced ?? [])];
     for (const path of installed.filter((each) => existsSync(each) && !policy.allows(each)))
       notify(`Left ${printable(path)}, because it is outside the directories that the agent may write.`);

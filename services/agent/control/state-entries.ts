@@ -9,6 +9,7 @@ const ownEntries = [
   /^service-[\w-]+\.(?:progress(?:\.new)?|(?:activate|check|rollback|deactivate)\.log)$/,
   /^(?:hook-failures\.log(?:\.new)?|server\.seed|ssl|ssl\/(?:private|csr)\.pem)$/,
   /^state(?:\/manifest\.json(?:\.new)?|\/(?:staging-(?:\d+|server\.seed|private\.pem|csr\.pem)|backup(?:-[\da-f-]{36})?)(?:\/\d+)?)?$/,
+  /^state\/staging-trial(?:\/.+)?$/,
   /^state\/originals(?:\/[\da-f]{64})?$/,
 ];
 

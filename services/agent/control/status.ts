@@ -27,12 +27,16 @@ export interface ProcessStatus {
   /** The hex SHA-256 of each trusted site CA's public key, and the number of the last accepted CA statement. */
   readonly trustedCas?: readonly string[];
   readonly caStatement?: number;
+  /** Both are set only on a managed node. Its site may have changed discovery's addresses. */
+  readonly managed?: boolean;
+  readonly discovery?: readonly string[];
   /** Why the node cannot start, if it cannot. */
   readonly error: string | undefined;
 }
 
 /** The output of `--json`. Fields that do not apply are omitted. */
-export interface AgentStatus extends Pick<ProcessStatus, 'trustedCas' | 'caStatement'> {
+export interface AgentStatus
+  extends Pick<ProcessStatus, 'trustedCas' | 'caStatement' | 'managed' | 'discovery'> {
   readonly running: boolean;
   readonly identity: string | undefined;
   /** The fingerprint. Undefined until the agent has started once. */
@@ -118,6 +122,7 @@ export function formatStatus(status: AgentStatus): string {
     ['TPM', status.tpmError && `cannot be read: ${status.tpmError}`],
     ['Mode', status.mode],
     ['Agent', status.running ? `running, ${describeRoute(status)}` : 'not running'],
+    ['Managed', status.discovery && `yes, with discovery at ${status.discovery.join(', ')}`],
     ['Error', status.error],
     ['Version', status.version],
     ['Run', status.runId],

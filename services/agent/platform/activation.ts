@@ -11,7 +11,7 @@ import {
 } from '../../../shared/agent/state/node-state.js';
 import type { NodeStore } from '../../../shared/agent/state/node-store.js';
 import { completeStart } from '../../../shared/agent/state/start.js';
-import { acceptedUpdate, promoteUpdate } from '../../../shared/agent/state/update.js';
+import { promoteUpdate } from '../../../shared/agent/state/update.js';
 import { messageOf } from '../../../shared/errors.js';
 import { rollbackFailedPrefix, rollbackIncompletePrefix } from '../../../shared/model/activation-failure.js';
 import { clip } from '../../../shared/text.js';
@@ -19,7 +19,6 @@ import { removeDeliveredCredentials, withInstalled } from './delivered-credentia
 import { describeFailure, halve, maxMessageBytes, maxSummaryBytes } from './failure-text.js';
 import {
   backupDirectory,
-  changesAny,
   discardDisplaced,
   installFiles,
   keepNeededBackups,
@@ -30,22 +29,29 @@ import {
 } from './file-transaction.js';
 import { HookRunner, type HookRunnerOptions } from './hook-runner.js';
 import type { Hooks } from './hooks.js';
+import { awaitingActivation, nextStepOf } from './interrupted.js';
 import { type Journal, readJournal, type Transaction, writeJournal } from './journal.js';
 import { readMachineId } from './machine-id.js';
+import { type Management, withServicePaths } from './management.js';
 import { pruneOriginals, restorableOriginals, saveOriginals } from './originals.js';
 import { lstatIfExists } from './paths.js';
 import { removeHookLogs } from './private-output.js';
 import { ProgressFile } from './progress-file.js';
 import type { Service } from './service.js';
+import type { ServiceSet } from './service-set.js';
 import { Targets } from './targets.js';
 import { type Directories, WritePolicy } from './write-policy.js';
 
 export interface ActivationOptions extends HookRunnerOptions {
   readonly directories: Directories;
   readonly hooks: Hooks;
-  /** In the order in which their hooks run. */
-  readonly services: readonly Service[];
+  readonly services: ServiceSet;
+  /** Undefined unless the node is managed. */
+  readonly management?: Management | undefined;
 }
+
+/** A node that is no longer managed must not run the hooks that its site sent. */
+const unmanaged = { managed: undefined, new_managed: undefined, dropped_services: undefined };
 
 export class Activation {
   readonly #options: ActivationOptions;
@@ -62,7 +68,8 @@ export class Activation {
     this.#stateDir = options.directories.state_dir;
     this.#progress = new ProgressFile(this.#stateDir);
     this.#runner = new HookRunner(options, this.#variablesOf);
-    this.#journal = readJournal(this.#stateDir);
+    const journal = readJournal(this.#stateDir);
+    this.#journal = options.management ? journal : { ...journal, ...unmanaged };
   }
 
   /**
@@ -72,29 +79,35 @@ export class Activation {
    * @throws the signal's reason if the agent is stopping; file system errors from the state directory
    */
   async run(): Promise<void> {
-    const { configuration } = this.#store.state;
     const { transaction, restoring } = this.#journal;
     if (restoring !== undefined)
       await this.#finishRestoring(restoring, await this.#checkRestoredWorkload(restoring));
     if (transaction !== undefined) {
-      const installed = configuration?.status === 'INSTALLED' ? configuration : undefined;
-      if ((installed?.updateRunId ?? installed?.runId) === transaction.run_id) this.#commit(transaction);
-      else if (this.#next?.runId !== transaction.run_id || !this.#progress.exists)
-        await this.#rollBack(transaction);
+      const step = nextStepOf(transaction, this.#store.state, this.#stateDir);
+      if (step === 'COMMIT') this.#commit(transaction);
+      else if (step === 'ROLL_BACK') await this.#rollBack(transaction);
     }
     if (this.#journal.renamed) await this.#retireFormerNode();
     await this.#deactivateServices();
     if (this.#next !== undefined) await this.#activate(this.#next);
+    await this.#deactivateServices();
     rmSync(this.#progress.path, { force: true });
     this.#clearServiceProgress();
     rmSync(backupDirectory(this.#stateDir), { recursive: true, force: true });
     pruneOriginals(this.#journal, this.#stateDir);
   }
 
-  /** The configuration or update that awaits activation. */
   get #next(): CommittedConfiguration | PendingUpdate | undefined {
-    const { state } = this.#store;
-    return state.configuration?.status === 'COMMITTED' ? state.configuration : acceptedUpdate(state);
+    return awaitingActivation(this.#store.state);
+  }
+
+  /** Includes the paths of a service that is being dropped, so that its files can be removed. */
+  get #directories(): Directories {
+    return withServicePaths(this.#options.directories, this.#journal.managed, this.#journal.new_managed);
+  }
+
+  get #services(): Service[] {
+    return this.#options.services.all(this.#journal);
   }
 
   readonly #variablesOf = (runId: string): NodeJS.ProcessEnv => ({
@@ -104,11 +117,11 @@ export class Activation {
 
   /** A service keeps a key in memory after its file is removed, so a hook must stop or restart it. */
   async #retireFormerNode(): Promise<void> {
-    const { directories, hooks, services, log } = this.#options;
-    const paths = removeDeliveredCredentials(this.#journal, directories);
+    const { hooks, log } = this.#options;
+    const paths = removeDeliveredCredentials(this.#journal, this.#directories);
     removeHookLogs(this.#stateDir);
     const wasServing = this.#journal.has_activated;
-    const affected = services.filter((service) => paths.some((path) => service.owns(path)));
+    const affected = this.#services.filter((service) => paths.some((path) => service.owns(path)));
     // A restored file belongs to the machine again.
     const restored = paths.filter((path) => lstatIfExists(path) !== undefined);
     const { originals, replaced, secret_paths: secretPaths } = this.#journal;
@@ -130,15 +143,20 @@ export class Activation {
 
   async #deactivateServices(): Promise<void> {
     const due = this.#named(this.#journal.services_to_deactivate);
-    for (const [index, { hooks }] of due.entries()) {
-      this.#journal = { ...this.#journal, services_to_deactivate: namesOf(due.slice(index + 1)) };
+    const { dropped_services: dropped } = this.#journal;
+    for (const [index, { name, hooks }] of due.entries()) {
+      const later = namesOf(due.slice(index + 1));
+      this.#journal = { ...this.#journal, services_to_deactivate: later, dropped_services: later && dropped };
       this.#save(this.#journal.transaction);
-      await this.#runner.deactivate(hooks);
+      await this.#runner.deactivate(
+        hooks,
+        dropped && name in dropped ? 'a dropped service may still be running' : undefined,
+      );
     }
   }
 
   async #activate(configuration: CommittedConfiguration | PendingUpdate): Promise<void> {
-    const { clock, log } = this.#options;
+    const { services, management, clock, log } = this.#options;
     const { runId } = configuration;
     const kind = 'kind' in configuration ? configuration.kind : undefined;
     this.#journal = {
@@ -146,6 +164,7 @@ export class Activation {
       run_kind: kind,
       secret_paths: this.#secretPaths(this.#journal.secret_paths),
       new_secret_paths: configuration.secretPaths && [...configuration.secretPaths],
+      new_managed: kind === 'renewal' ? this.#journal.managed : management && configuration.managed,
     };
     const isInstalled = this.#journal.transaction?.phase === 'ACTIVATED';
     log.info(
@@ -153,9 +172,15 @@ export class Activation {
       isInstalled ? 'resuming activation' : 'activating the configuration',
     );
     const node = { hooks: this.#options.hooks, progress: this.#progress };
+    const { new_managed: managed, transaction: resumed } = this.#journal;
+    const changed = () =>
+      services.next(this.#journal).filter(({ name }) => this.#journal.transaction?.services?.includes(name));
     const failure =
+      // A renewal must not depend on an upgrade.
+      (resumed ? undefined : await management?.prepare(kind === 'renewal' ? undefined : managed)) ??
       (isInstalled ? undefined : this.#install(configuration)) ??
-      (await this.#runner.activate(node, this.#named(this.#journal.transaction?.services), runId));
+      (await this.#runner.activate(node, changed(), runId)) ??
+      (await management?.verify(managed));
     const { transaction } = this.#journal;
     if (transaction === undefined) {
       await this.#recordFailure(configuration, failure ?? '');
@@ -179,7 +204,7 @@ export class Activation {
   /** @returns a description of the failure, or undefined if the files are in place */
   #install(configuration: CommittedConfiguration): string | undefined {
     try {
-      const policy = new WritePolicy(this.#options.directories);
+      const policy = new WritePolicy(this.#directories);
       const isRenewal = this.#journal.run_kind === 'renewal';
       const { configuration: current } = this.#store.state;
       if (current?.status === 'INSTALLED' && this.#journal.transaction === undefined)
@@ -198,9 +223,7 @@ export class Activation {
           targets,
           warnAbout: this.#warnAbout,
         });
-        const changed = this.#options.services.filter((each) =>
-          changesAny(transaction, (path) => each.owns(path)),
-        );
+        const changed = this.#options.services.changed(this.#journal, transaction);
         const originals =
           configuration.keepOriginals &&
           saveOriginals(transaction, this.#journal, {
@@ -232,11 +255,11 @@ export class Activation {
 
   /** A name in the journal is skipped if the service has since been removed from the settings. */
   #named(names: readonly string[] = []): Service[] {
-    return this.#options.services.filter(({ name }) => names.includes(name));
+    return this.#services.filter(({ name }) => names.includes(name));
   }
 
   #clearServiceProgress(): void {
-    for (const { progress } of this.#options.services) rmSync(progress.path, { force: true });
+    for (const { progress } of this.#services) rmSync(progress.path, { force: true });
   }
 
   readonly #warnAbout: WarnAbout = (path) => (problem) =>
@@ -271,8 +294,15 @@ export class Activation {
     const untouched = this.#journal.secret_paths?.filter(
       (path) => !transaction.changes.some((each) => each.path === path) && lstatIfExists(path),
     );
+    const dropped = this.#options.services.dropped(this.#journal, transaction);
+    this.#options.management?.commit(this.#journal.new_managed);
     const journal = {
       ...this.#journal,
+      managed: this.#journal.new_managed,
+      ...(Object.keys(dropped).length > 0 && {
+        dropped_services: dropped,
+        services_to_deactivate: Object.keys(dropped),
+      }),
       secret_paths: this.#secretPaths(untouched),
       originals,
       replaced: this.#journal.replaced?.filter((path) => !restored.includes(path)),
@@ -355,7 +385,7 @@ export class Activation {
   /** The result of an interrupted rollback hook is unknown, so the check decides, if it has passed before. */
   async #checkRestoredWorkload(runId: string): Promise<string | undefined> {
     const { restoring_service: name } = this.#journal;
-    const service = this.#options.services.find((each) => each.name === name);
+    const service = this.#services.find((each) => each.name === name);
     if (!this.#hasWorkedBefore(service)) return undefined;
     const { hooks } = service ?? this.#options;
     const result = await hooks.check(this.#variablesOf(runId), this.#options.signal);

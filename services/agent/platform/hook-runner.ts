@@ -66,15 +66,15 @@ export class HookRunner {
     return describeFailure(hooks, hook, result);
   }
 
-  /** Stops what uses a former node's credentials. A failure is only logged. */
-  async deactivate(hooks: Hooks): Promise<void> {
+  /** Stops a dropped service, or what uses a former node's credentials. A failure is only logged, with its `risk`. */
+  async deactivate(hooks: Hooks, risk = "a service may still be using the former node's key"): Promise<void> {
     const { signal, log } = this.#options;
     const hook = (['deactivate', 'rollback'] as const).find((name) => hooks.has(name)) ?? 'activate';
     const result = await hooks.run(hook, {}, signal);
     if (result.failure === undefined) return;
     log.error(
       { event: 'deactivation_failed', why: describeFailure(hooks, hook, result) },
-      `a service may still be using the former node's key; stop it, and set ${hooks.settingOf('deactivate')}`,
+      `${risk}; stop it, and set ${hooks.settingOf('deactivate')}`,
     );
   }
 

@@ -3,6 +3,7 @@
 import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { z } from 'zod';
+import { type ManagedServices, storedSettingsSchema } from '../../../shared/agent/state/managed-settings.js';
 import { errorCode, messageOf } from '../../../shared/errors.js';
 import { replaceFile } from '../../../shared/files/safe-fs.js';
 import { StartError } from '../../../shared/process/start-error.js';
@@ -78,6 +79,12 @@ const journalSchema = z.object({
   services_to_restore: z.array(z.string()).optional(),
   /** The services that have lost a former node's credential, and whose hook has not been started yet. */
   services_to_deactivate: z.array(z.string()).optional(),
+  /** The installed settings of a managed agent. They stay in provisioning mode. */
+  managed: storedSettingsSchema.optional(),
+  /** Those of the latest activation, even if it is in progress or was rolled back. */
+  new_managed: storedSettingsSchema.optional(),
+  /** The definitions of the site's former services that are in `services_to_deactivate`. */
+  dropped_services: z.custom<ManagedServices>().optional(),
   transaction: transactionSchema.optional(),
 });
 

@@ -13,8 +13,10 @@ import {
   settingsFile,
   sslFolder,
 } from '../../../shared/agent/state/layout.js';
+import { type ManagedSettings, servicePaths } from '../../../shared/agent/state/managed-settings.js';
 import {
   type CommittedConfiguration,
+  configurationIdOf,
   initialState,
   withdrawConfiguration,
 } from '../../../shared/agent/state/node-state.js';
@@ -41,11 +43,13 @@ import { hookEnvironment } from './hook-environment.js';
 import { Hooks, type HooksOptions } from './hooks.js';
 import { FileHashes, readCredentialFile } from './installed-files.js';
 import { readJournal, writeJournal } from './journal.js';
+import { assertStaysUnmanaged, type Management, withServicePaths } from './management.js';
 import { restorableOriginals } from './originals.js';
 import { linksIn } from './paths.js';
 import { withholdOutput } from './private-output.js';
 import { findReasonToReprovision, isClockSet } from './self-check.js';
-import { Service, type ServiceSettings } from './service.js';
+import type { ServiceSettings } from './service.js';
+import { ServiceSet } from './service-set.js';
 import { readSshHostKey } from './ssh-host-key.js';
 import { Targets } from './targets.js';
 import { allowedDirectories, type Directories, resolvableDirectories, WritePolicy } from './write-policy.js';
@@ -58,6 +62,12 @@ export interface PlatformSettings extends Directories, FactsSettings {
 export interface LinuxPlatformOptions {
   readonly config: PlatformSettings;
   readonly identity: Identity;
+  /** Undefined unless the node is managed. */
+  readonly management?: Management | undefined;
+  /** The file with the agent's settings. */
+  readonly settingsPath?: string | undefined;
+  /** True during the trial of this version, which must not activate anything. */
+  readonly isTrial?: boolean;
   /** The environment that hooks inherit. */
   readonly env: NodeJS.ProcessEnv;
   /** Aborted when the agent is stopping. */
@@ -77,6 +87,8 @@ export class LinuxPlatform implements Platform {
   readonly #hashes = new FileHashes();
   readonly #hookOptions: HooksOptions;
   readonly #hooks: Hooks;
+  /** The site's settings as of the last activation. */
+  #managed: ManagedSettings | undefined;
 
   constructor(options: LinuxPlatformOptions) {
     const { config, identity, env, clock, log } = options;
@@ -86,7 +98,8 @@ export class LinuxPlatform implements Platform {
       commands: config.hooks,
       timeoutMs: config.hooks.timeout,
       logDirectory: config.state_dir,
-      withhold: (service, failure) => withholdOutput(config, service, failure, clock.now()),
+      withhold: (service, failure) =>
+        withholdOutput({ ...config, services: this.#servicesWithAllPaths() }, service, failure, clock.now()),
       env: { ...hookEnvironment(env), SLIPWAY_IDENTITY: identity, SLIPWAY_CONFIG_DIR: config.config_dir },
       clock,
       log,
@@ -96,6 +109,15 @@ export class LinuxPlatform implements Platform {
 
   get configDirectory(): string {
     return this.#options.config.config_dir;
+  }
+
+  get management(): Platform['management'] {
+    const { management } = this.#options;
+    return management && { architecture: management.architecture };
+  }
+
+  driftedPaths(): string[] {
+    return this.#options.management?.driftedPaths(this.#managed) ?? [];
   }
 
   get upgrade(): Platform['upgrade'] {
@@ -138,7 +160,7 @@ export class LinuxPlatform implements Platform {
         .filter(([, service]) => hasHooks(service))
         .map(([name, { paths }]) => ({ name, paths: resolvableDirectories(paths) })),
       nodeHooks: hasHooks(config.hooks),
-      links: linksIn([...allowed, config.state_dir]),
+      links: linksIn([...allowed, ...servicePaths(this.#managed), config.state_dir]),
     } satisfies FileRules);
   }
 
@@ -146,7 +168,10 @@ export class LinuxPlatform implements Platform {
     const { config } = this.#options;
     if (links === undefined) return undefined;
     try {
-      const [journal, policy] = [readJournal(config.state_dir), new WritePolicy(config)];
+      const [journal, policy] = [
+        readJournal(config.state_dir),
+        new WritePolicy(withServicePaths(config, this.#managed)),
+      ];
       const targets = new Targets(policy, journal, directories);
       const restorable = restorableOriginals(journal, config.state_dir, targets).map(({ path }) => path);
       const revertible = new Set([...restorable, ...journal.created.filter((path) => policy.allows(path))]);
@@ -165,7 +190,9 @@ export class LinuxPlatform implements Platform {
   }
 
   readSshHostKey(directory: string, name?: string): Promise<string> {
-    return readSshHostKey(directory, this.#options.config, name);
+    const { config, management } = this.#options;
+    // The service that allows the directory can arrive with the certificate.
+    return readSshHostKey(directory, management ? { ...config, allowed_paths: ['/'] } : config, name);
   }
 
   resolveSslDir(sslDir: string): SslFolder {
@@ -175,12 +202,20 @@ export class LinuxPlatform implements Platform {
     return { ok: true, folder: folder === join(this.configDirectory, sslFolder) ? sslFolder : folder };
   }
 
-  planFiles(request: FilePlanRequest): Promise<FilePlan> {
-    return planFiles(request, this.#options.config);
+  async planFiles(request: FilePlanRequest): Promise<FilePlan> {
+    const { config, management, settingsPath } = this.#options;
+    const plan = await planFiles(
+      request,
+      withServicePaths(config, request.renewed ? this.#managed : request.managed),
+    );
+    if (management === undefined && settingsPath !== undefined)
+      assertStaysUnmanaged(plan.files, settingsPath);
+    return plan;
   }
 
   async activate(store: NodeStore, _provisioningByDefault?: boolean, isEnrolled = false): Promise<boolean> {
-    const { config, signal, clock, log } = this.#options;
+    const { config, management, isTrial, signal, clock, log } = this.#options;
+    if (isTrial) return store.state.configuration?.status !== 'INSTALLED';
     this.#hashes.clear();
     await this.#discardOtherIdentity(store);
     // If an upgrade replaced the agent itself, its own version is the one to report from now on.
@@ -198,9 +233,8 @@ export class LinuxPlatform implements Platform {
     const options = {
       directories: config,
       hooks: this.#hooks,
-      services: Object.entries(config.services).map(
-        ([name, each]) => new Service(name, each, this.#hookOptions),
-      ),
+      services: new ServiceSet(config.services, this.#hookOptions),
+      management,
       isShuttingDown,
       shutdownWaitMs,
       signal,
@@ -208,7 +242,33 @@ export class LinuxPlatform implements Platform {
       log,
     };
     await new Activation(store, options).run();
+    this.#managed = management && readJournal(config.state_dir).managed;
+    await this.#reportFallback(store);
     return store.state.configuration?.status !== 'INSTALLED';
+  }
+
+  async #reportFallback(store: NodeStore): Promise<void> {
+    const { management, log } = this.#options;
+    const message = management?.takeFallback();
+    if (message === undefined) return;
+    log.error({ event: 'agent_upgrade_failed', why: message }, 'the previous agent runs again');
+    const { configuration } = store.state;
+    if (configuration?.status !== 'INSTALLED') return;
+    await store.save((state) => ({
+      ...state,
+      activationFailure: { runId: configurationIdOf(configuration), message },
+    }));
+  }
+
+  /** Returns each service with the paths of its own, installed and latest definitions, in any of which it may read a secret. */
+  #servicesWithAllPaths(): PlatformSettings['services'] {
+    const { config, management } = this.#options;
+    const journal = management && readJournal(config.state_dir);
+    const all = [config.services, journal?.managed?.services, journal?.new_managed?.services].flatMap(
+      (each) => Object.entries(each ?? {}),
+    );
+    const pathsOf = (name: string) => all.flatMap(([each, { paths }]) => (each === name ? paths : []));
+    return Object.fromEntries(all.map(([name]) => [name, { paths: pathsOf(name) }]));
   }
 
   /** State that was written under another name comes from a cloned disk or a renamed machine. */

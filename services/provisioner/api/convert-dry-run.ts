@@ -50,6 +50,7 @@ function toReply(reply: HelperReply): WireReply {
     retryAfter: retryAfterMs === undefined ? undefined : toDuration(retryAfterMs),
     ...(files.length > 0 && { files: { items: files.map(toHelperFile) } }),
     ...(directories.length > 0 && { directories: { items: directories.map(toHelperFile) } }),
+    ...(reply.managed && { managedJson: JSON.stringify(reply.managed) }),
   };
 }
 

@@ -26,6 +26,7 @@ export interface Configuration {
   /** The same for each named certificate. */
   readonly namedKeys?: readonly NodeFile[] | undefined;
   readonly secrets?: (SecretUse & { readonly salt: Buffer }) | undefined;
+  readonly managedJson?: string | undefined;
   /** The time until the first credential expires. The digest does not cover it. */
   readonly credentialsValidForMs?: number | undefined;
   /** The digest does not cover it. */

@@ -74,6 +74,15 @@ export function kindOfPart(part: string): CredentialKind | undefined {
   return credentialKinds.find((kind) => partNames[kind] === part);
 }
 
+/** Returns the key of `digests` for a setting of a managed agent, such as `(service nginx)`. */
+export function managedPartName(kind: 'service' | 'discovery' | 'agent release', name: string): string {
+  return `(${kind} ${name})`;
+}
+
+export function isManagedPart(part: string): boolean {
+  return /^\((?:service|discovery|agent release) .+\)$/.test(part);
+}
+
 /** The only key of `digests` if they are too large to store. */
 export const tooManyFiles = '(too many files to list)';
 

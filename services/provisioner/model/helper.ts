@@ -1,5 +1,6 @@
 // Defines the helper's input, reply and interface.
 
+import type { Architecture, ManagedSettings } from '../../../shared/agent/state/managed-settings.js';
 import type { Identity } from '../../../shared/model/identity.js';
 import type { NodeDirectory, NodeFile, SecretUse } from '../../../shared/model/node-files.js';
 import type { Secret } from '../../../shared/trust/secret.js';
@@ -38,6 +39,9 @@ export interface NodeSupport {
   readonly nodeSupportsCertificates?: boolean | undefined;
   readonly nodeSupportsNamedCertificates?: boolean | undefined;
   readonly nodeSupportsSecrets?: boolean | undefined;
+  readonly nodeIsManaged?: boolean | undefined;
+  /** Null if the agent cannot replace itself. */
+  readonly nodeArchitecture?: Architecture | null | undefined;
   /** Plans ignore it, because only an enrolled node can be updated. */
   readonly nodeIsEnrolled?: boolean | undefined;
 }
@@ -50,6 +54,8 @@ export function supportOf({ features, enrolment }: NodeDescription): NodeSupport
     nodeSupportsCertificates: features.certificates === true,
     nodeSupportsNamedCertificates: features.namedCertificates === true,
     nodeSupportsSecrets: features.secrets === true,
+    nodeIsManaged: features.managed === true,
+    nodeArchitecture: features.architecture ?? null,
     nodeIsEnrolled: enrolment !== undefined,
   };
 }
@@ -86,6 +92,8 @@ export interface HelperReply {
   readonly serverClaims?: ServerClaims;
   /** The certificates that the provisioner is to issue, if any. */
   readonly issueCertificate?: CertificateRequest;
+  /** The settings for the agent itself, if there are any. */
+  readonly managed?: ManagedSettings;
   /** Describes each key that was ignored because of its type. */
   readonly ignored?: readonly string[];
 }

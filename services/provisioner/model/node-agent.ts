@@ -1,5 +1,6 @@
 // Defines the interface for calling a node's agent, with its results and failures.
 
+import type { Architecture } from '../../../shared/agent/state/managed-settings.js';
 import type { StatusName } from '../../../shared/grpc/errors.js';
 import type { NodeMetadata } from '../../../shared/grpc/node-metadata.js';
 import type { BootId, Identity, RunId } from '../../../shared/model/identity.js';
@@ -25,6 +26,9 @@ export interface NodeFeatures {
   readonly originals?: boolean | undefined;
   readonly namedCertificates?: boolean | undefined;
   readonly secrets?: boolean | undefined;
+  readonly managed?: boolean | undefined;
+  /** Set if the agent can replace itself. */
+  readonly architecture?: Architecture | undefined;
 }
 
 /** The result of Identify, which requires no proof. */

@@ -63,6 +63,7 @@ export function configurationFrom(input: ConfigurationInput): Configuration {
     ...(certificates?.tlsKey && { tlsKey: certificates.tlsKey }),
     ...(certificates?.namedKeys && { namedKeys: certificates.namedKeys }),
     ...(reply.secrets && { secrets: { ...reply.secrets, salt: randomBytes(32) } }),
+    ...(reply.managed && { managedJson: JSON.stringify(reply.managed) }),
     ...(input.keepOriginals && { keepOriginals: true }),
     ...(input.credentialList && { credentials: input.credentialList }),
     ...(input.validForMs !== undefined && { credentialsValidForMs: input.validForMs }),

@@ -1,5 +1,6 @@
 // Pure functions that decide a run's next action from the helper's reply.
 
+import type { ManagedSettings } from '../../../shared/agent/state/managed-settings.js';
 import type { Identity } from '../../../shared/model/identity.js';
 import { clip } from '../../../shared/text.js';
 import type { Secret } from '../../../shared/trust/secret.js';
@@ -183,7 +184,19 @@ function missingFeature(reply: HelperReply, node: NodeSupport): string | undefin
   if (reply.secrets && node.nodeSupportsSecrets === false) return secretsUnsupported;
   if (reply.secrets && node.nodeIsEnrolled === false)
     return 'the profile uses secrets, which go only to enrolled nodes; turn node_keys on, or give the node an agent that has a node key';
-  return undefined;
+  return reply.managed && whyNotManageable(reply.managed, node);
+}
+
+function whyNotManageable(managed: ManagedSettings, node: NodeSupport): string | undefined {
+  const { nodeIsManaged, nodeArchitecture: architecture } = node;
+  if (nodeIsManaged === false)
+    return `the configuration has ${Object.keys(managed).join(' and ')}, which only a managed node accepts; set "managed: true" in the node's agent.yaml (agent 0.4.0 or later), or give the node another profile`;
+  if (managed.agent_release === undefined || architecture === undefined) return undefined;
+  if (architecture === null)
+    return 'the configuration has agent_release, but the agent cannot replace itself; install it from an agent package, and run it with its systemd unit';
+  return managed.agent_release[architecture]
+    ? undefined
+    : `agent_release has no archive for the node's architecture, ${architecture}`;
 }
 
 /** Returns the node's credentials, or the reason why they cannot be issued. */

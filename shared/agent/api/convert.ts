@@ -38,6 +38,7 @@ export function toConfiguration(request: ConfigureRequest): Configuration {
     credentialsValidForMs: request.credentialsValidFor && fromDuration(request.credentialsValidFor),
     credentials: fromWireCredentialList(request.credentials),
     keepOriginals: request.keepOriginals || undefined,
+    managedJson: request.managedJson,
   };
 }
 
@@ -66,6 +67,8 @@ export function fromAgentInfo(info: AgentInfo): IdentifyResponse {
       originals: true,
       namedCertificates: true,
       secrets: true,
+      managed: info.management && true,
+      architecture: info.management?.architecture,
       updates: info.nodeKey && true,
       installation: info.nodeKey && true,
     },

@@ -97,6 +97,7 @@ export class Agent {
       hasToken: token !== undefined || enrolment?.current !== undefined,
       nodeKey: enrolment?.proof,
       upgradable: platform.upgrade !== undefined,
+      management: platform.management,
       updateRunId: provisioning ? undefined : this.#options.store.state.configuration?.updateRunId,
     };
   }
@@ -182,7 +183,9 @@ export class Agent {
       upgradable,
       fileRules,
       ...facts,
-      factsDigest: enrolment && digestWithSettings(digestOfFacts(facts.factsJson), fileRules, upgradable),
+      factsDigest:
+        enrolment &&
+        digestWithSettings(digestOfFacts(facts.factsJson), fileRules, upgradable, platform.management),
       installation: await installation?.read(),
       renewalDue: installation && isRenewalDue?.(),
     };

@@ -6,6 +6,7 @@ import { checkNodeFiles } from '../../model/node-files.js';
 import { tryParseCertificate } from '../../tls/certificate-chain.js';
 import { isLowOrder } from '../../trust/low-order.js';
 import { publicKeyOfToken } from '../state/keys.js';
+import { parseManagedSettings } from '../state/managed-settings.js';
 import type { Settings } from '../state/settings.js';
 import { type Configuration, tlsKeysOf } from './configuration.js';
 import type { CsrSubject } from './own-keys.js';
@@ -18,7 +19,7 @@ const maxFileNameBytes = 255;
 /** Validates the arguments of Configure. */
 export function checkConfiguration(
   configuration: Configuration,
-  platform: Pick<Platform, 'resolveSslDir'>,
+  platform: Pick<Platform, 'resolveSslDir' | 'management'>,
   isRenewal = false,
 ): Violation[] {
   const settings = readSettings(configuration.configurationJson);
@@ -36,7 +37,17 @@ export function checkConfiguration(
     ...(ssl.ok ? [] : [{ field: 'ssl_dir', description: ssl.problem }]),
     ...checkPolicies('action_policies', configuration.actionPolicies, '.policy'),
     ...checkPolicies('opa_policies', configuration.opaPolicies, '.rego'),
+    ...checkManaged(configuration.managedJson, platform),
   ];
+}
+
+function checkManaged(json: string | undefined, { management }: Pick<Platform, 'management'>): Violation[] {
+  if (json === undefined) return [];
+  const field = 'managed_json';
+  if (management === undefined)
+    return [{ field, description: 'the node is not managed; only its own settings can change that' }];
+  const parsed = parseManagedSettings(tryParseJson(json));
+  return 'problem' in parsed ? [{ field: field + parsed.path, description: parsed.problem }] : [];
 }
 
 function checkRenewal(configuration: Configuration, settingCount: number): Violation[] {
@@ -47,6 +58,7 @@ function checkRenewal(configuration: Configuration, settingCount: number): Viola
     [configuration.actionPolicies.size > 0, 'action_policies', onlyCredentials],
     [configuration.opaPolicies.size > 0, 'opa_policies', onlyCredentials],
     [configuration.directories.length > 0, 'directories', onlyCredentials],
+    [configuration.managedJson !== undefined, 'managed_json', onlyCredentials],
     [keyPem !== '' && certificatePem === '', 'certificate_pem', 'is needed to renew key_pem'],
     [tlsKey !== undefined && files.length === 0, 'files', 'must have the certificate for tls_key'],
     [

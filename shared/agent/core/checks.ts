@@ -29,7 +29,7 @@ export interface AdmissionContext {
 
 /** The node state that the argument checks read. */
 export interface RequestContext {
-  readonly platform: Pick<Platform, 'resolveSslDir'>;
+  readonly platform: Pick<Platform, 'resolveSslDir' | 'management'>;
   /** True if a restart now would bring the node up in provisioning mode. */
   readonly enablesProvisioning: boolean;
 }

@@ -10,6 +10,7 @@ import { planRenewal, validityOf } from '../state/credential-times.js';
 import type { FileContent } from '../state/files.js';
 import { keyFilesOf, type OwnKeys } from '../state/key-files.js';
 import { grantsOfToken } from '../state/keys.js';
+import { managedSettingsSchema } from '../state/managed-settings.js';
 import type { CredentialFile } from '../state/node-state.js';
 import {
   adoptConfiguration,
@@ -102,6 +103,7 @@ export class ConfigurationCommitter {
       helperFiles,
       helperDirectories: configuration.directories,
       readOwnKeys: () => store.readOwnKeys(),
+      managed: validated.managed,
     });
     const credentialFiles = sentCredentials(configuration, files);
     const hasHelperFiles = helperFiles.length > 0;
@@ -112,6 +114,7 @@ export class ConfigurationCommitter {
         ...staged,
         ...(directories.length > 0 && { directories }),
         keepOriginals,
+        managed: validated.managed,
         links,
         enablesProvisioning: enables || undefined,
         secretPaths: secretPaths(configuration, files),
@@ -167,6 +170,7 @@ export class ConfigurationCommitter {
       readOwnKeys: async () => own,
       renewed: isRenewal ? installed : undefined,
       keptFiles,
+      managed: validated.managed,
     });
     if (isRenewal) await this.#checkRenewal(installed, files, configuration);
     const staying = stayingCredentials(configuration, installed, isRenewal);
@@ -181,6 +185,7 @@ export class ConfigurationCommitter {
         ...{ runId, kind, digest, replaces, status: 'COMMITTED', staging: staged.staging },
         files: staged.files.slice(0, files.length),
         keepOriginals: configuration.keepOriginals,
+        managed: validated.managed,
         secretPaths: secretPaths(configuration, files),
         // The paths of kept certificates are already resolved.
         links: links && [...new Set([...links, ...(keptFiles.length > 0 ? (installed.links ?? []) : [])])],
@@ -274,6 +279,9 @@ export class ConfigurationCommitter {
     if (!read.ok || !ssl.ok) throw new Error('the configuration reached the commit without validation');
     const match = matchNodeKeys(configuration, ssl.folder, { ecdhKeyPair, ...own });
     if (!match.ok) throw new RefusedError(match.refusal);
-    return { settings: read.settings, sslFolder: ssl.folder, privateKeyPem: match.privateKeyPem };
+    const { managedJson } = configuration;
+    const managed =
+      managedJson === undefined ? undefined : managedSettingsSchema.parse(JSON.parse(managedJson));
+    return { settings: read.settings, sslFolder: ssl.folder, privateKeyPem: match.privateKeyPem, managed };
   }
 }

@@ -4,6 +4,7 @@ import type { CredentialList } from '../../model/installation.js';
 import type { NodeDirectory, NodeFile, SecretUse } from '../../model/node-files.js';
 import type { FileContent } from '../state/files.js';
 import { caName, certificateName, privateKeyName, serverTokenFile, settingsFile } from '../state/layout.js';
+import type { ManagedSettings } from '../state/managed-settings.js';
 import { formatSettings, type Settings } from '../state/settings.js';
 
 export interface Configuration {
@@ -37,6 +38,8 @@ export interface Configuration {
   /** Undefined if the provisioner is older. */
   readonly credentials?: CredentialList | undefined;
   readonly keepOriginals?: true | undefined;
+  /** JSON text, as received. */
+  readonly managedJson?: string | undefined;
 }
 
 /** The values that validation derives from a configuration. */
@@ -46,6 +49,7 @@ export interface ValidatedConfiguration {
   readonly sslFolder: string;
   /** Decrypted. Empty if no key was sent. */
   readonly privateKeyPem: string;
+  readonly managed?: ManagedSettings | undefined;
 }
 
 /** Returns the files into which the node writes a TLS key. They are installed after `files`. */

@@ -7,7 +7,10 @@ import { type CommittedConfiguration, type CredentialFile, configurationIdOf } f
 import { parseCredential } from '../state/parse-credential.js';
 import type { Platform } from './platform.js';
 
-type Disk = Pick<Platform, 'fileOrigins' | 'hashFile' | 'readCredentialFile' | 'readSshHostKey'>;
+type Disk = Pick<
+  Platform,
+  'driftedPaths' | 'fileOrigins' | 'hashFile' | 'readCredentialFile' | 'readSshHostKey'
+>;
 type Hashes = ReadonlyMap<string, string | undefined>;
 
 export class InstallationReader {
@@ -35,7 +38,8 @@ export class InstallationReader {
       hashes.set(path, await this.#disk.hashFile(path));
     const modified = files
       .filter(({ path, sha256 }) => (hashes.get(path) ?? sha256) !== sha256)
-      .map(({ path }) => path);
+      .map(({ path }) => path)
+      .concat(this.#disk.driftedPaths?.() ?? []);
     const credentials: Credential[] = [];
     for (const file of credentialFiles) credentials.push(await this.#readCredential(file, hashes, modified));
     return {

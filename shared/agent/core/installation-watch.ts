@@ -48,7 +48,8 @@ export class InstallationWatch {
       const installationDigest = hash('sha256', JSON.stringify(installation), 'base64url').slice(0, 16);
       const facts = platform.factsDigest();
       const factsDigest =
-        facts && digestWithSettings(facts, platform.fileRules(), platform.upgrade !== undefined);
+        facts &&
+        digestWithSettings(facts, platform.fileRules(), platform.upgrade !== undefined, platform.management);
       const last = this.#current;
       if (installationDigest === last.installationDigest && factsDigest === last.factsDigest)
         return installation;

@@ -37,6 +37,8 @@ export function digestWithSettings(
   factsDigest: string,
   rules: FileRules | undefined,
   upgradable: boolean,
+  management?: object,
 ): string {
-  return hash('sha256', JSON.stringify([factsDigest, rules, upgradable]), 'base64url').slice(0, 16);
+  const settings = [rules, upgradable, ...(management ? [management] : [])];
+  return hash('sha256', JSON.stringify([factsDigest, ...settings]), 'base64url').slice(0, 16);
 }

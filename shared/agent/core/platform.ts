@@ -5,6 +5,7 @@ import type { FileOrigins, FileRules } from '../../model/file-rules.js';
 import type { NodeDirectory, NodeFile } from '../../model/node-files.js';
 import type { DirectoryPlan, FileContent } from '../state/files.js';
 import type { OwnKeys } from '../state/key-files.js';
+import type { Architecture, ManagedSettings } from '../state/managed-settings.js';
 import type { CommittedConfiguration } from '../state/node-state.js';
 import type { NodeStore } from '../state/node-store.js';
 import type { Facts } from './inventory.js';
@@ -25,6 +26,12 @@ export interface Platform {
 
   /** Describes the installed configuration, once for each boot. Returns undefined instead of throwing. */
   fileOrigins(configuration: CommittedConfiguration): FileOrigins | undefined;
+
+  /** Undefined unless the node is managed. `architecture` is set if the agent can replace itself. */
+  readonly management?: { readonly architecture: Architecture | undefined } | undefined;
+
+  /** Returns the paths, besides the delivered files, at which the node differs from its configuration. */
+  driftedPaths?(): readonly string[];
 
   /** How often an enrolled node checks its installed files. */
   readonly scanIntervalMs: number;
@@ -104,4 +111,6 @@ export interface FilePlanRequest {
   readonly renewed?: CommittedConfiguration | undefined;
   /** For an update: the installed files that stay, with the paths and owners that an earlier plan gave them. */
   readonly keptFiles?: readonly FileContent[];
+  /** The settings that come with the configuration. Their services' paths may be written. */
+  readonly managed?: ManagedSettings | undefined;
 }

@@ -4,6 +4,7 @@ import type { BootId, Identity, RunId } from '../../model/identity.js';
 import type { NodeKeyProof } from '../../trust/node-key.js';
 import type { Secret } from '../../trust/secret.js';
 import type { CsrWithKey } from './own-keys.js';
+import type { Platform } from './platform.js';
 
 /** The result of Identify. */
 export interface AgentInfo {
@@ -16,6 +17,7 @@ export interface AgentInfo {
   readonly hasToken: boolean;
   readonly nodeKey?: NodeKeyProof | undefined;
   readonly upgradable: boolean;
+  readonly management?: Platform['management'];
   /** The last update or renewal that the node has activated since it was provisioned. */
   readonly updateRunId?: RunId | undefined;
 }

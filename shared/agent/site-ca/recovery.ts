@@ -19,8 +19,8 @@ import type { SiteCa } from './site-ca.js';
 
 export interface CaRecoveryOptions {
   readonly ca: Pick<SiteCa, 'apply'>;
-  /** The host:port of each discovery service's node listener. */
-  readonly addresses: readonly string[];
+  /** Returns the host:port of each discovery service's node listener. */
+  readonly addresses: () => readonly string[];
   readonly proxy?: HttpProxy | undefined;
   readonly clock: Clock;
   readonly random: Random;
@@ -68,7 +68,7 @@ export class CaRecovery {
     const { addresses, clock, random } = this.#options;
     if (clock.monotonic() < this.#notBefore) return;
     this.#notBefore = Number.POSITIVE_INFINITY;
-    await Promise.all(addresses.map((address) => this.#fetch(address)));
+    await Promise.all(addresses().map((address) => this.#fetch(address)));
     this.#notBefore = clock.monotonic() + backoffMs(++this.#attempts, backoff, random);
   }
 

@@ -3,6 +3,7 @@
 import { z } from 'zod';
 import { parseIdentity, parseRunId } from '../../model/identity.js';
 import { credentialKinds } from '../../model/installation.js';
+import { storedSettingsSchema } from './managed-settings.js';
 import type { CommittedConfiguration, NodeState, StoredLockHolder } from './node-state.js';
 
 /** The manifest is corrupt or has an unknown format. */
@@ -58,6 +59,7 @@ const configurationSchema = z.object({
   links: z.array(z.string()).optional(),
   secret_paths: z.array(z.string()).optional(),
   keep_originals: z.literal(true).optional(),
+  managed: storedSettingsSchema.optional(),
   enables_provisioning: z.literal(true).optional(),
   credentials: z.object({ issued_at: z.number(), renew_at: z.number(), expires_at: z.number() }).nullish(),
   update_run_id: runId.optional(),
@@ -180,6 +182,7 @@ function encodeConfiguration(configuration: CommittedConfiguration): z.input<typ
     links: configuration.links && [...configuration.links],
     secret_paths: configuration.secretPaths && [...configuration.secretPaths],
     keep_originals: configuration.keepOriginals,
+    managed: configuration.managed,
     enables_provisioning: configuration.enablesProvisioning,
     credentials: times && { issued_at: times.issuedAt, renew_at: times.renewAt, expires_at: times.expiresAt },
     update_run_id: configuration.updateRunId,
@@ -204,6 +207,7 @@ function decodeConfiguration(configuration: z.output<typeof configurationSchema>
     links: configuration.links,
     secretPaths: configuration.secret_paths,
     keepOriginals: configuration.keep_originals,
+    managed: configuration.managed,
     enablesProvisioning: configuration.enables_provisioning,
     credentials: times && { issuedAt: times.issued_at, renewAt: times.renew_at, expiresAt: times.expires_at },
     updateRunId: configuration.update_run_id,

@@ -4,6 +4,7 @@
 import type { Identity, RunId } from '../../model/identity.js';
 import type { Credential, NamedCertificate } from '../../model/installation.js';
 import type { DirectoryPlan } from './files.js';
+import type { ManagedSettings } from './managed-settings.js';
 
 /** The stage that a run has reached on the node. A run without a record is at stage NONE. */
 export type RecordedStage =
@@ -68,6 +69,8 @@ export interface CommittedConfiguration {
   readonly keepOriginals?: true | undefined;
   /** The symbolic links in the requested paths. Undefined if an older version committed the configuration. */
   readonly links?: readonly string[] | undefined;
+  /** The agent's settings that await activation. From then on, the platform keeps them. */
+  readonly managed?: ManagedSettings | undefined;
   /** The files that hold a secret. */
   readonly secretPaths?: readonly string[] | undefined;
   /** Null if no credential expires. Undefined if an older version committed the configuration. */

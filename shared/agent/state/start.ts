@@ -22,7 +22,13 @@ function finalizeConfiguration(state: NodeState, provisioning: boolean, now: num
     case 'WITHDRAWN':
       return { ...state, configuration: undefined };
     case 'COMMITTED': {
-      const installed = { ...configuration, status: 'INSTALLED', staging: '', replaces: [] } as const;
+      const installed = {
+        ...configuration,
+        status: 'INSTALLED',
+        staging: '',
+        replaces: [],
+        managed: undefined,
+      } as const;
       const next: NodeState = { ...state, configuration: installed };
       return provisioning ? next : confirmRun({ ...next, lockHolder: undefined, formerLockHolders: [] }, now);
     }

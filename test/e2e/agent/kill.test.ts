@@ -1,8 +1,8 @@
-import { writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { snapshot } from '../../support/directory-snapshot.js';
-import { Site } from './site.js';
+import { Site, slipway } from './site.js';
 
 const preload = new URL('./kill-at.mjs', import.meta.url).href;
 const maxKillPoints = 60;
@@ -35,6 +35,17 @@ async function killAt(site: Site, point: number, activate: string): Promise<stri
     await agent.stop('SIGKILL');
     return undefined;
   }
+
+  // As early in a boot, before any service starts.
+  const recovered = await slipway(
+    ['agent', 'recover', '--config', join(site.directory, 'agent.yaml')],
+    settings,
+  );
+  expect(recovered, `point ${point}`).toMatchObject({ code: 0 });
+  const contents = ['a', 'b', existsSync(join(directory, 'sub/c')) ? 'sub/c' : 'sub'].map((path) =>
+    readFileSync(join(directory, path), 'utf8'),
+  );
+  expect(new Set(contents).size, `point ${point}`).toBe(1);
 
   const next = site.agent({ ...settings, SLIPWAY_DISCOVERY: '127.0.0.1:1' });
   await next.logged(/"provisioning":/);

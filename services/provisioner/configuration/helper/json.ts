@@ -134,3 +134,19 @@ const errorMessages: Readonly<Record<string, string>> = {
   InvalidEscapeCharacter: 'string has an unknown escape',
   InvalidCharacter: 'string has an unescaped control character',
 };
+
+/** Converts a tree to plain data. An integer that a number cannot hold becomes a string. */
+export function toPlain(value: JsonValue): unknown {
+  switch (value.type) {
+    case 'object':
+      return Object.fromEntries(value.members.map((member) => [member.key, toPlain(member.value)]));
+    case 'array':
+      return value.items.map(toPlain);
+    case 'number':
+      return Math.abs(Number(value.text)) > Number.MAX_SAFE_INTEGER ? value.text : Number(value.text);
+    case 'null':
+      return null;
+    default:
+      return value.value;
+  }
+}

@@ -1,5 +1,9 @@
 // Parses and validates the helper's JSON reply.
 
+import {
+  type ManagedSettings,
+  parseManagedSettings,
+} from '../../../../shared/agent/state/managed-settings.js';
 import { DurationError, durationMs } from '../../../../shared/config/durations.js';
 import { type Identity, parseIdentity } from '../../../../shared/model/identity.js';
 import { Secret } from '../../../../shared/trust/secret.js';
@@ -18,7 +22,7 @@ import {
   stringMapField,
   stringsField,
 } from './fields.js';
-import { JsonError, parseJson } from './json.js';
+import { JsonError, parseJson, toPlain } from './json.js';
 import { checkCertificateFiles, readCertificateRequest } from './reply-certificates.js';
 import { readFiles } from './reply-files.js';
 
@@ -94,7 +98,7 @@ function readReply(fields: ReadonlyMap<string, Field>, filesEnabled: boolean): H
 /** A helper may use these names for data of its own, so a value of another type is ignored with a warning. */
 function readOptionalKeys(
   fields: ReadonlyMap<string, Field>,
-): Pick<HelperReply, 'refuse' | 'issueCertificate' | 'ignored'> {
+): Pick<HelperReply, 'refuse' | 'issueCertificate' | 'managed' | 'ignored'> {
   const ignored: string[] = [];
   const ofType = (key: string, type: Field['value']['type'], expected: string) => {
     const field = fields.get(key);
@@ -105,11 +109,25 @@ function readOptionalKeys(
   const refuse = booleanField(ofType('refuse', 'boolean', 'true or false'));
   const request = ofType('issue_certificate', 'object', 'an object with tls or ssh');
   const issueCertificate = request && readCertificateRequest(request);
+  const managed = readManaged(ofType('managed_agent', 'object', 'an object'));
   return {
+    ...(managed && { managed }),
     ...(refuse && { refuse }),
     ...(issueCertificate && { issueCertificate }),
     ...(ignored.length > 0 && { ignored }),
   };
+}
+
+/** Returns undefined for settings that change nothing, so that every node accepts them. */
+function readManaged(field: Field | undefined): ManagedSettings | undefined {
+  if (field === undefined) return undefined;
+  // Many languages print null for a value that is not set.
+  const json = JSON.stringify(toPlain(field.value), (_key, value: unknown) => value ?? undefined);
+  const parsed = parseManagedSettings(JSON.parse(json));
+  if ('problem' in parsed) throw new FieldError(`${field.path}${parsed.path}: ${parsed.problem}`);
+  const { services = {}, ...others } = parsed.settings;
+  const settings = Object.keys(services).length > 0 ? parsed.settings : others;
+  return Object.keys(settings).length > 0 ? settings : undefined;
 }
 
 function secretOf(text: string): Secret | undefined {

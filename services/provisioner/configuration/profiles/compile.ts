@@ -2,6 +2,7 @@
 
 import { isUtf8 } from 'node:buffer';
 import { findSettingProblem } from '../../../../shared/agent/core/arguments.js';
+import { isMap } from '../../../../shared/config/freeze.js';
 import { maxFilesBytes } from '../../../../shared/model/node-files.js';
 import { ProfileError } from '../../model/profile.js';
 import { normalizeCell } from './column-types.js';
@@ -50,6 +51,14 @@ const scalars = {
   collectives: ['name', ''],
   pub_subjects: ['name', ''],
 } as const satisfies Record<string, readonly [Use, string]>;
+
+/** The same for the settings of a managed agent. Any word is valid for the other keys. */
+const managedSamples: Readonly<Record<string, string>> = {
+  paths: '/sample',
+  version: '1.0.0',
+  url: 'https://example.net/',
+  sha256: '0'.repeat(64),
+};
 
 /** @throws ProfileError for the first problem that does not depend on a node */
 export async function compileProfile(settings: ProfileSettings, context: CompileContext): Promise<Profile> {
@@ -145,6 +154,7 @@ class Compiler {
     const settings = this.#settings;
     const { certificate: tls, ssh_host_certificate: ssh, supplied_certificate: supplied = {} } = settings;
     const { ssldir, ...pem } = supplied;
+    const { services, discovery, agent_release } = settings;
     const files = [];
     for (const [index, { content, template, source, ...rest }] of (settings.files ?? []).entries()) {
       const path = ['files', index];
@@ -189,7 +199,27 @@ class Compiler {
       server_claims: settings.server_claims && this.#scalars(settings.server_claims, ['server_claims']),
       action_policies: await this.#documents(settings.action_policies, 'action_policies'),
       opa_policies: await this.#documents(settings.opa_policies, 'opa_policies'),
+      managed_agent:
+        (services ?? discovery ?? agent_release) && this.#managed({ services, discovery, agent_release }, []),
     };
+  }
+
+  /** Compiles every string in the settings for a managed agent. */
+  #managed(value: unknown, path: KeyPath): unknown {
+    if (Array.isArray(value)) return value.map((item, index) => this.#managed(item, [...path, index]));
+    if (isMap(value))
+      return Object.fromEntries(
+        Object.entries(value).map(([key, inner]) => [key, this.#managed(inner, [...path, key])]),
+      );
+    if (typeof value !== 'string') return value;
+    const key = path.findLast((part) => typeof part === 'string') ?? '';
+    const template = this.#template(value, key === 'paths' ? 'path' : 'command', path);
+    if (template.reads('facts', 'labels'))
+      throw new ProfileError(
+        `${this.#context.locate(path)}: ${path[0]} cannot use facts or labels, because a node can report anything; use match, data or vars`,
+      );
+    if (template.literal === undefined) this.samples.set(template, managedSamples[key] ?? 'sample');
+    return template;
   }
 
   /** Compiles the keys that are listed in `scalars`, and copies the others. */

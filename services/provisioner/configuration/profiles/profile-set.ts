@@ -7,7 +7,7 @@ import { HelperError, type HelperInput, type HelperReply } from '../../model/hel
 import type { Inventory } from '../../model/inventory.js';
 import { ProfileError, type ProfileReply } from '../../model/profile.js';
 import { tpmFields } from '../../model/tpm.js';
-import { JsonError, type JsonValue, parseJson } from '../helper/json.js';
+import { JsonError, parseJson, toPlain } from '../helper/json.js';
 import { parseReply } from '../helper/reply.js';
 import { columnName, type DataTable, rowOf } from './data-table.js';
 import { RenderBudget } from './liquid/render-budget.js';
@@ -112,6 +112,7 @@ const profileKeys: readonly (readonly [RegExp, string])[] = [
   [/^issue_certificate\.certificates/, 'certificates'],
   [/^issue_certificate(?=:)/, 'certificates'],
   [/^issue_certificate\.ssh/, 'ssh_host_certificate'],
+  [/^managed_agent\./, ''],
 ];
 
 /** Far more than a valid reply has, and far less than a string can hold. */
@@ -159,7 +160,7 @@ export function buildReply(
       .sort((a, b) => b.length - a.length)
       .reduce((each, quotation) => each.replaceAll(quotation, ' (from the data file)'), cause.message);
     const message = profileKeys.reduce((each, [key, name]) => each.replace(key, name), redacted);
-    const path = (message.split(':', 1)[0]?.match(/\w+/g) ?? []).map((part) =>
+    const path = (message.split(':', 1)[0]?.match(/[\w-]+/g) ?? []).map((part) =>
       /^\d+$/.test(part) ? Number(part) : part,
     );
     throw new ProfileError(`${profile.locate(path)}: ${message}`);
@@ -200,21 +201,6 @@ export function readJson(text: string, description: string): unknown {
   } catch (cause) {
     if (!(cause instanceof JsonError)) throw cause;
     throw new ProfileError(`cannot parse ${description}: ${cause.message}`, { cause });
-  }
-}
-
-function toPlain(value: JsonValue): unknown {
-  switch (value.type) {
-    case 'object':
-      return Object.fromEntries(value.members.map((member) => [member.key, toPlain(member.value)]));
-    case 'array':
-      return value.items.map(toPlain);
-    case 'number':
-      return Math.abs(Number(value.text)) > Number.MAX_SAFE_INTEGER ? value.text : Number(value.text);
-    case 'null':
-      return null;
-    default:
-      return value.value;
   }
 }
 

@@ -104,6 +104,18 @@ const secretName = z
   .string()
   .regex(/^\w[\w.-]{0,252}$/, 'expected a file name of letters, digits, "_", "." and "-"');
 
+const service = map({
+  paths: oneOrMore(z.string()).describe("The directories that hold the service's files."),
+  activate: filled.optional().describe('Runs once if one of those files has changed.'),
+  check: filled.optional().describe('Retried after activate until it exits with 0.'),
+  rollback: filled.optional().describe('Runs after a failure, when the previous files are back.'),
+  deactivate: filled
+    .optional()
+    .describe('Stops the service if it is dropped, or the disk boots under another name.'),
+}).meta({ id: 'service' });
+
+const archive = map({ url: filled, sha256: filled }).optional().describe("The agent's tar archive.");
+
 /** The keys that a part can have too. */
 const partFields = {
   vars: z.record(z.string(), z.unknown()).optional().describe('Values for templates, as vars.NAME.'),
@@ -145,6 +157,11 @@ const partFields = {
   action_policies: z.record(z.string(), document).optional().describe('Policy files, ending in .policy.'),
   opa_policies: z.record(z.string(), document).optional().describe('Policy files, ending in .rego.'),
   upgrade: text.optional().describe('The release to install first.'),
+  services: z.record(z.string(), service).optional().describe('For managed nodes: services by name.'),
+  discovery: oneOrMore(z.string()).optional().describe("For managed nodes: discovery's addresses."),
+  agent_release: map({ version: filled, amd64: archive, arm64: archive })
+    .optional()
+    .describe('For managed nodes: the version of the agent.'),
 };
 
 const part = map(partFields);

@@ -72,7 +72,7 @@ export class Template {
     budget.characters -= text.length;
     if (budget.characters < 0 || text.length > maxFilesBytes)
       throw new ProfileError(`${this.#locate(1)}: the output is too large; the limit is 16 MiB`);
-    if (this.use !== 'text' && controlCharacter.test(text))
+    if (this.use !== 'text' && this.use !== 'command' && controlCharacter.test(text))
       throw new ProfileError(`${this.#locate(1)}: the result ${rules.line.problem}`);
     return text;
   }
@@ -89,7 +89,8 @@ export class Template {
       identity,
       extensions,
       tpm,
-      labels,
+      // The compiler rejects a command that reads labels, but the parser can miss a reference.
+      labels: use === 'command' ? undefined : labels,
       // The first use of the facts parses them, which can take longer than the rendering.
       facts: this.reads('facts') ? variables.facts : undefined,
       data: typedRow(data, table, use),
@@ -139,7 +140,11 @@ function typedRow(
   return Object.fromEntries(
     Object.entries(row ?? {}).map(([column, cell]) => [
       column,
-      trusted(typedValue(cell, table?.types.get(column)) ?? emptyNumber(column), use),
+      // A cell must not become shell syntax. Only vars may, because they are written in the same file as the command.
+      trusted(
+        typedValue(cell, table?.types.get(column)) ?? emptyNumber(column),
+        use === 'command' ? 'text' : use,
+      ),
     ]),
   );
 }

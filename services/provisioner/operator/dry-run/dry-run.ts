@@ -146,6 +146,8 @@ async function inputOf({ inputs, storedInput }: DryRunOptions, identity: Identit
       nodeSupportsCertificates: last.nodeSupportsCertificates,
       nodeSupportsNamedCertificates: last.nodeSupportsNamedCertificates,
       nodeSupportsSecrets: last.nodeSupportsSecrets,
+      nodeIsManaged: last.nodeIsManaged,
+      nodeArchitecture: last.nodeArchitecture,
       nodeIsEnrolled: last.nodeIsEnrolled,
     };
   const message = `no recent helper input is cached for ${identity}; pass one with slipway helper test --input FILE`;

@@ -61,7 +61,8 @@ export function refusedByAgents(
     csrSslDir: node.hasCsr ? 'ssl' : '',
     keyDirectory: '',
   });
-  const invalid = checkConfiguration({ ...request, digest: '' }, platform)
+  // The reply's parser and the feature check have already covered the managed settings.
+  const invalid = checkConfiguration({ ...request, digest: '', managedJson: undefined }, platform)
     .slice(0, maxProblems)
     .map(
       ({ field, description }) =>

@@ -1,5 +1,6 @@
 // Converts node requests and replies between wire and domain types. Validates the format of every reply.
 
+import { architectures } from '../../../../shared/agent/state/managed-settings.js';
 import { messageOf } from '../../../../shared/errors.js';
 import {
   type ConfigureRequest,
@@ -84,6 +85,8 @@ export function toNodeDescription(reply: IdentifyResponse, certificateSha256 = '
     originals,
     namedCertificates,
     secrets,
+    managed: reply.features?.managed,
+    architecture: architectures.find((each) => each === reply.features?.architecture),
   };
   const updateRunId = parseRunId(reply.updateRunId ?? '');
   const description = { identity, bootId, challenge, provisioning, version, features, updateRunId };
@@ -210,6 +213,7 @@ export function toConfigureRequest(configuration: Configuration): ConfigureReque
     ...(configuration.secrets && {
       secrets: { ...configuration.secrets, paths: [...configuration.secrets.paths] },
     }),
+    ...(configuration.managedJson && { managedJson: configuration.managedJson }),
     ...(configuration.tlsKey && { tlsKey: configuration.tlsKey }),
     ...(configuration.credentialsValidForMs !== undefined && {
       credentialsValidFor: toDuration(configuration.credentialsValidForMs),

@@ -5,7 +5,14 @@ import type { Identity } from '../../../../shared/model/identity.js';
 import { collectivesOf, minAbsoluteExp } from '../../credentials/tokens/server-claims.js';
 import { tlsIdOf, tlsRequestsOf } from '../../model/certificate-request.js';
 import type { Delivery } from '../../model/delivery.js';
-import { kindOfPart, partNameOf, partNames, tooManyFiles } from '../../model/delivery.js';
+import {
+  isManagedPart,
+  kindOfPart,
+  managedPartName,
+  partNameOf,
+  partNames,
+  tooManyFiles,
+} from '../../model/delivery.js';
 import type { HelperReply } from '../../model/helper.js';
 
 /** A path, its attributes as JSON data, and its content. */
@@ -71,6 +78,12 @@ function* partsOf(reply: HelperReply, hasServerToken: boolean): Generator<Part> 
     yield [partNames.HELPER_CERTIFICATE, reply.certificate, reply.key?.reveal() ?? ''];
   if (reply.ca !== '') yield [partNames.CA, [], reply.ca];
   if (reply.ssldir !== '') yield [partNames.SSL_DIRECTORY, reply.ssldir];
+  const { services = {}, discovery, agent_release: release } = reply.managed ?? {};
+  for (const [name, service] of Object.entries(services)) yield [managedPartName('service', name), service];
+  if (discovery) yield [managedPartName('discovery', discovery.join(', ')), []];
+  // The same archive at another URL changes nothing on a node.
+  if (release)
+    yield [managedPartName('agent release', release.version), [release.amd64?.sha256, release.arm64?.sha256]];
   if (!hasServerToken) return;
   const { ou = '', exp = minAbsoluteExp, pubSubjects = [], permissions = {} } = serverClaims;
   const granted = Object.entries(permissions).flatMap(([name, isGranted]) => (isGranted ? [name] : []));
@@ -87,7 +100,7 @@ function omitIfAllUnset(...attributes: readonly unknown[]): readonly unknown[] {
 export function pathsOf(digests: Delivery['digests']): string[] {
   const others = new Set<string>(Object.values(partNames));
   return Object.keys(digests)
-    .filter((path) => !others.has(path) && !kindOfPart(path))
+    .filter((path) => !others.has(path) && !kindOfPart(path) && !isManagedPart(path))
     .sort();
 }
 

@@ -2,6 +2,7 @@
 
 import { deflateRawSync, inflateRawSync } from 'node:zlib';
 import { z } from 'zod';
+import { architectures } from '../../../../shared/agent/state/managed-settings.js';
 import { fileRulesSchema } from '../../../../shared/model/file-rules.js';
 import type { HelperInput } from '../../model/helper.js';
 import type { NodeRecord } from '../../model/node-record.js';
@@ -40,6 +41,8 @@ const schema = z.object({
   nodeSupportsCertificates: z.boolean().optional(),
   nodeSupportsNamedCertificates: z.boolean().default(false),
   nodeSupportsSecrets: z.boolean().default(false),
+  nodeIsManaged: z.boolean().default(false),
+  nodeArchitecture: z.enum(architectures).nullable().catch(null),
 });
 
 /** Returns undefined if the input is too large. `previous` is left out, so that more runs have an identical input. */

@@ -161,6 +161,8 @@ export class InstallationTracker {
     // The stored delivery shows that this site sent the run, even if a crash has lost its events.
     const isUnrecorded =
       delivery !== undefined && runId > expected && match.configurationId === match.lastDelivered;
+    // A managed node has the run's files, but reports a failure, if its new agent kept crashing.
+    if (run?.reason === 'ACTIVATION_FAILED') return;
     if (run ? run.state !== 'CONFIRMED' : isUnrecorded) {
       const { credentialExpiresAt, profile = '', revision = '' } = delivery ?? {};
       const isRenewal = run ? run === renewal : delivery?.renewal === true;

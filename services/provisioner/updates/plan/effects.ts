@@ -11,11 +11,12 @@ import {
   serverTokenFile,
   sslFolder,
 } from '../../../../shared/agent/state/layout.js';
-import { fileId, isWithin } from '../../../../shared/model/file-rules.js';
+import { type ManagedSettings, servicePaths } from '../../../../shared/agent/state/managed-settings.js';
+import { type FileRules, fileId, isWithin } from '../../../../shared/model/file-rules.js';
 import { credentialId, type Installation } from '../../../../shared/model/installation.js';
 import { plannedFiles } from '../../model/certificate-files.js';
 import { tlsIdOf, tlsRequestsOf } from '../../model/certificate-request.js';
-import { kindOfPart, partNameOf, partNames, tooManyFiles } from '../../model/delivery.js';
+import { kindOfPart, managedPartName, partNameOf, partNames, tooManyFiles } from '../../model/delivery.js';
 import type { DeliveryMatch } from '../../model/delivery-match.js';
 import type { HelperInput } from '../../model/helper.js';
 import { keptCertificates, type UpdateContext } from '../../model/update-changes.js';
@@ -33,6 +34,7 @@ export interface PlannedUpdate extends UpdateContext {
   readonly match: DeliveryMatch;
   readonly input: HelperInput;
   readonly installation: Installation | undefined;
+  readonly managed?: ManagedSettings | undefined;
 }
 
 /** A file, or a directory with a trailing slash. */
@@ -45,7 +47,7 @@ interface Entry {
 
 /** Returns the paths that the agent's settings do not allow, as far as it has reported them. */
 export function refusedPaths(update: PlannedUpdate): string[] {
-  const { fileRules: rules } = update.input.inventory;
+  const rules = rulesOf(update);
   if (rules === undefined) return [];
   // Without the node's report, an installed path may be allowed through a link.
   const accepted = entriesOf(update.installation?.origins ? undefined : update.match.installed, update);
@@ -63,7 +65,7 @@ export function effectsOf(update: PlannedUpdate): Effects {
   const { match, next, input, installation } = update;
   const { modifiedPaths = [], modifiedCount = 0 } = installation ?? {};
   const isListed = ![match.installed, next].some((each) => each?.digests[tooManyFiles]);
-  const rules = isListed ? input.inventory.fileRules : undefined;
+  const rules = isListed ? rulesOf(update) : undefined;
   const before = entriesOf(isListed ? match.installed : undefined, update);
   const after = entriesOf(next, update);
   const dropped = [...before]
@@ -83,9 +85,17 @@ export function effectsOf(update: PlannedUpdate): Effects {
       modifiedPaths.includes(target)
     );
   };
+  const owns = (paths: readonly string[], targets: readonly string[]) =>
+    targets.some((target) => !target.endsWith('/') && isBelow(target, paths));
+  const isRedefined = (name: string) => {
+    const part = managedPartName('service', name);
+    return part in next.digests && match.installed?.digests[part] !== next.digests[part];
+  };
   const ownersOf = (targets: readonly string[]) =>
     (rules?.services ?? [])
-      .filter(({ paths }) => targets.some((target) => !target.endsWith('/') && isBelow(target, paths)))
+      .filter(
+        ({ name, paths }) => owns(paths, targets) || (isRedefined(name) && owns(paths, [...after.keys()])),
+      )
       .map(({ name }) => name);
   const written = [...after].flatMap(([target, entry]) => (isWritten(target, entry) ? target : []));
   const services = ownersOf([
@@ -107,6 +117,36 @@ export function effectsOf(update: PlannedUpdate): Effects {
   };
 }
 
+/** Returns the agent's own rules, with the services that the update sends to a managed node. */
+function rulesOf(update: PlannedUpdate): FileRules | undefined {
+  const { fileRules: rules } = update.input.inventory;
+  const { services: sent } = update.managed ?? {};
+  if (rules === undefined || sent === undefined) return rules;
+  const locate = locator(update);
+  const withHooks = Object.entries(sent).filter(([, { activate, check }]) => activate ?? check);
+  return {
+    ...rules,
+    allowed: rules.allowed.concat(servicePaths(update.managed).map(locate)),
+    services: rules.services
+      .filter(({ name }) => !Object.hasOwn(sent, name))
+      .concat(withHooks.map(([name, { paths }]) => ({ name, paths: paths.map(locate) }))),
+  };
+}
+
+/** Returns a function that makes a path absolute, and follows the symbolic links that the node has reported. */
+function locator({ input, installation }: PlannedUpdate): (path: string) => string {
+  const { configDir = '/(config_dir)', links = [] } = input.inventory.fileRules ?? {};
+  const targets = new Map(
+    links.concat(installation?.origins?.links ?? []).map(({ path, target }) => [path, target]),
+  );
+  const follow = (parent: string, name: string) =>
+    targets.get(posix.join(parent, name)) ?? posix.join(parent, name);
+  return (path) => {
+    const absolute = posix.resolve('/', configDir, path);
+    return targets.size > 0 ? absolute.split('/').reduce(follow, '/') : absolute;
+  };
+}
+
 function fateOf(
   target: string,
   after: ReadonlyMap<string, Entry>,
@@ -122,27 +162,15 @@ function fateOf(
 }
 
 /** Returns the entries of a configuration by their location on the node. */
-function entriesOf(
-  delivery: UpdateContext['next'] | undefined,
-  { input, match, installation }: PlannedUpdate,
-): Map<string, Entry> {
+function entriesOf(delivery: UpdateContext['next'] | undefined, update: PlannedUpdate): Map<string, Entry> {
+  const { input, match } = update;
   const entries = new Map<string, Entry>();
   if (delivery === undefined) return entries;
   const { digests, credentials } = delivery;
-  const { configDir = '/(config_dir)', links = [] } = input.inventory.fileRules ?? {};
-  const targets = new Map(
-    links.concat(installation?.origins?.links ?? []).map(({ path, target }) => [path, target]),
-  );
-  const follow = (parent: string, name: string) =>
-    targets.get(posix.join(parent, name)) ?? posix.join(parent, name);
+  const locate = locator(update);
   const add = (part: string, ...paths: string[]) => {
     for (const path of paths) {
-      const absolute = posix.resolve(
-        '/',
-        configDir,
-        path.replace(/^opa\/(?=[^/]+\.rego$)/, 'policies/rego/'),
-      );
-      const target = targets.size > 0 ? absolute.split('/').reduce(follow, '/') : absolute;
+      const target = locate(path.replace(/^opa\/(?=[^/]+\.rego$)/, 'policies/rego/'));
       entries.set(path.endsWith('/') ? `${target}/` : target, { path, part });
     }
   };

@@ -320,6 +320,7 @@ export class Planner {
       match,
       input,
       installation,
+      managed: reply.managed,
       next: { ...next, credentials: { ...next.credentials, helperSigns } },
     };
     const failure = predictFailure(input, reply, {

@@ -25,6 +25,11 @@ export const rules = {
     problem:
       'may have only letters, digits, ".", ":", "-" and "_", unless it is a data cell without a filter',
   },
+  command: {
+    forbidden: /[^\w@%+=:,./-]/,
+    problem:
+      'may have only letters, digits and "_@%+=:,./-", because a shell or the agent would interpret other characters',
+  },
 } as const;
 
 export type Use = keyof typeof rules;

@@ -11,7 +11,8 @@ export const adviceByReason: Readonly<Record<Reason, string>> = {
   IDENTITY_MISMATCH:
     'If the address was reassigned, the next report corrects it. Otherwise, look for two machines behind one address, which need trust_advertised_host in discovery',
   NOT_PROVISIONING: 'Nothing, if the node is configured. Otherwise, return it to provisioning mode',
-  FEATURE_MISSING: 'Give the node a provisioning token, upgrade its agent, or disable the feature',
+  FEATURE_MISSING:
+    'Give the node a provisioning token, upgrade its agent, make it managed, or disable the feature',
   PROOF_INVALID:
     "Add the node's secret to token or token_file. During a rotation, list both the old and the new secret",
   SECRET_MISMATCH:

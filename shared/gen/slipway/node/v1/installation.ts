@@ -96,7 +96,7 @@ export interface FileOrigins {
 
 /**
  * The agent's settings that decide where it writes and which hooks it runs. Paths are absolute, without symbolic links.
- * The message is ignored if it exceeds 16 KiB as JSON.
+ * The services that a site has sent to a managed node are left out. The message is ignored if it exceeds 16 KiB as JSON.
  */
 export interface FileRules {
   /** The directory at which relative paths start. */

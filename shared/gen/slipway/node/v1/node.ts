@@ -209,7 +209,18 @@ export interface Features {
     | boolean
     | undefined;
   /** True if the agent implements ConfigureRequest.secrets. */
-  secrets?: boolean | undefined;
+  secrets?:
+    | boolean
+    | undefined;
+  /** True if the node's own settings let it accept ConfigureRequest.managed_json. */
+  managed?:
+    | boolean
+    | undefined;
+  /**
+   * Set with `managed` if the agent can replace itself: the architecture of the archive that it needs, "amd64" or
+   * "arm64". GetInventoryResponse.facts_digest must change with both fields.
+   */
+  architecture?: string | undefined;
 }
 
 /** The request for GetJwt. */
@@ -377,7 +388,7 @@ export interface UpdateReleaseResponse {
  * If the request has keys, `files` and `directories` are hashed even if they are empty. The items of `named_keys`
  * and then `tls_key` follow as one list of files.
  *
- * If `secrets` is set, its salt is hashed last.
+ * If `secrets` is set, its salt is hashed next. If `managed_json` is set, it is hashed last.
  */
 export interface ConfigureRequest {
   /**
@@ -452,7 +463,14 @@ export interface ConfigureRequest {
     | FileList
     | undefined;
   /** Set if the configuration contains secrets. Sent only with Features.secrets. */
-  secrets?: SecretUse | undefined;
+  secrets?:
+    | SecretUse
+    | undefined;
+  /**
+   * The agent's own settings, as the JSON object `managed_agent` of a helper's reply. They replace those of the earlier
+   * configuration in the same commit, and a renewal keeps them. Sent only with Features.managed.
+   */
+  managedJson?: string | undefined;
 }
 
 export interface ConfigureRequest_ActionPoliciesEntry {
@@ -864,6 +882,8 @@ function createBaseFeatures(): Features {
     originals: undefined,
     namedCertificates: undefined,
     secrets: undefined,
+    managed: undefined,
+    architecture: undefined,
   };
 }
 
@@ -904,6 +924,12 @@ export const Features: MessageFns<Features> = {
     }
     if (message.secrets !== undefined) {
       writer.uint32(96).bool(message.secrets);
+    }
+    if (message.managed !== undefined) {
+      writer.uint32(104).bool(message.managed);
+    }
+    if (message.architecture !== undefined) {
+      writer.uint32(114).string(message.architecture);
     }
     return writer;
   },
@@ -1017,6 +1043,22 @@ export const Features: MessageFns<Features> = {
             message.secrets = reader.bool();
             continue;
           }
+          case 13: {
+            if (tag !== 104) {
+              break;
+            }
+
+            message.managed = reader.bool();
+            continue;
+          }
+          case 14: {
+            if (tag !== 114) {
+              break;
+            }
+
+            message.architecture = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1046,6 +1088,8 @@ export const Features: MessageFns<Features> = {
     message.originals = object.originals ?? undefined;
     message.namedCertificates = object.namedCertificates ?? undefined;
     message.secrets = object.secrets ?? undefined;
+    message.managed = object.managed ?? undefined;
+    message.architecture = object.architecture ?? undefined;
     return message;
   },
 };
@@ -2048,6 +2092,7 @@ function createBaseConfigureRequest(): ConfigureRequest {
     keepOriginals: undefined,
     namedKeys: undefined,
     secrets: undefined,
+    managedJson: undefined,
   };
 }
 
@@ -2106,6 +2151,9 @@ export const ConfigureRequest: MessageFns<ConfigureRequest> = {
     }
     if (message.secrets !== undefined) {
       SecretUse.encode(message.secrets, writer.uint32(146).fork()).join();
+    }
+    if (message.managedJson !== undefined) {
+      writer.uint32(154).string(message.managedJson);
     }
     return writer;
   },
@@ -2273,6 +2321,14 @@ export const ConfigureRequest: MessageFns<ConfigureRequest> = {
             message.secrets = SecretUse.decode(reader, reader.uint32());
             continue;
           }
+          case 19: {
+            if (tag !== 154) {
+              break;
+            }
+
+            message.managedJson = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2338,6 +2394,7 @@ export const ConfigureRequest: MessageFns<ConfigureRequest> = {
     message.secrets = (object.secrets !== undefined && object.secrets !== null)
       ? SecretUse.fromPartial(object.secrets)
       : undefined;
+    message.managedJson = object.managedJson ?? undefined;
     return message;
   },
 };

@@ -56,8 +56,8 @@ export namespace PlanResult {
 }
 
 /**
- * The plan for one node. A directory's path ends with a slash. The terms of a credential have a name in parentheses,
- * such as "(TLS certificate)". Paths and messages may contain control characters.
+ * The plan for one node. A directory's path ends with a slash. The terms of a credential and the settings of a managed
+ * agent have a name in parentheses, such as "(TLS certificate)" or "(service nginx)". Paths and messages may contain control characters.
  */
 export interface NodePlan {
   /** The node's identity. */

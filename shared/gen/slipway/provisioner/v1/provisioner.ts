@@ -785,7 +785,11 @@ export interface HelperReply {
     | HelperFileList
     | undefined;
   /** The directories that the node would set up, each with the size 0. Not set if there are none. */
-  directories?: HelperFileList | undefined;
+  directories?:
+    | HelperFileList
+    | undefined;
+  /** The settings for a managed agent, as JSON text. Not set if there are none. */
+  managedJson?: string | undefined;
 }
 
 export interface HelperReply_ConfigurationEntry {
@@ -4646,6 +4650,7 @@ function createBaseHelperReply(): HelperReply {
     retryAfter: undefined,
     files: undefined,
     directories: undefined,
+    managedJson: undefined,
   };
 }
 
@@ -4692,6 +4697,9 @@ export const HelperReply: MessageFns<HelperReply> = {
     }
     if (message.directories !== undefined) {
       HelperFileList.encode(message.directories, writer.uint32(114).fork()).join();
+    }
+    if (message.managedJson !== undefined) {
+      writer.uint32(122).string(message.managedJson);
     }
     return writer;
   },
@@ -4830,6 +4838,14 @@ export const HelperReply: MessageFns<HelperReply> = {
             message.directories = HelperFileList.decode(reader, reader.uint32());
             continue;
           }
+          case 15: {
+            if (tag !== 122) {
+              break;
+            }
+
+            message.managedJson = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -4891,6 +4907,7 @@ export const HelperReply: MessageFns<HelperReply> = {
     message.directories = (object.directories !== undefined && object.directories !== null)
       ? HelperFileList.fromPartial(object.directories)
       : undefined;
+    message.managedJson = object.managedJson ?? undefined;
     return message;
   },
 };

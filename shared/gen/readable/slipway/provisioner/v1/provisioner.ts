@@ -764,7 +764,11 @@ export interface HelperReply {
     | HelperFileList
     | undefined;
   /** The directories that the node would set up, each with the size 0. Not set if there are none. */
-  directories?: HelperFileList | undefined;
+  directories?:
+    | HelperFileList
+    | undefined;
+  /** The settings for a managed agent, as JSON text. Not set if there are none. */
+  managedJson?: string | undefined;
 }
 
 export interface HelperReply_ConfigurationEntry {

@@ -1,0 +1,150 @@
+// Applies the settings that a site chooses for a managed node: its discovery addresses and its agent's version.
+
+import { isDeepStrictEqual } from 'node:util';
+import type { HttpProxy } from '../../../shared/agent/call-home/connect-proxy.js';
+import type {
+  AgentRelease,
+  Architecture,
+  ManagedSettings,
+} from '../../../shared/agent/state/managed-settings.js';
+import { type Clock, sleep } from '../../../shared/async/clock.js';
+import { messageOf } from '../../../shared/errors.js';
+import type { Logger } from '../../../shared/telemetry/logger.js';
+import { readJournal } from '../platform/journal.js';
+import type { Management } from '../platform/management.js';
+import { installArchive } from './download.js';
+import { tryVersion } from './trial.js';
+import { type Versions, versionAt } from './versions.js';
+
+interface Settings {
+  readonly discovery: readonly string[];
+  readonly state_dir: string;
+  readonly proxy?: HttpProxy | undefined;
+  readonly exit_after_upgrade: boolean;
+}
+
+export interface ManagedNodeOptions {
+  readonly config: Settings;
+  /** Undefined unless the agent runs from a package. */
+  readonly versions: Versions | undefined;
+  /** The agent's command line and environment, for the trial of another version. */
+  readonly args: readonly string[];
+  readonly env: NodeJS.ProcessEnv;
+  /** Returns why the node reaches its site at none of the addresses, or undefined if it does. */
+  readonly probe: (addresses: readonly string[]) => Promise<string | undefined>;
+  /** Both are called during an activation. The boot that follows must end before it reports. */
+  readonly onMoved: () => void;
+  readonly onUpgraded: () => void;
+  readonly clock: Clock;
+  readonly signal: AbortSignal;
+  readonly log: Logger;
+}
+
+const architectureOfCpu: Readonly<Record<string, Architecture>> = { x64: 'amd64', arm64: 'arm64' };
+const addressWaitMs = 30_000;
+const addressRetryMs = 2_000;
+
+export class ManagedNode implements Management {
+  readonly architecture: Architecture | undefined;
+  readonly #options: ManagedNodeOptions;
+  #addresses: readonly string[];
+
+  constructor(options: ManagedNodeOptions) {
+    const { config, versions } = options;
+    this.#options = options;
+    this.#addresses = readJournal(config.state_dir).managed?.discovery ?? config.discovery;
+    // The new version starts only if a service manager restarts the agent.
+    this.architecture = versions && config.exit_after_upgrade ? architectureOfCpu[process.arch] : undefined;
+  }
+
+  get addresses(): readonly string[] {
+    return this.#addresses;
+  }
+
+  async prepare(next: ManagedSettings | undefined): Promise<string | undefined> {
+    const { versions, signal } = this.#options;
+    const release = next?.agent_release;
+    try {
+      versions?.stage(undefined);
+      if (release !== undefined) await this.#prepareRelease(release);
+      return undefined;
+    } catch (error) {
+      signal.throwIfAborted();
+      return `cannot upgrade the agent${release ? ` to ${release.version}` : ''}: ${messageOf(error)}`;
+    }
+  }
+
+  async verify(next: ManagedSettings | undefined): Promise<string | undefined> {
+    const { config, probe, clock, signal } = this.#options;
+    const addresses = next?.discovery ?? config.discovery;
+    if (isDeepStrictEqual(addresses, this.#addresses)) return undefined;
+    // Each new address must work. If there is none, one of those that stay must.
+    const added = addresses.filter((address) => !this.#addresses.includes(address));
+    const deadline = clock.monotonic() + addressWaitMs;
+    for (const group of added.length > 0 ? added.map((address) => [address]) : [addresses]) {
+      for (let failure = await probe(group); failure !== undefined; failure = await probe(group)) {
+        if (clock.monotonic() >= deadline)
+          return `the node keeps its discovery addresses, because it did not reach its site within ${addressWaitMs / 1000} s at ${failure}`;
+        await sleep(clock, addressRetryMs, signal);
+      }
+    }
+    return undefined;
+  }
+
+  commit(next: ManagedSettings | undefined): void {
+    const { config, versions, onMoved, onUpgraded, log } = this.#options;
+    const addresses = next?.discovery ?? config.discovery;
+    if (!isDeepStrictEqual(addresses, this.#addresses)) {
+      this.#addresses = addresses;
+      log.info({ event: 'discovery_changed', discovery: addresses }, "discovery's addresses have changed");
+      onMoved();
+    }
+    try {
+      if (!versions?.commit()) return;
+      log.info(
+        { event: 'agent_upgraded', version: versionAt(versions.selected) },
+        'restarting as another version',
+      );
+      onUpgraded();
+    } catch (error) {
+      log.error({ event: 'agent_upgrade_failed', why: messageOf(error) }, 'cannot switch to the new agent');
+    }
+  }
+
+  driftedPaths(installed: ManagedSettings | undefined): string[] {
+    const { versions } = this.#options;
+    const target = installed?.agent_release && this.#targetOf(installed.agent_release);
+    return versions && target && target.prefix !== versions.selected ? [versions.link] : [];
+  }
+
+  takeFallback(): string | undefined {
+    return this.#options.versions?.takeFallback();
+  }
+
+  #targetOf(release: AgentRelease) {
+    const { versions } = this.#options;
+    const archive = this.architecture && release[this.architecture];
+    if (versions === undefined || archive === undefined) return undefined;
+    const { version } = release;
+    return { ...archive, version, versions, prefix: versions.prefixFor(version, archive.sha256) };
+  }
+
+  async #prepareRelease(release: AgentRelease): Promise<void> {
+    const { config, probe, log } = this.#options;
+    const target = this.#targetOf(release);
+    if (target === undefined)
+      throw new Error('it cannot replace itself, or there is no archive for its architecture');
+    const { versions, prefix, version } = target;
+    if (prefix === versions.selected) return;
+    log.info({ event: 'agent_upgrade_started', version }, `preparing agent ${version}`);
+    versions.prune(prefix);
+    if (versionAt(prefix) === undefined)
+      await installArchive(target, prefix, { ...this.#options, proxy: config.proxy });
+    await tryVersion(prefix, {
+      ...this.#options,
+      stateDir: config.state_dir,
+      probe: () => probe(this.#addresses),
+    });
+    versions.stage(prefix);
+  }
+}

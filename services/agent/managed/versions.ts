@@ -1,0 +1,156 @@
+// Keeps the downloaded versions of a packaged agent, and selects the one that runs. In PREFIX/lib/slipway-agent/versions:
+//
+//   VERSION-HASH/   an unpacked tar archive, which is a prefix of its own
+//   current         a link to the prefix that runs, unless the system package is as new
+//   previous        the link that `current` replaced
+//   next            a link to a prefix that has passed its trial, until the activation ends
+//   starts          one byte for each start of `current` since it last ran well
+//   abandoned       the version that kept crashing, until its replacement has reported that
+//
+// The system package's launcher reads these entries, so later versions must keep their meaning.
+
+import {
+  appendFileSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  realpathSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+} from 'node:fs';
+import { join, relative, resolve } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { replaceFile, syncDirectory } from '../../../shared/files/safe-fs.js';
+import { readOrEmpty } from '../../../shared/files/text-file.js';
+import { tryParseJson } from '../../../shared/json.js';
+
+const home = 'lib/slipway-agent';
+/** The launcher goes back to the previous version after this many starts in a row that did not run well. */
+const maxFailedStarts = 5;
+
+/** Returns true if `a` is a later version than `b`. A pre-release precedes its release. */
+export function isNewer(a: string, b: string): boolean {
+  const [[release = '', pre], [otherRelease = '', otherPre]] = [a.split(/-(.*)/), b.split(/-(.*)/)];
+  const compare = (one: string, other: string) => one.localeCompare(other, 'en', { numeric: true });
+  const byRelease = compare(release, otherRelease);
+  if (byRelease !== 0) return byRelease > 0;
+  return otherPre !== undefined && (pre === undefined || compare(pre, otherPre) > 0);
+}
+
+/** Returns the version of the agent below a prefix, or undefined if there is none. */
+export function versionAt(prefix: string): string | undefined {
+  const { version } = Object(tryParseJson(readOrEmpty(join(prefix, home, 'package.json'))));
+  return typeof version === 'string' && existsSync(launcherAt(prefix)) ? version : undefined;
+}
+
+export function launcherAt(prefix: string): string {
+  return join(prefix, 'bin/slipway-agent');
+}
+
+export class Versions {
+  /** The prefix of this process. */
+  readonly running: string;
+  /** The prefix of the system package. */
+  readonly system: string;
+  readonly directory: string;
+
+  /** Returns undefined unless this process runs from an agent package, whose bundle is in lib/slipway-agent/services/agent. */
+  static ofThisProcess(): Versions | undefined {
+    const prefix = resolve(fileURLToPath(import.meta.url), '../../../../..');
+    return existsSync(join(prefix, home, 'services/agent/main.js')) ? new Versions(prefix) : undefined;
+  }
+
+  constructor(running: string) {
+    this.running = running;
+    this.system = running.replace(/\/lib\/slipway-agent\/versions\/[^/]+$/, '') || '/';
+    this.directory = join(this.system, home, 'versions');
+  }
+
+  get link(): string {
+    return this.#path('current');
+  }
+
+  /** The prefix that the launcher runs. */
+  get selected(): string {
+    const version = versionAt(this.link);
+    return version !== undefined && this.#outranksSystem(version) ? realpathSync(this.link) : this.system;
+  }
+
+  /** Returns the prefix that satisfies a release. It may not exist yet. */
+  prefixFor(version: string, sha256: string): string {
+    return this.#outranksSystem(version) ? this.#path(`${version}-${sha256.slice(0, 12)}`) : this.system;
+  }
+
+  /** Deletes every version except `wanted` and those that are running or linked, and creates the directory. */
+  prune(wanted: string): void {
+    mkdirSync(this.directory, { recursive: true, mode: 0o755 });
+    const linked = ['current', 'previous'].map((name) => this.#path(name)).filter((link) => existsSync(link));
+    const kept = [wanted, this.running, ...linked.map((link) => realpathSync(link))];
+    for (const entry of readdirSync(this.directory, { withFileTypes: true })) {
+      const path = this.#path(entry.name);
+      if (entry.isDirectory() && !kept.includes(path)) rmSync(path, { recursive: true, force: true });
+    }
+  }
+
+  /** Sets or removes the link `next`. */
+  stage(prefix: string | undefined): void {
+    if (prefix === undefined && !existsSync(this.directory)) return;
+    this.#setLink('next', prefix);
+  }
+
+  /** Makes the staged prefix the current one. Returns false if none is staged. */
+  commit(): boolean {
+    if (!existsSync(this.#path('next'))) return false;
+    this.#setLink('previous', this.selected);
+    this.clearStarts();
+    renameSync(this.#path('next'), this.link);
+    syncDirectory(this.directory);
+    return true;
+  }
+
+  /** Counts a start of the selected version, and goes back to the previous one if too many have failed. */
+  countStart(): void {
+    if (this.selected === this.system) return;
+    if (readOrEmpty(this.#path('starts')).length < maxFailedStarts) {
+      appendFileSync(this.#path('starts'), '.');
+      return;
+    }
+    const version = versionAt(this.link) ?? '';
+    if (existsSync(this.#path('previous'))) renameSync(this.#path('previous'), this.link);
+    else rmSync(this.link);
+    this.clearStarts();
+    replaceFile(this.#path('abandoned'), version);
+  }
+
+  /** Does not throw, because the agent may run as a user who cannot write the directory. */
+  clearStarts(): void {
+    try {
+      rmSync(this.#path('starts'), { force: true });
+    } catch {
+      // The launcher cannot count the starts either.
+    }
+  }
+
+  /** Returns the failure once, if the launcher has gone back to this version. */
+  takeFallback(): string | undefined {
+    const version = readOrEmpty(this.#path('abandoned'));
+    if (version === '') return undefined;
+    rmSync(this.#path('abandoned'));
+    return `agent ${version} failed ${maxFailedStarts} starts in a row, so agent ${versionAt(this.running)} runs again; the delivered files stay`;
+  }
+
+  #outranksSystem(version: string): boolean {
+    return isNewer(version, versionAt(this.system) ?? '');
+  }
+
+  #setLink(name: string, prefix: string | undefined): void {
+    rmSync(this.#path(name), { force: true });
+    if (prefix !== undefined) symlinkSync(relative(this.directory, prefix), this.#path(name));
+    syncDirectory(this.directory);
+  }
+
+  #path(name: string): string {
+    return join(this.directory, name);
+  }
+}

@@ -1,0 +1,66 @@
+// Combines a managed node's own settings with those from its site.
+
+import { RefusedError } from '../../../shared/agent/core/refusal.js';
+import type { FileContent } from '../../../shared/agent/state/files.js';
+import {
+  type Architecture,
+  type ManagedSettings,
+  servicePaths,
+} from '../../../shared/agent/state/managed-settings.js';
+import { parseConfig } from '../../../shared/config/config-file.js';
+import type { ServiceSettings } from './service.js';
+import { type Directories, resolvableDirectories } from './write-policy.js';
+
+/** The steps that a managed node adds to an activation. Each result is a description of the failure, or undefined. */
+export interface Management {
+  /** Undefined if the agent cannot replace itself. */
+  readonly architecture: Architecture | undefined;
+  /** Runs before any file changes. Downloads and tries the release that the settings name. */
+  prepare(next: ManagedSettings | undefined): Promise<string | undefined>;
+  /** Runs after the hooks. Checks that the node reaches its site at the addresses that the settings name. */
+  verify(next: ManagedSettings | undefined): Promise<string | undefined>;
+  /** Switches to the prepared release and to the addresses. It can be repeated, and does not throw. */
+  commit(next: ManagedSettings | undefined): void;
+  /** Returns the link to the agent if it does not lead to the release that the settings name. */
+  driftedPaths(installed: ManagedSettings | undefined): string[];
+  /** Returns the failure once, if an upgraded agent kept crashing and this one has taken over. */
+  takeFallback(): string | undefined;
+}
+
+type Services = Readonly<Record<string, ServiceSettings>>;
+
+/** A service from the site replaces the node's own service of that name. The site's services come last. */
+export function mergeServices(own: Services, managed: ManagedSettings | undefined): Services {
+  const sent = managed?.services ?? {};
+  return {
+    ...Object.fromEntries(Object.entries(own).filter(([name]) => !Object.hasOwn(sent, name))),
+    ...sent,
+  };
+}
+
+/** Adds the paths of the site's services to the directories that the agent may write. */
+export function withServicePaths(
+  own: Directories,
+  ...managed: readonly (ManagedSettings | undefined)[]
+): Directories {
+  return { ...own, allowed_paths: own.allowed_paths.concat(managed.flatMap(servicePaths)) };
+}
+
+/** @throws RefusedError if a file would turn `managed` on in the agent's own settings */
+export function assertStaysUnmanaged(files: readonly FileContent[], settingsPath: string): void {
+  const [target] = resolvableDirectories([settingsPath]);
+  const file = files.find(({ path }) => path === target);
+  if (file === undefined || !turnsManagedOn(file.content.toString())) return;
+  const description = `${file.path} would make this node managed; only an administrator of the node can do that`;
+  throw new RefusedError({ reason: 'ARGUMENT_INVALID', violations: [{ field: 'files', description }] });
+}
+
+function turnsManagedOn(settings: string): boolean {
+  try {
+    const { managed } = parseConfig(settings, 'the delivered file').settings;
+    return !/^(?:false|no|off|0)$/i.test(String(managed ?? false));
+  } catch {
+    // The agent also reads other encodings, such as UTF-16.
+    return settings.replaceAll('\0', '').includes('managed');
+  }
+}

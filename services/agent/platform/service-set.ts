@@ -1,0 +1,69 @@
+// Selects the services of an activation. On a managed node, the activation can change their definitions.
+
+import { isDeepStrictEqual } from 'node:util';
+import type { ManagedServices, ManagedSettings } from '../../../shared/agent/state/managed-settings.js';
+import { changesAny } from './file-transaction.js';
+import type { HooksOptions } from './hooks.js';
+import type { Journal, Transaction } from './journal.js';
+import { mergeServices } from './management.js';
+import { Service, type ServiceSettings } from './service.js';
+
+type Settings = Readonly<Record<string, ServiceSettings>>;
+type Managed = Pick<Journal, 'managed' | 'new_managed' | 'dropped_services'>;
+
+export class ServiceSet {
+  readonly #own: Settings;
+  readonly #hookOptions: HooksOptions;
+
+  /** @param own the services in the agent's settings */
+  constructor(own: Settings, hookOptions: HooksOptions) {
+    this.#own = own;
+    this.#hookOptions = hookOptions;
+  }
+
+  /** Returns the services that the latest activation installs, in the order in which their hooks run. */
+  next(journal: Managed): Service[] {
+    return this.#build(this.#settingsOf(journal.new_managed));
+  }
+
+  /** Returns every known service. An installed definition takes precedence, because a new one may be what has failed. */
+  all(journal: Managed): Service[] {
+    const [next, installed] = [this.#settingsOf(journal.new_managed), this.#settingsOf(journal.managed)];
+    return this.#build({ ...next, ...journal.dropped_services, ...installed });
+  }
+
+  /** Returns the services that have a changed file, or a file and a new definition. See {@link changesAny}. */
+  changed(journal: Managed, transaction: Transaction): Service[] {
+    const [before, after] = [journal.managed?.services ?? {}, journal.new_managed?.services ?? {}];
+    return this.next(journal).filter(
+      (service) =>
+        changesAny(transaction, (path) => service.owns(path)) ||
+        (Object.hasOwn(after, service.name) &&
+          !isDeepStrictEqual(before[service.name], after[service.name]) &&
+          transaction.changes.some(({ path }) => service.owns(path))),
+    );
+  }
+
+  /** Returns the site's services that the transaction drops together with a file that no other service owns. */
+  dropped(journal: Managed, { changes }: Transaction): ManagedServices {
+    const next = this.next(journal);
+    const orphans = changes.filter(
+      ({ path, action, original }) =>
+        (action === 'REMOVE' || original !== undefined) && !next.some((service) => service.owns(path)),
+    );
+    return Object.fromEntries(
+      Object.entries(journal.managed?.services ?? {}).filter(([name, settings]) => {
+        const service = new Service(name, settings, this.#hookOptions);
+        return !next.some((each) => each.name === name) && orphans.some(({ path }) => service.owns(path));
+      }),
+    );
+  }
+
+  #settingsOf(managed: ManagedSettings | undefined): Settings {
+    return mergeServices(this.#own, managed);
+  }
+
+  #build(settings: Settings): Service[] {
+    return Object.entries(settings).map(([name, each]) => new Service(name, each, this.#hookOptions));
+  }
+}
