@@ -8,7 +8,7 @@ import {
   NodeRecord,
 } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { printable, printableJson } from '../../shared/telemetry/printable.js';
-import { CommandError, exitCodes } from '../command-error.js';
+import { CommandError, exitCodes, UsageError } from '../command-error.js';
 import { withFleet } from '../connection/connect.js';
 import { addConnectionOptions, type ConnectionOptions } from '../connection/options.js';
 import { jsonText } from '../json/print.js';
@@ -16,9 +16,12 @@ import type { Terminal } from '../terminal.js';
 import { wholeNumberParser } from '../text/option-parsers.js';
 import { formatClock } from '../text/time.js';
 import { viewOf } from '../text/view.js';
+import { ansibleInventory } from './ansible.js';
 import { csvHeader, csvRows } from './csv.js';
+import { type ExportOptions, exportedNodes } from './export.js';
 import { addFilterOptions, type FilterOptions, filterOf, hasFilter } from './filter.js';
 import { RecordTable, totalsLine, totalsLines } from './lines.js';
+import { defaultPort, prometheusTargets } from './prometheus.js';
 import { allRecords, type FleetConnection, fleetTotals, recordPages, type Sorting } from './records.js';
 
 /** The orders, by the titles of the table's columns. */
@@ -40,6 +43,9 @@ interface Options extends ConnectionOptions, FilterOptions {
   readonly watch?: true;
   readonly json?: true;
   readonly csv?: true;
+  readonly format?: 'ansible' | 'prometheus';
+  readonly target?: ExportOptions['target'];
+  readonly port?: number;
 }
 
 /** The default number of rows on a terminal, where more would push the totals off the screen. */
@@ -62,14 +68,35 @@ export function defineFleet(command: Command, terminal: Terminal): void {
     .option('--reverse', 'sort in descending order')
     .option('--watch', 'refresh every second until stopped')
     .option('--json', 'print JSON')
-    .addOption(new Option('--csv', 'print all matching nodes as CSV').conflicts(['json', 'watch']));
-  addConnectionOptions(command, 'provisioner').action((options: Options) =>
-    withFleet(options, terminal, (connection) => {
+    .addOption(new Option('--csv', 'print all matching nodes as CSV').conflicts(['json', 'watch']))
+    .addOption(
+      new Option('--format <TOOL>', 'print an inventory, or a file for service discovery')
+        .choices(['ansible', 'prometheus'])
+        .conflicts(['json', 'csv', 'watch', 'limit', 'sort', 'reverse']),
+    )
+    .addOption(
+      new Option('--target <KIND>', 'with --format: how to reach a node (default: name)').choices([
+        'name',
+        'address',
+      ]),
+    )
+    .option(
+      '--port <PORT>',
+      `with --format prometheus: the port to scrape (default: ${defaultPort})`,
+      wholeNumberParser(1, 65_535),
+    );
+  addConnectionOptions(command, 'provisioner').action((options: Options) => {
+    if (options.target !== undefined && options.format === undefined)
+      throw new UsageError('--target needs --format');
+    if (options.port !== undefined && options.format !== 'prometheus')
+      throw new UsageError('--port needs --format prometheus');
+    return withFleet(options, terminal, (connection) => {
+      if (options.format) return printExport(connection, options, terminal);
       if (options.csv) return printCsv(connection, options, terminal);
       const show = options.watch ? watch : options.json ? printDocument : printTable;
       return show(connection, options, terminal);
-    }),
-  );
+    });
+  });
 }
 
 function totalsOf(connection: FleetConnection, options: Options): Promise<GetFleetTotalsResponse> {
@@ -108,6 +135,16 @@ async function printCsv(connection: FleetConnection, options: Options, terminal:
     await terminal.drained();
   }
   terminal.out(header);
+}
+
+/** Prints nothing before the last page has arrived, because another tool would take a part for the whole fleet. */
+async function printExport(connection: FleetConnection, options: Options, terminal: Terminal): Promise<void> {
+  const { format, target = 'name', port = defaultPort, state, reason } = options;
+  const warn = (message: string) => terminal.err(`warning: ${printable(message)}\n`);
+  const records = await allRecords(connection, filterOf(options));
+  const nodes = exportedNodes(records, { target, includeUnconfirmed: (state ?? reason) !== undefined }, warn);
+  terminal.out(format === 'ansible' ? ansibleInventory(nodes, warn) : prometheusTargets(nodes, port, warn));
+  await terminal.drained();
 }
 
 /** Streams `{"totals": …, "records": […]}`. */

@@ -21,6 +21,8 @@ interface QueryResponse {
   readonly data?: { readonly result: readonly { metric: Sample['labels']; value: [number, string] }[] };
 }
 
+type Query = (expr: string) => Promise<Sample[]>;
+
 const program = 'prometheus';
 
 export function hasPrometheus(): boolean {
@@ -34,18 +36,22 @@ export function hasPrometheus(): boolean {
  */
 export async function startPrometheus(
   monitorPorts: Readonly<Record<string, readonly number[]>>,
-): Promise<(expr: string) => Promise<Sample[]>> {
-  const folder = temporaryDirectory();
-  const address = `127.0.0.1:${(await freePorts(['web'])).web}`;
+): Promise<Query> {
   const shipped = prometheusConfig();
-  const config = {
-    global: { scrape_interval: '1s' },
+  return await startPrometheusWith({
     rule_files: shipped.rule_files.map((file) => join(projectRoot(), 'deploy/prometheus', file)),
     scrape_configs: shipped.scrape_configs.map((job) => ({
       ...job,
       static_configs: [{ targets: monitorPorts[job.job_name]?.map((port) => `127.0.0.1:${port}`) }],
     })),
-  };
+  });
+}
+
+/** Like {@link startPrometheus}, with other jobs and rules. */
+export async function startPrometheusWith(settings: object): Promise<Query> {
+  const folder = temporaryDirectory();
+  const address = `127.0.0.1:${(await freePorts(['web'])).web}`;
+  const config = { global: { scrape_interval: '1s' }, ...settings };
   writeFileSync(join(folder, 'prometheus.yml'), stringify(config));
   const args = ['--config.file=prometheus.yml', '--storage.tsdb.path=data', '--log.level=error'];
   const child = spawn(program, [...args, `--web.listen-address=${address}`], {
