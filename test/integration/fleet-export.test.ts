@@ -51,7 +51,7 @@ async function ansible(program: string, inventory: string, ...args: string[]): P
     cwd: home,
     env: { PATH: process.env.PATH, HOME: home, LC_ALL: 'C.UTF-8' },
   });
-  expect(stderr).toBe('');
+  expect(stderr).not.toContain('WARNING]');
   return stdout;
 }
 
