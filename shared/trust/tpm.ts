@@ -29,7 +29,7 @@ const curves: Readonly<Record<number, 256 | 384>> = { 3: 256, 4: 384 };
 
 /** @throws TpmFormatError if the structure is malformed, or the key is not RSA-2048, P-256 or P-384 */
 export function parseTpmPublic(bytes: Buffer): TpmPublic {
-  const reader = new Reader(bytes);
+  const reader = new TpmReader(bytes);
   if (reader.uint(2) !== bytes.length - 2) invalid('its size is wrong');
   const type = reader.uint(2);
   const hash = hashes[reader.uint(2)] ?? invalid('its hash is not SHA-256 or SHA-384');
@@ -54,14 +54,14 @@ export function parseTpmPublic(bytes: Buffer): TpmPublic {
   }
 }
 
-function readRsa(reader: Reader): [TpmAlgorithm, JsonWebKey] {
+function readRsa(reader: TpmReader): [TpmAlgorithm, JsonWebKey] {
   const [bits, exponent, modulus] = [reader.uint(2), reader.uint(4), reader.sized()];
   if (bits !== 2_048 || modulus.length !== 256 || ![0, 65_537].includes(exponent))
     invalid('it is not RSA-2048 with the exponent 65537');
   return ['rsa2048', { kty: 'RSA', n: modulus.toString('base64url'), e: 'AQAB' }];
 }
 
-function readEcc(reader: Reader): [TpmAlgorithm, JsonWebKey] {
+function readEcc(reader: TpmReader): [TpmAlgorithm, JsonWebKey] {
   const bits = curves[reader.uint(2)] ?? invalid('its curve is not P-256 or P-384');
   reader.skipScheme();
   // A TPM may leave out leading zeros.
@@ -80,7 +80,8 @@ function invalid(why: string): never {
   throw new TpmFormatError(why);
 }
 
-class Reader {
+/** Reads the fields of a TPM structure. Methods throw TpmFormatError if it is truncated. */
+export class TpmReader {
   offset = 0;
   readonly #bytes: Buffer;
 

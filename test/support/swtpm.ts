@@ -65,6 +65,14 @@ export class Swtpm {
     if (this.#process?.kill('SIGKILL')) await once(this.#process, 'exit');
   }
 
+  /** Defines and writes an NV index, as a manufacturer would. */
+  async store(index: number, content: Buffer): Promise<void> {
+    writeFileSync(this.path('index'), content);
+    const attributes = 'ppwrite|ppread|ownerread|authread|no_da|platformcreate';
+    await this.tool('nvdefine', `${index}`, '-C', 'p', '-s', `${content.length}`, '-a', attributes);
+    await this.tool('nvwrite', `${index}`, '-C', 'p', '-i', 'index');
+  }
+
   /** Runs a program of tpm2-tools, and returns its output. */
   async tool(name: string, ...args: string[]): Promise<string> {
     return (

@@ -7,8 +7,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { Semaphore } from '../../../shared/async/semaphore.js';
-import { errorCode } from '../../../shared/errors.js';
+import { errorCode, messageOf } from '../../../shared/errors.js';
 import { ekSha256, parseTpmPublic, type TpmAlgorithm } from '../../../shared/trust/tpm.js';
+import { primaryInput } from './ek-template.js';
 
 export interface TpmKeys {
   readonly endorsementKeys: { readonly publicArea: Buffer; readonly certificate: Buffer }[];
@@ -25,6 +26,20 @@ const endorsementKeys = {
   ecc256: { handle: 0x8101_0002, header: '0023000b000300b2', certificate: 0x1c0_000a },
   ecc384: { handle: 0x8101_0016, header: '0023000c000300f2', certificate: 0x1c0_0016 },
 } as const;
+
+/** The NV indexes at which the manufacturer may have stored how its key differs from the default one. */
+const customIndexes: Readonly<Record<TpmAlgorithm, { template: number; nonce?: number }>> = {
+  rsa2048: { template: 0x1c0_0004, nonce: 0x1c0_0003 },
+  ecc256: { template: 0x1c0_000c, nonce: 0x1c0_000b },
+  ecc384: { template: 0x1c0_0017 },
+};
+
+interface EndorsementKey {
+  readonly algorithm: TpmAlgorithm;
+  /** A handle, or a file that the next derived key replaces. */
+  readonly context: string;
+  readonly area: Buffer;
+}
 
 export const tpmAlgorithms = Object.keys(endorsementKeys) as readonly TpmAlgorithm[];
 
@@ -58,23 +73,26 @@ export class Tpm {
     return device !== undefined && !existsSync(device);
   }
 
-  /** Returns the hash of each endorsement key. */
-  hashes(): Promise<Record<string, string>> {
-    return this.#use(new AbortController().signal, async (tools) =>
-      Object.fromEntries(
-        [...(await tools.endorsementKeys())].map(([name, area]) => [
-          name,
-          ekSha256(parseTpmPublic(area).key),
-        ]),
-      ),
-    );
+  /**
+   * Returns the hash of each endorsement key by its algorithm. If that has two, the second has the suffix `-default`.
+   *
+   * @param warn receives the reason why a stored template or nonce cannot be used
+   */
+  hashes(warn: (problem: string) => void = () => {}): Promise<Record<string, string>> {
+    return this.#use(new AbortController().signal, async (tools) => {
+      const hashes: Record<string, string> = {};
+      for (const { algorithm, area } of await tools.endorsementKeys())
+        hashes[algorithm in hashes ? `${algorithm}-default` : algorithm] = ekSha256(parseTpmPublic(area).key);
+      if (tools.templateProblems.length > 0) warn(tools.templateProblems.join('; '));
+      return hashes;
+    });
   }
 
   keys(signal: AbortSignal): Promise<TpmKeys> {
     return this.#use(signal, async (tools) => {
       const indexes = await tools.handles('handles-nv-index');
       const keys: TpmKeys['endorsementKeys'] = [];
-      for (const [algorithm, publicArea] of await tools.endorsementKeys()) {
+      for (const { algorithm, area: publicArea } of await tools.endorsementKeys()) {
         const index = endorsementKeys[algorithm].certificate;
         keys.push({ publicArea, certificate: await tools.readNv(indexes.filter((each) => each === index)) });
       }
@@ -88,26 +106,15 @@ export class Tpm {
   /** Returns the secret in a credential that was made for one of the endorsement keys and the attestation key. */
   activate(algorithm: TpmAlgorithm, credential: Buffer, signal: AbortSignal): Promise<Buffer> {
     return this.#use(signal, async (tools) => {
-      const { context } = await tools.endorsementKey(algorithm);
       await tools.createAttestationKey();
       await tools.write('credential', Buffer.concat([credentialHeader, credential]));
-      const hash = algorithm === 'ecc384' ? 'sha384' : 'sha256';
-      try {
-        // A P-384 key also accepts an empty password, but a power cut after its use would count towards a lockout.
-        await tools.run(`startauthsession --policy-session -g ${hash} -S session`);
-        await tools.run('policysecret -S session -c e');
-        if (hash === 'sha384') {
-          for (const [file, hex] of Object.entries(sha384Policies))
-            await tools.write(file, Buffer.from(hex, 'hex'));
-          await tools.run('policyor -S session -l sha384:a,c');
-        }
-        await tools.run(
-          `activatecredential -c ak.ctx -C ${context} -P session:session -i credential -o secret`,
-        );
-        return await tools.read('secret');
-      } finally {
-        await tools.flush('session');
+      const errors: unknown[] = [];
+      // The request does not say which key of the algorithm is listed. A wrong one does not count towards a lockout.
+      for await (const key of tools.keysOf(algorithm, errors)) {
+        const secret = await tools.activate(key).catch((error: unknown) => void errors.push(error));
+        if (secret !== undefined) return secret;
       }
+      throw new Error(errors.map(messageOf).join('; '), { cause: errors[0] });
     });
   }
 
@@ -126,6 +133,8 @@ export class Tpm {
 
 /** Runs the tools in a private directory, which holds their files. */
 class Tools {
+  readonly templateProblems: string[] = [];
+  readonly #handles = new Map<string, number[]>();
   readonly #directory: string;
   readonly #env: NodeJS.ProcessEnv;
   readonly #signal: AbortSignal;
@@ -136,34 +145,75 @@ class Tools {
     this.#signal = signal;
   }
 
-  /** Returns the public areas of the keys that the TPM supports. */
-  async endorsementKeys(): Promise<Map<TpmAlgorithm, Buffer>> {
-    const persistent = await this.handles('handles-persistent');
-    const areas = new Map<TpmAlgorithm, Buffer>();
+  /** Returns the keys that the TPM supports. */
+  async endorsementKeys(): Promise<EndorsementKey[]> {
+    const keys: EndorsementKey[] = [];
     const errors: unknown[] = [];
     for (const algorithm of tpmAlgorithms)
-      await this.endorsementKey(algorithm, persistent).then(
-        ({ area }) => areas.set(algorithm, area),
-        (error) => errors.push(error),
+      for await (const key of this.keysOf(algorithm, errors)) keys.push(key);
+    if (keys.length === 0) throw errors[0];
+    return keys;
+  }
+
+  /** Yields the key from a stored template or nonce, and then the default key, which a site may have listed instead. */
+  async *keysOf(algorithm: TpmAlgorithm, errors: unknown[]): AsyncGenerator<EndorsementKey> {
+    const indexes = await this.handles('handles-nv-index');
+    const custom = await this.#customKey(algorithm, indexes).catch((error: unknown) => {
+      this.templateProblems.push(
+        `the stored template or nonce for ${algorithm} is unusable: ${messageOf(error)}`,
       );
-    if (areas.size === 0) throw errors[0];
-    return areas;
+    });
+    if (custom) yield custom;
+    const key = await this.#defaultKey(algorithm).catch((error: unknown) => void errors.push(error));
+    if (key && !custom?.area.equals(key.area)) yield key;
+  }
+
+  /** Returns undefined if the TPM has neither a template nor a nonce. `createek -t` would need both. */
+  async #customKey(algorithm: TpmAlgorithm, indexes: readonly number[]): Promise<EndorsementKey | undefined> {
+    const read = (index = 0) => (indexes.includes(index) ? this.#readIndex(index) : undefined);
+    const template = await read(customIndexes[algorithm].template);
+    const nonce = await read(customIndexes[algorithm].nonce);
+    if (template === undefined && nonce === undefined) return undefined;
+    const { options, policy, unique } = primaryInput(algorithm, template, nonce);
+    await this.write('policy', policy);
+    await this.write('unique', unique);
+    await this.run(`createprimary -C e ${options} -L policy -u unique -c ek.ctx`);
+    const area = await this.readPublic('ek.ctx');
+    // The provisioner rejects all keys if it cannot parse one.
+    parseTpmPublic(area);
+    return { algorithm, context: 'ek.ctx', area };
   }
 
   /** Prefers the stored key, because deriving one is slow. Other software may have put another key at its handle. */
-  async endorsementKey(
-    algorithm: TpmAlgorithm,
-    persistent?: number[],
-  ): Promise<{ context: string; area: Buffer }> {
+  async #defaultKey(algorithm: TpmAlgorithm): Promise<EndorsementKey> {
     const { handle, header } = endorsementKeys[algorithm];
-    if ((persistent ?? (await this.handles('handles-persistent'))).includes(handle)) {
+    if ((await this.handles('handles-persistent')).includes(handle)) {
       const area = await this.readPublic(toHex(handle));
-      if (area.toString('hex', 2, 10) === header) return { context: toHex(handle), area };
+      if (area.toString('hex', 2, 10) === header) return { algorithm, context: toHex(handle), area };
     }
     await this.run(
       `createek -G ${algorithm === 'ecc384' ? algorithm : algorithm.slice(0, 3)} -c ek.ctx -u ek.pub`,
     );
-    return { context: 'ek.ctx', area: await this.read('ek.pub') };
+    return { algorithm, context: 'ek.ctx', area: await this.read('ek.pub') };
+  }
+
+  /** Returns the secret in the file `credential`. */
+  async activate({ context, area }: EndorsementKey): Promise<Buffer> {
+    const { hash } = parseTpmPublic(area);
+    try {
+      // A P-384 key also accepts an empty password, but a power cut after its use would count towards a lockout.
+      await this.run(`startauthsession --policy-session -g ${hash} -S session`);
+      await this.run('policysecret -S session -c e');
+      if (hash === 'sha384') {
+        for (const [file, hex] of Object.entries(sha384Policies))
+          await this.write(file, Buffer.from(hex, 'hex'));
+        await this.run('policyor -S session -l sha384:a,c');
+      }
+      await this.run(`activatecredential -c ak.ctx -C ${context} -P session:session -i credential -o secret`);
+      return await this.read('secret');
+    } finally {
+      await this.flush('session');
+    }
   }
 
   /** The key is the same until the machine reboots. With `noda`, a power cut does not count towards a lockout. */
@@ -180,16 +230,21 @@ class Tools {
   /** Concatenates the indexes that can be read. */
   async readNv(indexes: readonly number[]): Promise<Buffer> {
     const parts: Buffer[] = [];
-    for (const index of indexes)
-      await this.run(`nvread ${toHex(index)} -o nv`).then(
-        async () => parts.push(await this.read('nv')),
-        () => {},
-      );
+    for (const index of indexes) parts.push(await this.#readIndex(index).catch(() => Buffer.of()));
     return Buffer.concat(parts);
   }
 
+  async #readIndex(index: number): Promise<Buffer> {
+    await this.run(`nvread ${toHex(index)} -o nv`);
+    return await this.read('nv');
+  }
+
   async handles(capability: string): Promise<number[]> {
-    return ((await this.run(`getcap ${capability}`)).match(/0x[0-9a-f]+/gi) ?? []).map(Number);
+    const handles =
+      this.#handles.get(capability) ??
+      ((await this.run(`getcap ${capability}`)).match(/0x[0-9a-f]+/gi) ?? []).map(Number);
+    this.#handles.set(capability, handles);
+    return handles;
   }
 
   /** Runs a tool. Without a resource manager, its objects would stay loaded, and a TPM has room for only three. */
