@@ -29,10 +29,13 @@ export async function statusCommand(
 
 async function readTpm(tpm: Tpm): Promise<Pick<AgentStatus, 'tpm' | 'tpmError'>> {
   if (tpm.isAbsent) return {};
-  return await tpm.hashes().then(
-    (hashes) => ({ tpm: hashes }),
-    (error) => ({ tpmError: messageOf(error) }),
-  );
+  const problem: { tpmError?: string } = {};
+  return await tpm
+    .hashes((tpmError) => Object.assign(problem, { tpmError }))
+    .then(
+      (hashes) => ({ tpm: hashes, ...problem }),
+      (error) => ({ tpmError: messageOf(error) }),
+    );
 }
 
 /**
