@@ -43,6 +43,7 @@ describe.skipIf(!hasSwtpm)('a site that lists TPMs', { timeout: 120_000 }, () =>
       other.start(),
       site.startDiscovery(),
     ]);
+    await other.store(0x1c0_000b, Buffer.from('nonce'));
     hashes = await new Tpm(listed.tcti, process.env).hashes();
     otherHashes = await new Tpm(other.tcti, process.env).hashes();
     const rows = {
@@ -51,7 +52,12 @@ describe.skipIf(!hasSwtpm)('a site that lists TPMs', { timeout: 120_000 }, () =>
       db3: hashes.ecc384,
       uncertified: otherHashes.ecc256,
     };
-    writeFileSync(site.path('tpms.csv'), ['identity,ek_sha256', ...Object.entries(rows), ''].join('\n'));
+    const lines = [
+      'identity,ek_sha256,skip_tpm_ca',
+      ...Object.entries(rows).map((row) => `${row},`),
+      `firmware,${otherHashes.ecc256},true`,
+    ];
+    writeFileSync(site.path('tpms.csv'), lines.join('\n'));
     copyFileSync(listed.path('ca/swtpm-localca-rootca-cert.pem'), site.path('manufacturers.pem'));
     // The TPM holds the intermediate, with padding.
     execSync('openssl x509 -in ca/issuer.pem -outform der -out chain.der', { cwd: listed.directory });
@@ -110,6 +116,15 @@ describe.skipIf(!hasSwtpm)('a site that lists TPMs', { timeout: 120_000 }, () =>
     const machine = await boot('uncertified', other);
     expect(await why('uncertified', 'TPM_CERTIFICATE_INVALID')).toContain('attestation.tpm_ca');
     expect(await site.binding('uncertified')).toBeUndefined();
+    await machine.stop();
+  });
+
+  test('enrols a TPM with a nonce and no certificate if its row skips the CAs', async () => {
+    const machine = await boot('firmware', other);
+    await site.confirmed('firmware');
+    expect(site.helperCalls('firmware')).toMatchObject([
+      { tpm: { ek_sha256: otherHashes.ecc256, certified: false } },
+    ]);
     await machine.stop();
   });
 

@@ -15,7 +15,8 @@ export function certifiedKey(
   authorities: readonly X509Certificate[],
   now: number,
 ): KeyObject | string {
-  if (sent.certificate.length === 0) return 'the TPM has no certificate for the listed key';
+  if (sent.certificate.length === 0)
+    return 'the TPM has no certificate for the listed key; if its manufacturer stores none, set skip_tpm_ca in its row';
   const [leaf] = splitDer(sent.certificate, 1);
   if (leaf === undefined || leaf.ca) return "the TPM's certificate is malformed, or is that of a CA";
   const intermediates = splitDer(sent.intermediates, maxIntermediates).filter((each) => !isSelfSigned(each));

@@ -30,10 +30,19 @@ test("reads a spreadsheet's export like a clean file", async () => {
   expect(saved.list?.fingerprints).toEqual((await open(`${header}db1,${one}`)).list?.fingerprints);
 });
 
+test('the members of a cluster can tell whether their lists skip the same certificates', async () => {
+  const fingerprints = async (cell: string) =>
+    (await open(`identity,ek_sha256,skip_tpm_ca\ndb1,${one},${cell}`)).list?.fingerprints;
+  const plain = (await open(`${header}db1,${one}`)).list?.fingerprints;
+  expect(await fingerprints('FALSE')).toEqual(plain);
+  expect(await fingerprints('TRUE')).not.toEqual(plain);
+});
+
 test.each([
   ['identity,hash\n', 'no column "ek_sha256"'],
   [`${header}db1,\n`, 'line 2: the ek_sha256 of db1 is ""'],
   [`${header}db1,1.23E+63\n`, 'expected 64 hex digits'],
+  [`identity,ek_sha256,skip_tpm_ca\ndb1,${one},maybe\n`, 'line 2: the skip_tpm_ca of db1 is "maybe"'],
   [`${header}db1,${one}\ndb1,${two}\n`, 'already has a different row'],
 ])('rejects %j', async (content, message) => {
   await expect(open(content)).rejects.toThrow(message);

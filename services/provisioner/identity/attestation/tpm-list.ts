@@ -19,6 +19,13 @@ export interface AttestationSettings {
   readonly required: boolean;
 }
 
+interface Rows {
+  /** Lower-case hex. */
+  readonly hashes: ReadonlyMap<Identity, string>;
+  /** The names whose row sets `skip_tpm_ca`. */
+  readonly exempt: ReadonlySet<Identity>;
+}
+
 type Parse<T> = (name: string, bytes: Buffer) => T | Promise<T>;
 
 interface Options {
@@ -90,7 +97,7 @@ class Reloaded<T> extends FilePoller {
 
 export class TpmList implements TpmPolicy {
   readonly #isRequired: boolean;
-  readonly #list: Reloaded<{ hashes: ReadonlyMap<Identity, string>; digest: string }>;
+  readonly #list: Reloaded<Rows & { digest: string }>;
   readonly #authorities: Reloaded<X509Certificate[]> | undefined;
 
   /** Returns undefined if attestation.tpm is not set. @throws ConfigError */
@@ -108,13 +115,13 @@ export class TpmList implements TpmPolicy {
   private constructor(path: string, { tpm_ca: ca, required }: AttestationSettings, options: Options) {
     this.#isRequired = required;
     this.#list = new Reloaded('attestation.tpm', path, options, async (name, bytes) => {
-      const hashes = await parseTpmList(name, bytes, (warning) =>
+      const rows = await parseTpmList(name, bytes, (warning) =>
         options.log.warn({ event: 'attestation_warning' }, warning),
       );
       return {
-        hashes,
+        ...rows,
         digest: createHash('sha256')
-          .update([...hashes].map(String).sort().join())
+          .update([...rows.hashes, ...rows.exempt].map(String).sort().join())
           .digest('hex'),
       };
     });
@@ -130,13 +137,14 @@ export class TpmList implements TpmPolicy {
     return this.#list.current.hashes.get(identity);
   }
 
-  get authorities(): readonly X509Certificate[] | undefined {
-    return this.#authorities?.current;
+  /** Returns undefined if the name's TPM needs no certificate. */
+  authoritiesFor(identity: Identity): readonly X509Certificate[] | undefined {
+    return this.#list.current.exempt.has(identity) ? undefined : this.#authorities?.current;
   }
 
   /** The content in use, in a form that does not depend on how the files are saved. */
   get fingerprints(): readonly unknown[] {
-    const authorities = this.authorities?.map((each) => each.fingerprint256).sort();
+    const authorities = this.#authorities?.current.map((each) => each.fingerprint256).sort();
     return [this.#isRequired, this.#list.current.digest, authorities];
   }
 
@@ -155,16 +163,14 @@ export class TpmList implements TpmPolicy {
   }
 }
 
-/** Returns each name's hash in lower-case hex. @throws Error for the first invalid line */
-async function parseTpmList(
-  name: string,
-  bytes: Buffer,
-  warn: (warning: string) => void,
-): Promise<Map<Identity, string>> {
+/** @throws Error for the first invalid line */
+async function parseTpmList(name: string, bytes: Buffer, warn: (warning: string) => void): Promise<Rows> {
   const { columns, rows } = await parseDataTable(name, bytes, warn);
   const column = columns.indexOf('ek_sha256');
   if (column < 0) throw new Error(`${name} has no column "ek_sha256"`);
+  const skipColumn = columns.indexOf('skip_tpm_ca');
   const hashes = new Map<Identity, string>();
+  const exempt = new Set<Identity>();
   for (const [identity, { line, cells }] of rows) {
     const typed = cells[column] ?? '';
     const hash = typed.toLowerCase().replaceAll(/^(?:sha256:|0x)|[:\s]/g, '');
@@ -174,9 +180,15 @@ async function parseTpmList(
         `${name}, line ${line}: the ek_sha256 of ${identity} is ${JSON.stringify(typed.slice(0, 100))}; expected 64 hex digits, as "slipway agent status" prints them`,
       );
     hashes.set(identity, hash);
+    const skip = cells[skipColumn] ?? '';
+    if (/^(?:true|yes)$/i.test(skip)) exempt.add(identity);
+    else if (!/^(?:false|no|)$/i.test(skip))
+      throw new Error(
+        `${name}, line ${line}: the skip_tpm_ca of ${identity} is ${JSON.stringify(skip.slice(0, 100))}; expected true, false or nothing`,
+      );
   }
   if (hashes.size === 0) warn(`${name} lists no name`);
-  return hashes;
+  return { hashes, exempt };
 }
 
 /** Reads PEM certificates, or a single one in DER. */

@@ -38,7 +38,7 @@ import { hasUse, spendUse } from './token-uses.js';
 
 export interface EnrollerOptions {
   readonly mode: NodeKeysMode;
-  readonly tpms?: Pick<TpmList, 'covers' | 'hashOf' | 'authorities'> | undefined;
+  readonly tpms?: Pick<TpmList, 'covers' | 'hashOf' | 'authoritiesFor'> | undefined;
   readonly bindings: Bindings;
   readonly reservations: Reservations;
   readonly store: KeyedStore;
@@ -112,7 +112,8 @@ export class Enroller implements RunBindings {
     subject: TpmSubject & Machine,
     limits: CallLimits,
   ): Promise<VerifiedTpm | TpmFailure> {
-    const [hash = '', authorities] = [this.tpms?.hashOf(subject.identity), this.tpms?.authorities];
+    const hash = this.tpms?.hashOf(subject.identity) ?? '';
+    const authorities = this.tpms?.authoritiesFor(subject.identity);
     return attest(agent.tpm, subject, { hash, authorities, now: this.#options.clock.now() }, limits);
   }
 

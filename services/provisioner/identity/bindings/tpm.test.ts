@@ -19,7 +19,7 @@ async function open(hash: string | undefined, required = false) {
   const tpms = {
     covers: () => required || row.hash !== undefined,
     hashOf: () => row.hash,
-    authorities: undefined,
+    authoritiesFor: () => undefined,
   };
   const keys = await openNodeKeys({ tpms });
   const commands = new BindingCommands({
