@@ -79,6 +79,7 @@ export default defineConfig({
         testTimeout: 300_000,
         hookTimeout: 900_000,
       }),
+      project('vm', ['test/vm/**/*.test.ts'], { ...serial, testTimeout: 1_800_000 }),
       project('containers', ['test/containers/**/*.test.ts'], {
         ...serial,
         testTimeout: 900_000,
