@@ -1,4 +1,4 @@
-// Builds the agent's .deb and .tar.gz. Both contain the same tree, which works under any prefix.
+// Builds the agent's .tar.gz, .deb and .rpm. All contain the same tree, which works under any prefix.
 
 import { execFileSync } from 'node:child_process';
 import {
@@ -7,14 +7,16 @@ import {
   mkdirSync,
   mkdtempSync,
   readdirSync,
+  renameSync,
   rmSync,
   statSync,
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { basename, join, resolve } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { projectRoot } from '../../cli/launch/project.js';
+import type { PackageFormat } from '../../cli/user-data/package-name.js';
 import { bundleAgent } from './bundle.js';
 import { PackagingError, type Runtime } from './runtime.js';
 
@@ -22,22 +24,34 @@ export interface PackageOptions {
   readonly runtime: Runtime;
   readonly version: string;
   readonly outputDirectory: string;
+  /** Default: tar and deb. */
+  readonly formats?: readonly PackageFormat[];
 }
 
+/** Each takes the directory that contains the staged `usr`, and returns the package's path. */
+const builders = { tar: buildTarball, deb: buildDeb, rpm: buildRpm };
+
 /**
- * Builds both packages.
+ * Builds a package in each format.
  *
- * @returns their paths
- * @throws PackagingError if tar or dpkg-deb is missing or fails
+ * @returns their paths, in the order of the formats
+ * @throws PackagingError if tar, dpkg-deb or rpmbuild is missing or fails
  */
 export async function buildPackages(options: PackageOptions): Promise<readonly string[]> {
+  mkdirSync(options.outputDirectory, { recursive: true });
   const staging = mkdtempSync(join(tmpdir(), 'slipway-agent-'));
+  // A web server or another build must not read a partly written package.
+  const partial = mkdtempSync(resolve(options.outputDirectory, '.partial-'));
   try {
-    mkdirSync(options.outputDirectory, { recursive: true });
     await stageTree(join(staging, 'usr'), options);
-    return [buildTarball(join(staging, 'usr'), options), buildDeb(staging, options)];
+    return (options.formats ?? ['tar', 'deb']).map((format) => {
+      const built = builders[format](staging, { ...options, outputDirectory: partial });
+      const output = resolve(options.outputDirectory, basename(built));
+      renameSync(built, output);
+      return output;
+    });
   } finally {
-    rmSync(staging, { recursive: true, force: true });
+    for (const directory of [staging, partial]) rmSync(directory, { recursive: true, force: true });
   }
 }
 
@@ -48,8 +62,13 @@ async function stageTree(prefix: string, { runtime, version }: PackageOptions): 
     'sbin/slipway': join(root, 'packaging/agent/bin/slipway'),
     'lib/slipway-agent/node': runtime.binary,
   };
+  const units = readdirSync(join(root, 'deploy/systemd')).filter((name) =>
+    /^slipway-agent.*\.service$/.test(name),
+  );
   const others = {
-    'lib/systemd/system/slipway-agent.service': join(root, 'deploy/systemd/slipway-agent.service'),
+    ...Object.fromEntries(
+      units.map((name) => [`lib/systemd/system/${name}`, join(root, 'deploy/systemd', name)]),
+    ),
     'share/doc/slipway-agent/LICENSE': join(root, 'LICENSE'),
     'share/doc/slipway-agent/copyright': join(root, 'packaging/agent/copyright'),
     'share/doc/slipway-agent/LICENSE.node': runtime.licenseFile,
@@ -71,7 +90,8 @@ async function stageTree(prefix: string, { runtime, version }: PackageOptions): 
   }
 }
 
-function buildTarball(prefix: string, { runtime, version, outputDirectory }: PackageOptions): string {
+function buildTarball(staging: string, { runtime, version, outputDirectory }: PackageOptions): string {
+  const prefix = join(staging, 'usr');
   const output = resolve(outputDirectory, `slipway-agent-${version}-linux-${runtime.architecture}.tar.gz`);
   // Without directory entries, extraction leaves the modes and symlinks of existing directories unchanged.
   const files = listTree(prefix).filter((path) => statSync(join(prefix, path)).isFile());
@@ -106,7 +126,34 @@ Description: Slipway provisioning agent
   return output;
 }
 
-/** In Debian versions, a tilde marks a pre-release. */
+function buildRpm(staging: string, { runtime, version, outputDirectory }: PackageOptions): string {
+  const architecture = runtime.architecture === 'amd64' ? 'x86_64' : 'aarch64';
+  // An RPM version cannot contain a hyphen.
+  const rpmVersion = toDebianVersion(version).replaceAll('-', '_');
+  const name = `slipway-agent-${rpmVersion}-1.${architecture}.rpm`;
+  // Distributions name their packages differently, but all of them provide libraries in this form.
+  const requires = ['libc.so.6(GLIBC_2.28)', ...runtime.libraries.map((library) => `${library}()`)];
+  const work = mkdtempSync(join(tmpdir(), 'slipway-rpm-'));
+  const macros = {
+    _topdir: work,
+    _rpmdir: work,
+    _rpmfilename: name,
+    agent_version: rpmVersion,
+    agent_requires: requires.map((each) => `${each}(64bit)`).join(' '),
+  };
+  const defines = Object.entries(macros).flatMap(([macro, value]) => ['--define', `${macro} ${value}`]);
+  const spec = join(projectRoot(), 'packaging/agent/slipway-agent.spec');
+  try {
+    const args = ['-bb', '--quiet', '--target', `${architecture}-linux`, ...defines, spec];
+    run('rpmbuild', args, { SLIPWAY_TREE: join(staging, 'usr') });
+    cpSync(join(work, name), join(outputDirectory, name));
+  } finally {
+    rmSync(work, { recursive: true, force: true });
+  }
+  return join(outputDirectory, name);
+}
+
+/** In Debian and RPM versions, a tilde marks a pre-release. */
 function toDebianVersion(version: string): string {
   return version.replace('-', '~');
 }
@@ -136,12 +183,15 @@ function listTree(directory: string): string[] {
   return readdirSync(directory, { recursive: true, encoding: 'utf8' }).toSorted();
 }
 
-function run(program: string, args: readonly string[]): void {
+function run(program: string, args: readonly string[], env: NodeJS.ProcessEnv = {}): void {
   try {
-    execFileSync(program, args, { stdio: ['ignore', 'ignore', 'inherit'] });
+    execFileSync(program, args, { stdio: ['ignore', 'ignore', 'inherit'], env: { ...process.env, ...env } });
   } catch (cause) {
-    throw new PackagingError(`${program} is missing or failed. The build needs GNU tar and dpkg-deb.`, {
-      cause,
-    });
+    throw new PackagingError(
+      `${program} is missing or failed. The build needs GNU tar and dpkg-deb, and rpmbuild for an .rpm.`,
+      {
+        cause,
+      },
+    );
   }
 }

@@ -1,30 +1,68 @@
 // Entry point of `npm run package`.
 
+import { spawnSync } from 'node:child_process';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { Command } from 'commander';
+import { Command, Option } from 'commander';
+import { CommandError } from '../../cli/command-error.js';
 import { projectRoot } from '../../cli/launch/project.js';
 import { productVersion } from '../../shared/telemetry/version.js';
 import { buildPackages } from './archives.js';
-import { inspectRuntime, PackagingError } from './runtime.js';
+import { writeChecksums } from './checksums.js';
+import { pinnedNode, pinnedRuntimes } from './pinned-node.js';
+import { inspectRuntime, PackagingError, supportWarning } from './runtime.js';
 
 const options = new Command('npm run package --')
-  .description('Builds a .deb and a .tar.gz of the agent, and prints their paths.')
+  .description(
+    'Builds a .tar.gz and a .deb of the agent, and prints their paths. Also writes SHA256SUMS and, with rpmbuild, an .rpm.',
+  )
+  .addOption(
+    new Option(
+      '--pinned-node',
+      `download Node.js ${pinnedNode.version}, and build for x64 and arm64`,
+    ).conflicts(['node', 'nodeLicense']),
+  )
   .option('--node <FILE>', 'the Node.js binary to include; it determines the architecture', process.execPath)
   .option('--node-license <FILE>', 'its license (default: found in its installation)')
   .option('--out <DIR>', 'the output directory', join(projectRoot(), 'release'))
   .parse()
-  .opts<{ node: string; nodeLicense?: string; out: string }>();
+  .opts<{ pinnedNode?: true; node: string; nodeLicense?: string; out: string }>();
+
+const notify = (line: string) => process.stderr.write(`${line}\n`);
+const unpacked = mkdtempSync(join(tmpdir(), 'slipway-node-'));
 
 try {
-  const packages = await buildPackages({
-    runtime: inspectRuntime(options.node, options.nodeLicense),
-    version: productVersion(),
-    outputDirectory: options.out,
-  });
-  process.stdout.write(`${packages.join('\n')}\n`);
+  const runtimes = options.pinnedNode
+    ? pinnedRuntimes(unpacked, process.env)
+    : [inspectRuntime(options.node, options.nodeLicense)];
+  const hasRpmbuild = spawnSync('rpmbuild', ['--version']).error === undefined;
+  for (const runtime of runtimes) {
+    const [tarball, deb, rpm] = await buildPackages({
+      runtime,
+      version: productVersion(),
+      outputDirectory: options.out,
+      formats: hasRpmbuild ? ['tar', 'deb', 'rpm'] : ['tar', 'deb'],
+    });
+    // Scripts read these two lines, so they do not depend on the installed tools.
+    process.stdout.write(`${tarball}\n${deb}\n`);
+    if (rpm !== undefined) notify(`Also wrote ${rpm}`);
+  }
+  notify(`Also wrote ${await writeChecksums(options.out)}`);
+  if (!hasRpmbuild) notify('Built no .rpm, because rpmbuild is not installed.');
+  const warning = supportWarning(runtimes[0]?.version, new Date());
+  const advice = options.pinnedNode
+    ? 'Update Slipway.'
+    : 'Pass --pinned-node to include a supported release.';
+  if (warning !== undefined) notify(`warning: ${warning} ${advice}`);
 } catch (error) {
-  const isExpected = error instanceof PackagingError || (error instanceof Error && 'syscall' in error);
+  const isExpected =
+    error instanceof PackagingError ||
+    error instanceof CommandError ||
+    (error instanceof Error && 'syscall' in error);
   if (!isExpected) throw error;
-  process.stderr.write(`Cannot build the packages: ${error.message}\n`);
+  notify(`Cannot build the packages: ${error.message}`);
   process.exitCode = 1;
+} finally {
+  rmSync(unpacked, { recursive: true, force: true });
 }

@@ -15,6 +15,10 @@ export interface Runtime {
   readonly architecture: string;
   /** Debian packages that provide the shared libraries that the binary needs. */
   readonly depends: readonly string[];
+  /** The names of those libraries, such as libc.so.6. */
+  readonly libraries: readonly string[];
+  /** Undefined if the binary is not a release of Node.js. */
+  readonly version: string | undefined;
 }
 
 /** By ELF `e_machine`. */
@@ -42,7 +46,8 @@ export function inspectRuntime(path: string, licenseFile?: string): Runtime {
   if (architecture === undefined) {
     throw new PackagingError(`${binary} is not a Linux executable for x64 or arm64. ${advice}`);
   }
-  const depends = neededLibraries(elf).map((library) => {
+  const libraries = neededLibraries(elf);
+  const depends = libraries.map((library) => {
     const known = libraryPackages.find(([pattern]) => pattern.test(library));
     if (known === undefined)
       throw new PackagingError(`${binary} needs ${library}, which nodes may lack. ${advice}`);
@@ -52,8 +57,34 @@ export function inspectRuntime(path: string, licenseFile?: string): Runtime {
     binary,
     architecture,
     depends: [...new Set(depends)],
+    libraries,
+    // A release contains its own download URL, for process.release.
+    version: /\/download\/release\/v(\d+\.\d+\.\d+)\//.exec(elf.toString('latin1'))?.[1],
     licenseFile: licenseFile ?? findLicense(binary),
   };
+}
+
+/** The last day of support by major version, from the Node.js release schedule. */
+const endOfLife: Readonly<Record<number, string>> = {
+  20: '2026-04-30',
+  21: '2024-06-01',
+  22: '2027-04-30',
+  23: '2025-06-01',
+  24: '2028-04-30',
+  25: '2026-06-01',
+  26: '2029-04-30',
+  27: '2030-04-30',
+};
+
+/** Returns a warning if this version of Node.js is past its end of life, or unknown. */
+export function supportWarning(version: string | undefined, now: Date): string | undefined {
+  if (version === undefined)
+    return 'cannot find the version of the Node.js binary, so it may be unsupported.';
+  const major = Number.parseInt(version, 10);
+  const end = endOfLife[major];
+  const hasEnded = end === undefined ? major < 20 : now.toISOString().slice(0, 10) > end;
+  if (!hasEnded) return undefined;
+  return `Node.js ${version} reached its end of life${end ? ` on ${end}` : ''} and gets no security fixes, but the agent runs it as root.`;
 }
 
 function findLicense(binary: string): string {

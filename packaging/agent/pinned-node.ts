@@ -1,0 +1,72 @@
+// Downloads, caches and verifies the Node.js release that `--pinned-node` includes.
+
+import { spawnSync } from 'node:child_process';
+import { existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { homedir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { sha256 } from './checksums.js';
+import { inspectRuntime, PackagingError, type Runtime } from './runtime.js';
+
+/** The hashes are those of bin/node, by Node.js's name for the architecture. See docs/decisions/packaging.md. */
+export const pinnedNode = {
+  version: '24.24.0',
+  sha256: {
+    x64: '33a44002e9325102d5c6b62ded489d780fa5de598991538bc3c83187718ce48f',
+    arm64: 'b8f5804352b9aa4f85b08680b5f0f9d98b3fa1f8962ba6666b81bc9d4e1bc04d',
+  },
+} as const;
+
+const maxBytes = 256 * 2 ** 20;
+
+/**
+ * Unpacks the runtime of each architecture below `directory`.
+ *
+ * @throws PackagingError if a download fails or does not contain the pinned binary
+ */
+export function pinnedRuntimes(directory: string, env: NodeJS.ProcessEnv): Runtime[] {
+  const cache = join(env.XDG_CACHE_HOME || join(homedir(), '.cache'), 'slipway');
+  const mirror = env.NODEJS_ORG_MIRROR || env.NVM_NODEJS_ORG_MIRROR || 'https://nodejs.org/dist';
+  return Object.entries(pinnedNode.sha256).map(([architecture, expected]) => {
+    const name = `node-v${pinnedNode.version}-linux-${architecture}`;
+    const archive = join(cache, `${name}.tar.gz`);
+    const unpack = (from: string) => unpackVerified(from, name, expected, directory);
+    if (!existsSync(archive) || unpack(archive) !== undefined) {
+      const url = `${mirror.replace(/\/+$/, '')}/v${pinnedNode.version}/${name}.tar.gz`;
+      const partial = `${archive}.${process.pid}`;
+      mkdirSync(cache, { recursive: true });
+      const problem = download(url, partial, env) ?? unpack(partial);
+      if (problem !== undefined) {
+        rmSync(partial, { force: true });
+        throw new PackagingError(
+          `cannot get ${url.replace(/\/\/[^/]*@/, '//')}: ${problem}. Set NODEJS_ORG_MIRROR or https_proxy, or put the file into ${cache}.`,
+        );
+      }
+      renameSync(partial, archive);
+    }
+    return inspectRuntime(join(directory, name, 'bin/node'));
+  });
+}
+
+/** Uses curl, because Node.js 20 ignores the proxy variables. Returns the problem, if there is one. */
+function download(url: string, output: string, env: NodeJS.ProcessEnv): string | undefined {
+  const limits = ['--connect-timeout', '20', '--max-time', '900', '--max-filesize', String(maxBytes)];
+  const args = ['-fsSLg', '--retry', '3', ...limits, '--output', output, '--url', url];
+  const { status, stderr, error } = spawnSync('curl', args, { env, encoding: 'utf8' });
+  if (error !== undefined) return 'curl is not installed';
+  return status === 0 ? undefined : (stderr.trim().split('\n').at(-1) ?? '');
+}
+
+/** Reads the two files through a pipe, so that an unverified archive writes nothing. Returns the problem, if there is one. */
+function unpackVerified(archive: string, name: string, expected: string, into: string): string | undefined {
+  for (const file of ['bin/node', 'LICENSE']) {
+    const member = `${name}/${file}`;
+    const args = ['--force-local', '--occurrence', '-xzOf', archive, member];
+    const { status, stdout } = spawnSync('tar', args, { maxBuffer: maxBytes });
+    if (status !== 0) return `tar cannot read ${member} from it`;
+    if (file === 'bin/node' && sha256(stdout) !== expected)
+      return `its bin/node has the SHA-256 ${sha256(stdout)} instead of ${expected}`;
+    mkdirSync(dirname(join(into, member)), { recursive: true });
+    writeFileSync(join(into, member), stdout);
+  }
+  return undefined;
+}
