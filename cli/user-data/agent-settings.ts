@@ -15,17 +15,23 @@ export interface AgentSettings {
 }
 
 /**
- * Adds the site's defaults to the settings in the file at `path`.
+ * Adds the site's defaults to the settings in the file at `path`. `managed` overrides the file.
  *
  * @throws ConfigError with the file's line numbers; UsageError
  */
-export function agentSettings(site: string, path: string | undefined): AgentSettings {
+export function agentSettings(site: string, path: string | undefined, managed: boolean): AgentSettings {
   const file =
     path === undefined
       ? parseConfig('', 'the defaults')
       : readConfigFile({ path, namedBy: '--agent-config' });
   const discovery = file.settings.discovery ?? readReportAddress(site);
-  const settings = { discovery, call_home: true, call_home_keep_open: true, ...file.settings };
+  const settings = {
+    discovery,
+    call_home: true,
+    call_home_keep_open: true,
+    ...file.settings,
+    ...(managed && { managed }),
+  };
   // Relative paths start at the file's directory on the node.
   const loaded = loadAgentConfig(
     { file: undefined, env: {} },

@@ -1,7 +1,15 @@
-import { execFile } from 'node:child_process';
+import { execFile, execFileSync, spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
-import { existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  existsSync,
+  mkdirSync,
+  readFileSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
@@ -9,6 +17,7 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { readProvisioningToken } from '../../shared/trust/provisioning-token.js';
 import { slipway, testFolder } from '../../test/support/fakes/fake-terminal.js';
+import { encodings } from '../../test/support/text-encodings.js';
 
 const archive = '!<arch>\nthe package';
 const sha256 = createHash('sha256').update(archive).digest('hex');
@@ -138,6 +147,9 @@ describe('slipway user-data', () => {
     ['--install', 'ssh-'],
     ['--package-url', 'file:///a.deb'],
     ['--package-sha256', sha256],
+    ['--retry-for', '2d'],
+    ['--retry-for', 'long'],
+    ['--ssh-authorized-key', '/nonexistent'],
   ])('rejects %s %s', async (...flags) => {
     expect(await (await newSite()).run(...flags)).toMatchObject({ code: 2, out: '' });
   });
@@ -162,6 +174,80 @@ describe('slipway user-data', () => {
   });
 });
 
+describe('--managed', () => {
+  test('overrides the file of agent settings', async () => {
+    const site = await newSite();
+    const { out } = await site.run('--managed', '--agent-config', site.write('a.yaml', 'managed: false'));
+    expect(contentOf(out).settings.managed).toBe(true);
+  });
+});
+
+describe('--output', () => {
+  test('writes a private file, whatever was at the path', async () => {
+    const site = await newSite();
+    for (const name of ['old', 'target']) chmodSync(site.write(name, 'x'.repeat(20_000)), 0o660);
+    symlinkSync('target', join(site.root, 'link'));
+    for (const path of ['new', 'old', 'link'].map((name) => join(site.root, name))) {
+      expect(await site.run('--output', path)).toMatchObject({ code: 0, out: '' });
+      expect(statSync(path).mode & 0o777).toBe(0o600);
+      expect(contentOf(readFileSync(path, 'utf8')).settings.call_home).toBe(true);
+    }
+  });
+
+  test('keeps the file if the command fails or reads it', async () => {
+    const site = await newSite();
+    const path = site.write('a.yaml', 'labels: {}');
+    const missing = `${(await startServer()).url}/missing`;
+    expect(await site.run('--output', path, '--package-url', missing)).toMatchObject({ code: 1 });
+    expect(await site.run('--output', path, '--agent-config', path)).toMatchObject({ code: 2 });
+    expect(readFileSync(path, 'utf8')).toBe('labels: {}');
+    expect((await site.run('--output', site.root)).err).toContain('not a regular file');
+  });
+});
+
+describe.skipIf(spawnSync('ssh-keygen', ['-?']).error)('--ssh-authorized-key (needs ssh-keygen)', () => {
+  function newKey(type: string) {
+    const path = join(testFolder(), 'key');
+    execFileSync('ssh-keygen', ['-q', '-t', type, '-N', '', '-C', 'Zoë: #1', '-f', path]);
+    return { path, line: readFileSync(`${path}.pub`, 'utf8').trim() };
+  }
+
+  test('reads files as people save them', async () => {
+    const [site, first, second, third] = [await newSite(), newKey('ed25519'), newKey('ecdsa'), newKey('rsa')];
+    const restricted = `from="10.0.0.1",command="echo a b" ${second.line}`;
+    const ssh2 = execFileSync('ssh-keygen', ['-e', '-f', `${third.path}.pub`], { encoding: 'utf8' });
+    for (const encode of Object.values(encodings)) {
+      const file = site.write('keys', encode(`# the team\n\n ${first.line} \n${restricted}\n${ssh2}`));
+      const { out } = await site.run(
+        '--ssh-authorized-key',
+        file,
+        '--ssh-authorized-key',
+        `${first.path}.pub`,
+      );
+      expect(parse(out, { version: '1.1' }).ssh_authorized_keys).toEqual([
+        first.line,
+        restricted,
+        third.line.split(' ', 2).join(' '),
+      ]);
+    }
+  });
+
+  test('rejects anything else without quoting it', async () => {
+    const [site, { path, line }] = [await newSite(), newKey('ed25519')];
+    for (const [content, message] of [
+      [`${line}\n${readFileSync(path, 'utf8')}`, 'private key'],
+      ['PuTTY-User-Key-File-3: ssh-ed25519\nAAAA', 'private key'],
+      [`${line}\n${line.slice(0, 60)}\n${line.slice(60)}`, 'line 2 is not a complete public key'],
+      ['# nobody', 'no key'],
+      [`${line}\n`.repeat(1000), 'the limit is 65536'],
+    ] as const) {
+      const result = await site.run('--ssh-authorized-key', site.write('keys', content));
+      expect(result).toEqual({ code: 2, out: '', err: expect.stringContaining(message) });
+      expect(result.err).not.toContain(line.slice(12, 50));
+    }
+  });
+});
+
 describe('the shell script', () => {
   /** Runs it below a temporary root, with an apt-get and a systemctl that only record their arguments. */
   async function runScript(path: string, hash: string) {
@@ -170,6 +256,7 @@ describe('the shell script', () => {
     mkdirSync(join(site.root, 'bin'));
     for (const name of ['apt-get', 'systemctl'])
       site.write(`bin/${name}`, `#!/bin/sh\necho ${name} "$@" >>"$HOME/calls"`);
+    site.write('bin/sleep', '#!/bin/sh');
     const config = site.write(
       'a.yaml',
       stringify({ jwt_file: "it's $(a) token", hooks: { check: `'"$a\\n%s` } }),
@@ -184,7 +271,9 @@ describe('the shell script', () => {
       '--package-sha256',
       hash,
     ];
-    const script = (await site.run('--format', 'shell', ...flags)).out.replaceAll('/etc/slipway', etc);
+    const script = (await site.run('--format', 'shell', ...flags)).out
+      .replaceAll('/etc/slipway', etc)
+      .replaceAll('/dev/console', '/dev/null');
     const env = { HOME: site.root, PATH: `${site.root}/bin:${process.env.PATH}` };
     const { failed, stderr } = await new Promise<{ failed: boolean; stderr: string }>((resolve) => {
       execFile(site.write('script', script), { env }, (error, _out, stderr) =>

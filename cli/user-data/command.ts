@@ -1,19 +1,21 @@
 // The `slipway user-data` command, which prints everything that a new machine needs to be provisioned.
 
+import { chmodSync, lstatSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Command, InvalidArgumentError, Option } from 'commander';
+import { ignoreErrors } from '../../shared/errors.js';
 import { expandHome } from '../../shared/files/home.js';
 import { printable } from '../../shared/telemetry/printable.js';
 import { count } from '../../shared/text.js';
 import { formatUnixTime } from '../../shared/trust/claims.js';
 import { mintProvisioningToken } from '../../shared/trust/mint-provisioning-token.js';
 import { maxTokenUses, readProvisioningToken } from '../../shared/trust/provisioning-token.js';
-import { UsageError } from '../command-error.js';
+import { assertDistinctPaths, writeAtomically } from '../files/write.js';
 import { siteFile } from '../site/files.js';
 import { findSite, type SiteChoice, siteOption } from '../site/find.js';
 import { sitePaths, systemDirectory } from '../site/layout.js';
 import type { Terminal } from '../terminal.js';
-import { wholeNumberParser } from '../text/option-parsers.js';
+import { parseSpan, wholeNumberParser } from '../text/option-parsers.js';
 import { readAuthorityPin } from '../token/authority-hash.js';
 import {
   addPattern,
@@ -22,21 +24,24 @@ import {
   readSigningKey,
   type Validity,
 } from '../token/provisioning.js';
+import { agentPackagesOf, type PackageOptions } from './agent-packages.js';
 import { agentSettings } from './agent-settings.js';
-import { packageHash } from './package-hash.js';
-import { renderers, type UserData } from './render.js';
+import { renderers } from './render.js';
 import { readSite } from './site.js';
+import { readSshKeys } from './ssh-keys.js';
 
-interface Options extends SiteChoice {
+interface Options extends SiteChoice, PackageOptions {
   readonly uses: number;
   readonly validity?: Validity;
   readonly identity?: readonly string[];
   readonly requireApproval?: true;
   readonly agentConfig?: string;
   readonly install?: readonly string[];
-  readonly packageUrl?: URL;
-  readonly packageFile?: string;
-  readonly packageSha256?: string;
+  readonly managed?: true;
+  readonly sshAuthorizedKey?: readonly string[];
+  /** In seconds. */
+  readonly retryFor: number;
+  readonly output?: string;
   readonly format: keyof typeof renderers;
   readonly signingKey?: string;
   readonly ca?: string;
@@ -47,7 +52,8 @@ const portableBytes = 16 * 1024;
 
 const notes = `
 Without --package-url, the image must contain the agent. With it, and without --package-file or --package-sha256, this
-command downloads the package once to compute its hash. Keep the output private: it contains the token.
+command downloads that file once to get the hashes. With the URL of SHA256SUMS, each node picks the package that fits it.
+Keep the output private: it contains the token.
 `;
 
 export function defineUserData(command: Command, terminal: Terminal): void {
@@ -61,14 +67,33 @@ export function defineUserData(command: Command, terminal: Terminal): void {
     .option('--identity <PATTERN>', 'accept only identities that match this glob (repeatable)', addPattern)
     .option('--require-approval', 'make each new node wait for "slipway identity approve"')
     .option('--agent-config <FILE>', "YAML settings to add to the node's agent.yaml, such as services")
+    .option(
+      '--managed',
+      "let the site set the node's services, addresses and agent version, which gives it root",
+    )
+    .option(
+      '--ssh-authorized-key <FILE>',
+      'authorize the public keys in this file (repeatable)',
+      (path: string, before: readonly string[] = []) => [...before, path],
+    )
     .option('--install <PACKAGE>', 'install a package with apt-get or dnf (repeatable)', addPackage)
-    .option('--package-url <URL>', "where nodes download the agent's .deb or .tar.gz", parseUrl)
-    .option('--package-file <FILE>', 'a local copy of that package, to take its SHA-256 from')
+    .option(
+      '--package-url <URL>',
+      'where nodes download the agent: its SHA256SUMS, or one .deb, .rpm or .tar.gz',
+      parseUrl,
+    )
+    .option('--package-file <FILE>', 'a local copy of that file, to take the hashes from')
     .addOption(
       new Option('--package-sha256 <HEX>', "that package's SHA-256")
         .argParser(parseHash)
         .conflicts('packageFile'),
     )
+    .addOption(
+      new Option('--retry-for <DURATION>', 'how long a node retries each download and installation')
+        .argParser(parseRetryTime)
+        .default(15 * 60, '15m'),
+    )
+    .option('--output <FILE>', 'write to this file, with mode 0600, instead of standard output')
     .addOption(
       new Option('--format <FORMAT>', 'output format')
         .choices(Object.keys(renderers))
@@ -90,13 +115,23 @@ async function printUserData(options: Options, terminal: Terminal): Promise<void
   const notify = (line: string) => terminal.err(`${printable(line)}\n`);
   const site = findSite(options, env);
   const { secret, ca, cert } = readSite(site, env);
-  const agent = agentSettings(site, options.agentConfig && expandHome(options.agentConfig, env));
-  const signingKey = await readSigningKey(
-    options.signingKey ?? siteFile(site, sitePaths.signingKey),
-    terminal,
-  );
+  const expand = (path: string | undefined) => path && expandHome(path, env);
+  const agent = agentSettings(site, expand(options.agentConfig), options.managed ?? false);
+  const keyFiles = (options.sshAuthorizedKey ?? []).map((path) => expandHome(path, env));
+  const sshKeys = [...new Set(keyFiles.flatMap(readSshKeys))];
+  const signingKeyFile = options.signingKey ?? siteFile(site, sitePaths.signingKey);
+  const signingKey = await readSigningKey(signingKeyFile, terminal);
   const pin = await readAuthorityPin(options.ca ?? ca, terminal, options.ca === undefined ? cert : undefined);
-  const agentPackage = await agentPackageOf(options, env);
+  const agentPackages = await agentPackagesOf(options, env);
+  const output = expand(options.output) ?? '-';
+  for (const input of [
+    options.agentConfig,
+    options.packageFile,
+    options.ca ?? ca,
+    signingKeyFile,
+    ...keyFiles,
+  ])
+    assertDistinctPaths([expand(input), output]);
 
   const now = Math.floor(terminal.now().getTime() / 1000);
   const { seconds } = options.validity ?? parseValidity('1d');
@@ -118,12 +153,24 @@ async function printUserData(options: Options, terminal: Terminal): Promise<void
     { path: agent.config.jwt_file, content: token },
     { path: join(systemDirectory, sitePaths.agent), content: agent.text },
   ];
-  const text = renderers[options.format]({ files, packages: options.install ?? [], agentPackage });
-  terminal.out(text);
+  const text = renderers[options.format]({
+    files,
+    sshKeys,
+    packages: options.install ?? [],
+    agentPackages,
+    retrySeconds: options.retryFor,
+  });
+  if (output === '-') terminal.out(text);
+  else await writePrivately(output, text);
 
   const expiry = seconds === undefined ? 'with no expiry' : `until ${formatUnixTime(now + seconds)}`;
   notify(`The token enrols at most ${count(options.uses, 'node')} in the site ${site}, ${expiry}.`);
   notify(`Its fingerprint is ${readProvisioningToken(token).fingerprint}.`);
+  const offered = agentPackages.flatMap(({ name }) => (name ? `${name.architecture} ${name.format}` : []));
+  if (offered.length > 0)
+    notify(
+      `Nodes install version ${agentPackages[0]?.name?.version} of the agent from: ${offered.join(', ')}.`,
+    );
   for (const warning of agent.warnings) notify(`warning: ${warning}`);
   if (agent.config.discovery.every((address) => /^(?:127\.|\[::1\]|(?:.*\.)?localhost:)/.test(address)))
     notify(`warning: other machines cannot reach discovery at ${agent.config.discovery.join(', ')}`);
@@ -131,13 +178,18 @@ async function printUserData(options: Options, terminal: Terminal): Promise<void
     notify('warning: the user data exceeds 16 KiB, which some clouds reject');
 }
 
-async function agentPackageOf(options: Options, env: Terminal['env']): Promise<UserData['agentPackage']> {
-  const { packageUrl: url, packageFile: file, packageSha256: sha256 } = options;
-  if (url !== undefined)
-    return { url, sha256: sha256 ?? (await packageHash(file === undefined ? url : expandHome(file, env))) };
-  if ((file ?? sha256) !== undefined)
-    throw new UsageError('--package-file and --package-sha256 need --package-url');
-  return undefined;
+/** A replaced file would keep its group's access, so its mode changes before it receives the token. */
+async function writePrivately(path: string, text: string): Promise<void> {
+  ignoreErrors(() => lstatSync(path).isFile() && chmodSync(path, 0o600));
+  await writeAtomically({ path, text, isPrivate: true }, true);
+  // The path may be a symbolic link, which is only now known to be safe to follow.
+  chmodSync(path, 0o600);
+}
+
+function parseRetryTime(text: string): number {
+  const seconds = Math.ceil(parseSpan(text) / 1000);
+  if (seconds <= 86_400) return seconds;
+  throw new InvalidArgumentError('Expected at most 1d.');
 }
 
 /** apt-get takes a leading "-" for an option, and a trailing one for a removal. */

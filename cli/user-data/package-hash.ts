@@ -1,15 +1,15 @@
-// Computes the SHA-256 of an agent package, from a local file or a URL.
+// Reads an agent package or a checksum file from a local file or a URL, and computes a package's SHA-256.
 
 import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { messageOf } from '../../shared/errors.js';
 import { CommandError } from '../command-error.js';
 
-const maxPackageBytes = 512 * 2 ** 20;
+const maxPackageMebibytes = 512;
 const downloadTimeoutMs = 5 * 60_000;
 
-/** The first bytes of a Debian archive and of a gzip file. */
-const signatures = ['!<arch>', '\x1f\x8b'];
+/** The first bytes of a Debian archive, an RPM and a gzip file. */
+const signatures = ['!<arch>', '\xed\xab\xee\xdb', '\x1f\x8b'];
 
 /**
  * @param source a URL to download, or the path of a file
@@ -18,25 +18,46 @@ const signatures = ['!<arch>', '\x1f\x8b'];
 export async function packageHash(source: URL | string): Promise<string> {
   const hash = createHash('sha256');
   let start = '';
+  await readSource(source, maxPackageMebibytes, (chunk) => {
+    if (start.length < 8) start += Buffer.from(chunk).toString('latin1', 0, 8);
+    hash.update(chunk);
+  });
+  if (signatures.some((each) => start.startsWith(each))) return hash.digest('hex');
+  throw new CommandError(
+    `cannot use the package ${describeSource(source)}: it is not a .deb, an .rpm or a .tar.gz`,
+  );
+}
+
+/**
+ * Passes the content of a URL or a file to `consume`.
+ *
+ * @throws CommandError if it cannot be read, or is too large
+ */
+export async function readSource(
+  source: URL | string,
+  maxMebibytes: number,
+  consume: (chunk: Uint8Array) => void,
+): Promise<void> {
   let size = 0;
   try {
     for await (const chunk of source instanceof URL ? await download(source) : createReadStream(source)) {
       size += chunk.length;
-      if (size > maxPackageBytes) throw new Error('it is larger than 512 MiB');
-      if (start.length < 8) start += Buffer.from(chunk).toString('latin1', 0, 8);
-      hash.update(chunk);
+      if (size > maxMebibytes * 2 ** 20) throw new Error(`it is larger than ${maxMebibytes} MiB`);
+      consume(chunk);
     }
   } catch (cause) {
     const why = messageOf(cause instanceof Error ? (cause.cause ?? cause) : cause);
     const message =
       source instanceof URL
-        ? `cannot download the package ${source.origin}${source.pathname}: ${why}. If only nodes can reach it, pass --package-file or --package-sha256.`
-        : `cannot read the package ${source}: ${why}`;
+        ? `cannot download ${describeSource(source)}: ${why}. If only nodes can reach it, pass --package-file or --package-sha256.`
+        : `cannot read ${source}: ${why}`;
     throw new CommandError(message, { cause });
   }
-  if (signatures.some((each) => start.startsWith(each))) return hash.digest('hex');
-  const name = source instanceof URL ? `${source.origin}${source.pathname}` : source;
-  throw new CommandError(`cannot use the package ${name}: it is not a .deb or a .tar.gz`);
+}
+
+/** Omits a URL's credentials and query. */
+export function describeSource(source: URL | string): string {
+  return source instanceof URL ? `${source.origin}${source.pathname}` : source;
 }
 
 async function download(url: URL): Promise<AsyncIterable<Uint8Array>> {
