@@ -6,7 +6,7 @@ import { productVersion } from '../../shared/telemetry/version.js';
 import { CommandError, UsageError } from '../command-error.js';
 import type { Terminal } from '../terminal.js';
 import { describeSource, packageHash, readSource } from './package-hash.js';
-import { checksumFile, type PackageName, parsePackageName } from './package-name.js';
+import { checksumFile, type PackageFormat, type PackageName, parsePackageName } from './package-name.js';
 
 export interface AgentPackage {
   readonly url: URL;
@@ -21,8 +21,11 @@ export interface PackageOptions {
   readonly packageSha256?: string;
 }
 
+/** Debian can install dnf too, but RPM-based machines hardly ever have apt-get. */
+const preference: readonly PackageFormat[] = ['deb', 'rpm', 'tar'];
+
 /**
- * Returns the package at the URL, or those in the checksum file at the URL, with the tar archives last.
+ * Returns the package at the URL, or those in the checksum file at the URL, in order of preference.
  *
  * @throws UsageError; CommandError if a file cannot be read or used
  */
@@ -59,7 +62,7 @@ async function listedPackages(url: URL, source: URL | string): Promise<AgentPack
   const version = versions.length === 1 ? versions[0] : productVersion();
   const chosen = listed.filter(({ name }) => name.version === version);
   if (chosen.length > 0)
-    return chosen.toSorted((a, b) => Number(a.name.format === 'tar') - Number(b.name.format === 'tar'));
+    return chosen.toSorted((a, b) => preference.indexOf(a.name.format) - preference.indexOf(b.name.format));
   const why =
     versions.length === 0
       ? 'it lists no agent package'

@@ -53,15 +53,15 @@ async function serve(files: Record<string, Buffer>, faults: Fault[] = []) {
 describe('the choice of a package', () => {
   test.each([
     ['x86_64', 'apt-get', 'slipway-agent_1.2.3_amd64.deb', /apt-get .* install \S+\.deb\n/],
-    ['aarch64', 'apt-get', 'slipway-agent_1.2.3_arm64.deb', /apt-get .* install \S+\.deb\n/],
+    ['aarch64', 'apt-get dnf', 'slipway-agent_1.2.3_arm64.deb', /apt-get .* install \S+\.deb\n/],
     ['x86_64', 'dnf', 'slipway-agent-1.2.3-1.x86_64.rpm', /dnf install .*\.rpm\n/],
     ['aarch64', 'dnf', 'slipway-agent-1.2.3-1.aarch64.rpm', /dnf install .*\.rpm\n/],
     ['x86_64', 'pacman', 'slipway-agent-1.2.3-linux-amd64.tar.gz', /^uname -m\nsystemctl/],
     ['aarch64', 'zypper', 'slipway-agent-1.2.3-linux-arm64.tar.gz', /^uname -m\nsystemctl/],
-  ])('on %s with %s is %s', async (architecture, manager, file, call) => {
+  ])('on %s with %s is %s', async (architecture, managers, file, call) => {
     const [machine, { base, requests }] = [await newMachine(), await serve(release('1.2.3'))];
     machine.program('uname', `echo ${architecture}`);
-    machine.program(manager);
+    for (const manager of managers.split(' ')) machine.program(manager);
     const result = await machine.boot(['--package-url', `${base}/SHA256SUMS?sig=1`], '/bin/bash');
     expect(result).toMatchObject({ failed: false, console: '', calls: expect.stringMatching(started) });
     expect(result.calls).toMatch(call);

@@ -1,6 +1,6 @@
 // Builds the agent's .tar.gz, .deb and .rpm. All contain the same tree, which works under any prefix.
 
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import {
   chmodSync,
   cpSync,
@@ -181,6 +181,10 @@ export function maintainerOf({ DEBFULLNAME: fullName, DEBEMAIL: email = '' }: No
 
 function listTree(directory: string): string[] {
   return readdirSync(directory, { recursive: true, encoding: 'utf8' }).toSorted();
+}
+
+export function isInstalled(program: string): boolean {
+  return spawnSync(program, ['--version']).error === undefined;
 }
 
 function run(program: string, args: readonly string[], env: NodeJS.ProcessEnv = {}): void {

@@ -1,6 +1,5 @@
 // Entry point of `npm run package`.
 
-import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -8,7 +7,7 @@ import { Command, Option } from 'commander';
 import { CommandError } from '../../cli/command-error.js';
 import { projectRoot } from '../../cli/launch/project.js';
 import { productVersion } from '../../shared/telemetry/version.js';
-import { buildPackages } from './archives.js';
+import { buildPackages, isInstalled } from './archives.js';
 import { writeChecksums } from './checksums.js';
 import { pinnedNode, pinnedRuntimes } from './pinned-node.js';
 import { inspectRuntime, PackagingError, supportWarning } from './runtime.js';
@@ -36,7 +35,7 @@ try {
   const runtimes = options.pinnedNode
     ? pinnedRuntimes(unpacked, process.env)
     : [inspectRuntime(options.node, options.nodeLicense)];
-  const hasRpmbuild = spawnSync('rpmbuild', ['--version']).error === undefined;
+  const hasRpmbuild = isInstalled('rpmbuild');
   for (const runtime of runtimes) {
     const [tarball, deb, rpm] = await buildPackages({
       runtime,
