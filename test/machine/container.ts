@@ -18,6 +18,8 @@ export interface ContainerOptions {
   /** The Docker network, which also prefixes the container's name. */
   readonly network: string;
   readonly hostname: string;
+  /** Another name in the network. */
+  readonly alias?: string;
   /** Read-only bind mounts, as `source:destination`. */
   readonly mounts: readonly string[];
 }
@@ -33,12 +35,21 @@ export class Container {
 
   /** Builds the image, starts the container and waits until systemd has booted. */
   async start(): Promise<void> {
-    const { target, network, hostname, mounts } = this.#options;
+    const { target, network, hostname, alias = hostname, mounts } = this.#options;
     const image = `slipway-test-machine-${target}`;
     await docker('build', '--target', target, '--tag', image, join(projectRoot(), 'test/machine'));
     await docker(
       ...['run', '--detach', '--name', this.#name, ...mounts.flatMap((mount) => ['--volume', `${mount}:ro`])],
-      ...['--network', network, '--hostname', hostname, '--network-alias', hostname],
+      ...[
+        '--network',
+        network,
+        '--hostname',
+        hostname,
+        '--network-alias',
+        hostname,
+        '--network-alias',
+        alias,
+      ],
       // systemd mounts file systems and manages the container's cgroup. It does not need --privileged.
       ...['--cap-add', 'SYS_ADMIN', '--security-opt', 'apparmor=unconfined', '--cgroupns', 'private'],
       ...['--tmpfs', '/run', '--tmpfs', '/run/lock', image],

@@ -1,19 +1,24 @@
 // Follows docs/tutorial.md, with its own commands and YAML, on Debian machines that have cloud-init and no agent.
 
+import { exec } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
+import { parse, stringify } from 'yaml';
 import { projectRoot } from '../../cli/launch/project.js';
-import { buildPackages } from '../../packaging/agent/archives.js';
 import { inspectRuntime } from '../../packaging/agent/runtime.js';
 import { productVersion } from '../../shared/telemetry/version.js';
+import { buildRelease } from '../support/agent-release.js';
+import { pinnedNodeEnv } from '../support/pinned-node.js';
 import { Container, docker } from './container.js';
 
 const runtime = inspectRuntime(process.execPath);
-const tutorial = readFileSync(join(projectRoot(), 'docs/tutorial.md'), 'utf8')
-  .replaceAll('example.net', 'slipway.test')
-  .replace(/slipway-agent_.*\.deb/, `slipway-agent_${productVersion()}_${runtime.architecture}.deb`);
+const tutorial = readFileSync(join(projectRoot(), 'docs/tutorial.md'), 'utf8').replaceAll(
+  'example.net',
+  'slipway.test',
+);
 
 /** Returns the tutorial's code block that starts with this text. */
 function block(start: string): string {
@@ -23,12 +28,13 @@ function block(start: string): string {
 
 const network = `slipway-tutorial-${process.pid}`;
 const shared = mkdtempSync(join(tmpdir(), 'slipway-tutorial-'));
-const seed = join(shared, 'seed');
+const [seed, release] = [join(shared, 'seed'), join(shared, 'release')];
 const site = new Container({
   target: 'site',
   network,
   hostname: 'site.slipway.test',
-  mounts: [`${projectRoot()}:/opt/slipway`, `${shared}/release:/release`],
+  alias: 'moved.slipway.test',
+  mounts: [`${projectRoot()}:/opt/slipway`, `${release}:/release`],
 });
 const machine = (name: string) =>
   new Container({
@@ -46,7 +52,8 @@ const packageServer = `require("http").createServer((request, response) =>
 
 beforeAll(async () => {
   await docker('network', 'create', '--internal', network);
-  await buildPackages({ runtime, version: productVersion(), outputDirectory: join(shared, 'release') });
+  const build = `${block('npm ci').split('\n')[1]} --out '${release}'`;
+  await promisify(exec)(build, { cwd: projectRoot(), env: { ...process.env, ...(await pinnedNodeEnv()) } });
   await site.start();
   await site.run(`systemd-run node -e '${packageServer}'; mkdir -p ~/.ssh`);
   await site.waitFor(`curl --noproxy '*' -s http://127.0.0.1:8000/missing`);
@@ -54,7 +61,6 @@ beforeAll(async () => {
   await site.run(`umask 077; ${block('slipway init')}`);
   await site.waitFor(`curl --noproxy '*' -fs http://127.0.0.1:7421/readyz`);
   await site.writeFile('/etc/slipway/profiles.yaml', block('profiles:'));
-  await site.writeFile('services.yaml', block('services:'));
   await site.run(block('slipway user-data'));
   mkdirSync(seed);
   writeFileSync(join(seed, 'user-data'), `${await site.run('cat user-data.yaml')}\n`);
@@ -156,6 +162,67 @@ test('nginx serves through three renewals, and an edit arrives only with an upda
   expect(await site.run('slipway plan')).toContain('/etc/nginx/conf.d/site.conf');
   await site.run(updateAll);
   await expect.poll(page).toBe('Here is web-1.slipway.test.');
+});
+
+test('with no command run on it, the web machine gains a service, follows the site and upgrades its agent', {
+  timeout: 900_000,
+}, async () => {
+  const profiles = parse(await site.run('cat /etc/slipway/profiles.yaml'));
+  const [profile] = profiles.profiles;
+  /** Applies the changes to the web profile, and keeps them if the rollout succeeds. */
+  const update = async (changes: object) => {
+    profiles.profiles[0] = { ...profile, ...changes };
+    await site.writeFile('/run/profiles.yaml', stringify(profiles, { lineWidth: 0 }));
+    await site.run('cat /run/profiles.yaml >/etc/slipway/profiles.yaml');
+    await site.waitFor(`slipway plan --json | grep -q PLAN_RESULT_CHANGED`);
+    const output = await site.run(`${updateAll} 2>&1 || echo "exit code $?"`);
+    if (!output.includes('exit code')) Object.assign(profile, changes);
+    return output.replaceAll(/\s+/g, ' ');
+  };
+  const version = async () =>
+    JSON.parse(await site.run(`slipway fleet --match 'web-*' --json`)).records[0].version;
+  await site.run(
+    `systemd-run --unit watcher -p StandardOutput=file:/run/served node -e '${verifier}' $PWD/site-root.pem`,
+  );
+
+  const news = {
+    services: {
+      ...profile.services,
+      news: { paths: ['/etc/news'], activate: 'cp /etc/news/today /var/www/html' },
+    },
+    files: [...profile.files, { path: '/etc/news/today', content: 'published' }],
+  };
+  expect(await update(news)).toContain('1 updated');
+  expect(await site.run(`curl --noproxy '*' -s http://web-1.slipway.test/today`)).toBe('published');
+
+  expect(await update({ discovery: 'movde.slipway.test' })).toMatch(
+    /keeps its discovery addresses.*movde.*exit code 1$/,
+  );
+  expect(await update({ discovery: 'moved.slipway.test' })).toContain('1 updated');
+
+  const url = 'http://moved.slipway.test:8000';
+  const good = await buildRelease(release, url, '9.0.0');
+  const archive = { ...good.amd64, sha256: '0'.repeat(64) };
+  expect(await update({ agent_release: { ...good, amd64: archive, arm64: archive } })).toMatch(
+    /has the SHA-256.*exit code 1$/,
+  );
+  const crashing = await buildRelease(release, url, '9.0.1', 'throw new Error("bad build");');
+  expect(await update({ agent_release: crashing })).toMatch(/exited with code 1.*exit code 1$/);
+  expect(await site.run('slipway why web-1.slipway.test')).toContain('bad build');
+  expect(await version()).toBe(productVersion());
+  expect(await update({ agent_release: good })).toContain('1 updated');
+  expect(await version()).toBe('9.0.0');
+
+  const served = (await site.run('systemctl stop watcher; cat /run/served')).split('\n');
+  expect(served.length).toBeGreaterThan(100);
+  expect(served.filter((line) => !line.endsWith(' is web-1.slipway.test.'))).toEqual([]);
+  expect(JSON.parse(await web.run('slipway agent status --json'))).toMatchObject({
+    version: '9.0.0',
+    lastReport: { discovery: 'moved.slipway.test:7410' },
+  });
+  expect(await web.run('readlink /proc/$(systemctl show --value -p MainPID slipway-agent)/exe')).toContain(
+    '/versions/9.0.0-',
+  );
 });
 
 test('a broken profile is rolled back, and slipway why names the service', async () => {
