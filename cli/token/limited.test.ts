@@ -21,6 +21,8 @@ test.each([
   ['--uses 1 --validity 30d', { maxUses: 1, expiresAt: inDays(30) }],
   ['--uses 1 --validity never', { maxUses: 1, expiresAt: undefined }],
   ['--rebindable --identity n*', { isRebindable: true, isLimited: false, expiresAt: inDays(365) }],
+  ['--ephemeral 90m', { ephemeralSeconds: 5_400, isLimited: false, expiresAt: inDays(365) }],
+  ['--ephemeral 365d --uses 1', { ephemeralSeconds: 31_536_000, maxUses: 1 }],
 ])('%s creates a token with %j', async (flags, expected) => {
   const { file, code, out } = await create(flags);
   expect(code).toBe(0);
@@ -34,6 +36,11 @@ test.each([
   ['--uses 1.5', '--uses'],
   ['--uses 1000001', '--uses'],
   ['--rebindable', 'needs --identity'],
+  ['--ephemeral 59s', 'from 1m to 365d'],
+  ['--ephemeral 366d', 'from 1m to 365d'],
+  ['--ephemeral never', 'from 1m to 365d'],
+  ['--ephemeral soon', '--ephemeral'],
+  ['--extensions {"slipway_ephemeral_seconds":"1h"}', 'a whole number from 60 to 31536000'],
 ])('%s is refused, and nothing is written', async (flags, message) => {
   const { file, code, err } = await create(flags);
   expect({ code, isWritten: existsSync(file) }).toEqual({ code: 2, isWritten: false });

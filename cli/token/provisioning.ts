@@ -2,13 +2,17 @@
 
 import { createPublicKey, type KeyObject, randomBytes } from 'node:crypto';
 import { type Command, InvalidArgumentError } from 'commander';
-import { DurationError, durationMs } from '../../shared/config/durations.js';
+import { DurationError, durationMs, formatDuration } from '../../shared/config/durations.js';
 import { messageOf } from '../../shared/errors.js';
 import { namePatternProblem } from '../../shared/model/name-pattern.js';
 import { count } from '../../shared/text.js';
 import { formatUnixTime } from '../../shared/trust/claims.js';
 import { mintProvisioningToken } from '../../shared/trust/mint-provisioning-token.js';
-import { maxTokenUses, readProvisioningToken } from '../../shared/trust/provisioning-token.js';
+import {
+  ephemeralLimits,
+  maxTokenUses,
+  readProvisioningToken,
+} from '../../shared/trust/provisioning-token.js';
 import { rawPublicKey } from '../../shared/trust/raw-keys.js';
 import { Secret } from '../../shared/trust/secret.js';
 import { parseSigningKey, type SigningKey } from '../../shared/trust/signing-key.js';
@@ -45,6 +49,11 @@ export function addProvisioningCommand(token: Command, terminal: Terminal): void
     .option('--uses <N>', 'enrol at most N nodes; needs node_keys', wholeNumberParser(1, maxTokenUses))
     .option('--require-approval', 'make each new node wait for "slipway identity approve"; needs node_keys')
     .option('--rebindable', "for diskless nodes: let a new key replace an enrolled node's; needs --identity")
+    .option(
+      '--ephemeral <DURATION>',
+      'forget each enrolled node after this much silence, 1m to 365d; needs node_keys',
+      parseEphemeral,
+    )
     .option('--default', 'start unconfigured nodes in provisioning mode')
     .option(
       '--validity <DURATION>',
@@ -84,6 +93,8 @@ interface Options {
   readonly uses?: number;
   readonly requireApproval?: true;
   readonly rebindable?: true;
+  /** Seconds. */
+  readonly ephemeral?: number;
   readonly validity?: Validity;
   readonly org: string;
   readonly extensions?: Readonly<Record<string, unknown>>;
@@ -137,6 +148,7 @@ async function makeToken(file: string, options: Options, terminal: Terminal): Pr
       ...(options.uses !== undefined && { maxUses: options.uses }),
       requiresApproval: options.requireApproval ?? false,
       isRebindable: options.rebindable ?? false,
+      ephemeralSeconds: options.ephemeral,
       organization: options.org,
       ...(options.extensions && { extensions: options.extensions }),
       secure: options.secure ?? false,
@@ -168,6 +180,9 @@ async function makeToken(file: string, options: Options, terminal: Terminal): Pr
     ...(options.identity ? [`valid only for: ${options.identity.join(', ')}`] : []),
     ...(options.uses === undefined ? [] : [`enrols at most ${count(options.uses, 'node')}`]),
     ...(options.requireApproval ? ['each new node waits for "slipway identity approve"'] : []),
+    ...(options.ephemeral
+      ? [`its nodes are forgotten after ${formatDuration(options.ephemeral * 1000)} of silence`]
+      : []),
     ...(isLimited ? [`fingerprint: ${readProvisioningToken(token).fingerprint}`] : []),
   ];
   terminal.out(`${lines.join('\n')}\n`);
@@ -234,6 +249,14 @@ export function parseValidity(text: string): Validity {
     if (error instanceof DurationError) throw new InvalidArgumentError(`${error.message}.`);
     throw error;
   }
+}
+
+/** Parses `--ephemeral`, and returns whole seconds. */
+export function parseEphemeral(text: string): number {
+  const { seconds = Number.POSITIVE_INFINITY } = parseValidity(text);
+  if (seconds < ephemeralLimits.minSeconds || seconds > ephemeralLimits.maxSeconds)
+    throw new InvalidArgumentError('Expected a duration from 1m to 365d.');
+  return seconds;
 }
 
 function parseExtensions(text: string): Readonly<Record<string, unknown>> {

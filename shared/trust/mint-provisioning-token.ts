@@ -26,6 +26,8 @@ export interface NewProvisioningToken {
   readonly requiresApproval?: boolean;
   /** Becomes `extensions.slipway_rebindable`. */
   readonly isRebindable?: boolean;
+  /** Becomes `extensions.slipway_ephemeral_seconds`. */
+  readonly ephemeralSeconds?: number | undefined;
   /** `ou`. Default `choria`. */
   readonly organization?: string;
   readonly extensions?: Readonly<Record<string, unknown>>;
@@ -94,6 +96,7 @@ function extensionsOf({
   maxUses,
   requiresApproval,
   isRebindable,
+  ephemeralSeconds,
 }: NewProvisioningToken): Readonly<Record<string, unknown>> | null {
   const own = {
     ...(caSha256 !== undefined && { slipway_ca_sha256: caSha256 }),
@@ -102,6 +105,7 @@ function extensionsOf({
     ...(maxUses !== undefined && { slipway_max_uses: maxUses }),
     ...(requiresApproval && { slipway_require_approval: true }),
     ...(isRebindable && { slipway_rebindable: true }),
+    ...(ephemeralSeconds !== undefined && { slipway_ephemeral_seconds: ephemeralSeconds }),
   };
   return extensions === undefined && Object.keys(own).length === 0 ? null : { ...extensions, ...own };
 }

@@ -34,6 +34,8 @@ export interface ProvisioningClaims {
   readonly requiresApproval: boolean;
   /** Whether such a token may replace the key of a node that one enrolled (`extensions.slipway_rebindable`). */
   readonly isRebindable: boolean;
+  /** The silence after which the site forgets a node that the token enrolled (`extensions.slipway_ephemeral_seconds`). */
+  readonly ephemeralSeconds: number | undefined;
   /** The provisioning secret (`cht`), if the token has one. */
   readonly secret: Secret | undefined;
   /** `chpd`: whether the node starts in provisioning mode if its settings do not specify that. */
@@ -56,6 +58,9 @@ export const provisioningPurpose = 'choria_provisioning';
 export const enrolmentPurpose = 'slipway_enrolment';
 
 export const maxTokenUses = 1_000_000;
+
+/** One minute to 365 days. */
+export const ephemeralLimits = { minSeconds: 60, maxSeconds: 365 * 86_400 } as const;
 
 export const limitedTokenNeedsKey =
   'the token is a limited one, but the node has no node key; upgrade its agent';
@@ -116,7 +121,8 @@ function readClaims(token: DecodedToken): ProvisioningClaims {
   }
   const secret = textClaim(claims, 'cht');
   textClaim(claims, 'chpwd');
-  const maxUses = usesClaim(claims);
+  const maxUses = wholeClaim(claims, 'slipway_max_uses', 1, maxTokenUses);
+  const { minSeconds, maxSeconds } = ephemeralLimits;
   const requiresApproval = switchClaim(claims, 'slipway_require_approval');
   return {
     fingerprint: createHash('sha256').update(signedPart(token).data).digest('hex'),
@@ -126,6 +132,7 @@ function readClaims(token: DecodedToken): ProvisioningClaims {
     maxUses,
     requiresApproval,
     isRebindable: switchClaim(claims, 'slipway_rebindable'),
+    ephemeralSeconds: wholeClaim(claims, 'slipway_ephemeral_seconds', minSeconds, maxSeconds),
     secret: secret === '' ? undefined : new Secret(secret),
     provisioningByDefault: flagClaim(claims, 'chpd'),
     caSha256: hashClaim(claims, 'slipway_ca_sha256'),
@@ -156,15 +163,11 @@ function identitiesClaim(claims: Claims): readonly string[] | undefined {
   return value;
 }
 
-function usesClaim(claims: Claims): number | undefined {
-  const value = objectClaim(claims, 'extensions')?.get('slipway_max_uses') ?? undefined;
+function wholeClaim(claims: Claims, name: string, min: number, max: number): number | undefined {
+  const value = objectClaim(claims, 'extensions')?.get(name) ?? undefined;
   if (value === undefined) return undefined;
-  if (typeof value === 'number' && Number.isInteger(value) && value >= 1 && value <= maxTokenUses)
-    return value;
-  throw new TrustError(
-    'CLAIM',
-    `the claim extensions.slipway_max_uses must be a whole number from 1 to ${maxTokenUses}`,
-  );
+  if (typeof value === 'number' && Number.isInteger(value) && value >= min && value <= max) return value;
+  throw new TrustError('CLAIM', `the claim extensions.${name} must be a whole number from ${min} to ${max}`);
 }
 
 function switchClaim(claims: Claims, name: string): boolean {
