@@ -37,6 +37,8 @@ export function wireNode(node: Node): WireNode {
     nodeKey: node.nodeKey,
     enrolled: node.enrolled || undefined,
     checkIn: checkIn && toWireCheckIn(checkIn),
+    checkInInterval: node.checkInIntervalMs === undefined ? undefined : toDuration(node.checkInIntervalMs),
+    ephemeralToken: node.hasEphemeralToken || undefined,
     ...(isCallHome(node.address) && { callHome: true }),
   };
 }

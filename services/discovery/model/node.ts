@@ -32,6 +32,9 @@ export interface Node extends Boot {
   readonly enrolled?: boolean | undefined;
   /** From the last report. */
   readonly checkIn?: CheckIn | undefined;
+  /** These two are set only with `checkIn`. */
+  readonly checkInIntervalMs?: number | undefined;
+  readonly hasEphemeralToken?: boolean | undefined;
 }
 
 /** The configuration that a node reports having started with. */

@@ -165,8 +165,10 @@ export function nodeOf(lease: Lease): Node {
     nodeKey: lease.nodeKey,
     enrolled: lease.enrolled,
   };
-  // Events retain their snapshots, so those of other nodes do not get the extra property.
-  return lease.checkIn === undefined ? node : { ...node, checkIn: lease.checkIn };
+  // Events retain their snapshots, so those of other nodes do not get the extra properties.
+  if (lease.checkIn === undefined) return node;
+  const hasEphemeralToken = lease.token?.ephemeralSeconds !== undefined;
+  return { ...node, checkIn: lease.checkIn, checkInIntervalMs: lease.reply.nextReportMs, hasEphemeralToken };
 }
 
 /** Describes a node that holds no lease. `now` is in Unix milliseconds. */

@@ -29,6 +29,10 @@ export interface SightedNode {
   readonly enrolled?: boolean | undefined;
   /** Set by an enrolled, configured node that accepts updates. */
   readonly checkIn?: CheckIn | undefined;
+  /** The time until the next check-in. An older discovery service does not send it. */
+  readonly checkInIntervalMs?: number | undefined;
+  /** True if the node checks in, and discovery has verified an ephemeral token of its boot. */
+  readonly hasEphemeralToken?: boolean | undefined;
   /** The release and labels that the node reported. Absent if discovery is not the source. */
   readonly reported?: { readonly version: string; readonly labels: Readonly<Record<string, string>> };
 }

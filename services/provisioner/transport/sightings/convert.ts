@@ -7,6 +7,7 @@ import {
 } from '../../../../shared/gen/slipway/discovery/v1/discovery.js';
 import type { CheckIn as WireCheckIn } from '../../../../shared/gen/slipway/discovery/v1/registry.js';
 import { fromWireDigest, fromWireInstallation } from '../../../../shared/grpc/installation.js';
+import { fromDuration } from '../../../../shared/grpc/time.js';
 import {
   activationReason,
   maxActivationMessageBytes,
@@ -103,6 +104,8 @@ function toNode({ node, epoch }: WireEvent, discovery: string, discoveryAddress?
     epoch,
     ...(node.nodeKey !== undefined && { nodeKey: parseFingerprint(node.nodeKey), enrolled: node.enrolled }),
     ...(node.checkIn && { checkIn: toCheckIn(node.checkIn) }),
+    ...(node.checkInInterval && { checkInIntervalMs: fromDuration(node.checkInInterval) }),
+    ...(node.ephemeralToken && { hasEphemeralToken: true }),
     reported: { version: node.version, labels: node.labels },
   };
 }

@@ -186,7 +186,15 @@ export interface Node {
     | boolean
     | undefined;
   /** From the last report of an enrolled, configured node that accepts updates. */
-  checkIn?: CheckIn | undefined;
+  checkIn?:
+    | CheckIn
+    | undefined;
+  /** Set with check_in: the time after which discovery asked the node to report again. */
+  checkInInterval?:
+    | Duration
+    | undefined;
+  /** Set with check_in, if discovery has verified an ephemeral token of this boot. */
+  ephemeralToken?: boolean | undefined;
 }
 
 export interface Node_LabelsEntry {
@@ -713,6 +721,8 @@ function createBaseNode(): Node {
     nodeKey: undefined,
     enrolled: undefined,
     checkIn: undefined,
+    checkInInterval: undefined,
+    ephemeralToken: undefined,
   };
 }
 
@@ -765,6 +775,12 @@ export const Node: MessageFns<Node> = {
     }
     if (message.checkIn !== undefined) {
       CheckIn.encode(message.checkIn, writer.uint32(274).fork()).join();
+    }
+    if (message.checkInInterval !== undefined) {
+      Duration.encode(message.checkInInterval, writer.uint32(322).fork()).join();
+    }
+    if (message.ephemeralToken !== undefined) {
+      writer.uint32(328).bool(message.ephemeralToken);
     }
     return writer;
   },
@@ -913,6 +929,22 @@ export const Node: MessageFns<Node> = {
             message.checkIn = CheckIn.decode(reader, reader.uint32());
             continue;
           }
+          case 40: {
+            if (tag !== 322) {
+              break;
+            }
+
+            message.checkInInterval = Duration.decode(reader, reader.uint32());
+            continue;
+          }
+          case 41: {
+            if (tag !== 328) {
+              break;
+            }
+
+            message.ephemeralToken = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -958,6 +990,10 @@ export const Node: MessageFns<Node> = {
     message.checkIn = (object.checkIn !== undefined && object.checkIn !== null)
       ? CheckIn.fromPartial(object.checkIn)
       : undefined;
+    message.checkInInterval = (object.checkInInterval !== undefined && object.checkInInterval !== null)
+      ? Duration.fromPartial(object.checkInInterval)
+      : undefined;
+    message.ephemeralToken = object.ephemeralToken ?? undefined;
     return message;
   },
 };
