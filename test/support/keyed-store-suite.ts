@@ -125,6 +125,17 @@ export function describeKeyedStore(
       expect([await store.used('token'), await store.used('other')]).toEqual([1, 0]);
     });
 
+    it('deletes a counter with an entry, unless there is a conflict', async () => {
+      const { store } = await setUp();
+      const version = await stored(store.put('s', 'k', 1, claim(1)));
+      expect([await store.delete('s', 'k', 'other', 'token'), await store.used('token')]).toEqual([
+        'CONFLICT',
+        1,
+      ]);
+      expect([await store.delete('s', 'k', version, 'token'), await store.used('token')]).toEqual(['OK', 0]);
+      await stored(store.put('s', 'k', 1, claim(1)));
+    });
+
     it('grants five of 100 concurrent claims of a five-use counter', async () => {
       const { store, concurrently } = await setUp();
       const results = await concurrently(100, (client, index) =>

@@ -32,8 +32,9 @@ export interface KeyedStore {
   list(space: string, after: string, limit: number): Promise<KeyedEntry[]>;
   count(space: string): Promise<number>;
   put(space: string, key: string, value: unknown, options: PutOptions): Promise<PutResult>;
-  delete(space: string, key: string, ifVersion: string): Promise<'OK' | 'CONFLICT'>;
-  /** Returns how often the counter has been spent. Counters are never reset or deleted. */
+  /** @param counter is deleted in the same transaction, unless there is a conflict */
+  delete(space: string, key: string, ifVersion: string, counter?: string): Promise<'OK' | 'CONFLICT'>;
+  /** Returns how often the counter has been spent since it was last deleted. */
   used(counter: string): Promise<number>;
   close(): Promise<void>;
 }

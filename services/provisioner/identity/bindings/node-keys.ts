@@ -1,6 +1,7 @@
 // Builds the parts that bind names to node keys, apart from those that need the fleet.
 
-import type { Clock } from '../../../../shared/async/clock.js';
+import { type Clock, sleep } from '../../../../shared/async/clock.js';
+import { messageOf } from '../../../../shared/errors.js';
 import { StartError } from '../../../../shared/process/start-error.js';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
 import type { Metrics } from '../../../../shared/telemetry/metrics.js';
@@ -18,6 +19,7 @@ import { Gate } from './gate.js';
 import { KeyRefusals } from './key-refusals.js';
 import { BindingPublisher } from './publisher.js';
 import { Reservations } from './reservations.js';
+import { pruneUses } from './token-uses.js';
 
 export interface NodeKeysOptions {
   readonly mode: NodeKeysMode;
@@ -36,6 +38,8 @@ export interface NodeKeysOptions {
   readonly log: Logger;
 }
 
+const pruneIntervalMs = 3_600_000;
+
 export class NodeKeys {
   readonly mode: NodeKeysMode;
   readonly tpms: EnrollerOptions['tpms'];
@@ -46,6 +50,8 @@ export class NodeKeys {
   readonly keyRefusals: KeyRefusals;
   readonly enroller: Enroller;
   readonly gate: Gate;
+  readonly #options: NodeKeysOptions;
+  readonly #stop = new AbortController();
 
   constructor(options: NodeKeysOptions) {
     const { mode, membership, eventLog, refusals, metrics } = options;
@@ -65,6 +71,7 @@ export class NodeKeys {
     const keyRefusals = new KeyRefusals({ ...options, bindings });
     // A commit checks the log's head. A single provisioner's log changes its ID only at start.
     const verifyStore = async () => membership && (await eventLog.committed());
+    this.#options = options;
     this.mode = mode;
     this.tpms = options.tpms;
     this.bindings = bindings;
@@ -107,13 +114,30 @@ export class NodeKeys {
   }
 
   start(): void {
-    if (this.mode !== 'off') void this.enrolmentSwitch.watch();
+    if (this.mode === 'off') return;
+    void this.enrolmentSwitch.watch();
+    // The only rejection is the abort.
+    this.#pruneUses().catch(() => {});
   }
 
   close(): void {
+    this.#stop.abort();
     this.enrolmentSwitch.stop();
     this.reservations.close();
     this.bindings.close();
+  }
+
+  async #pruneUses(): Promise<void> {
+    const { store, clock, log } = this.#options;
+    for (;;) {
+      await sleep(clock, pruneIntervalMs, this.#stop.signal);
+      await pruneUses(store, clock.now()).catch((error: unknown) =>
+        log.warn(
+          { event: 'token_uses_not_pruned', why: messageOf(error) },
+          'cannot delete the uses of expired tokens; retrying in an hour',
+        ),
+      );
+    }
   }
 }
 

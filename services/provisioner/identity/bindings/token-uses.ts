@@ -1,28 +1,91 @@
-// Counts the uses of limited tokens. A use belongs to one name and key for good, so that a retry is free whatever
-// has happened to the binding.
+// Counts the uses of limited tokens. A use belongs to one name and key until the token has expired, so that
+// a retry is free whatever has happened to the binding.
 
+import { setImmediate } from 'node:timers/promises';
+import { z } from 'zod';
 import type { ProvisioningClaims } from '../../../../shared/trust/provisioning-token.js';
 import type { Applicant } from '../../model/binding.js';
 import type { KeyedStore } from '../../store/keyed-store.js';
 
-type Token = Pick<ProvisioningClaims, 'fingerprint' | 'maxUses'>;
+type Token = Pick<ProvisioningClaims, 'fingerprint' | 'maxUses' | 'expiresAt' | 'notBefore'>;
+
+/** A token's times in Unix seconds. It is the stored value of a use; older releases stored neither. */
+const timesSchema = z.object({ expiresAt: z.number(), notBefore: z.number().default(0) });
+
+type Times = z.infer<typeof timesSchema>;
 
 const space = 'uses';
+/** The entry with the latest times of any token whose uses were deleted. */
+const pruned = ['site', 'pruned-tokens'] as const;
+/** Members of older releases ignore that entry, and their clocks may be behind. */
+const keptAfterExpiryMs = 86_400_000;
+const pageSize = 16;
 
 /** Spends a use unless the node has one. Returns false if none is left. @throws the store's error */
 export async function spendUse(store: KeyedStore, token: Token, node: Applicant): Promise<boolean> {
   if (token.maxUses === undefined) return true;
   const spend = { counter: counterOf(token), limit: token.maxUses };
-  return (await store.put(space, keyOf(token, node), {}, { ifVersion: null, spend })).status !== 'EXHAUSTED';
+  const times = { expiresAt: token.expiresAt, notBefore: token.notBefore };
+  const { status } = await store.put(space, keyOf(token, node), times, { ifVersion: null, spend });
+  // This read comes last, because the counter may have been deleted just before the write.
+  return status !== 'EXHAUSTED' && !(await mayBePruned(store, token));
 }
 
 /** Returns what {@link spendUse} would, without spending. @throws the store's error */
 export async function hasUse(store: KeyedStore, token: Token, node: Applicant): Promise<boolean> {
-  if (token.maxUses === undefined || (await store.used(counterOf(token))) < token.maxUses) return true;
+  if (token.maxUses === undefined) return true;
+  if (await mayBePruned(store, token)) return false;
+  if ((await store.used(counterOf(token))) < token.maxUses) return true;
   return (await store.get(space, keyOf(token, node))) !== undefined;
 }
 
-function counterOf({ fingerprint }: Token): string {
+/**
+ * Deletes the uses and counters of tokens that expired a day ago. Those tokens then count as exhausted, so that a
+ * wrong clock cannot refund their uses.
+ *
+ * @throws the store's error
+ */
+export async function pruneUses(store: KeyedStore, now: number): Promise<void> {
+  for (let after: string | undefined = ''; after !== undefined; ) {
+    const page = await store.list(space, after, pageSize);
+    const expired = page.flatMap((entry) => {
+      const times = timesSchema.safeParse(entry.value).data;
+      return times && times.expiresAt * 1000 + keptAfterExpiryMs <= now ? [{ ...entry, times }] : [];
+    });
+    if (expired.length > 0)
+      await markPruned(
+        store,
+        expired.map(({ times }) => times),
+      );
+    await Promise.all(
+      expired.map(({ key, version }) =>
+        store.delete(space, key, version, counterOf({ fingerprint: key.split(' ')[0] ?? '' })),
+      ),
+    );
+    after = page.at(-1)?.key;
+    await setImmediate();
+  }
+}
+
+async function markPruned(store: KeyedStore, tokens: readonly Times[]): Promise<void> {
+  for (;;) {
+    const entry = await store.get(...pruned);
+    const before = entry ? timesSchema.parse(entry.value) : { expiresAt: 0, notBefore: 0 };
+    const latest = (name: keyof Times) => Math.max(before[name], ...tokens.map((each) => each[name]));
+    const next = { expiresAt: latest('expiresAt'), notBefore: latest('notBefore') };
+    if (next.expiresAt === before.expiresAt && next.notBefore === before.notBefore) return;
+    if ((await store.put(...pruned, next, { ifVersion: entry?.version ?? null })).status === 'OK') return;
+  }
+}
+
+/** The start time exempts new tokens, after a clock that was far ahead has pruned a long-lived one. */
+async function mayBePruned(store: KeyedStore, { expiresAt, notBefore = 0 }: Token): Promise<boolean> {
+  const latest = timesSchema.safeParse((await store.get(...pruned))?.value).data;
+  if (latest === undefined || expiresAt === undefined) return false;
+  return expiresAt <= latest.expiresAt && notBefore <= latest.notBefore;
+}
+
+function counterOf({ fingerprint }: Pick<Token, 'fingerprint'>): string {
   return `token ${fingerprint}`;
 }
 

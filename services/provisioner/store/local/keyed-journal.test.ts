@@ -122,6 +122,21 @@ it('compacts the file, keeps counters, and still appends while compaction fails'
   expect((await open()).contents()).toEqual(store.contents());
 });
 
+it('shrinks when small entries and their counters come and go', async () => {
+  const { path, open } = setUp();
+  const store = await open();
+  for (let round = 0; round < 30; round++) {
+    const cycles = Array.from({ length: 200 }, async (_, index) => {
+      const [key, counter] = [`${round}-${index}`, `${round}-${index}`.padEnd(70, 'c')];
+      const version = await stored(store.put('s', key, {}, { ...absent, spend: { counter, limit: 1 } }));
+      await store.delete('s', key, version, counter);
+    });
+    await Promise.all(cycles);
+    expect(statSync(path).size).toBeLessThan(500_000);
+  }
+  expect((await open()).contents()).toEqual({ rows: [], counters: [] });
+});
+
 it('rejects a whole batch if the sync fails, stores none of it, and recovers', async () => {
   const { open } = setUp();
   const store = await open();

@@ -102,6 +102,11 @@ class KeyedJournal extends MemoryKeyedStore {
   protected override apply(change: KeyedChange) {
     const previous = super.apply(change);
     if (previous !== undefined) this.#obsoleteBytes += Buffer.byteLength(JSON.stringify({ entry: previous }));
+    // Compaction also drops the lines of deletions, and all but the last value of a counter.
+    const { entry, counter } = change;
+    if (entry !== undefined && !('value' in entry)) this.#obsoleteBytes += JSON.stringify(change).length;
+    else if (entry !== undefined && counter !== undefined)
+      this.#obsoleteBytes += JSON.stringify({ counter }).length;
     return previous;
   }
 

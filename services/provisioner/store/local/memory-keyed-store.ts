@@ -21,11 +21,13 @@ const { default: BTree }: typeof sortedBtree = createRequire(import.meta.url)('s
 export interface KeyedChange {
   /** An entry without a value is deleted. */
   readonly entry?: KeyedRow | Pick<KeyedRow, 'space' | 'key'>;
+  /** A counter at 0 is deleted. */
   readonly counter?: CounterRow;
 }
 
 interface Write extends PutOptions {
   readonly entry: NonNullable<KeyedChange['entry']>;
+  readonly deletedCounter?: string | undefined;
   resolve(status: PutResult['status']): void;
   reject(error: unknown): void;
 }
@@ -67,8 +69,10 @@ export class MemoryKeyedStore implements KeyedStore {
     return status === 'OK' ? { status, version: row.version } : { status };
   }
 
-  async delete(space: string, key: string, ifVersion: string): Promise<'OK' | 'CONFLICT'> {
-    return (await this.#enqueue({ space, key }, { ifVersion })) === 'OK' ? 'OK' : 'CONFLICT';
+  async delete(space: string, key: string, ifVersion: string, counter?: string): Promise<'OK' | 'CONFLICT'> {
+    return (await this.#enqueue({ space, key }, { ifVersion, deletedCounter: counter })) === 'OK'
+      ? 'OK'
+      : 'CONFLICT';
   }
 
   async used(counter: string): Promise<number> {
@@ -94,7 +98,8 @@ export class MemoryKeyedStore implements KeyedStore {
 
   /** Updates memory, and returns the row that was replaced or deleted. */
   protected apply({ entry, counter }: KeyedChange): KeyedRow | undefined {
-    if (counter !== undefined) this.#counters.set(counter.key, counter.used);
+    if (counter?.used === 0) this.#counters.delete(counter.key);
+    else if (counter !== undefined) this.#counters.set(counter.key, counter.used);
     if (entry === undefined) return undefined;
     const rows = this.#spaces.get(entry.space) ?? new BTree<string, KeyedRow>();
     this.#spaces.set(entry.space, rows);
@@ -109,7 +114,10 @@ export class MemoryKeyedStore implements KeyedStore {
     return isStorableName(key) ? this.#spaces.get(space)?.get(sortKey(key)) : undefined;
   }
 
-  #enqueue(entry: Write['entry'], options: PutOptions): Promise<PutResult['status']> {
+  #enqueue(
+    entry: Write['entry'],
+    options: PutOptions & Pick<Write, 'deletedCounter'>,
+  ): Promise<PutResult['status']> {
     return new Promise((resolve, reject) => {
       if (this.#isClosed) throw new StoreError('the keyed store is closed');
       // The first waiting write schedules the next batch, and later ones join it.
@@ -135,11 +143,14 @@ export class MemoryKeyedStore implements KeyedStore {
     const changes: KeyedChange[] = [];
     const versions = new Map<string, string | null>();
     const counters = new Map<string, number>();
-    const check = ({ entry, ifVersion, spend }: Write): PutResult['status'] => {
+    const check = ({ entry, ifVersion, spend, deletedCounter }: Write): PutResult['status'] => {
       const id = `${entry.space}\0${entry.key}`;
       const current = versions.has(id) ? versions.get(id) : this.#find(entry.space, entry.key)?.version;
       if ((current ?? null) !== ifVersion) return 'CONFLICT';
-      if (spend === undefined) changes.push({ entry });
+      if (deletedCounter !== undefined) {
+        counters.set(deletedCounter, 0);
+        changes.push({ entry, counter: { key: deletedCounter, used: 0 } });
+      } else if (spend === undefined) changes.push({ entry });
       else {
         const used = (counters.get(spend.counter) ?? this.#counters.get(spend.counter) ?? 0) + 1;
         if (used > spend.limit) return 'EXHAUSTED';

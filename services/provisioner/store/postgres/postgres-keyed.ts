@@ -76,14 +76,17 @@ export class PostgresKeyedStore implements KeyedStore {
     });
   }
 
-  async delete(space: string, key: string, ifVersion: string): Promise<'OK' | 'CONFLICT'> {
+  async delete(space: string, key: string, ifVersion: string, counter?: string): Promise<'OK' | 'CONFLICT'> {
     if (![key, ifVersion].every(isStorableName)) return 'CONFLICT';
-    const deleted = await this.#durably((transaction) =>
-      transaction.query(
+    const deleted = await this.#durably(async (transaction) => {
+      const rows = await transaction.query(
         `delete from ${this.#table} where space = $1 and key = $2 and version = $3 returning true`,
         [space, key, ifVersion],
-      ),
-    );
+      );
+      if (rows.length > 0 && counter !== undefined)
+        await transaction.query(`delete from ${transaction.schema}.counters where key = $1`, [counter]);
+      return rows;
+    });
     return deleted.length > 0 ? 'OK' : 'CONFLICT';
   }
 
