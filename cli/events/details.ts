@@ -90,7 +90,8 @@ export function describeEvent({ details }: Event, view: View): string {
       const { change, nodeKey, previousNodeKey, by } = details.value;
       const verb = enumName(BindingChange, change).toLowerCase().replace('_', ' ');
       const keys = [nodeKey, previousNodeKey && `was ${previousNodeKey}`].filter((part) => part !== '');
-      return `${verb}${by === '' ? '' : ` by ${printable(by)}`}${colon(keys.join(', '))}`;
+      const cause = change === BindingChange.FORGOTTEN ? ' after silence' : '';
+      return `${verb}${by === '' ? cause : ` by ${printable(by)}`}${colon(keys.join(', '))}`;
     }
     case 'rolloutCommand': {
       const { action, by, rollout, operation, nodes } = details.value;

@@ -1,11 +1,13 @@
 // Formats bindings and pending machines.
 
+import { formatDuration } from '../../shared/config/durations.js';
 import { Refusal } from '../../shared/gen/slipway/provisioner/v1/host.js';
 import {
   type Binding,
   BindingState,
   type PendingMachine,
 } from '../../shared/gen/slipway/provisioner/v1/identity.js';
+import { fromDuration } from '../../shared/grpc/time.js';
 import { printable } from '../../shared/telemetry/printable.js';
 import { enumName } from '../text/enum-name.js';
 import { type Column, table } from '../text/table.js';
@@ -49,8 +51,13 @@ export function describeBinding(binding: Binding | undefined, view: View): strin
   return printable([binding?.nodeKey, binding && bindingNote(binding, view)].filter(Boolean).join(', '));
 }
 
-/** Returns who approved or retired the name, or how its key can be replaced. */
-export function bindingNote({ state, retiredBy, approvedBy, rebindableUntil }: Binding, view: View): string {
+/** Returns who approved or retired the name, how its key can be replaced, and when it is forgotten. */
+export function bindingNote(binding: Binding, view: View): string {
+  const ephemeral = binding.ephemeral && `ephemeral (${formatDuration(fromDuration(binding.ephemeral))})`;
+  return [ephemeral, stateNote(binding, view)].filter(Boolean).join(', ');
+}
+
+function stateNote({ state, retiredBy, approvedBy, rebindableUntil }: Binding, view: View): string {
   if (state === BindingState.RETIRED) return `retired by ${retiredBy}`;
   if (state !== BindingState.REBINDABLE) return approvedBy && `approved by ${approvedBy}`;
   return rebindableUntil === undefined

@@ -21,7 +21,7 @@ import { Revocations } from './operator/revocations.js';
 import { createBase, type Dependencies, type Later, type Overrides } from './startup/wiring/base.js';
 import { createFleet, createIntake, createPause, createWork } from './startup/wiring/fleet.js';
 import { createStatus } from './startup/wiring/monitoring.js';
-import { createBindingWork, createControl } from './startup/wiring/operator.js';
+import { createBindingWork, createControl, createEphemeralNames } from './startup/wiring/operator.js';
 import { createRuns } from './startup/wiring/run.js';
 import { createNetwork } from './startup/wiring/transport.js';
 import {
@@ -82,6 +82,7 @@ export function createProvisioner(
   const later: Later = () => ({ fleet, work });
   const network = createNetwork(base, later, (event) => {
     if (!isCheckIn(event)) overview.recordNodeEvent(event.type);
+    ephemeralNames.observe(event);
     (work ?? intake).handle(event);
   });
   const runs = createRuns(base, network, later);
@@ -94,8 +95,13 @@ export function createProvisioner(
   const pause: OperatorPause = createPause(base, network, fleet, updater);
   const { nodeKeys } = network;
   const { adoption, bindingCommands } = createBindingWork(base, network, runs, fleet, isPaused);
+  const ephemeralNames = createEphemeralNames(base, network, runs, fleet, isPaused);
   const caDistribution = createCaDistribution(base, network, isPaused);
-  const { intake, reports } = createIntake(base, network, runs, fleet, [adoption, caDistribution, updater]);
+  const { intake, reports } = createIntake(base, network, runs, fleet, adoption, [
+    caDistribution,
+    updater,
+    ephemeralNames,
+  ]);
   let stopping = false;
   const nodeMetrics = createNodeMetrics({ metrics, records, clock, log });
   const { overview, readiness } = createStatus(
@@ -154,6 +160,7 @@ export function createProvisioner(
     restore,
     start: () => {
       nodeKeys.start();
+      if (nodeKeys.mode !== 'off') ephemeralNames.start();
       network.sightings.start();
       caDistribution.start();
       void caApproval.start();
@@ -163,7 +170,7 @@ export function createProvisioner(
       stopping = true;
       onReadinessChange();
       intake.stop();
-      for (const each of [tracker, inspector, assessor, caApproval]) each.close();
+      for (const each of [tracker, inspector, assessor, caApproval, ephemeralNames]) each.close();
       await Promise.all([fleet.stop(graceMs), updater.stop(graceMs)]);
     },
     close: async () => {

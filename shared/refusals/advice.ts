@@ -31,7 +31,7 @@ const adviceByReason = new Map(
       "Correct the node's identity, or give it a token whose --identity patterns match it",
     KEY_MISMATCH: `The name is bound to another machine. Approve the refused one only if it is the replacement. ${approve}`,
     KEY_REQUIRED: "Upgrade the node's agent, or set node_keys to optional",
-    KEY_UNKNOWN: `If discovery has just restarted, wait a minute. Otherwise the name was forgotten, or the store was lost. ${approve}`,
+    KEY_UNKNOWN: `If discovery has just restarted, wait a minute. Otherwise the name was forgotten, or the store was lost. An ephemeral node enrols again only with a valid token. ${approve}`,
     NAME_CONTESTED: `Several machines claim this name. ${approve}`,
     NODE_RETIRED:
       'Switch the machine off. To use the name again, run "slipway identity forget NAME", then reset or approve the machine',

@@ -3,6 +3,7 @@
 export function size(
   variable:
     | 'CLUSTER_NODES'
+    | 'EPHEMERAL_NODES'
     | 'RECORDS_NODES'
     | 'FLEET_NODES'
     | 'FLEET_KILLS'

@@ -16,7 +16,7 @@ import { RpcError } from '../../../shared/grpc/errors.js';
 import { encodePageToken } from '../../../shared/grpc/pages.js';
 import { unary } from '../../../shared/grpc/server/handler.js';
 import type { ServedService } from '../../../shared/grpc/server/server.js';
-import { fromDuration, optionalTimestamp, toTimestamp } from '../../../shared/grpc/time.js';
+import { fromDuration, optionalTimestamp, toDuration, toTimestamp } from '../../../shared/grpc/time.js';
 import { matchesGlob } from '../../../shared/model/name-pattern.js';
 import { toWireRefusal } from '../../../shared/refusals/refusal-service.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
@@ -162,6 +162,7 @@ export function toWireBinding(identity: string, binding: Binding, now: number): 
     rebindableUntil: rebindUntil > now ? toTimestamp(rebindUntil) : undefined,
     retiredAt: retired && toTimestamp(retired.at),
     retiredBy: retired?.by ?? '',
+    ephemeral: binding.ephemeralMs === undefined ? undefined : toDuration(binding.ephemeralMs),
   };
 }
 

@@ -29,6 +29,8 @@ export interface Binding {
   readonly provisional?: boolean | undefined;
   /** Set if a rebindable token enrolled the node. */
   readonly rebindable?: boolean | undefined;
+  /** Set if an ephemeral token enrolled the name: the silence after which it is forgotten. */
+  readonly ephemeralMs?: number | undefined;
   readonly rebindUntil?: number | undefined;
   readonly retired?: Retirement | undefined;
 }

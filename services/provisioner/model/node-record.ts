@@ -198,6 +198,10 @@ export interface NodeRecord {
   readonly loop?: { readonly times: number; readonly withinMs: number } | undefined;
   /** Set while the name is retired. The state is then SHUT_DOWN, which every release knows. */
   readonly retiredAt?: number | undefined;
+  /** From the last ephemeral token that claimed the name. It applies only while the name has no binding. */
+  readonly ephemeralMs?: number | undefined;
+  /** The silence of an ephemeral node so far. It is void once the event log has another ID. */
+  readonly silence?: { readonly ms: number; readonly logId: string } | undefined;
   /** The last identity conflict. */
   readonly conflict?:
     | { readonly at: number; readonly address: string; readonly newcomerAddress: string }

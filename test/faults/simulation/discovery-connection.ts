@@ -17,10 +17,10 @@ import type { ProcessInstance } from './process-instance.js';
  */
 export function connectDiscovery(
   proc: ProcessInstance,
-  discovery: () => SimulatedDiscovery | undefined,
+  discovery: (address: string) => SimulatedDiscovery | undefined,
 ): ConnectDiscovery {
-  return () => {
-    const service = discovery();
+  return (address) => {
+    const service = discovery(address);
     return {
       watch: (request, message, ended) => {
         const cancel = new AbortController();

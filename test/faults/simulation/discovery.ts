@@ -22,7 +22,9 @@ import type { Report as NodeReport } from '../../../shared/agent/reports/report.
 import type { Clock } from '../../../shared/async/clock.js';
 import { Semaphore } from '../../../shared/async/semaphore.js';
 import { RpcError } from '../../../shared/grpc/errors.js';
+import { RecentRefusals } from '../../../shared/refusals/recent-refusals.js';
 import { verifyNodeKey } from '../../../shared/trust/node-key.js';
+import type { ProvisioningClaims } from '../../../shared/trust/provisioning-token.js';
 import { ProcessInstance } from './process-instance.js';
 
 export interface SimulatedDiscoveryOptions {
@@ -53,6 +55,7 @@ export class SimulatedDiscovery {
   readonly intervalMs: number;
   readonly registry: Registry;
   readonly cycles: Cycles;
+  readonly refusals: RecentRefusals;
   readonly #clock: Clock;
   readonly #log: EventLog;
   readonly #intake: Intake;
@@ -65,6 +68,7 @@ export class SimulatedDiscovery {
     const signal = this.proc.ended;
     const lookup = async () => [];
     this.#clock = clock;
+    this.refusals = new RecentRefusals(clock, 'discovery');
     this.intervalMs = intervalMs;
     this.#log = new EventLog(epoch, defaults.eventRing);
     this.registry = new Registry({
@@ -124,14 +128,21 @@ export class SimulatedDiscovery {
   /**
    * Handles a node's report.
    *
+   * @param token counts as verified
    * @returns milliseconds until the node's next report
    * @throws RpcError
    */
-  async report(nodeReport: NodeReport, certificateSha256: string, ip: string): Promise<number> {
-    const outcome = await this.#intake.submit(reportOf(nodeReport, certificateSha256), ip);
+  async report(
+    nodeReport: NodeReport,
+    certificateSha256: string,
+    ip: string,
+    token?: ProvisioningClaims,
+  ): Promise<number> {
+    const outcome = await this.#intake.submit({ ...reportOf(nodeReport, certificateSha256), token }, ip);
     if (this.proc.hasExited) throw new RpcError(status.UNAVAILABLE, 'Connection dropped');
     if (outcome.kind === 'ACCEPTED') return outcome.reply.nextReportMs;
     const { reason, message, retryAfterMs } = outcome;
+    this.refusals.record({ reason, message, identity: nodeReport.identity, source: ip });
     const code = retryAfterMs === undefined ? status.FAILED_PRECONDITION : status.RESOURCE_EXHAUSTED;
     throw new RpcError(code, message, { reason, retryAfterMs });
   }

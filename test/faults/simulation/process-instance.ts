@@ -79,6 +79,16 @@ export class RealWork {
     return this.#pending > 0;
   }
 
+  /** Tracks every call of an object whose methods are all asynchronous. */
+  tracking<T extends object>(target: T): T {
+    return new Proxy(target, {
+      get:
+        (_, name) =>
+        (...args: unknown[]) =>
+          this.track(Object(target)[name](...args)),
+    });
+  }
+
   async track<T>(work: Promise<T>): Promise<T> {
     this.#pending += 1;
     return await work.finally(() => {

@@ -13,12 +13,15 @@ import type { NodeAgent } from '../../../services/provisioner/model/node-agent.j
 import { allPartitions } from '../../../services/provisioner/model/partition.js';
 import type { Overview } from '../../../services/provisioner/monitoring/status/overview.js';
 import type { Trust } from '../../../services/provisioner/startup/trust.js';
+import type { DatabaseHealth } from '../../../services/provisioner/store/database-health.js';
 import type { KeyedStore } from '../../../services/provisioner/store/keyed-store.js';
 import { MemoryRecordStore } from '../../../services/provisioner/store/local/memory-record-store.js';
+import type { NodeRecordStore } from '../../../services/provisioner/store/node-record-store.js';
 import type { PauseStore } from '../../../services/provisioner/store/pause-store.js';
 import { createProvisioner, type Provisioner } from '../../../services/provisioner/wiring.js';
 import type { Clock } from '../../../shared/async/clock.js';
 import type { Random } from '../../../shared/async/random.js';
+import { mergeRefusals } from '../../../shared/refusals/recent-refusals.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
 import { Metrics } from '../../../shared/telemetry/metrics.js';
 import type { FakeClock } from '../../support/fakes/fake-clock.js';
@@ -48,6 +51,9 @@ export const defaultSettings = provisionerSchema.parse({
 export interface ProvisionerExtensions {
   readonly profiles?: ProfileSource | undefined;
   readonly authorities?: Authorities;
+  readonly database?: DatabaseHealth;
+  /** Real stores, in place of those in memory. */
+  readonly stores?: { readonly keyed: KeyedStore; readonly records: NodeRecordStore };
   /** Intercepts the calls to each dialled node. */
   readonly wrapAgent?: (agent: NodeAgent) => NodeAgent;
 }
@@ -63,7 +69,7 @@ export interface SimulatedProvisionerOptions extends ProvisionerExtensions {
   readonly network: Network;
   readonly faults: Faults;
   readonly work: RealWork;
-  readonly discovery: () => SimulatedDiscovery | undefined;
+  readonly discovery: (address?: string) => SimulatedDiscovery | undefined;
   readonly pauseStore: PauseStore;
   readonly keyedStore: KeyedStore;
   /** Without it, a restarted provisioner knows no earlier run. */
@@ -84,6 +90,7 @@ export class SimulatedProvisioner {
   readonly records: Provisioner['records'];
   readonly updater: Provisioner['updater'];
   readonly bindingCommands: Provisioner['bindingCommands'];
+  readonly refusals: Provisioner['refusals']['own'];
   /** False until the records are restored. A real provisioner serves its API from then on. */
   isServing = false;
   readonly #provisioner: Provisioner;
@@ -92,7 +99,7 @@ export class SimulatedProvisioner {
     const { config, random, site, decide, network, faults, work, pauseStore, storage, log } = options;
     const { proc } = this;
     const clock = proc.clock(options.clock, options.clockOffsetMs);
-    const { profiles, authorities, wrapAgent = (agent) => agent } = options;
+    const { profiles, database, stores, authorities, wrapAgent = (agent) => agent } = options;
     const instance = randomUUID();
     const dialler = { proc, site: config.site, provisioner: instance };
     const verifier = site.keys.verifier();
@@ -130,8 +137,13 @@ export class SimulatedProvisioner {
           status: { logId: '', first: 0, last: 0, uncommittedBytes: 0, failing: false, error: '', lost: 0 },
         },
         pauseStore,
-        recordStore: storage?.records ?? new MemoryRecordStore(),
-        keyedStore: simulatedKeyedStore(options.keyedStore, proc, faults),
+        database,
+        recordStore: stores ? work.tracking(stores.records) : (storage?.records ?? new MemoryRecordStore()),
+        keyedStore: simulatedKeyedStore(
+          stores ? work.tracking(stores.keyed) : options.keyedStore,
+          proc,
+          faults,
+        ),
         recordedEvents: storage?.events ?? noRecordedEvents,
         subscribers: () => 0,
         onReadinessChange: () => {},
@@ -150,6 +162,8 @@ export class SimulatedProvisioner {
           timeoutMs: config.helper_timeout,
           decide,
         }),
+        listRefusals: async (query) =>
+          mergeRefusals([options.discovery()?.refusals.list(query) ?? []].flat(), query.limit),
         connectDiscovery: connectDiscovery(proc, options.discovery),
       },
     );
@@ -163,6 +177,7 @@ export class SimulatedProvisioner {
     this.records = this.#provisioner.records;
     this.updater = this.#provisioner.updater;
     this.bindingCommands = this.#provisioner.bindingCommands;
+    this.refusals = this.#provisioner.refusals.own;
   }
 
   async start(): Promise<void> {

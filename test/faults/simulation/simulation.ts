@@ -4,8 +4,10 @@
 import type { ProvisionerConfig } from '../../../services/provisioner/config.js';
 import type { PauseStore } from '../../../services/provisioner/store/pause-store.js';
 import type { Report } from '../../../shared/agent/reports/report.js';
+import { ignoreErrors } from '../../../shared/errors.js';
 import { parseIdentity } from '../../../shared/model/identity.js';
 import { loggerTo } from '../../../shared/telemetry/logger.js';
+import { readProvisioningToken } from '../../../shared/trust/provisioning-token.js';
 import type { Secret } from '../../../shared/trust/secret.js';
 import { FakeClock, settle } from '../../support/fakes/fake-clock.js';
 import { SimulatedDiscovery } from './discovery.js';
@@ -72,6 +74,8 @@ export class Simulation {
   /** Outlasts every provisioner. To restore a backup, replace this and `storage` while the provisioner is down. */
   keyedStore = new CopyableKeyedStore();
   storage: SimulatedStorage | undefined;
+  /** A configured address of discovery to which provisioners cannot connect. */
+  deadAddress = '';
   /** The error of the provisioners' wall clock. */
   clockOffsetMs = 0;
   /** Every provisioner instance, including those that have exited. Instance number 1 is at index 0. */
@@ -139,6 +143,7 @@ export class Simulation {
     const identity = parseIdentity(name);
     if (identity === undefined) throw new Error(`${name} is not a valid identity`);
     const number = this.nodes.length + 1;
+    const claims = ignoreErrors(() => readProvisioningToken(token.reveal()));
     const reporting = { clock: this.clock, faults: this.faults, discovery: () => this.#discovery };
     const node = new SimulatedNode({
       identity,
@@ -151,7 +156,7 @@ export class Simulation {
       secret: this.#site.secret,
       version: '1.0.0',
       report: (report, ...args) =>
-        sendReport(reporting, identity, this.#options.mapReport?.(report) ?? report, ...args),
+        sendReport(reporting, identity, this.#options.mapReport?.(report) ?? report, ...args, claims),
     });
     this.nodes.push(node);
     return node;
@@ -202,7 +207,7 @@ export class Simulation {
       network: this.#network,
       faults: this.faults,
       work: this.#work,
-      discovery: () => this.#discovery,
+      discovery: (address) => (address === this.deadAddress ? undefined : this.#discovery),
       pauseStore,
       keyedStore: this.keyedStore,
       storage,

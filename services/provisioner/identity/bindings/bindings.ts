@@ -44,6 +44,7 @@ const bindingSchema = z.looseObject({
   nodeKey: z.string().optional(),
   claims: z.string().optional(),
   rebindUntil: z.number().optional(),
+  ephemeralMs: z.number().optional(),
   retired: z.object({ at: z.number(), by: z.string() }).optional(),
 });
 

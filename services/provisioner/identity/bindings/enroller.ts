@@ -2,6 +2,7 @@
 
 import type { Clock } from '../../../../shared/async/clock.js';
 import { messageOf } from '../../../../shared/errors.js';
+import type { Identity } from '../../../../shared/model/identity.js';
 import {
   emptyHelperClaimsJson,
   type ProvisioningClaims,
@@ -47,6 +48,8 @@ export interface EnrollerOptions {
   readonly verifyStore: () => Promise<void>;
   readonly trust: TokenTrust;
   readonly refusals: KeyRefusals;
+  /** Called when a valid token claims a free name, whether or not its machine then enrols. */
+  readonly onClaim?: (identity: Identity, ephemeralMs: number | undefined) => void;
   readonly events: EventSink;
   readonly clock: Clock;
 }
@@ -173,17 +176,18 @@ export class Enroller implements RunBindings {
       const claims = await readApprovedToken(trust, token, node.identity);
       if (claims === undefined) return used;
       await spendUse(store, claims, node);
-      return { ...used, ...fromToken(claims) };
+      return { ...used, ...fromToken(claims, current.unusedApproval?.replaced) };
     }
     const claims = await checkToken(trust, token, node.identity);
     if ('kind' in claims) throw new RejectedError(claims);
+    if (current === undefined) this.#options.onClaim?.(node.identity, fromToken(claims).ephemeralMs);
     const hasWindow = (current?.rebindUntil ?? 0) > clock.now();
     if (current !== undefined && !hasWindow && !claims.isRebindable)
       throw new RejectedError(keyMismatch(node));
     const tpm = needsTpm(undefined, node.identity, this) ? this.#verifiedTpm(node) : undefined;
     await this.#admit(node, claims, current === undefined);
     const provisional = (current === undefined && !isConfigured) || undefined;
-    return { nodeKey: node.nodeKey, boundAt: clock.now(), provisional, tpm, ...fromToken(claims) };
+    return { nodeKey: node.nodeKey, boundAt: clock.now(), provisional, tpm, ...fromToken(claims, current) };
   }
 
   #verifiedTpm({ identity, attestation }: Applicant): VerifiedTpm {
@@ -217,8 +221,12 @@ export class Enroller implements RunBindings {
 export const bindingsLimitMessage =
   'the site has as many bindings as records.max_count allows; forget unused names, or raise it';
 
-function fromToken({ fingerprint, forHelperJson, isRebindable }: ProvisioningClaims): NewBinding {
-  return { token: fingerprint, claims: forHelperJson, rebindable: isRebindable || undefined };
+/** @param replaced the binding of the machine's predecessor. A permanent name never becomes ephemeral. */
+function fromToken(claims: ProvisioningClaims, replaced?: Binding): NewBinding {
+  const { fingerprint, forHelperJson, isRebindable, ephemeralSeconds } = claims;
+  const isPermanent = ephemeralSeconds === undefined || (replaced && replaced.ephemeralMs === undefined);
+  const ephemeralMs = isPermanent ? undefined : ephemeralSeconds * 1000;
+  return { token: fingerprint, claims: forHelperJson, rebindable: isRebindable || undefined, ephemeralMs };
 }
 
 /** These reasons are given only after the token has been checked. */

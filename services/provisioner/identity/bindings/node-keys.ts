@@ -31,6 +31,7 @@ export interface NodeKeysOptions {
   readonly eventLog: Pick<RecordedEventSource, 'position' | 'committed' | 'onCommitted'>;
   readonly trust: TokenTrust;
   readonly recordOf: RecordOf;
+  readonly onClaim?: NonNullable<EnrollerOptions['onClaim']>;
   readonly refusals: SiteRefusals;
   readonly events: EventSink;
   readonly metrics: Metrics;

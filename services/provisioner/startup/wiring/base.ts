@@ -23,6 +23,7 @@ import type { DatabaseHealth } from '../../store/database-health.js';
 import type { KeyedStore } from '../../store/keyed-store.js';
 import type { NodeRecordStore } from '../../store/node-record-store.js';
 import type { PauseStore } from '../../store/pause-store.js';
+import type { SiteRefusals } from '../../transport/sightings/site-refusals.js';
 import type { ConnectDiscovery } from '../../transport/sightings/watch.js';
 import type { Trust } from '../trust.js';
 
@@ -66,6 +67,7 @@ export interface Overrides {
   /** How often the profiles and the CAs are checked for a change that makes nodes outdated. */
   readonly assessmentPollMs?: number | undefined;
   readonly connectDiscovery?: ConnectDiscovery;
+  readonly listRefusals?: SiteRefusals['list'];
   /** Resolves the names of discovery services. By default, a replaced `connectDiscovery` gets them unresolved. */
   readonly lookupDiscovery?: typeof systemLookup;
 }

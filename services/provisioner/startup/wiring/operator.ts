@@ -4,6 +4,7 @@ import { systemLookup } from '../../../../shared/net/lookup.js';
 import type { Fleet } from '../../fleet/fleet.js';
 import { Adoption } from '../../identity/bindings/adoption.js';
 import { BindingCommands } from '../../identity/bindings/commands.js';
+import { EphemeralNames } from '../../identity/bindings/ephemeral-names.js';
 import { upgradedFrom } from '../../model/node-past.js';
 import type { Overview } from '../../monitoring/status/overview.js';
 import { ByteBudget } from '../../operator/dry-run/byte-budget.js';
@@ -72,6 +73,7 @@ export function createBindingWork(
     ...timeouts,
     bindings,
     enroller,
+    keyRefusals,
     recordOf: records.get,
     dial,
     tokens: trust.tokens,
@@ -97,4 +99,31 @@ export function createBindingWork(
     clock,
   });
   return { adoption, bindingCommands };
+}
+
+export function createEphemeralNames(
+  { records, recordedEvents, membership, database, staleness, overrides, events, clock, log }: Base,
+  { nodeKeys, sightings, refusals }: Network,
+  { deliveries }: Runs,
+  fleet: Fleet,
+  isPaused: () => boolean,
+): EphemeralNames {
+  return new EphemeralNames({
+    bindings: nodeKeys.bindings,
+    records,
+    deliveries,
+    hasHost: (identity) => fleet.hostReader.get(identity) !== undefined,
+    watches: () => sightings.statuses,
+    isServing: () =>
+      !isPaused() &&
+      !nodeKeys.enrolmentSwitch.isClosed &&
+      (membership?.hasLease ?? true) &&
+      database?.outage === undefined,
+    listRefusals: overrides.listRefusals ?? ((query) => refusals.list(query)),
+    sightingIntervalMs: () => staleness.intervalMs,
+    logId: () => recordedEvents.position().logId,
+    events,
+    clock,
+    log,
+  });
 }

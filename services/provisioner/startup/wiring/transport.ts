@@ -52,6 +52,10 @@ export function createNetwork(base: Base, later: Later, onEvent: (event: NodeEve
     eventLog: base.recordedEvents,
     trust: { enrolment: trust.enrolment, tokens: trust.tokens, clock },
     recordOf: base.records.get,
+    onClaim: (identity, ephemeralMs) =>
+      base.records.update(identity, (record) =>
+        record.ephemeralMs === ephemeralMs ? undefined : { ephemeralMs },
+      ),
     refusals,
     events,
     metrics,

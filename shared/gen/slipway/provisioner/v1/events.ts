@@ -298,7 +298,7 @@ export const BindingChange = {
   UNSPECIFIED: 0,
   /** ENROLLED - A new node bound the name with its token. */
   ENROLLED: 1,
-  /** ADOPTED - A node that was confirmed before it had a node key bound its name. */
+  /** ADOPTED - A node that was confirmed before it had a node key, or a forgotten ephemeral node, bound its name. */
   ADOPTED: 2,
   /** REBOUND - A new key replaced the bound one, as an operator or a rebindable token allowed. */
   REBOUND: 3,
@@ -308,7 +308,10 @@ export const BindingChange = {
   REBIND_ALLOWED: 5,
   /** RETIRED - An operator retired the name. */
   RETIRED: 6,
-  /** FORGOTTEN - An operator deleted the binding and the node's record. */
+  /**
+   * FORGOTTEN - The binding and the node's record were deleted: by an operator or, if "by" is empty, because an ephemeral node
+   * was silent.
+   */
   FORGOTTEN: 7,
   /** WITHDRAWN - The site refused a new node, so its binding was deleted. */
   WITHDRAWN: 8,

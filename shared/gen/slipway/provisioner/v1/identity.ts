@@ -78,6 +78,8 @@ export interface Binding {
     | undefined;
   /** For RETIRED: the operator who retired it. */
   retiredBy: string;
+  /** The silence after which the name is forgotten. Set only if an ephemeral token enrolled it. */
+  ephemeral?: Duration | undefined;
 }
 
 /** The site's use of node keys. */
@@ -217,6 +219,7 @@ function createBaseBinding(): Binding {
     rebindableUntil: undefined,
     retiredAt: undefined,
     retiredBy: "",
+    ephemeral: undefined,
   };
 }
 
@@ -248,6 +251,9 @@ export const Binding: MessageFns<Binding> = {
     }
     if (message.retiredBy !== undefined && message.retiredBy !== "") {
       writer.uint32(74).string(message.retiredBy);
+    }
+    if (message.ephemeral !== undefined) {
+      Duration.encode(message.ephemeral, writer.uint32(82).fork()).join();
     }
     return writer;
   },
@@ -337,6 +343,14 @@ export const Binding: MessageFns<Binding> = {
             message.retiredBy = reader.string();
             continue;
           }
+          case 10: {
+            if (tag !== 82) {
+              break;
+            }
+
+            message.ephemeral = Duration.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -363,6 +377,9 @@ export const Binding: MessageFns<Binding> = {
     message.rebindableUntil = object.rebindableUntil ?? undefined;
     message.retiredAt = object.retiredAt ?? undefined;
     message.retiredBy = object.retiredBy ?? "";
+    message.ephemeral = (object.ephemeral !== undefined && object.ephemeral !== null)
+      ? Duration.fromPartial(object.ephemeral)
+      : undefined;
     return message;
   },
 };

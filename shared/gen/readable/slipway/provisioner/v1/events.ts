@@ -278,7 +278,7 @@ export const BindingChange = {
   UNSPECIFIED: "UNSPECIFIED",
   /** ENROLLED - A new node bound the name with its token. */
   ENROLLED: "ENROLLED",
-  /** ADOPTED - A node that was confirmed before it had a node key bound its name. */
+  /** ADOPTED - A node that was confirmed before it had a node key, or a forgotten ephemeral node, bound its name. */
   ADOPTED: "ADOPTED",
   /** REBOUND - A new key replaced the bound one, as an operator or a rebindable token allowed. */
   REBOUND: "REBOUND",
@@ -288,7 +288,10 @@ export const BindingChange = {
   REBIND_ALLOWED: "REBIND_ALLOWED",
   /** RETIRED - An operator retired the name. */
   RETIRED: "RETIRED",
-  /** FORGOTTEN - An operator deleted the binding and the node's record. */
+  /**
+   * FORGOTTEN - The binding and the node's record were deleted: by an operator or, if "by" is empty, because an ephemeral node
+   * was silent.
+   */
   FORGOTTEN: "FORGOTTEN",
   /** WITHDRAWN - The site refused a new node, so its binding was deleted. */
   WITHDRAWN: "WITHDRAWN",

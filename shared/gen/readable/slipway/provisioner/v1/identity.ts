@@ -60,6 +60,8 @@ export interface Binding {
     | undefined;
   /** For RETIRED: the operator who retired it. */
   retiredBy: string;
+  /** The silence after which the name is forgotten. Set only if an ephemeral token enrolled it. */
+  ephemeral?: Duration | undefined;
 }
 
 /** The site's use of node keys. */

@@ -1,0 +1,28 @@
+// Ephemeral machines come and go on the fake clock, with the real journal files. EPHEMERAL_NODES sets their number.
+
+import { readFileSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { openKeyedJournal } from '../../../../services/provisioner/store/local/keyed-journal.js';
+import { openRecordJournal } from '../../../../services/provisioner/store/local/record-journal.js';
+import { silentLogger } from '../../../../shared/telemetry/logger.js';
+import { size } from '../../../fleets/sizes.js';
+import { temporaryDirectory } from '../../../support/temporary-directory.js';
+import { churn } from './churn.js';
+
+const machines = size('EPHEMERAL_NODES', 150);
+
+test(`the store returns to about its size after ${machines} machines`, { timeout: 3_600_000 }, async () => {
+  const folder = temporaryDirectory();
+  const keyed = await openKeyedJournal(folder, silentLogger());
+  const records = await openRecordJournal(folder, silentLogger());
+  const bytesOf = (name: string) => statSync(join(folder, name)).size;
+  const measure = async () => ({ keyed: bytesOf('keyed.journal'), records: bytesOf('nodes.journal') });
+  const sizes = await churn(machines, { keyed, records }, measure);
+  process.stdout.write(`${machines} machines, bytes on disk: ${JSON.stringify(sizes)}\n`);
+  expect(keyed.contents().counters).toEqual([]);
+  // Below these sizes a journal is not compacted. The permanent node's check-ins alone fill that of the records.
+  expect(sizes.after.keyed).toBeLessThan(300_000);
+  expect(readFileSync(join(folder, 'nodes.journal'), 'utf8').split('\n').length).toBeLessThan(2_010);
+  await Promise.all([keyed.close(), records.close()]);
+});
