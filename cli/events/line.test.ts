@@ -169,6 +169,11 @@ const events: readonly (readonly [keyof typeof EventType, Details, string])[] = 
     'approved by eve: SHA256:b, was SHA256:a',
   ],
   [
+    'BINDING_CHANGED',
+    { $case: 'bindingChanged', value: { change: BindingChange.FORGOTTEN, previousNodeKey: 'SHA256:a' } },
+    'forgotten after silence: was SHA256:a',
+  ],
+  [
     'ROLLOUT_COMMAND',
     {
       $case: 'rolloutCommand',

@@ -132,7 +132,7 @@ test('a rollout skips a forgotten node, and leaves no claim on one that vanishes
 
 /** Returns a site that has forgotten the running node n1, which can report again from now on. */
 async function afterForgetting(token: Parameters<EphemeralSite['token']>[0]) {
-  const site = await EphemeralSite.open();
+  const site = await EphemeralSite.open({ settings: { server_jwt_validity: 3 * hourMs } });
   const expiresAt = token?.expiresAt && site.simulation.clock.now() / 1000 + token.expiresAt;
   const node = await site.confirmed('n1', await site.token({ ...token, ...(expiresAt && { expiresAt }) }));
   site.cutOff((identity) => identity === 'n1');
@@ -155,6 +155,12 @@ test.each([false, true])(
     expect(site.traces(node)).toEqual(['uses']);
   },
 );
+
+test('renews the credentials of a node that has returned', async () => {
+  const { site } = await afterForgetting({});
+  await site.simulation.advance(3 * hourMs);
+  expect(site.simulation.history.of('n1').lines).toContain('UPDATE_CONFIRMED');
+});
 
 test('refuses a returning node whose token has expired until an operator approves it', async () => {
   const { site, node } = await afterForgetting({ expiresAt: 600 });

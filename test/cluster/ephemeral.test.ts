@@ -1,0 +1,33 @@
+// Ephemeral machines come and go on the fake clock, with their data in a real PostgreSQL server.
+// @module-tag extended
+
+import { randomUUID } from 'node:crypto';
+import { expect, it, onTestFinished } from 'vitest';
+import { PostgresKeyedStore } from '../../services/provisioner/store/postgres/postgres-keyed.js';
+import { PostgresRecordStore } from '../../services/provisioner/store/postgres/postgres-records.js';
+import { churn } from '../faults/model/ephemeral/churn.js';
+import { size } from '../fleets/sizes.js';
+import { openTestDatabase, sharedPostgres } from '../support/postgres/fixture.js';
+
+const postgres = sharedPostgres();
+const machines = size('EPHEMERAL_NODES', 300);
+
+it(`keeps no row of ${machines} ephemeral machines or of their tokens`, async () => {
+  const database = await openTestDatabase((await postgres().createDatabase()).url);
+  const keyed = await PostgresKeyedStore.open(database);
+  onTestFinished(() => keyed.close());
+  const rowsIn = async (table: string) =>
+    (await database.query(`select from ${database.schema}.${table}`)).length;
+  const measure = async () => ({
+    keyed: (await rowsIn('keyed')) + (await rowsIn('counters')),
+    records: await rowsIn('node_records'),
+  });
+  const rows = await churn(
+    machines,
+    { keyed, records: new PostgresRecordStore(database, randomUUID()) },
+    measure,
+  );
+  process.stdout.write(`${machines} machines, rows: ${JSON.stringify(rows)}\n`);
+  // The one new entry is the high-water mark of the pruned tokens.
+  expect(rows.after).toEqual({ ...rows.before, keyed: rows.before.keyed + 1 });
+});
