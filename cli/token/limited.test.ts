@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { readProvisioningToken } from '../../shared/trust/provisioning-token.js';
 import { slipway, testFolder } from '../../test/support/fakes/fake-terminal.js';
+import { parseEphemeral } from './provisioning.js';
 
 const now = new Date('2026-12-01T00:00:00Z');
 const inDays = (days: number) => now.getTime() / 1000 + days * 86_400;
@@ -45,4 +46,8 @@ test.each([
   const { file, code, err } = await create(flags);
   expect({ code, isWritten: existsSync(file) }).toEqual({ code: 2, isWritten: false });
   expect(err).toContain(message);
+});
+
+test('--ephemeral accepts its lower bound, and rounds down to seconds', () => {
+  expect(['1m', '60.9s'].map(parseEphemeral)).toEqual([60, 60]);
 });
