@@ -174,6 +174,11 @@ describe('slipway user-data', () => {
   });
 });
 
+test('--ephemeral marks the token', async () => {
+  const { out } = await (await newSite()).run('--ephemeral', '1h');
+  expect(readProvisioningToken(parse(out).write_files[0].content).ephemeralSeconds).toBe(3_600);
+});
+
 describe('--managed', () => {
   test('overrides the file of agent settings', async () => {
     const site = await newSite();

@@ -20,6 +20,7 @@ import { readAuthorityPin } from '../token/authority-hash.js';
 import {
   addPattern,
   assertReadable,
+  parseEphemeral,
   parseValidity,
   readSigningKey,
   type Validity,
@@ -35,6 +36,8 @@ interface Options extends SiteChoice, PackageOptions {
   readonly validity?: Validity;
   readonly identity?: readonly string[];
   readonly requireApproval?: true;
+  /** In seconds. */
+  readonly ephemeral?: number;
   readonly agentConfig?: string;
   readonly install?: readonly string[];
   readonly managed?: true;
@@ -66,6 +69,7 @@ export function defineUserData(command: Command, terminal: Terminal): void {
     )
     .option('--identity <PATTERN>', 'accept only identities that match this glob (repeatable)', addPattern)
     .option('--require-approval', 'make each new node wait for "slipway identity approve"')
+    .option('--ephemeral <DURATION>', 'forget each node after this much silence, 1m to 365d', parseEphemeral)
     .option('--agent-config <FILE>', "YAML settings to add to the node's agent.yaml, such as services")
     .option(
       '--managed',
@@ -142,6 +146,7 @@ async function printUserData(options: Options, terminal: Terminal): Promise<void
       ...(seconds !== undefined && { expiresAt: now + seconds }),
       ...(options.identity && { identities: options.identity }),
       maxUses: options.uses,
+      ephemeralSeconds: options.ephemeral,
       requiresApproval: options.requireApproval ?? false,
     },
     signingKey,

@@ -75,7 +75,7 @@ test('keeps a confirmed node without a key, although an ephemeral token once cla
 });
 
 test('a forgotten name that is listed for a TPM needs the TPM again', async () => {
-  const tpms = { covers: () => true, hashOf: () => 'listed', authorities: undefined };
+  const tpms = { covers: () => true, hashOf: () => 'listed', authoritiesFor: () => undefined };
   const { enroller, token, pass } = await open(nodeRecord('n1'), { tpms });
   const jwt = await token({ ephemeralSeconds: 60 });
   const attested = { ...node, attestation: { ekSha256: 'listed', certified: false } };

@@ -41,6 +41,8 @@ interface Silence {
   intervalMs: number;
   /** The reachable time up to which the silence has been counted. */
   countedTo: number;
+  /** True if the node's last report announced a stop. */
+  readonly hasStopped?: boolean;
 }
 
 const tickMs = 10_000;
@@ -58,6 +60,8 @@ const intervals = {
 /** A restart or a handover loses at most this much of a silence. */
 const checkpointMs = 3_600_000;
 const batchSize = 16;
+/** If this many nodes fall silent without a word and none reports, the network has more likely failed than they have. */
+const massSilence = 10;
 
 export class EphemeralNames {
   readonly #options: EphemeralNamesOptions;
@@ -100,11 +104,11 @@ export class EphemeralNames {
     const { bindings, records } = this.#options;
     const { identity } = node;
     if (type === 'EXPIRED' || limitOf(bindings.get(identity), records.get(identity)) === undefined) return;
-    this.#reset(identity, this.#intervalOf(node));
+    this.#reset(identity, this.#intervalOf(node), type === 'SHUTDOWN');
   }
 
-  #reset(identity: Identity, intervalMs: number): void {
-    this.#silences.set(identity, { ms: 0, missed: 0, intervalMs, countedTo: this.#reachable.ms });
+  #reset(identity: Identity, intervalMs: number, hasStopped = false): void {
+    this.#silences.set(identity, { ms: 0, missed: 0, intervalMs, countedTo: this.#reachable.ms, hasStopped });
     this.#options.records.update(identity, ({ silence }) => silence && { silence: undefined });
   }
 
@@ -120,11 +124,22 @@ export class EphemeralNames {
         () => false,
       )
     ) {
-      await this.#observeRefusals();
+      if (this.#expectsReports()) await this.#observeRefusals();
+      else this.#reachable.reported(0);
       const due = this.#count();
       while (due.length > 0 && !signal.aborted)
         await Promise.all(due.splice(0, batchSize).map((identity) => this.#forget(identity)));
     }
+  }
+
+  /** Returns false if it is plausible that no node reports, as in a site that has scaled to zero. */
+  #expectsReports(): boolean {
+    const { bindings, records } = this.#options;
+    if ([...this.#silences.values()].filter(({ hasStopped }) => !hasStopped).length >= massSilence)
+      return true;
+    for (const [identity, { ephemeralMs }] of bindings.all)
+      if (ephemeralMs === undefined && records.get(identity)?.state === 'CONFIRMED') return true;
+    return false;
   }
 
   /** In a site without other nodes, a machine that waits for a bound name is the only evidence. */

@@ -125,3 +125,17 @@ test('discards the silence in a restored backup, and counts none until enrolment
   await simulation.provisioner?.bindingCommands.openEnrolment('eve');
   expect(await site.forgotten('n1', 5 * hourMs)).toBeGreaterThan(235);
 });
+
+test.each([
+  ['a few machines vanish', 2, 'vanish', true],
+  ['many machines announce their stop', 12, 'reboot', true],
+  ['many machines fall silent together', 12, 'vanish', false],
+] as const)('in a site without permanent nodes, %s', async (_, count, end, isForgotten) => {
+  const site = await EphemeralSite.open({}, false);
+  const nodes = await Promise.all(Array.from({ length: count }, (_, index) => site.boot(`n${index}`)));
+  await site.simulation.advance(20 * minuteMs);
+  for (const node of nodes) node[end](dayMs);
+  await site.simulation.advance(2 * hourMs);
+  for (const { identity } of nodes)
+    expect(site.changes(identity)).toEqual(isForgotten ? ['ENROLLED', 'FORGOTTEN'] : ['ENROLLED']);
+});

@@ -20,10 +20,10 @@ export class EphemeralSite {
     this.simulation = simulation;
   }
 
-  static async open(options: SimulationOptions = {}): Promise<EphemeralSite> {
+  static async open(options: SimulationOptions = {}, hasPermanent = true): Promise<EphemeralSite> {
     const defaults = { nodeKeys: true, isLongRunning: true, storage: new SimulatedStorage() };
     const site = new EphemeralSite(await Simulation.open({ ...defaults, ...options }));
-    site.permanent = await site.confirmed('permanent', site.simulation.site.token);
+    if (hasPermanent) site.permanent = await site.confirmed('permanent', site.simulation.site.token);
     // A provisioner's start counts as an outage.
     await site.simulation.advance(minuteMs);
     return site;
