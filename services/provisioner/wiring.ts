@@ -94,10 +94,11 @@ export function createProvisioner(
   const updater = createUpdater(base, network, runs, { tracker, planner, caApproval }, isPaused);
   const pause: OperatorPause = createPause(base, network, fleet, updater);
   const { nodeKeys } = network;
-  const { adoption, bindingCommands } = createBindingWork(base, network, runs, fleet, isPaused);
+  const { adoption, readmission, bindingCommands } = createBindingWork(base, network, runs, fleet, isPaused);
   const ephemeralNames = createEphemeralNames(base, network, runs, fleet, isPaused);
   const caDistribution = createCaDistribution(base, network, isPaused);
-  const { intake, reports } = createIntake(base, network, runs, fleet, adoption, [
+  const { intake, reports } = createIntake(base, network, runs, fleet, readmission, [
+    adoption,
     caDistribution,
     updater,
     ephemeralNames,
@@ -170,7 +171,8 @@ export function createProvisioner(
       stopping = true;
       onReadinessChange();
       intake.stop();
-      for (const each of [tracker, inspector, assessor, caApproval, ephemeralNames]) each.close();
+      for (const each of [tracker, inspector, assessor, caApproval, ephemeralNames, readmission])
+        each.close();
       await Promise.all([fleet.stop(graceMs), updater.stop(graceMs)]);
     },
     close: async () => {

@@ -75,7 +75,7 @@ test('forgets silent agents, enrols those that return with a valid token, and re
   start('expired');
   site.namedAgent('successor', { SLIPWAY_IDENTITY: 'replaced', ...(await tokenFor('successor')) });
   for (const name of ['frozen', 'restarted']) {
-    await site.provisioner.logged(changed(name, 'ADOPTED'));
+    await site.provisioner.logged(changed(name, 'ENROLLED'), 2);
     await expect.poll(() => output('fleet', '--match', name)).toContain('confirmed');
   }
   await site.provisioner.logged(changed('replaced', 'ENROLLED'), 2);

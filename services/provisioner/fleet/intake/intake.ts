@@ -19,8 +19,7 @@ export interface IntakeOptions {
   readonly records: Pick<NodeRecords, 'update' | 'upsert'>;
   readonly idleStreams: Pick<IdleStreams, 'sighted' | 'unwanted'>;
   readonly gate?: { admits(event: NodeEvent): boolean };
-  /** Returns true if it takes the event of a forgotten node. The callback then applies the event. */
-  readonly readmit?: (event: HostEvent, onEnrolled: () => void) => boolean;
+  readonly readmission?: { takes(event: HostEvent): boolean };
   /** Each receives the accepted events, after the record has been updated. */
   readonly followers?: readonly { consider(event: HostEvent): void }[];
   readonly isStillThere: LivenessCheck;
@@ -50,8 +49,8 @@ export class Intake {
   }
 
   #apply(event: HostEvent, isOutdated: boolean, deadBoot?: BootId): void {
-    const { fleet, reports, idleStreams, gate, readmit, followers = [], log } = this.#options;
-    if (readmit?.(event, () => this.#apply(event, isOutdated))) return;
+    const { fleet, reports, idleStreams, gate, readmission, followers = [], log } = this.#options;
+    if (readmission?.takes(event)) return;
     if (gate?.admits(event) === false) {
       idleStreams.unwanted(event);
       return;

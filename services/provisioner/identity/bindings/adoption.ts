@@ -1,10 +1,8 @@
-// Enrols confirmed nodes that were configured before they had a node key, and forgotten ephemeral nodes that
-// return, without provisioning them again.
+// Enrols confirmed nodes that were configured before they had a node key, without provisioning them again.
 
 import type { Clock } from '../../../../shared/async/clock.js';
 import type { Random } from '../../../../shared/async/random.js';
 import { Semaphore } from '../../../../shared/async/semaphore.js';
-import { messageOf } from '../../../../shared/errors.js';
 import { type Identity, newRunId } from '../../../../shared/model/identity.js';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
 import type { Secret } from '../../../../shared/trust/secret.js';
@@ -14,16 +12,14 @@ import type { NodeEvent, SightedNode } from '../../model/node-event.js';
 import type { RecordOf } from '../../model/node-record.js';
 import { attestationTimeoutMs } from '../../model/tpm.js';
 import type { Fences } from '../../run/fences.js';
-import { type NodeTask, NodeTasks, type TaskFailure } from '../../run/retry/node-tasks.js';
+import { NodeTasks, type TaskFailure } from '../../run/retry/node-tasks.js';
 import { Session } from '../../run/session.js';
 import type { Bindings } from './bindings.js';
 import type { Enroller } from './enroller.js';
-import type { KeyRefusals } from './key-refusals.js';
 
 export interface AdoptionOptions {
   readonly bindings: Pick<Bindings, 'get' | 'holds'>;
   readonly enroller: Enroller;
-  readonly keyRefusals: Pick<KeyRefusals, 'record'>;
   readonly recordOf: RecordOf;
   readonly dial: Dial;
   readonly tokens: () => readonly Secret[];
@@ -71,34 +67,7 @@ export class Adoption {
     if (!isDue && binding?.unusedApproval) void enroller.settle(event.node);
     // A backup that was taken during the node's first run has a provisional binding.
     else if (!isDue && binding?.provisional && isConfirmed) void enroller.settle(event.node);
-    if (isDue) this.#adopt(event.node, (signal) => this.#attempt(event.node, signal, false));
-  }
-
-  /**
-   * Enrols a configured node whose ephemeral name was forgotten. Returns false, and does nothing, for any other event.
-   * Call it before the gate.
-   */
-  readmit({ type, node }: NodeEvent, onEnrolled: () => void): boolean {
-    const { bindings, enroller, recordOf, keyRefusals } = this.#options;
-    if (type !== 'PROVISIONED' || !node.hasEphemeralToken || enroller.mode === 'off' || this.#isClosed)
-      return false;
-    if (bindings.get(node.identity) !== undefined || recordOf(node.identity)?.confirmed !== undefined)
-      return false;
-    const refuse = (why: string) =>
-      keyRefusals.record(node, {
-        reason: 'KEY_UNKNOWN',
-        message: `the ephemeral node cannot enrol again: ${why}`,
-      });
-    this.#adopt(node, async (signal) => {
-      const failure = await this.#attempt(node, signal, true).catch((error: unknown) => {
-        if (!signal.aborted) refuse(messageOf(error));
-        throw error;
-      });
-      if (failure !== undefined) refuse(failure.why);
-      else if (!signal.aborted) onEnrolled();
-      return failure;
-    });
-    return true;
+    if (isDue) this.#adopt(event.node);
   }
 
   /** Ends a name's adoption, which would otherwise bind a forgotten name again. */
@@ -111,13 +80,13 @@ export class Adoption {
     this.#tasks.cancelAll();
   }
 
-  #adopt(node: SightedNode, attempt: NodeTask['attempt']): void {
+  #adopt(node: SightedNode): void {
     const { bindings, clock, log } = this.#options;
     const deadline = clock.monotonic() + retryForMs;
     this.#tasks.start(node.identity, {
       backoff,
       isWanted: () => bindings.holds(node.identity),
-      attempt,
+      attempt: (signal) => this.#attempt(node, signal),
       mayRetry: () => clock.monotonic() < deadline,
       onFailed: (why) =>
         log.warn(
@@ -127,16 +96,12 @@ export class Adoption {
     });
   }
 
-  async #attempt(
-    node: SightedNode,
-    signal: AbortSignal,
-    isReturn: boolean,
-  ): Promise<TaskFailure | undefined> {
+  async #attempt(node: SightedNode, signal: AbortSignal): Promise<TaskFailure | undefined> {
     const { isPaused, dial } = this.#options;
     if (isPaused()) return { why: 'the provisioner is paused', isTransient: true };
     return await this.#slots.use(async () => {
       const agent = dial(node);
-      return await this.#enrol(agent, node, signal, isReturn).finally(() => agent.close());
+      return await this.#enrol(agent, node, signal).finally(() => agent.close());
     }, signal);
   }
 
@@ -144,7 +109,6 @@ export class Adoption {
     agent: NodeAgent,
     { identity, nodeKey, address }: SightedNode,
     signal: AbortSignal,
-    isReturn: boolean,
   ): Promise<TaskFailure | undefined> {
     const { enroller, tokens, fences, identifyTimeoutMs, rpcTimeoutMs } = this.#options;
     const found = await agent.identify({ timeoutMs: identifyTimeoutMs, signal });
@@ -157,9 +121,7 @@ export class Adoption {
       return { why: 'the machine that answered is not the one that reported', isTransient: false };
     const session = new Session(newRunId(), fences.next(), tokens());
     const limits = { timeoutMs: rpcTimeoutMs, signal };
-    // A node that is told that its enrolment is pending stops checking in, and so would never try again.
-    const callee = isReturn ? ({ ...found, enrolment: 'bound' } as const) : found;
-    const { jwt } = await session.withEachSecret(() => agent.getJwt(session.caller(callee), limits));
+    const { jwt } = await session.withEachSecret(() => agent.getJwt(session.caller(found), limits));
     signal.throwIfAborted();
     let result = await enroller.enrol({ identity, nodeKey, address }, jwt, true);
     if (result.kind === 'ATTESTATION_DUE') {

@@ -14,6 +14,7 @@ async function open(options: Parameters<typeof openNodeKeys>[0] = {}) {
     deliveries: memoryDeliveries().deliveries,
     ...keys,
     events: { publish: () => {} },
+    records: { get: () => undefined },
     fleet: { hostReader: { get: () => undefined }, requests: { release: () => undefined } },
   } as unknown as BindingCommandsOptions);
   const approve = (nodeKey?: typeof node.nodeKey) =>

@@ -76,7 +76,10 @@ export class BindingCommands {
       if (replaced?.nodeKey === nodeKey) return { ...replaced, ...approved };
       // A replacement inherits the node's claims, but not those of a machine that was never configured.
       const claims = current?.provisional ? undefined : current?.claims;
-      const kept = current?.nodeKey === nodeKey ? current : { claims };
+      // The name stays ephemeral even if the machine never comes back to use the approval.
+      const ephemeralMs =
+        current === undefined ? this.#options.records.get(identity)?.ephemeralMs : undefined;
+      const kept = current?.nodeKey === nodeKey ? current : { claims, ephemeralMs };
       return { ...kept, ...approved, unusedApproval: { replaced } };
     });
     const { before, after } = updated;

@@ -20,7 +20,7 @@ async function open(record: NodeRecord, options: Parameters<typeof openNodeKeys>
     records: { all: () => [record], get: () => record, update: () => {}, flushBriefly: async () => {} },
     deliveries: { forget: async () => {} },
     hasHost: () => false,
-    watches: () => [{ connected: true, since: 0 }],
+    watches: () => [{ connected: true, since: 0, epoch: 'first' }],
     isServing: () => true,
     listRefusals: async () => ({ refusals: [], reasons: [], unavailable: [] }),
     sightingIntervalMs: () => 60_000,

@@ -1,8 +1,9 @@
 // Measures the silence of ephemeral nodes, and forgets their names. Only time in which a report would have arrived
-// counts, and the wall clock is never used.
+// counts, by the monotonic clock.
 
 import { type Clock, sleep } from '../../../../shared/async/clock.js';
 import { messageOf } from '../../../../shared/errors.js';
+import { tryParseJson } from '../../../../shared/json.js';
 import type { Identity } from '../../../../shared/model/identity.js';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
 import { ThrottledWarning } from '../../../../shared/telemetry/throttled-warning.js';
@@ -23,7 +24,7 @@ export interface EphemeralNamesOptions {
   readonly deliveries: { forget(identity: Identity): Promise<void> };
   /** Returns true while the fleet has the node, whose sightings discovery can withhold. */
   readonly hasHost: (identity: Identity) => boolean;
-  readonly watches: () => readonly Pick<WatchStatus, 'connected' | 'since'>[];
+  readonly watches: () => readonly Pick<WatchStatus, 'connected' | 'since' | 'epoch'>[];
   /** Returns false while this process could not enrol a node that returns. */
   readonly isServing: () => boolean;
   readonly listRefusals: SiteRefusals['list'];
@@ -41,6 +42,8 @@ interface Silence {
   intervalMs: number;
   /** The reachable time up to which the silence has been counted. */
   countedTo: number;
+  /** The connections at that time. Different ones show an outage. */
+  connections: string | undefined;
   /** True if the node's last report announced a stop. */
   readonly hasStopped?: boolean;
 }
@@ -60,7 +63,7 @@ const intervals = {
 /** A restart or a handover loses at most this much of a silence. */
 const checkpointMs = 3_600_000;
 const batchSize = 16;
-/** If this many nodes fall silent without a word and none reports, the network has more likely failed than they have. */
+/** If this many nodes stop reporting unannounced, and no other reports, a network failure is the likely cause. */
 const massSilence = 10;
 
 export class EphemeralNames {
@@ -74,6 +77,7 @@ export class EphemeralNames {
     connections: undefined,
     reachableMs: 0,
   };
+  #lastEpochs: string | undefined;
   #lastRefusalAt: number | undefined;
 
   constructor(options: EphemeralNamesOptions) {
@@ -108,7 +112,8 @@ export class EphemeralNames {
   }
 
   #reset(identity: Identity, intervalMs: number, hasStopped = false): void {
-    this.#silences.set(identity, { ms: 0, missed: 0, intervalMs, countedTo: this.#reachable.ms, hasStopped });
+    const [countedTo, connections] = [this.#reachable.ms, this.#connections()];
+    this.#silences.set(identity, { ms: 0, missed: 0, intervalMs, countedTo, connections, hasStopped });
     this.#options.records.update(identity, ({ silence }) => silence && { silence: undefined });
   }
 
@@ -134,9 +139,11 @@ export class EphemeralNames {
 
   /** Returns false if it is plausible that no node reports, as in a site that has scaled to zero. */
   #expectsReports(): boolean {
-    const { bindings, records } = this.#options;
-    if ([...this.#silences.values()].filter(({ hasStopped }) => !hasStopped).length >= massSilence)
-      return true;
+    const { bindings, records, clock } = this.#options;
+    const missing = [...this.#silences].filter(([, { hasStopped }]) => !hasStopped);
+    if (missing.length >= massSilence) return true;
+    // A live node that was forgotten by mistake could not come back.
+    if (missing.some(([identity]) => hasExpiredToken(bindings.get(identity), clock.now()))) return true;
     for (const [identity, { ephemeralMs }] of bindings.all)
       if (ephemeralMs === undefined && records.get(identity)?.state === 'CONFIRMED') return true;
     return false;
@@ -151,7 +158,7 @@ export class EphemeralNames {
     this.#lastRefusalAt = lastAt;
   }
 
-  /** Returns undefined during an outage, and a different text after one. */
+  /** Identifies the log and the connections to discovery. Returns undefined during an outage. */
   #connections(): string | undefined {
     const { watches, isServing, logId } = this.#options;
     const all = watches();
@@ -167,7 +174,9 @@ export class EphemeralNames {
       this.#reachable.ms,
       this.#options.logId(),
     ];
-    const wasOutage = connections === undefined || connections !== this.#last.connections;
+    const epochs = connections && [logId, ...this.#options.watches().map(({ epoch }) => epoch)].join();
+    const isReconnection = epochs !== undefined && epochs === this.#lastEpochs;
+    this.#lastEpochs = epochs;
     this.#last = { connections, reachableMs };
     const previous = this.#silences;
     this.#silences = new Map();
@@ -181,11 +190,15 @@ export class EphemeralNames {
           ? Math.max(sightingIntervalMs(), intervals.minMs)
           : intervals.afterOutageMs,
         countedTo: reachableMs,
+        connections,
       };
       const passedMs = reachableMs - silence.countedTo;
+      const wasOutage = connections === undefined || connections !== silence.connections;
       silence.countedTo = reachableMs;
+      silence.connections = connections;
       if (wasOutage) {
-        silence.missed = 0;
+        // A brief reconnection to the same processes hid at most one check-in. Some proxies force one regularly.
+        silence.missed = isReconnection ? Math.max(silence.missed - 1, 0) : 0;
         silence.intervalMs = Math.max(silence.intervalMs, intervals.afterOutageMs);
       } else {
         silence.ms += passedMs;
@@ -258,6 +271,11 @@ function limitOf(binding: Binding | undefined, record: NodeRecord | undefined): 
   if (binding !== undefined) return binding.ephemeralMs;
   // A confirmed node without a binding has no key, unless it was being forgotten.
   return record?.confirmed === undefined || record.silence !== undefined ? record?.ephemeralMs : undefined;
+}
+
+function hasExpiredToken(binding: Binding | undefined, now: number): boolean {
+  const { exp } = Object(tryParseJson(binding?.claims ?? ''));
+  return typeof exp === 'number' && exp * 1000 <= now;
 }
 
 /** An agent does not report while its hooks run. Each of these waits has a deadline. */

@@ -19,7 +19,8 @@ const space = 'uses';
 const pruned = ['site', 'pruned-tokens'] as const;
 /** Members of older releases ignore that entry, and their clocks may be behind. */
 const keptAfterExpiryMs = 86_400_000;
-const pageSize = 16;
+const pageSize = 1_000;
+const concurrentDeletions = 16;
 
 /** Spends a use unless the node has one. Returns false if none is left. @throws the store's error */
 export async function spendUse(store: KeyedStore, token: Token, node: Applicant): Promise<boolean> {
@@ -57,11 +58,14 @@ export async function pruneUses(store: KeyedStore, now: number): Promise<void> {
         store,
         expired.map(({ times }) => times),
       );
-    await Promise.all(
-      expired.map(({ key, version }) =>
-        store.delete(space, key, version, counterOf({ fingerprint: key.split(' ')[0] ?? '' })),
-      ),
-    );
+    while (expired.length > 0)
+      await Promise.all(
+        expired
+          .splice(0, concurrentDeletions)
+          .map(({ key, version }) =>
+            store.delete(space, key, version, counterOf({ fingerprint: key.split(' ')[0] ?? '' })),
+          ),
+      );
     after = page.at(-1)?.key;
     await setImmediate();
   }

@@ -26,6 +26,7 @@ async function open(hash: string | undefined, required = false) {
     deliveries: memoryDeliveries().deliveries,
     ...keys,
     events: { publish: () => {} },
+    records: { get: () => undefined },
     fleet: { hostReader: { get: () => undefined }, requests: { release: () => undefined } },
   } as unknown as BindingCommandsOptions);
   const approve = ({ nodeKey }: typeof node) =>

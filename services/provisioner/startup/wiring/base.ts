@@ -67,6 +67,7 @@ export interface Overrides {
   /** How often the profiles and the CAs are checked for a change that makes nodes outdated. */
   readonly assessmentPollMs?: number | undefined;
   readonly connectDiscovery?: ConnectDiscovery;
+  /** Replaces the call that lists a discovery service's refusals. */
   readonly listRefusals?: SiteRefusals['list'];
   /** Resolves the names of discovery services. By default, a replaced `connectDiscovery` gets them unresolved. */
   readonly lookupDiscovery?: typeof systemLookup;

@@ -8,7 +8,7 @@ import { Reports } from '../../fleet/intake/reports.js';
 import { OperatorPause } from '../../fleet/pause.js';
 import { leftFleet } from '../../history/records/changes.js';
 import { markReturns } from '../../history/records/mark-returns.js';
-import type { Adoption } from '../../identity/bindings/adoption.js';
+import type { Readmission } from '../../identity/bindings/readmission.js';
 import { needsTpm } from '../../model/binding.js';
 import { partitionOf } from '../../model/partition.js';
 import { isOwnRunId } from '../../model/run-id.js';
@@ -57,7 +57,7 @@ export function createIntake(
   { dial, timeouts, idleStreams, nodeKeys }: Network,
   { confirmations, owns }: Runs,
   fleet: Fleet,
-  adoption: Adoption,
+  readmission: Readmission,
   followers: NonNullable<IntakeOptions['followers']>,
 ): { readonly reports: Reports; readonly intake: Intake } {
   const reports = new Reports({
@@ -81,8 +81,8 @@ export function createIntake(
     idleStreams,
     isStillThere: createIncumbentCheck({ dial, ...timeouts }),
     gate: nodeKeys.gate,
-    readmit: (event, onEnrolled) => adoption.readmit(event, onEnrolled),
-    followers: [adoption, ...followers],
+    readmission,
+    followers,
     events,
     clock,
     log,

@@ -5,6 +5,7 @@ import type { Fleet } from '../../fleet/fleet.js';
 import { Adoption } from '../../identity/bindings/adoption.js';
 import { BindingCommands } from '../../identity/bindings/commands.js';
 import { EphemeralNames } from '../../identity/bindings/ephemeral-names.js';
+import { Readmission } from '../../identity/bindings/readmission.js';
 import { upgradedFrom } from '../../model/node-past.js';
 import type { Overview } from '../../monitoring/status/overview.js';
 import { ByteBudget } from '../../operator/dry-run/byte-budget.js';
@@ -67,21 +68,28 @@ export function createBindingWork(
   { fences, confirmations, deliveries }: Runs,
   fleet: Fleet,
   isPaused: () => boolean,
-): { readonly adoption: Adoption; readonly bindingCommands: BindingCommands } {
+): {
+  readonly adoption: Adoption;
+  readonly readmission: Readmission;
+  readonly bindingCommands: BindingCommands;
+} {
   const { mode, bindings, enroller, enrolmentSwitch, keyRefusals, publisher } = nodeKeys;
-  const adoption = new Adoption({
+  const calls = {
     ...timeouts,
     bindings,
-    enroller,
-    keyRefusals,
     recordOf: records.get,
     dial,
     tokens: trust.tokens,
     fences,
-    isPaused,
     clock,
     random,
-    log,
+  };
+  const adoption = new Adoption({ ...calls, enroller, isPaused, log });
+  const readmission = new Readmission({
+    ...calls,
+    trust: { enrolment: trust.enrolment, tokens: trust.tokens, clock },
+    keyRefusals,
+    isEnrolling: () => mode !== 'off' && !isPaused() && !enrolmentSwitch.isClosed,
   });
   const bindingCommands = new BindingCommands({
     mode,
@@ -98,11 +106,11 @@ export function createBindingWork(
     events,
     clock,
   });
-  return { adoption, bindingCommands };
+  return { adoption, readmission, bindingCommands };
 }
 
 export function createEphemeralNames(
-  { records, recordedEvents, membership, database, staleness, overrides, events, clock, log }: Base,
+  { records, recordedEvents, membership, database, staleness, events, clock, log }: Base,
   { nodeKeys, sightings, refusals }: Network,
   { deliveries }: Runs,
   fleet: Fleet,
@@ -119,7 +127,7 @@ export function createEphemeralNames(
       !nodeKeys.enrolmentSwitch.isClosed &&
       (membership?.hasLease ?? true) &&
       database?.outage === undefined,
-    listRefusals: overrides.listRefusals ?? ((query) => refusals.list(query)),
+    listRefusals: (query) => refusals.list(query),
     sightingIntervalMs: () => staleness.intervalMs,
     logId: () => recordedEvents.position().logId,
     events,

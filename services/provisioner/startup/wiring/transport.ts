@@ -42,6 +42,7 @@ export function createNetwork(base: Base, later: Later, onEvent: (event: NodeEve
     metrics,
     credentials: discoveryCredentials(trust, clock),
     watches,
+    fetch: overrides.listRefusals,
   });
   const nodeKeys = new NodeKeys({
     mode: config.node_keys,

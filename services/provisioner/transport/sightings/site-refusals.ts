@@ -22,6 +22,8 @@ export interface SiteRefusalsOptions {
   readonly metrics: Metrics;
   readonly credentials: ChannelCredentials;
   readonly watches: () => readonly Pick<WatchStatus, 'discovery' | 'address' | 'connected'>[];
+  /** Replaces the call to a discovery service. */
+  readonly fetch?: ((query: RefusalQuery) => Promise<RefusalList>) | undefined;
 }
 
 /** GetStatus and GetHost wait for discovery, and must stay usable if it hangs. */
@@ -73,6 +75,7 @@ export class SiteRefusals {
   }
 
   async #fetch(address: string, discovery: string, query: RefusalQuery): Promise<RefusalList> {
+    if (this.#options.fetch !== undefined) return await this.#options.fetch(query);
     const client =
       this.#clients.get(address) ??
       new RefusalServiceClient(address, this.#options.credentials, instanceChannelOptions(discovery));

@@ -131,8 +131,11 @@ test('a rollout skips a forgotten node, and leaves no claim on one that vanishes
 });
 
 /** Returns a site that has forgotten the running node n1, which can report again from now on. */
-async function afterForgetting(token: Parameters<EphemeralSite['token']>[0]) {
-  const site = await EphemeralSite.open({ settings: { server_jwt_validity: 3 * hourMs } });
+async function afterForgetting(
+  token: Parameters<EphemeralSite['token']>[0],
+  options: Parameters<typeof EphemeralSite.open>[0] = {},
+) {
+  const site = await EphemeralSite.open({ ...options, settings: { server_jwt_validity: 3 * hourMs } });
   const expiresAt = token?.expiresAt && site.simulation.clock.now() / 1000 + token.expiresAt;
   const node = await site.confirmed('n1', await site.token({ ...token, ...(expiresAt && { expiresAt }) }));
   site.cutOff((identity) => identity === 'n1');
@@ -147,14 +150,36 @@ test.each([false, true])(
     const { site, node } = await afterForgetting({ maxUses: 1 });
     if (isRebooted) node.crash();
     await site.simulation.advance(2 * minuteMs);
-    expect(site.changes('n1')).toEqual(['ENROLLED', 'FORGOTTEN', 'ADOPTED']);
+    expect(site.changes('n1')).toEqual(['ENROLLED', 'FORGOTTEN', 'ENROLLED']);
     expect(site.simulation.provisioner?.records.get(node.identity)).toMatchObject({ state: 'CONFIRMED' });
-    expect([node.commits.length, site.refusals('n1'), site.simulation.warnings]).toEqual([1, '', []]);
+    expect([node.commits.length, site.refusals('n1'), site.simulation.warnings]).toEqual([2, '', []]);
     node.vanish();
     await site.forgotten('n1');
     expect(site.traces(node)).toEqual(['uses']);
   },
 );
+
+test('does not confirm or bind a returning node that the site now refuses', async () => {
+  let reply: object = { configuration: { 'plugin.choria.server.provision': 'false' } };
+  const { site, node } = await afterForgetting({}, { decide: () => reply });
+  reply = { refuse: true };
+  await site.simulation.advance(10 * minuteMs);
+  expect(site.simulation.provisioner?.records.get(node.identity)).toMatchObject({ reason: 'NODE_REFUSED' });
+  expect([node.commits.length, await site.binding(node)]).toEqual([1, undefined]);
+});
+
+test('forgets a name that was approved after its machine had vanished', async () => {
+  const site = await EphemeralSite.open();
+  const node = await site.boot('n1', await site.token({ requiresApproval: true }));
+  await site.simulation.advance(minuteMs);
+  node.vanish();
+  const { provisioner } = site.simulation;
+  const nodeKey = provisioner?.refusals.list({ identity: 'n1', limit: 1 }).refusals[0]?.nodeKey;
+  const approval = { identity: node.identity, nodeKey: parseFingerprint(nodeKey ?? ''), unverified: false };
+  await provisioner?.bindingCommands.approve(approval, 'eve');
+  await site.forgotten('n1');
+  expect(site.changes('n1')).toEqual(['APPROVED', 'FORGOTTEN']);
+});
 
 test('renews the credentials of a node that has returned', async () => {
   const { site } = await afterForgetting({});

@@ -139,3 +139,30 @@ test.each([
   for (const { identity } of nodes)
     expect(site.changes(identity)).toEqual(isForgotten ? ['ENROLLED', 'FORGOTTEN'] : ['ENROLLED']);
 });
+
+test('keeps the only node through a network failure if its token has expired', async () => {
+  const site = await EphemeralSite.open({}, false);
+  await site.confirmed('live', await site.token({ expiresAt: site.simulation.clock.now() / 1000 + 600 }));
+  await site.simulation.advance(20 * minuteMs);
+  site.cutOff(() => true);
+  await site.simulation.advance(6 * hourMs);
+  site.cutOff(() => false);
+  await site.simulation.advance(hourMs);
+  expect(site.changes('live')).toEqual(['ENROLLED']);
+});
+
+test('forgets a name although the connection to discovery is replaced every hour', async () => {
+  const site = await EphemeralSite.open();
+  (await site.confirmed('gone')).vanish();
+  for (let hour = 0; hour < 4; hour++) {
+    site.simulation.discovery?.breakWatches();
+    await site.simulation.advance(hourMs);
+  }
+  expect(site.changes('gone')).toEqual(['ENROLLED', 'FORGOTTEN']);
+});
+
+test("does not take a provisioner's start for an outage of the nodes that report after it", async () => {
+  const site = await EphemeralSite.open({}, false);
+  (await site.confirmed('gone', await site.token({ ephemeralSeconds: 60 }))).vanish();
+  expect(await site.forgotten('gone')).toBeLessThan(10);
+});

@@ -24,8 +24,6 @@ export class EphemeralSite {
     const defaults = { nodeKeys: true, isLongRunning: true, storage: new SimulatedStorage() };
     const site = new EphemeralSite(await Simulation.open({ ...defaults, ...options }));
     if (hasPermanent) site.permanent = await site.confirmed('permanent', site.simulation.site.token);
-    // A provisioner's start counts as an outage.
-    await site.simulation.advance(minuteMs);
     return site;
   }
 

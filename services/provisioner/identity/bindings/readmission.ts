@@ -1,0 +1,90 @@
+// Returns a configured node whose ephemeral name was forgotten to provisioning mode. It then enrols like a new machine,
+// so its token, the TPM list and the profiles or the helper all decide again.
+
+import { Semaphore } from '../../../../shared/async/semaphore.js';
+import { newRunId } from '../../../../shared/model/identity.js';
+import type { NodeAgent } from '../../model/node-agent.js';
+import type { NodeEvent, SightedNode } from '../../model/node-event.js';
+import { NodeTasks, type TaskFailure } from '../../run/retry/node-tasks.js';
+import { Session } from '../../run/session.js';
+import { checkToken, type TokenTrust } from '../../run/token-check.js';
+import type { AdoptionOptions } from './adoption.js';
+import type { KeyRefusals } from './key-refusals.js';
+
+export interface ReadmissionOptions extends Omit<AdoptionOptions, 'enroller' | 'isPaused' | 'log'> {
+  readonly trust: TokenTrust;
+  readonly keyRefusals: Pick<KeyRefusals, 'record'>;
+  /** Returns false while the site would not enrol the node. Its next check-in then tries again. */
+  readonly isEnrolling: () => boolean;
+}
+
+const maxConcurrentAttempts = 32;
+/** A node that calls home gets a stream at its next check-in, which also starts new attempts. */
+const maxAttempts = 5;
+const backoff = { initialMs: 1_000, maxMs: 15_000 };
+
+export class Readmission {
+  readonly #options: ReadmissionOptions;
+  readonly #slots = new Semaphore(maxConcurrentAttempts);
+  readonly #tasks: NodeTasks;
+
+  constructor(options: ReadmissionOptions) {
+    this.#options = options;
+    this.#tasks = new NodeTasks(options.clock, options.random);
+  }
+
+  /** Returns true if it takes the event, which must then not reach the gate. */
+  takes({ type, node }: NodeEvent): boolean {
+    const { bindings, dial, keyRefusals } = this.#options;
+    if (type !== 'PROVISIONED' || !node.hasEphemeralToken || !this.#isForgotten(node)) return false;
+    this.#tasks.start(node.identity, {
+      backoff,
+      isWanted: () => bindings.holds(node.identity) && this.#isForgotten(node),
+      attempt: (signal) =>
+        this.#slots.use(() => {
+          const agent = dial(node);
+          return this.#reprovision(agent, node, signal).finally(() => agent.close());
+        }, signal),
+      mayRetry: (attempts) => attempts < maxAttempts,
+      onFailed: (why) =>
+        keyRefusals.record(node, {
+          reason: 'KEY_UNKNOWN',
+          message: `the ephemeral node cannot enrol again: ${why}`,
+        }),
+    });
+    return true;
+  }
+
+  close(): void {
+    this.#tasks.cancelAll();
+  }
+
+  #isForgotten({ identity }: SightedNode): boolean {
+    const { bindings, recordOf, isEnrolling } = this.#options;
+    return (
+      isEnrolling() && bindings.get(identity) === undefined && recordOf(identity)?.confirmed === undefined
+    );
+  }
+
+  async #reprovision(
+    agent: NodeAgent,
+    node: SightedNode,
+    signal: AbortSignal,
+  ): Promise<TaskFailure | undefined> {
+    const { trust, tokens, fences, identifyTimeoutMs, rpcTimeoutMs } = this.#options;
+    const found = await agent.identify({ timeoutMs: identifyTimeoutMs, signal });
+    if (found.provisioning) return undefined;
+    if (found.identity !== node.identity || found.nodeKey !== node.nodeKey)
+      return { why: 'the machine that answered is not the one that reported', isTransient: false };
+    const session = new Session(newRunId(), fences.next(), tokens());
+    const limits = { timeoutMs: rpcTimeoutMs, signal };
+    // A node that is told that its enrolment is pending stops checking in, and so would never try again.
+    const asBound = () => session.caller({ ...found, enrolment: 'bound' });
+    const { jwt } = await session.withEachSecret(() => agent.getJwt(asBound(), limits));
+    // A node that cannot enrol is better off configured.
+    const claims = await checkToken(trust, jwt, node.identity);
+    if ('kind' in claims) return { why: claims.message, isTransient: false };
+    await agent.reprovision(session.caller(found), limits);
+    return undefined;
+  }
+}
