@@ -199,6 +199,16 @@ describe('--output', () => {
     }
   });
 
+  test("replaces earlier user data in the site's directory, but no other file there", async () => {
+    const site = await newSite();
+    for (const [name, code] of [
+      ['user-data.yaml', 0],
+      ['user-data.yaml', 0],
+      ['provisioner.yaml', 2],
+    ] as const)
+      expect(await site.run('--output', join(site.directory, name))).toMatchObject({ code });
+  });
+
   test('keeps the file if the command fails or reads it', async () => {
     const site = await newSite();
     const path = site.write('a.yaml', 'labels: {}');

@@ -1,15 +1,18 @@
 // The `slipway user-data` command, which prints everything that a new machine needs to be provisioned.
 
-import { chmodSync, lstatSync } from 'node:fs';
-import { join } from 'node:path';
+import { chmodSync, existsSync, lstatSync } from 'node:fs';
+import { join, resolve } from 'node:path';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { ignoreErrors } from '../../shared/errors.js';
 import { expandHome } from '../../shared/files/home.js';
+import { readOrEmpty } from '../../shared/files/text-file.js';
+import { isWithin } from '../../shared/model/file-rules.js';
 import { printable } from '../../shared/telemetry/printable.js';
 import { count } from '../../shared/text.js';
 import { formatUnixTime } from '../../shared/trust/claims.js';
 import { mintProvisioningToken } from '../../shared/trust/mint-provisioning-token.js';
 import { maxTokenUses, readProvisioningToken } from '../../shared/trust/provisioning-token.js';
+import { UsageError } from '../command-error.js';
 import { assertDistinctPaths, writeAtomically } from '../files/write.js';
 import { siteFile } from '../site/files.js';
 import { findSite, type SiteChoice, siteOption } from '../site/find.js';
@@ -27,7 +30,7 @@ import {
 } from '../token/provisioning.js';
 import { agentPackagesOf, type PackageOptions } from './agent-packages.js';
 import { agentSettings } from './agent-settings.js';
-import { renderers } from './render.js';
+import { notice, renderers } from './render.js';
 import { readSite } from './site.js';
 import { readSshKeys } from './ssh-keys.js';
 
@@ -136,6 +139,13 @@ async function printUserData(options: Options, terminal: Terminal): Promise<void
     ...keyFiles,
   ])
     assertDistinctPaths([expand(input), output]);
+  if (
+    output !== '-' &&
+    isWithin(resolve(output), resolve(site)) &&
+    existsSync(output) &&
+    !readOrEmpty(output).includes(notice)
+  )
+    throw new UsageError(`--output ${output} would replace one of the site's files; choose another name`);
 
   const now = Math.floor(terminal.now().getTime() / 1000);
   const { seconds } = options.validity ?? parseValidity('1d');
@@ -179,6 +189,8 @@ async function printUserData(options: Options, terminal: Terminal): Promise<void
   for (const warning of agent.warnings) notify(`warning: ${warning}`);
   if (agent.config.discovery.every((address) => /^(?:127\.|\[::1\]|(?:.*\.)?localhost:)/.test(address)))
     notify(`warning: other machines cannot reach discovery at ${agent.config.discovery.join(', ')}`);
+  if (options.ephemeral !== undefined && options.validity === undefined)
+    notify('warning: the token expires in a day, and then no machine can join or return; pass --validity');
   if (Buffer.byteLength(text) > portableBytes)
     notify('warning: the user data exceeds 16 KiB, which some clouds reject');
 }

@@ -49,7 +49,7 @@ export async function readSource(
     const why = messageOf(cause instanceof Error ? (cause.cause ?? cause) : cause);
     const message =
       source instanceof URL
-        ? `cannot download ${describeSource(source)}: ${why}. If only nodes can reach it, pass --package-file or --package-sha256.`
+        ? `cannot download ${describeSource(source)}: ${why}. If only nodes can reach it, pass --package-file with a local copy.`
         : `cannot read ${source}: ${why}`;
     throw new CommandError(message, { cause });
   }

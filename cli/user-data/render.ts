@@ -5,7 +5,7 @@ import { type Installation, type Setup, script } from './script.js';
 
 type UserData = Installation & Setup;
 
-const notice = '# Keep this user data private: it contains a provisioning token.';
+export const notice = '# Keep this user data private: it contains a provisioning token.';
 
 export const renderers = { 'cloud-config': cloudConfig, shell: shellScript };
 

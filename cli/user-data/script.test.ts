@@ -161,7 +161,10 @@ describe.each(['curl', 'wget'])('a download with %s', (client) => {
     const { flags, requests } = await serve(release('1.2.3'), Array(1000).fill(status(403)));
     const machine = await machineWithClient();
     rmSync(machine.at('console'));
-    const { failed, stderr } = await machine.boot(flags);
+    const { failed, stderr } = await machine.boot(
+      flags.map((flag) => flag.replace(/^http.*/, '$&?sig=SECRET')),
+    );
+    expect(stderr).not.toContain('SECRET');
     expect({ failed, attempts: requests.length }).toEqual({ failed: true, attempts: 6 });
     expect(stderr).toMatch(/403.*\nslipway: cannot download the agent.*permanent\n$/);
     expect(existsSync(machine.at('console'))).toBe(false);
@@ -169,6 +172,16 @@ describe.each(['curl', 'wget'])('a download with %s', (client) => {
 });
 
 describe('--install', () => {
+  test('finishes an interrupted dpkg', async () => {
+    const machine = await newMachine();
+    machine.program('dpkg');
+    machine.program(
+      'apt-get',
+      `grep -q '^dpkg.*--configure' "$HOME/calls" || { echo 'E: dpkg was interrupted'; exit 100; }`,
+    );
+    expect(await machine.boot(['--install', 'nginx'])).toMatchObject({ failed: false });
+  });
+
   /** Shell code that fails with the message until the script has slept ten times. */
   const failAtFirst = (message: string) =>
     `[ "$(grep -c ^sleep "$HOME/calls")" -ge 10 ] || { echo '${message}'; exit 100; }`;

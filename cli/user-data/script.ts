@@ -109,6 +109,7 @@ unknown_package() {
 }
 apt_install() {
   apt_get install "$@" && return
+  if grep -q 'dpkg was interrupted' "$log"; then DEBIAN_FRONTEND=noninteractive dpkg --force-confold --configure -a; fi
   : >"$log"
   apt_get update && updated=true || updated=false
   apt_get install "$@" && return
@@ -155,7 +156,8 @@ download() {
   if has curl; then
     curl -fsSLg --connect-timeout 20 --speed-limit 1000 --speed-time 60 -o "$package" "$url"
   else
-    wget -nv --tries 1 --timeout 60 -O "$package" "$url"
+    # wget prints the URL, whose query can be a secret.
+    wget -nv --tries 1 --timeout 60 -O "$package" "$url" 2>"$log.wget" || { cut -d'?' -f1 "$log.wget"; false; }
   fi || if grep -Eiq 'error:? 4(0[0-79]|1[0-9])' "$log"; then return $permanent; else return 1; fi
   actual=$(sha256sum <"$package" | cut -c1-64)
   [ "$actual" != "$expected" ] || return 0

@@ -21,7 +21,9 @@ export async function writeChecksums(directory: string): Promise<string> {
     listed = snapshot();
     const others = readOrEmpty(path)
       .split('\n')
-      .filter((line) => line !== '' && parsePackageName(line.slice(66)) === undefined);
+      .filter(
+        (line) => line !== '' && parsePackageName(line.slice(66).trim().replace(/^\.\//, '')) === undefined,
+      );
     const lines = packages().map((name) => `${sha256(readFileSync(join(directory, name)))}  ${name}`);
     await writeAtomically({ path, text: `${[...others, ...lines].join('\n')}\n`, isPrivate: false }, true);
   }
