@@ -106,7 +106,7 @@ export const advice: ReadonlyMap<string, string> = new Map([
   ],
   [
     'PATH_NOT_ALLOWED',
-    "Correct the path, or add its directory to allowed_paths in the node's agent.yaml and restart the agent.",
+    "Correct the path, or add its directory to allowed_paths in the node's agent.yaml and restart the agent. For a managed node, add it to a service's paths in the profile.",
   ],
   ['NODE_REFUSED', 'The node keeps its files, but its renewals fail, so its credentials will expire.'],
   ['NO_DELIVERY', 'Update the node once; later plans then cover it.'],

@@ -134,7 +134,7 @@ test('lists effects, lost profiles, refused paths and moves, also in the dashboa
     1 node would fail:
       PATH_NOT_ALLOWED: 1 path
       refused  /d
-      Correct the path, or add its directory to allowed_paths in the node's agent.yaml and restart the agent.
+      Correct the path, or add its directory to allowed_paths in the node's agent.yaml and restart the agent. For a managed node, add it to a service's paths in the profile.
         n3
 
     1 node unchanged (profile db):

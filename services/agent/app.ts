@@ -24,6 +24,7 @@ import { statusOf } from './control/status.js';
 import type { Credentials } from './credentials.js';
 import { Lifecycle } from './lifecycle.js';
 import { ManagedNode } from './managed/managed-node.js';
+import { guardStart } from './managed/start-guard.js';
 import { trialRegistry } from './managed/trial.js';
 import { Versions } from './managed/versions.js';
 import { LinuxPlatform } from './platform/linux-platform.js';
@@ -47,9 +48,6 @@ export interface AgentDependencies {
 const upgradedExitCode = 75;
 
 const listenerGraceMs = 1_000;
-
-/** An upgraded agent that runs for this long has started well. */
-const stableMs = 60_000;
 
 /**
  * Starts the agent. Resolves when it listens; the first boot, which may activate a configuration, follows.
@@ -111,7 +109,8 @@ async function start(
     reporting.close();
     reporting = new Reporting(reportingTo(addresses()));
   };
-  const probe = (to = addresses()) => probeSite({ ...reportingTo(to), identity, port: server.port, signal });
+  const probe = (to = addresses()) =>
+    probeSite({ ...reportingTo(to), identity, port: server.port, signal }, addresses());
   const versions = isTrial ? undefined : Versions.ofThisProcess();
   if (config.managed) {
     const onMoved = () => running.beforeNextBoot(reconnect);
@@ -213,7 +212,7 @@ async function start(
     });
   };
 
-  const stable = clock.setTimer(stableMs, () => versions?.clearStarts());
+  const stopGuard = versions && guardStart(versions, running, clock);
   let exitCode = 0;
   const done = running.run().then((cause) => {
     if (cause === 'UPGRADED') exitCode = upgradedExitCode;
@@ -229,8 +228,7 @@ async function start(
       stopping.abort();
       recovery.close();
       await done;
-      stable.cancel();
-      versions?.clearStarts();
+      stopGuard?.();
       reporting.close();
       await server.stop(listenerGraceMs);
       control.close();

@@ -14,7 +14,9 @@ import { type AgentConfig, loadAgentConfig } from './config.js';
 import { resetCommand, statusCommand } from './control/commands.js';
 import { forgetCommand } from './control/forget.js';
 import { recoverCommand } from './control/recover.js';
+import { restartIfUnproven } from './managed/start-guard.js';
 import { trialVariable } from './managed/trial.js';
+import { Versions } from './managed/versions.js';
 
 const usage = `Usage: slipway agent [COMMAND] [--config FILE]
 
@@ -61,6 +63,8 @@ function serve(process: NodeJS.Process, file: string | undefined): Promise<void>
   const isTrial = Boolean(env[trialVariable]);
   // It is not a setting.
   delete env[trialVariable];
+  const versions = Versions.ofThisProcess();
+  if (versions !== undefined) restartIfUnproven(versions, process);
   const settingsPath = resolve(chooseFile({ file, env }, 'agent').path);
   return runService<AgentConfig>(
     {

@@ -30,6 +30,8 @@ export interface ReportingOptions {
   readonly token: Secret | undefined;
   /** Passes a tunnel to the agent's gRPC server. A tunnel has no other destination. */
   readonly accept: (socket: Socket) => void;
+  /** Called only if the node does not call home. */
+  readonly onSourceIp?: (ip: string) => void;
   readonly clock: Clock;
   readonly log: Logger;
 }
@@ -63,7 +65,11 @@ export class Reporting {
         this.#callHome.push(
           new CallHomeClient({ ...common, proxyAddress: proxy?.address, streamsPerConnection: 1 }),
         );
-      else this.#direct.push({ address, client: new RegistryClient(common) });
+      else
+        this.#direct.push({
+          address,
+          client: new RegistryClient({ ...common, onSourceIp: options.onSourceIp }),
+        });
     }
   }
 

@@ -8,9 +8,9 @@ import type {
   ManagedSettings,
 } from '../../../shared/agent/state/managed-settings.js';
 import { type Clock, sleep } from '../../../shared/async/clock.js';
-import { messageOf } from '../../../shared/errors.js';
+import { ignoreErrors, messageOf } from '../../../shared/errors.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
-import { readJournal } from '../platform/journal.js';
+import { readJournal, writeJournal } from '../platform/journal.js';
 import type { Management } from '../platform/management.js';
 import { installArchive } from './download.js';
 import { tryVersion } from './trial.js';
@@ -44,6 +44,25 @@ const architectureOfCpu: Readonly<Record<string, Architecture>> = { x64: 'amd64'
 const addressWaitMs = 30_000;
 const addressRetryMs = 2_000;
 
+/**
+ * Returns the site's addresses, unless an administrator has since edited the node's own. That repairs a node that was
+ * off while its site moved.
+ */
+function addressesAtStart({ discovery: own, state_dir: stateDir }: Settings, log: Logger): readonly string[] {
+  const { managed, ...journal } = readJournal(stateDir);
+  if (isDeepStrictEqual(journal.own_discovery, own)) return managed?.discovery ?? own;
+  const isEdited = journal.own_discovery !== undefined && managed?.discovery !== undefined;
+  if (isEdited)
+    log.warn(
+      { event: 'discovery_changed', discovery: own },
+      "the edited discovery setting replaces the site's addresses",
+    );
+  const next = isEdited ? { ...managed, discovery: undefined } : managed;
+  // A full disk must not prevent the start.
+  ignoreErrors(() => writeJournal(stateDir, { ...journal, managed: next, own_discovery: [...own] }));
+  return next?.discovery ?? own;
+}
+
 export class ManagedNode implements Management {
   readonly architecture: Architecture | undefined;
   readonly #options: ManagedNodeOptions;
@@ -52,7 +71,7 @@ export class ManagedNode implements Management {
   constructor(options: ManagedNodeOptions) {
     const { config, versions } = options;
     this.#options = options;
-    this.#addresses = readJournal(config.state_dir).managed?.discovery ?? config.discovery;
+    this.#addresses = addressesAtStart(config, options.log);
     // The new version starts only if a service manager restarts the agent.
     this.architecture = versions && config.exit_after_upgrade ? architectureOfCpu[process.arch] : undefined;
   }

@@ -5,6 +5,7 @@
 //   previous        the link that `current` replaced
 //   next            a link to a prefix that has passed its trial, until the activation ends
 //   starts          one byte for each start of `current` since it last ran well
+//   unproven        exists from a switch until `current` has first run well
 //   abandoned       the version that kept crashing, until its replacement has reported that
 //
 // The system package's launcher reads these entries, so later versions must keep their meaning.
@@ -21,6 +22,7 @@ import {
 } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { ignoreErrors } from '../../../shared/errors.js';
 import { replaceFile, syncDirectory } from '../../../shared/files/safe-fs.js';
 import { readOrEmpty } from '../../../shared/files/text-file.js';
 import { tryParseJson } from '../../../shared/json.js';
@@ -104,6 +106,7 @@ export class Versions {
     if (!existsSync(this.#path('next'))) return false;
     this.#setLink('previous', this.selected);
     this.clearStarts();
+    replaceFile(this.#path('unproven'), '');
     renameSync(this.#path('next'), this.link);
     syncDirectory(this.directory);
     return true;
@@ -119,17 +122,25 @@ export class Versions {
     const version = versionAt(this.link) ?? '';
     if (existsSync(this.#path('previous'))) renameSync(this.#path('previous'), this.link);
     else rmSync(this.link);
-    this.clearStarts();
+    for (const name of ['starts', 'unproven']) rmSync(this.#path(name), { force: true });
     replaceFile(this.#path('abandoned'), version);
+  }
+
+  /** True if this process is a downloaded version that has never run well. */
+  get isUnproven(): boolean {
+    return this.running !== this.system && existsSync(this.#path('unproven'));
   }
 
   /** Does not throw, because the agent may run as a user who cannot write the directory. */
   clearStarts(): void {
-    try {
-      rmSync(this.#path('starts'), { force: true });
-    } catch {
-      // The launcher cannot count the starts either.
-    }
+    ignoreErrors(() => rmSync(this.#path('starts'), { force: true }));
+  }
+
+  /** Does not throw. */
+  markStable(): void {
+    // The previous version is still running for a moment after a switch.
+    if (this.running === this.selected) ignoreErrors(() => rmSync(this.#path('unproven'), { force: true }));
+    this.clearStarts();
   }
 
   /** Returns the failure once, if the launcher has gone back to this version. */
@@ -137,7 +148,7 @@ export class Versions {
     const version = readOrEmpty(this.#path('abandoned'));
     if (version === '') return undefined;
     rmSync(this.#path('abandoned'));
-    return `agent ${version} failed ${maxFailedStarts} starts in a row, so agent ${versionAt(this.running)} runs again; the delivered files stay`;
+    return `agent ${version} failed ${maxFailedStarts} starts in a row, so agent ${versionAt(this.running)} runs again. Deliver another release, or update with --force`;
   }
 
   #outranksSystem(version: string): boolean {

@@ -347,7 +347,8 @@ export class Activation {
     }
     if (phase === 'ACTIVATED') {
       const started = this.#named(transaction.services).filter(({ progress }) => progress.exists);
-      this.#journal = { ...this.#journal, restoring: runId, services_to_restore: namesOf(started) };
+      const due = this.#options.services.toRestore(this.#journal, started, transaction);
+      this.#journal = { ...this.#journal, restoring: runId, services_to_restore: namesOf(due) };
     }
     this.#save(undefined);
     // A backup can be a hard link to the restored file, so the hook must not find it still there.

@@ -30,7 +30,7 @@ export function nextStepOf(
  * Leaves either all old or all new files in place. The journal does not change, so the agent repeats the step when it
  * starts, and then runs the hooks.
  *
- * @throws if a file cannot be installed or restored
+ * @throws if a file can be neither installed nor restored
  */
 export function settleFiles(
   transaction: Transaction,
@@ -41,8 +41,13 @@ export function settleFiles(
   const step = nextStepOf(transaction, state, stateDir);
   if (step === 'COMMIT' || (step === 'CONTINUE' && transaction.phase === 'ACTIVATED')) return 'new';
   if (step === 'CONTINUE' && transaction.phase === 'INSTALLING') {
-    installFiles(transaction);
-    return 'new';
+    try {
+      installFiles(transaction);
+      return 'new';
+    } catch {
+      // Without this file, the agent rolls back too.
+      new ProgressFile(stateDir).remove();
+    }
   }
   const problems = restoreFiles(transaction, stateDir, warnAbout);
   if (problems.length > 0) throw new Error(problems.map(({ description }) => description).join('; '));

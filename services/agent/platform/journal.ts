@@ -81,7 +81,9 @@ const journalSchema = z.object({
   services_to_deactivate: z.array(z.string()).optional(),
   /** The installed settings of a managed agent. They stay in provisioning mode. */
   managed: storedSettingsSchema.optional(),
-  /** Those of the latest activation, even if it is in progress or was rolled back. */
+  /** The discovery addresses in a managed agent's own settings at its last start. */
+  own_discovery: z.array(z.string()).optional(),
+  /** The settings of the latest activation, even if it is in progress or was rolled back. */
   new_managed: storedSettingsSchema.optional(),
   /** The definitions of the site's former services that are in `services_to_deactivate`. */
   dropped_services: z.custom<ManagedServices>().optional(),
@@ -106,7 +108,8 @@ export function readJournal(stateDir: string): Journal {
   } catch (cause) {
     if (errorCode(cause) === 'ENOENT') return { created: [], has_activated: false };
     const reason = cause instanceof z.ZodError ? z.prettifyError(cause) : messageOf(cause);
-    const advice = 'restore it, or delete it to keep the installed files as they are';
+    const advice =
+      'restore it, or delete it to keep the installed files as they are (a managed node then uses the discovery addresses in its own settings, and needs "slipway update --force")';
     throw new StartError(`${path} is damaged or from a newer version; ${advice}: ${reason}`, { cause });
   }
 }

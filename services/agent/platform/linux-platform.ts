@@ -66,7 +66,7 @@ export interface LinuxPlatformOptions {
   readonly management?: Management | undefined;
   /** The file with the agent's settings. */
   readonly settingsPath?: string | undefined;
-  /** True during the trial of this version, which must not activate anything. */
+  /** True during the trial of this version, which must not install anything. */
   readonly isTrial?: boolean;
   /** The environment that hooks inherit. */
   readonly env: NodeJS.ProcessEnv;
@@ -215,7 +215,7 @@ export class LinuxPlatform implements Platform {
 
   async activate(store: NodeStore, _provisioningByDefault?: boolean, isEnrolled = false): Promise<boolean> {
     const { config, management, isTrial, signal, clock, log } = this.#options;
-    if (isTrial) return store.state.configuration?.status !== 'INSTALLED';
+    if (isTrial) await this.#dropAwaitingActivation(store);
     this.#hashes.clear();
     await this.#discardOtherIdentity(store);
     // If an upgrade replaced the agent itself, its own version is the one to report from now on.
@@ -245,6 +245,18 @@ export class LinuxPlatform implements Platform {
     this.#managed = management && readJournal(config.state_dir).managed;
     await this.#reportFallback(store);
     return store.state.configuration?.status !== 'INSTALLED';
+  }
+
+  /** Leaves a trial with nothing to install or remove, so that it can run the rest of the start. */
+  async #dropAwaitingActivation(store: NodeStore): Promise<void> {
+    const { identity } = this.#options;
+    if (store.state.identity !== identity)
+      throw new Error(`this version would rename the node from ${store.state.identity} to ${identity}`);
+    await store.save((state) => ({
+      ...state,
+      pending: undefined,
+      configuration: state.configuration?.status === 'INSTALLED' ? state.configuration : undefined,
+    }));
   }
 
   async #reportFallback(store: NodeStore): Promise<void> {

@@ -59,6 +59,23 @@ export class ServiceSet {
     );
   }
 
+  /**
+   * Returns the services whose hooks undo those of `started`. An installed service takes the place of a new one that
+   * took over its files, because the new one's `activate` may be what has failed.
+   */
+  toRestore(journal: Managed, started: readonly Service[], { changes }: Transaction): Service[] {
+    const installed = this.#build(this.#settingsOf(journal.managed));
+    const names = started.flatMap((service) => {
+      if (installed.some(({ name }) => name === service.name)) return service.name;
+      const former = installed.filter((each) =>
+        changes.some(({ path }) => each.owns(path) && service.owns(path)),
+      );
+      const own = former.length === 0 || service.hooks.has('rollback') ? [service] : [];
+      return [...own, ...former].map(({ name }) => name);
+    });
+    return this.all(journal).filter(({ name }) => names.includes(name));
+  }
+
   #settingsOf(managed: ManagedSettings | undefined): Settings {
     return mergeServices(this.#own, managed);
   }

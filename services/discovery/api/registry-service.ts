@@ -37,8 +37,9 @@ export interface RegistryServiceOptions {
 export function registryService(options: RegistryServiceOptions): NodeRegistryServiceServer {
   return {
     report: unary(options.log, async (request: ReportRequest, context): Promise<ReportResponse> => {
-      const { leaseMs, nextReportMs } = (await acceptReport(options, request, context)).reply;
-      return { leaseTtl: toDuration(leaseMs), nextReportIn: toDuration(nextReportMs) };
+      const { report, reply } = await acceptReport(options, request, context);
+      const sourceIp = report.probe ? context.peerHost : undefined;
+      return { leaseTtl: toDuration(reply.leaseMs), nextReportIn: toDuration(reply.nextReportMs), sourceIp };
     }),
   };
 }

@@ -191,6 +191,7 @@ const reportSchema = z.object({
     .transform((digest) => Buffer.from(digest).toString('hex')),
   activationFailure: activationFailureSchema.optional(),
   enrolled: z.boolean().optional(),
+  probe: z.boolean().optional(),
   checkIn: checkInSchema.optional(),
 });
 

@@ -50,6 +50,8 @@ interface Statement extends Boot, Configured {
 
 /** A validated report whose address has not been resolved yet. */
 export interface Report extends Statement {
+  /** True if the node only tests whether it reaches its site. */
+  readonly probe?: boolean | undefined;
   readonly port: number;
   /** The host that the node advertises, or empty. */
   readonly host: string;

@@ -37,6 +37,7 @@ export interface Signed {
 /** The machine that a report names. */
 export interface Claimant extends Machine {
   readonly enrolled?: boolean | undefined;
+  readonly probe?: boolean | undefined;
 }
 
 /** `token` is undefined if the name is bound to the node's key, or if tokens are not verified. */
@@ -100,6 +101,8 @@ export class ReportTrust {
 
   async #checkToken(authorization: readonly string[], claimant: Claimant | undefined): Promise<Trusted> {
     const { clock, tokens } = this.#options;
+    if (claimant?.probe && claimant.enrolled)
+      return refused('KEY_UNKNOWN', "no provisioner has sent the node's key");
     try {
       const token = await tokens?.verify(bearerOf(authorization), clock.now() / 1000);
       return (token && claimant && tokenRefusal(token, claimant)) ?? { kind: 'TRUSTED', token };

@@ -54,7 +54,7 @@ function notFoundError(
 ): RpcError {
   const reasons = [
     ...(binding === undefined ? [] : [describeBinding(binding)]),
-    'it has not been sighted since the provisioner started and is not in the event log; run "slipway nodes" to check whether discovery lists it',
+    'it has no record, so it was never sighted or has been forgotten; run "slipway nodes" to check whether discovery lists it, and "slipway events --earliest --host ID" for its history',
     ...(pause === undefined ? [] : ['the provisioner is paused and admits no hosts']),
     ...(readiness.ready ? [] : [`the provisioner is not ready: ${readiness.why}`]),
     ...(dropped === 0

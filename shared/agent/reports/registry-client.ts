@@ -37,6 +37,8 @@ export interface RegistryClientOptions {
   readonly clock: Clock;
   /** Called for each report that fails. */
   readonly onFailure: (error: RpcError) => void;
+  /** Receives the IP address from which discovery has received a probe. */
+  readonly onSourceIp?: ((ip: string) => void) | undefined;
 }
 
 const timeoutMs = 5_000;
@@ -78,6 +80,7 @@ export class RegistryClient {
     try {
       const options = { timeoutMs, metadata, signal };
       const response = await callUnary(client.report.bind(client), request, options);
+      if (response.sourceIp !== undefined) this.#options.onSourceIp?.(response.sourceIp);
       return fromDuration(response.nextReportIn);
     } catch (error) {
       if (error instanceof RpcError) this.#options.onFailure(error);
@@ -137,6 +140,7 @@ function encode(report: Report): Buffer {
     activationFailure: report.type === 'SHUTDOWN' ? undefined : report.activationFailure,
     nodeKey: report.nodeKey,
     enrolled: report.enrolled || undefined,
+    probe: report.probe,
     checkIn: checkIn && toWireCheckIn(checkIn),
     runId: report.provisioned?.runId ?? '',
     configurationDigest: Buffer.from(report.provisioned?.configurationDigest ?? '', 'hex'),

@@ -35,6 +35,8 @@ export interface Report {
   readonly nodeKey?: NodeKeyProof | undefined;
   /** True if a provisioner has confirmed that the name is bound to the node key. */
   readonly enrolled?: boolean | undefined;
+  /** Set for a SHUTDOWN that only tests whether the node reaches its site. */
+  readonly probe?: true;
   /** Set only for PROVISIONED, by an enrolled node. */
   readonly checkIn?: CheckIn | undefined;
 }

@@ -22,12 +22,14 @@ const maxUrlLength = 2_048;
 
 const expected = (what: string) => ({ error: `expected ${what}` });
 
+const quote = (key: string) => JSON.stringify(key.slice(0, 63));
+
 function map<Shape extends z.ZodRawShape>(shape: Shape) {
   const known = Object.keys(shape);
   return z.strictObject(shape, {
     error: (issue) =>
       issue.code === 'unrecognized_keys'
-        ? `has an unknown key${suggestion(issue.keys[0] ?? '', known) || `; expected one of ${known.join(', ')}`}`
+        ? `has the unknown key ${quote(issue.keys[0] ?? '')}${suggestion(issue.keys[0] ?? '', known) || `; expected one of ${known.join(', ')}`}`
         : `expected a map with the keys ${known.join(', ')}`,
   });
 }
@@ -83,7 +85,8 @@ const archive = map({
   url: z
     .string(urlRule)
     .max(maxUrlLength, urlRule)
-    .refine((url) => /^https?:\/\/\S+$/i.test(url) && URL.canParse(url), urlRule),
+    .refine((url) => /^https?:\/\/\S+$/i.test(url) && URL.canParse(url), urlRule)
+    .refine((url) => !/\.(?:deb|rpm)$/.test(url), expected("the agent's .tar.gz, not a .deb or an .rpm")),
   sha256: z
     .string(hashRule)
     .regex(/^[\da-f]{64}$/i, hashRule)

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { ManagedNode } from './managed-node.js';
+import { identity, ManagedNode } from './managed-node.js';
 import { timeoutMs } from './site.js';
 
 const extended = { tags: 'extended', timeout: 400_000 };
@@ -128,8 +128,25 @@ test(
     await expect
       .poll(() => node.plan())
       .toMatchObject({ modifiedPaths: [expect.stringMatching(/versions\/current$/)] });
+    expect((await node.site.operator('why', identity)).stdout).toContain('It has the new files');
     await node.edit({ agent_release: await node.release('1.1.1') });
     expect(await node.update()).toMatchObject({ code: 0 });
     expect(node.status().version).toBe('1.1.1');
   },
 );
+
+test.for([
+  ['rejects its settings', `process.env.SLIPWAY_LOGLEVEL = 'unknown';`],
+  [
+    'cannot boot',
+    `const fs = (await import('node:fs')).default, { rmSync } = fs;
+    fs.rmSync = (path, options) => { if (path.endsWith('activation.progress')) throw new Error('bug'); rmSync(path, options); };
+    (await import('node:module')).syncBuiltinESMExports();`,
+  ],
+])('an agent that %s only after its trial is replaced', extended, async ([, fault]) => {
+  const node = await confirmedNode();
+  const prologue = `if (!process.env.SLIPWAY_AGENT_TRIAL && !process.argv.includes('status')) { ${fault} }`;
+  await node.edit({ agent_release: await node.release('1.1.0', prologue) });
+  expect(await node.update()).toMatchObject({ code: 1, text: expect.stringContaining('failed 5 starts') });
+  expect(node.status()).toMatchObject({ version: '1.0.0', mode: 'configured', running: true });
+});

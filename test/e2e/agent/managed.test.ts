@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { appendFileSync, existsSync, readFileSync, rmSync } from 'node:fs';
+import { appendFileSync, existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { type AddressInfo, connect, createServer } from 'node:net';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
@@ -8,9 +8,9 @@ import { identity, ManagedNode } from './managed-node.js';
 import { timeoutMs } from './site.js';
 
 /** Forwards a new port to an address. */
-async function forward(address: string) {
+async function forward(address: string, localAddress = '127.0.0.1') {
   const server = createServer((socket) => {
-    const peer = connect(Number(address.split(':')[1]), '127.0.0.1');
+    const peer = connect({ port: Number(address.split(':')[1]), host: '127.0.0.1', localAddress });
     for (const each of [socket, peer])
       each.on('error', () => {}).on('close', () => [socket.destroy(), peer.destroy()]);
     socket.pipe(peer).pipe(socket);
@@ -49,10 +49,13 @@ test('a managed node gains, changes and drops services together with their files
   });
   expect(await node.update()).toMatchObject({ code: 1, text: expect.stringContaining('exited with code 3') });
   await expect.poll(() => node.takeHooks()).toEqual(['a.activate']);
+  await node.edit({ services: { renamed: broken, b }, files });
+  expect(await node.update()).toMatchObject({ code: 1, text: expect.stringContaining('ACTIVATION_FAILED') });
+  await expect.poll(() => node.takeHooks()).toEqual(['a.activate']);
 
   expect(await node.edit({ services: { a }, files: [file('a/f', 'two'), file('own/f')] })).toMatchObject({
     removed: ['(service b)', node.at('b/f')],
-    effects: { services: ['a'], deleted: [node.at('b/f')] },
+    effects: { services: ['a'], possibleServices: ['b'], deleted: [node.at('b/f')] },
   });
   expect(await node.update()).toMatchObject({ code: 0 });
   expect(node.takeHooks()).toEqual(['a.activate', 'b.deactivate']);
@@ -130,6 +133,11 @@ test.each([
     await expect.poll(() => node.status().lastReport).toMatchObject({ type: 'PROVISIONED' });
     expect(await node.site.local('reset')).toMatchObject({ code: 0 });
     await node.site.confirmed(2);
+
+    // An edit on the node wins, so that a node that has missed a move can be repaired.
+    await node.stop();
+    node.start(env);
+    await expect.poll(() => node.status().lastReport).toMatchObject({ discovery: node.site.nodes });
   },
 );
 
@@ -139,6 +147,12 @@ test('a node keeps its address and its files if no provisioner watches the new o
   const node = await ManagedNode.create();
   const ports = await freePorts(['nodes', 'api']);
   const address = `127.0.0.1:${ports.nodes}`;
+  // Such a service accepts any node's report.
+  const settings = readFileSync(join(node.site.directory, 'discovery.yaml'), 'utf8').replace(
+    /^jwt_verify_cert:.*/m,
+    '',
+  );
+  writeFileSync(join(node.site.directory, 'discovery.yaml'), settings);
   node.site.run('discovery', {
     SLIPWAY_MONITOR_PORT: '0',
     SLIPWAY_LISTEN: `127.0.0.1:${ports.api}`,
@@ -160,4 +174,19 @@ test('a node keeps its address and its files if no provisioner watches the new o
       'utf8',
     ),
   ).toBe('web');
+});
+
+test('a dialled node refuses an address that hides it behind a load balancer', {
+  tags: 'extended',
+}, async () => {
+  const node = await ManagedNode.create();
+  await node.edit({});
+  node.start({ SLIPWAY_CALL_HOME: 'false', SLIPWAY_CALL_HOME_KEEP_OPEN: 'false' });
+  await node.site.confirmed();
+  await node.edit({ discovery: (await forward(node.site.nodes, '127.0.0.2')).address });
+  expect(await node.update()).toMatchObject({
+    code: 1,
+    text: expect.stringContaining('sees the node at 127.0.0.2'),
+  });
+  expect(node.status().discovery).toEqual([node.site.nodes]);
 });

@@ -101,5 +101,7 @@ test("a helper's own keys of the same names are ignored, and so are empty settin
   ).toBeUndefined();
   expect(managedOf({ managed_agent: { services: {}, discovery: null } })).toBeUndefined();
   expect(managedOf({ managed_agent: { discovery: 'a' } })).toEqual({ discovery: ['a:7410'] });
-  expect(() => managedOf({ managed_agent: { managed: true } })).toThrow(/^managed_agent: has an unknown key/);
+  expect(() => managedOf({ managed_agent: { managed: true } })).toThrow(
+    /^managed_agent: has the unknown key "managed"/,
+  );
 });

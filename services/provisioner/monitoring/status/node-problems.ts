@@ -136,7 +136,7 @@ function cloneProblem(record: NodeRecord, now: number): NodeProblem[] {
   return [{ reason: 'CLONE_RUNNING', summary, message: '', advice }];
 }
 
-type Attempt = Pick<RecordedUpdate, 'state' | 'since' | 'reason' | 'message'>;
+type Attempt = Pick<RecordedUpdate, 'state' | 'since' | 'reason' | 'message'> & { readonly runId?: string };
 
 /** Returns the last renewal, and the failed renewal of each credential that still needs one. Lists each run once. */
 function renewalsOf(record: NodeRecord, now: number): (Attempt & { readonly title: string })[] {
@@ -172,7 +172,7 @@ const filesAfter: ReadonlyMap<string, string> = new Map([
 ]);
 
 function updateProblem(
-  { address }: NodeRecord,
+  { address, installation }: NodeRecord,
   update: Attempt | undefined,
   kind: string,
   retry: string,
@@ -188,7 +188,11 @@ function updateProblem(
       { reason: 'UPDATE_UNCONFIRMED', summary, message, advice: "Wait for the node's hooks to finish" },
     ];
   }
-  const files = filesAfter.get(reason) ?? 'It still has its old files';
+  // A managed node keeps the files if its new agent crashes after the switch.
+  const isInstalled = reason === 'ACTIVATION_FAILED' && installation?.runId === update.runId;
+  const files = isInstalled
+    ? 'It has the new files'
+    : (filesAfter.get(reason) ?? 'It still has its old files');
   const summary = `had ${kind} fail ${ago}${colon(reason)}. ${files}`;
   const remedy =
     reason === 'UNREACHABLE' && isCallHome(address)

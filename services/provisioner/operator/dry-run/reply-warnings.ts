@@ -1,5 +1,6 @@
 // Finds likely mistakes in a valid helper reply: unknown, miscased or duplicate keys, and keys that have no effect.
 
+import { managedSettingsSchema } from '../../../../shared/agent/state/managed-settings.js';
 import { monthWarning } from '../../../../shared/config/durations.js';
 import { suggestion } from '../../../../shared/config/nearest.js';
 import { pathOf } from '../../configuration/helper/fields.js';
@@ -15,6 +16,7 @@ const replyKeys = [
   'defer',
   'refuse',
   'issue_certificate',
+  'managed_agent',
   'shutdown',
   'msg',
   'key',
@@ -68,6 +70,8 @@ function keyWarnings(path: string, shown: string, members: readonly JsonMember[]
     if (value.type === 'null') return [];
     const name = key.toLowerCase();
     const shownKey = pathOf(shown, key);
+    if (path === '' && Object.hasOwn(managedSettingsSchema.shape, name))
+      return [`${shownKey}: is unknown and is ignored; for a managed node, put it into managed_agent`];
     if (!known.includes(name)) return [`${shownKey}: is unknown and is ignored${suggestion(key, known)}`];
     const warnings: string[] = [];
     const months =

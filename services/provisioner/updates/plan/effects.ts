@@ -105,13 +105,20 @@ export function effectsOf(update: PlannedUpdate): Effects {
   ]);
   const mayBeEdited = !installation || modifiedCount > modifiedPaths.length ? after.keys() : [];
   const possible = ownersOf([...mayBeEdited, ...withFate('undetermined', 'target')]);
+  // A delivery does not keep its services' paths, so any of the dropped ones may have owned an orphaned file.
+  const hasOrphan = [...withFate('deleted', 'target'), ...withFate('restored', 'target')].some(
+    (target) => !rules?.services.some(({ paths }) => isBelow(target, paths)),
+  );
+  const droppedServices = Object.keys(hasOrphan ? (match.installed?.digests ?? {}) : {})
+    .filter((part) => !(part in next.digests))
+    .flatMap((part) => /^\(service (.+)\)$/.exec(part)?.[1] ?? []);
   return {
     deleted: withFate('deleted'),
     restored: withFate('restored'),
     leftInPlace: withFate('leftInPlace'),
     undetermined: withFate('undetermined'),
     services,
-    possibleServices: possible.filter((name) => !services.includes(name)),
+    possibleServices: [...possible, ...droppedServices].filter((name) => !services.includes(name)),
     nodeHooks: rules?.nodeHooks ?? false,
     rulesKnown: rules !== undefined,
   };

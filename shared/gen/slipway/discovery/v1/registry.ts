@@ -103,7 +103,11 @@ export interface ReportResponse {
     | Duration
     | undefined;
   /** The time that the node should wait before its next report. */
-  nextReportIn: Duration | undefined;
+  nextReportIn:
+    | Duration
+    | undefined;
+  /** For a probe: the IP address from which it arrived. */
+  sourceIp?: string | undefined;
 }
 
 /** One lifecycle event of a node. */
@@ -158,7 +162,14 @@ export interface NodeReport {
    * For REPORT_TYPE_PROVISIONED: set by an enrolled node that accepts updates. Such a node repeats the report for as
    * long as it runs. `run_id` and `configuration_digest` stay those of the run that provisioned it.
    */
-  checkIn?: CheckIn | undefined;
+  checkIn?:
+    | CheckIn
+    | undefined;
+  /**
+   * Marks a SHUTDOWN report that only tests whether the node reaches its site. With `enrolled`, discovery refuses it with
+   * KEY_UNKNOWN unless a provisioner has sent the node's binding.
+   */
+  probe?: boolean | undefined;
 }
 
 export interface NodeReport_LabelsEntry {
@@ -287,7 +298,7 @@ export const ReportRequest: MessageFns<ReportRequest> = {
 };
 
 function createBaseReportResponse(): ReportResponse {
-  return { leaseTtl: undefined, nextReportIn: undefined };
+  return { leaseTtl: undefined, nextReportIn: undefined, sourceIp: undefined };
 }
 
 export const ReportResponse: MessageFns<ReportResponse> = {
@@ -297,6 +308,9 @@ export const ReportResponse: MessageFns<ReportResponse> = {
     }
     if (message.nextReportIn !== undefined) {
       Duration.encode(message.nextReportIn, writer.uint32(18).fork()).join();
+    }
+    if (message.sourceIp !== undefined) {
+      writer.uint32(26).string(message.sourceIp);
     }
     return writer;
   },
@@ -330,6 +344,14 @@ export const ReportResponse: MessageFns<ReportResponse> = {
             message.nextReportIn = Duration.decode(reader, reader.uint32());
             continue;
           }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.sourceIp = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -353,6 +375,7 @@ export const ReportResponse: MessageFns<ReportResponse> = {
     message.nextReportIn = (object.nextReportIn !== undefined && object.nextReportIn !== null)
       ? Duration.fromPartial(object.nextReportIn)
       : undefined;
+    message.sourceIp = object.sourceIp ?? undefined;
     return message;
   },
 };
@@ -376,6 +399,7 @@ function createBaseNodeReport(): NodeReport {
     nodeKey: undefined,
     enrolled: undefined,
     checkIn: undefined,
+    probe: undefined,
   };
 }
 
@@ -434,6 +458,9 @@ export const NodeReport: MessageFns<NodeReport> = {
     }
     if (message.checkIn !== undefined) {
       CheckIn.encode(message.checkIn, writer.uint32(138).fork()).join();
+    }
+    if (message.probe !== undefined) {
+      writer.uint32(144).bool(message.probe);
     }
     return writer;
   },
@@ -590,6 +617,14 @@ export const NodeReport: MessageFns<NodeReport> = {
             message.checkIn = CheckIn.decode(reader, reader.uint32());
             continue;
           }
+          case 18: {
+            if (tag !== 144) {
+              break;
+            }
+
+            message.probe = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -638,6 +673,7 @@ export const NodeReport: MessageFns<NodeReport> = {
     message.checkIn = (object.checkIn !== undefined && object.checkIn !== null)
       ? CheckIn.fromPartial(object.checkIn)
       : undefined;
+    message.probe = object.probe ?? undefined;
     return message;
   },
 };

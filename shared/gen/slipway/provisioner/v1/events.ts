@@ -298,7 +298,7 @@ export const BindingChange = {
   UNSPECIFIED: 0,
   /** ENROLLED - A new node bound the name with its token. */
   ENROLLED: 1,
-  /** ADOPTED - A node that was confirmed before it had a node key, or a forgotten ephemeral node, bound its name. */
+  /** ADOPTED - A node that was confirmed before it had a node key bound its name. */
   ADOPTED: 2,
   /** REBOUND - A new key replaced the bound one, as an operator or a rebindable token allowed. */
   REBOUND: 3,

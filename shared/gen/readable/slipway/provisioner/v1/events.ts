@@ -278,7 +278,7 @@ export const BindingChange = {
   UNSPECIFIED: "UNSPECIFIED",
   /** ENROLLED - A new node bound the name with its token. */
   ENROLLED: "ENROLLED",
-  /** ADOPTED - A node that was confirmed before it had a node key, or a forgotten ephemeral node, bound its name. */
+  /** ADOPTED - A node that was confirmed before it had a node key bound its name. */
   ADOPTED: "ADOPTED",
   /** REBOUND - A new key replaced the bound one, as an operator or a rebindable token allowed. */
   REBOUND: "REBOUND",

@@ -113,7 +113,10 @@ export interface PlanEffects {
    * the refused paths are then unknown.
    */
   rulesKnown: boolean;
-  /** Further services whose hooks may run, for undetermined files or for local edits that are not listed. */
+  /**
+   * Further services whose hooks may run: for undetermined files, for local edits that are not listed, or because a
+   * managed node loses the service.
+   */
   possibleServices: string[];
 }
 
