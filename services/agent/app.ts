@@ -109,8 +109,11 @@ async function start(
     reporting.close();
     reporting = new Reporting(reportingTo(addresses()));
   };
-  const probe = (to = addresses()) =>
-    probeSite({ ...reportingTo(to), identity, port: server.port, signal }, addresses());
+  const probe = (next?: readonly string[]) =>
+    probeSite(
+      { ...reportingTo(next ?? addresses()), identity, port: server.port, signal },
+      next && addresses(),
+    );
   const versions = isTrial ? undefined : Versions.ofThisProcess();
   if (config.managed) {
     const onMoved = () => running.beforeNextBoot(reconnect);

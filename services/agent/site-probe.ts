@@ -1,4 +1,4 @@
-// Checks that the node reaches its site at an address, without changing what the site knows about the node.
+// Checks that the node reaches its site at an address, without changing the site's record of the node.
 
 import { randomUUID } from 'node:crypto';
 import { networkInterfaces } from 'node:os';
@@ -19,30 +19,38 @@ export interface ProbeOptions extends ReportingOptions {
 
 interface ProbeResult {
   readonly failure?: string;
-  /** The address at which the provisioner would dial the node, if discovery has said so. */
+  readonly isRateLimited?: boolean;
+  /** The address at which the provisioner would dial the node, if discovery returns it. */
   readonly sourceIp?: string | undefined;
 }
+
+/** Many machines have the same address on these, so a proxy on another machine can appear with it. */
+const sharedInterfaces = /^(?:lo$|docker|podman|virbr|br-|cni)/;
 
 /**
  * Returns the addresses and their error, or undefined if one of them accepts the node.
  *
- * @param current the addresses in use
+ * @param current the addresses in use, if the node is to move from them
  * @throws the signal's reason
  */
 export async function probeSite(
   options: ProbeOptions,
-  current: readonly string[],
+  current?: readonly string[],
 ): Promise<string | undefined> {
-  const { addresses, config } = options;
-  const { failure, sourceIp } = await sendProbe(options);
-  if (failure !== undefined) return `${addresses.join(' or ')}: ${failure}`;
-  if (sourceIp === undefined || config.advertise_host !== undefined || addresses === current)
-    return undefined;
-  const own = Object.values(networkInterfaces()).flatMap((each = []) => each.map(({ address }) => address));
+  const failed = (why: string) => `${options.addresses.join(' or ')}: ${why}`;
+  const { failure, isRateLimited, sourceIp } = await sendProbe(options);
+  const needsSource = current !== undefined && !options.config.call_home;
+  // Discovery applies its rate limit only after it has accepted the node. A large rollout must not fail because of it.
+  if (failure !== undefined) return isRateLimited && !needsSource ? undefined : failed(failure);
+  if (!needsSource || sourceIp === undefined) return undefined;
+  const isOwn = Object.entries(networkInterfaces()).some(
+    ([name, each = []]) => !sharedInterfaces.test(name) && each.some(({ address }) => address === sourceIp),
+  );
   // Behind one-to-one NAT, the node is dialled at an address that is not its own.
-  if (own.includes(sourceIp) || (await sendProbe({ ...options, addresses: current })).sourceIp === sourceIp)
-    return undefined;
-  return `${addresses.join(' or ')}: discovery sees the node at ${sourceIp}, as through a load balancer, so the provisioner could not dial it; the node needs call_home`;
+  if (isOwn || (await sendProbe({ ...options, addresses: current })).sourceIp === sourceIp) return undefined;
+  return failed(
+    `discovery sees the node at ${sourceIp}, as through a load balancer, so the provisioner could not dial it; the node needs call_home`,
+  );
 }
 
 /**
@@ -74,13 +82,11 @@ async function sendProbe({ identity, port, signal, ...options }: ProbeOptions): 
   } catch (error) {
     signal.throwIfAborted();
     const reason = error instanceof RpcError ? error.reason : '';
-    // Discovery applies this limit only after it has accepted the node. A large rollout must not fail because of it.
-    if (reason === 'RATE_LIMITED') return {};
     const why =
       reason === 'KEY_UNKNOWN'
         ? "no provisioner has sent this discovery service the node's key"
         : describeCallFailure(messageOf(error));
-    return { failure: why };
+    return { failure: why, isRateLimited: reason === 'RATE_LIMITED' };
   } finally {
     await registry.close?.(0);
     reporting.close();

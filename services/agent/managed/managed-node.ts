@@ -30,8 +30,8 @@ export interface ManagedNodeOptions {
   /** The agent's command line and environment, for the trial of another version. */
   readonly args: readonly string[];
   readonly env: NodeJS.ProcessEnv;
-  /** Returns why the node reaches its site at none of the addresses, or undefined if it does. */
-  readonly probe: (addresses: readonly string[]) => Promise<string | undefined>;
+  /** Returns why the node reaches its site at none of the given or else current addresses, or undefined if it does. */
+  readonly probe: (next?: readonly string[]) => Promise<string | undefined>;
   /** Both are called during an activation. The boot that follows must end before it reports. */
   readonly onMoved: () => void;
   readonly onUpgraded: () => void;
@@ -149,7 +149,7 @@ export class ManagedNode implements Management {
   }
 
   async #prepareRelease(release: AgentRelease): Promise<void> {
-    const { config, probe, log } = this.#options;
+    const { config, log } = this.#options;
     const target = this.#targetOf(release);
     if (target === undefined)
       throw new Error('it cannot replace itself, or there is no archive for its architecture');
@@ -162,7 +162,6 @@ export class ManagedNode implements Management {
     await tryVersion(prefix, {
       ...this.#options,
       stateDir: config.state_dir,
-      probe: () => probe(this.#addresses),
     });
     versions.stage(prefix);
   }

@@ -1,4 +1,4 @@
-// Tells the launcher whether a downloaded version runs well, so that it can go back to the previous one.
+// Records whether a downloaded version is stable, so that the launcher can fall back to the previous one.
 
 import type { Clock, Timer } from '../../../shared/async/clock.js';
 import type { Versions } from './versions.js';
@@ -20,15 +20,18 @@ const hangMs = 10 * 60_000;
 export function guardStart(versions: Versions, progress: Progress, clock: Clock): () => void {
   const startedAt = clock.monotonic();
   let timer: Timer;
+  let hasBooted = false;
   const poll = () => {
     const elapsedMs = clock.monotonic() - startedAt;
+    hasBooted ||= progress.current !== undefined;
     const isStable = progress.current !== undefined && elapsedMs >= stableMs;
     const problem =
-      progress.startError ?? (elapsedMs > hangMs ? 'it has not booted for 10 minutes' : undefined);
+      progress.startError ??
+      (!hasBooted && elapsedMs > hangMs ? 'it has not booted for 10 minutes' : undefined);
     if (isStable) versions.markStable();
     else if (problem !== undefined && versions.isUnproven)
       throw new Error(`the upgraded agent cannot start: ${problem}`);
-    // It continues, because a second agent that is started by mistake counts as a start too.
+    // Polling continues, because a second agent that is started by mistake counts as a start too.
     timer = clock.setTimer(isStable ? stableMs : pollMs, poll);
   };
   timer = clock.setTimer(pollMs, poll);

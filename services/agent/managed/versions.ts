@@ -128,7 +128,9 @@ export class Versions {
 
   /** True if this process is a downloaded version that has never run well. */
   get isUnproven(): boolean {
-    return this.running !== this.system && existsSync(this.#path('unproven'));
+    return (
+      this.running !== this.system && this.running === this.selected && existsSync(this.#path('unproven'))
+    );
   }
 
   /** Does not throw, because the agent may run as a user who cannot write the directory. */

@@ -6,6 +6,7 @@ import type {
   PendingUpdate,
 } from '../../../shared/agent/state/node-state.js';
 import { acceptedUpdate } from '../../../shared/agent/state/update.js';
+import { messageOf } from '../../../shared/errors.js';
 import { installFiles, restoreFiles, type WarnAbout } from './file-transaction.js';
 import type { Transaction } from './journal.js';
 import { ProgressFile } from './progress-file.js';
@@ -44,7 +45,8 @@ export function settleFiles(
     try {
       installFiles(transaction);
       return 'new';
-    } catch {
+    } catch (error) {
+      warnAbout(stateDir)(`cannot install the files, so the old ones are restored: ${messageOf(error)}`);
       // Without this file, the agent rolls back too.
       new ProgressFile(stateDir).remove();
     }

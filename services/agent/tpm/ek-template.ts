@@ -18,7 +18,7 @@ const layouts = {
   ecc384: { type: '0023', parameters: '00040010', sizes: [48, 48] },
 } as const;
 
-/** What the profile's low-range templates share: SHA-256, the attributes, PolicyA, AES-128 in CFB mode and no scheme. */
+/** The common part of the profile's low-range templates: SHA-256, the attributes, PolicyA, AES-128 in CFB mode and no scheme. */
 const lowRange =
   '000b000300b20020837197674484b3f81a90cc8d46a5d724fd52d76e06520b64f2a1da1b331469aa0006008000430010';
 /** The size of a TPM2B_ECC_PARAMETER in the memory of tpm2-tools. */

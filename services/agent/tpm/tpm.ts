@@ -109,7 +109,7 @@ export class Tpm {
       await tools.createAttestationKey();
       await tools.write('credential', Buffer.concat([credentialHeader, credential]));
       const errors: unknown[] = [];
-      // The request does not say which key of the algorithm is listed. A wrong one does not count towards a lockout.
+      // The request does not specify which key of the algorithm is listed. A wrong one does not count towards a lockout.
       for await (const key of tools.keysOf(algorithm, errors)) {
         const secret = await tools.activate(key).catch((error: unknown) => void errors.push(error));
         if (secret !== undefined) return secret;

@@ -38,7 +38,8 @@ export function registryService(options: RegistryServiceOptions): NodeRegistrySe
   return {
     report: unary(options.log, async (request: ReportRequest, context): Promise<ReportResponse> => {
       const { report, reply } = await acceptReport(options, request, context);
-      const sourceIp = report.probe ? context.peerHost : undefined;
+      const sourceIp =
+        report.probe && !options.intake.usesAdvertisedHost(report) ? context.peerHost : undefined;
       return { leaseTtl: toDuration(reply.leaseMs), nextReportIn: toDuration(reply.nextReportMs), sourceIp };
     }),
   };

@@ -47,6 +47,11 @@ export class Intake {
     return { kind: 'REFUSED', reason: 'SOURCE_RATE_LIMITED', message, retryAfterMs };
   }
 
+  /** Returns true if the node is dialled at the host that it advertises, instead of its source address. */
+  usesAdvertisedHost({ host }: Report): boolean {
+    return this.#options.trustAdvertisedHost && host !== '';
+  }
+
   /** Processes a verified and validated report. */
   async submit(report: Report, peerIp: string): Promise<Outcome> {
     const { registry, rateLimiter } = this.#options;
@@ -66,8 +71,8 @@ export class Intake {
         retryAfterMs: Math.min(retryAfterMs, maxDelayMs),
       };
     }
-    const { trustAdvertisedHost, nodeNetworks, lookup } = this.#options;
-    const host = trustAdvertisedHost && report.host !== '' ? report.host : peerIp;
+    const { nodeNetworks, lookup } = this.#options;
+    const host = this.usesAdvertisedHost(report) ? report.host : peerIp;
     const target =
       report.port === callHomePort
         ? callHomeAddress(report, peerIp, registry.leaseOf(report.identity), nodeNetworks)

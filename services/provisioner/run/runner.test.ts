@@ -70,6 +70,8 @@ describe('a successful run', () => {
         nodeSupportsCertificates: false,
         nodeSupportsNamedCertificates: false,
         nodeSupportsSecrets: false,
+        nodeIsManaged: false,
+        nodeArchitecture: null,
         nodeIsEnrolled: false,
       },
     ]);

@@ -8,10 +8,16 @@ import type { NodeEvent, SightedNode } from '../../model/node-event.js';
 import { NodeTasks, type TaskFailure } from '../../run/retry/node-tasks.js';
 import { Session } from '../../run/session.js';
 import { checkToken, type TokenTrust } from '../../run/token-check.js';
+import type { KeyedStore } from '../../store/keyed-store.js';
 import type { AdoptionOptions } from './adoption.js';
+import type { Bindings } from './bindings.js';
 import type { KeyRefusals } from './key-refusals.js';
+import { hasUse } from './token-uses.js';
 
-export interface ReadmissionOptions extends Omit<AdoptionOptions, 'enroller' | 'isPaused' | 'log'> {
+export interface ReadmissionOptions
+  extends Omit<AdoptionOptions, 'bindings' | 'enroller' | 'isPaused' | 'log'> {
+  readonly bindings: Pick<Bindings, 'get' | 'holds' | 'isFull'>;
+  readonly store: KeyedStore;
   readonly trust: TokenTrust;
   readonly keyRefusals: Pick<KeyRefusals, 'record'>;
   /** Returns false while the site would not enrol the node. Its next check-in then tries again. */
@@ -71,20 +77,25 @@ export class Readmission {
     node: SightedNode,
     signal: AbortSignal,
   ): Promise<TaskFailure | undefined> {
-    const { trust, tokens, fences, identifyTimeoutMs, rpcTimeoutMs } = this.#options;
+    const { bindings, store, trust, tokens, fences, identifyTimeoutMs, rpcTimeoutMs } = this.#options;
     const found = await agent.identify({ timeoutMs: identifyTimeoutMs, signal });
     if (found.provisioning) return undefined;
-    if (found.identity !== node.identity || found.nodeKey !== node.nodeKey)
+    const { nodeKey } = found;
+    if (found.identity !== node.identity || nodeKey === undefined || nodeKey !== node.nodeKey)
       return { why: 'the machine that answered is not the one that reported', isTransient: false };
     const session = new Session(newRunId(), fences.next(), tokens());
     const limits = { timeoutMs: rpcTimeoutMs, signal };
-    // A node that is told that its enrolment is pending stops checking in, and so would never try again.
+    // A call that marks the enrolment as pending ends the node's check-ins, so it would never try again.
     const asBound = () => session.caller({ ...found, enrolment: 'bound' });
     const { jwt } = await session.withEachSecret(() => agent.getJwt(asBound(), limits));
     // A node that cannot enrol is better off configured.
     const claims = await checkToken(trust, jwt, node.identity);
     if ('kind' in claims) return { why: claims.message, isTransient: false };
-    await agent.reprovision(session.caller(found), limits);
+    if (claims.requiresApproval) return { why: 'its token requires approval', isTransient: false };
+    if (bindings.isFull || !(await hasUse(store, claims, { ...node, nodeKey })))
+      return { why: 'its token has no use left, or records.max_count is reached', isTransient: false };
+    // An operator may have approved or retired the name meanwhile.
+    if (this.#isForgotten(node)) await agent.reprovision(session.caller(found), limits);
     return undefined;
   }
 }

@@ -63,7 +63,7 @@ export function createControl(
 
 /** Builds the operator's commands for names, and the adoption of configured nodes. */
 export function createBindingWork(
-  { trust, records, events, clock, random, log }: Base,
+  { trust, records, keyedStore, events, clock, random, log }: Base,
   { nodeKeys, dial, timeouts, refusals }: Network,
   { fences, confirmations, deliveries }: Runs,
   fleet: Fleet,
@@ -87,6 +87,7 @@ export function createBindingWork(
   const adoption = new Adoption({ ...calls, enroller, isPaused, log });
   const readmission = new Readmission({
     ...calls,
+    store: keyedStore,
     trust: { enrolment: trust.enrolment, tokens: trust.tokens, clock },
     keyRefusals,
     isEnrolling: () => mode !== 'off' && !isPaused() && !enrolmentSwitch.isClosed,

@@ -176,7 +176,9 @@ test('returns the last input, with the confirmation as `previous`', async () => 
   await records.write({ ...write, records: [nodeRecord('n1', { confirmed: { at: 5, runId: run('a') } })] });
   expect(await deliveries.lastInput(n1)).toEqual({
     ...input,
-    // An older release stored neither.
+    // An older release stored none of these.
+    nodeIsManaged: false,
+    nodeArchitecture: null,
     nodeSupportsNamedCertificates: false,
     nodeSupportsSecrets: false,
     previous: { at: 5, runId: 'a', requested: true },

@@ -106,7 +106,7 @@ export interface ReportResponse {
   nextReportIn:
     | Duration
     | undefined;
-  /** For a probe: the IP address from which it arrived. */
+  /** For a probe: the IP address from which it arrived. Not set if the node is dialled at its advertised host. */
   sourceIp?: string | undefined;
 }
 
