@@ -24,7 +24,7 @@ interface ProbeResult {
   readonly sourceIp?: string | undefined;
 }
 
-/** Many machines have the same address on these, so a proxy on another machine can appear with it. */
+/** Addresses on these interfaces repeat across machines, so they do not prove that a connection came from this one. */
 const sharedInterfaces = /^(?:lo$|docker|podman|virbr|br-|cni)/;
 
 /**

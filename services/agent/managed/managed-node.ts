@@ -30,7 +30,7 @@ export interface ManagedNodeOptions {
   /** The agent's command line and environment, for the trial of another version. */
   readonly args: readonly string[];
   readonly env: NodeJS.ProcessEnv;
-  /** Returns why the node reaches its site at none of the given or else current addresses, or undefined if it does. */
+  /** Probes `next`, or by default the current addresses. Returns the failure, or undefined if one accepts the node. */
   readonly probe: (next?: readonly string[]) => Promise<string | undefined>;
   /** Both are called during an activation. The boot that follows must end before it reports. */
   readonly onMoved: () => void;
@@ -97,7 +97,7 @@ export class ManagedNode implements Management {
     const { config, probe, clock, signal } = this.#options;
     const addresses = next?.discovery ?? config.discovery;
     if (isDeepStrictEqual(addresses, this.#addresses)) return undefined;
-    // Each new address must work. If there is none, one of those that stay must.
+    // Each added address must work. If none is added, at least one of the remaining addresses must work.
     const added = addresses.filter((address) => !this.#addresses.includes(address));
     const deadline = clock.monotonic() + addressWaitMs;
     for (const group of added.length > 0 ? added.map((address) => [address]) : [addresses]) {

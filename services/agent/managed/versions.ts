@@ -1,11 +1,11 @@
 // Keeps the downloaded versions of a packaged agent, and selects the one that runs. In PREFIX/lib/slipway-agent/versions:
 //
 //   VERSION-HASH/   an unpacked tar archive, which is a prefix of its own
-//   current         a link to the prefix that runs, unless the system package is as new
+//   current         a link to the prefix that runs, unless the system package has the same or a later version
 //   previous        the link that `current` replaced
 //   next            a link to a prefix that has passed its trial, until the activation ends
-//   starts          one byte for each start of `current` since it last ran well
-//   unproven        exists from a switch until `current` has first run well
+//   starts          one byte for each start of `current` since it was last stable (see start-guard.ts)
+//   unproven        exists from a switch until `current` is stable for the first time
 //   abandoned       the version that kept crashing, until its replacement has reported that
 //
 // The system package's launcher reads these entries, so later versions must keep their meaning.
@@ -28,7 +28,7 @@ import { readOrEmpty } from '../../../shared/files/text-file.js';
 import { tryParseJson } from '../../../shared/json.js';
 
 const home = 'lib/slipway-agent';
-/** The launcher goes back to the previous version after this many starts in a row that did not run well. */
+/** The launcher goes back to the previous version after this many starts in a row without a stable run. */
 const maxFailedStarts = 5;
 
 /** Returns true if `a` is a later version than `b`. A pre-release precedes its release. */
@@ -126,19 +126,19 @@ export class Versions {
     replaceFile(this.#path('abandoned'), version);
   }
 
-  /** True if this process is a downloaded version that has never run well. */
+  /** True if this process is a downloaded version that has never been stable. */
   get isUnproven(): boolean {
     return (
       this.running !== this.system && this.running === this.selected && existsSync(this.#path('unproven'))
     );
   }
 
-  /** Does not throw, because the agent may run as a user who cannot write the directory. */
+  /** Does not throw, because the agent may lack write access to the directory. */
   clearStarts(): void {
     ignoreErrors(() => rmSync(this.#path('starts'), { force: true }));
   }
 
-  /** Does not throw. */
+  /** Records that this version is stable. Does not throw. */
   markStable(): void {
     // The previous version is still running for a moment after a switch.
     if (this.running === this.selected) ignoreErrors(() => rmSync(this.#path('unproven'), { force: true }));

@@ -66,7 +66,11 @@ export class HookRunner {
     return describeFailure(hooks, hook, result);
   }
 
-  /** Stops a dropped service, or what uses a former node's credentials. A failure is only logged, with its `risk`. */
+  /**
+   * Stops a dropped service, or a workload that uses a former node's credentials. A failure is only logged.
+   *
+   * @param risk the consequence of a failure, for the log
+   */
   async deactivate(hooks: Hooks, risk = "a service may still be using the former node's key"): Promise<void> {
     const { signal, log } = this.#options;
     const hook = (['deactivate', 'rollback'] as const).find((name) => hooks.has(name)) ?? 'activate';

@@ -47,7 +47,7 @@ export function settleFiles(
       return 'new';
     } catch (error) {
       warnAbout(stateDir)(`cannot install the files, so the old ones are restored: ${messageOf(error)}`);
-      // Without this file, the agent rolls back too.
+      // Removing the progress file marks the activation as failed, so the agent also rolls back when it starts.
       new ProgressFile(stateDir).remove();
     }
   }

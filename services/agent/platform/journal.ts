@@ -79,7 +79,7 @@ const journalSchema = z.object({
   services_to_restore: z.array(z.string()).optional(),
   /** The services that have lost a former node's credential, and whose hook has not been started yet. */
   services_to_deactivate: z.array(z.string()).optional(),
-  /** The installed settings of a managed agent. They stay in provisioning mode. */
+  /** The installed settings of a managed agent. They also apply while the node is in provisioning mode. */
   managed: storedSettingsSchema.optional(),
   /** The discovery addresses in a managed agent's own settings at its last start. */
   own_discovery: z.array(z.string()).optional(),

@@ -191,7 +191,7 @@ export class LinuxPlatform implements Platform {
 
   readSshHostKey(directory: string, name?: string): Promise<string> {
     const { config, management } = this.#options;
-    // The service that allows the directory can arrive with the certificate.
+    // The key is read before Configure, which may deliver the service that allows its directory.
     return readSshHostKey(directory, management ? { ...config, allowed_paths: ['/'] } : config, name);
   }
 
@@ -272,7 +272,7 @@ export class LinuxPlatform implements Platform {
     }));
   }
 
-  /** Returns each service with the paths of its own, installed and latest definitions, in any of which it may read a secret. */
+  /** Merges each service's paths from its local, installed and latest definitions. It may read a secret below any of them. */
   #servicesWithAllPaths(): PlatformSettings['services'] {
     const { config, management } = this.#options;
     const journal = management && readJournal(config.state_dir);

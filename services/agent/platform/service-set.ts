@@ -26,7 +26,7 @@ export class ServiceSet {
     return this.#build(this.#settingsOf(journal.new_managed));
   }
 
-  /** Returns every known service. An installed definition takes precedence, because a new one may be what has failed. */
+  /** Returns every known service. An installed definition takes precedence, because the new one may have caused the failure. */
   all(journal: Managed): Service[] {
     const [next, installed] = [this.#settingsOf(journal.new_managed), this.#settingsOf(journal.managed)];
     return this.#build({ ...next, ...journal.dropped_services, ...installed });
@@ -61,7 +61,7 @@ export class ServiceSet {
 
   /**
    * Returns the services whose hooks undo those of `started`. An installed service takes the place of a new one that
-   * took over its files, because the new one's `activate` may be what has failed.
+   * took over its files, because the new one's `activate` may have caused the failure.
    */
   toRestore(journal: Managed, started: readonly Service[], { changes }: Transaction): Service[] {
     const installed = this.#build(this.#settingsOf(journal.managed));

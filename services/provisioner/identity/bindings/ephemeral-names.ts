@@ -42,7 +42,7 @@ interface Silence {
   intervalMs: number;
   /** The reachable time up to which the silence has been counted. */
   countedTo: number;
-  /** The connections at that time. Different ones show an outage. */
+  /** The value of `#connections()` when the silence was last counted. A change indicates an outage. */
   connections: string | undefined;
   /** True if the node's last report announced a stop. */
   readonly hasStopped?: boolean;
@@ -51,9 +51,9 @@ interface Silence {
 const tickMs = 10_000;
 const minMissedCheckIns = 4;
 const intervals = {
-  /** A shorter one would leave a node no time to retry after an outage. */
+  /** A shorter interval would leave a node no time to retry after an outage. */
   minMs: 20_000,
-  /** An outage can hide that a node was given a longer interval. Four of these exceed `maxMs` and its jitter. */
+  /** An outage can hide that a node was given a longer interval. Four such intervals exceed `maxMs` and its jitter. */
   afterOutageMs: 20 * 60_000,
   /** An agent reports at least this often. */
   maxMs: 3_600_000,
@@ -142,7 +142,7 @@ export class EphemeralNames {
     const { bindings, records, clock } = this.#options;
     const missing = [...this.#silences].filter(([, { hasStopped }]) => !hasStopped);
     if (missing.length >= massSilence) return true;
-    // A live node that was forgotten by mistake could not come back.
+    // A node with an expired token could not enrol again if it were forgotten by mistake.
     if (missing.some(([identity]) => hasExpiredToken(bindings.get(identity), clock.now()))) return true;
     for (const [identity, { ephemeralMs }] of bindings.all)
       if (ephemeralMs === undefined && records.get(identity)?.state === 'CONFIRMED') return true;

@@ -1,4 +1,4 @@
-// Returns a configured node whose ephemeral name was forgotten to provisioning mode. It then enrols like a new machine,
+// Reprovisions a configured node that reports after its ephemeral name was forgotten. It then enrols like a new machine,
 // so its token, the TPM list and the profiles or the helper all decide again.
 
 import { Semaphore } from '../../../../shared/async/semaphore.js';
@@ -39,7 +39,7 @@ export class Readmission {
     this.#tasks = new NodeTasks(options.clock, options.random);
   }
 
-  /** Returns true if it takes the event, which must then not reach the gate. */
+  /** Starts a reprovisioning and returns true if the event is from such a node. The event must then not reach the gate. */
   takes({ type, node }: NodeEvent): boolean {
     const { bindings, dial, keyRefusals } = this.#options;
     if (type !== 'PROVISIONED' || !node.hasEphemeralToken || !this.#isForgotten(node)) return false;
@@ -88,7 +88,7 @@ export class Readmission {
     // A call that marks the enrolment as pending ends the node's check-ins, so it would never try again.
     const asBound = () => session.caller({ ...found, enrolment: 'bound' });
     const { jwt } = await session.withEachSecret(() => agent.getJwt(asBound(), limits));
-    // A node that cannot enrol is better off configured.
+    // Reprovision only a node that can enrol. Any other keeps its configuration.
     const claims = await checkToken(trust, jwt, node.identity);
     if ('kind' in claims) return { why: claims.message, isTransient: false };
     if (claims.requiresApproval) return { why: 'its token requires approval', isTransient: false };
