@@ -21,22 +21,47 @@ export interface CommandGroup {
 
 export const commandTable: readonly CommandGroup[] = [
   {
-    heading: 'Status commands:',
+    heading: 'Common commands:',
     commands: [
       entry(
+        'init <DIR>',
+        'Create credentials and configuration for a new site',
+        async () => (await import('./init/command.js')).defineInit,
+      ),
+      entry(
+        'user-data',
+        'Print user data with a limited token for new machines',
+        async () => (await import('./user-data/command.js')).defineUserData,
+      ),
+      entry(
         'status',
-        'Show provisioner status',
+        "Show the site's health and what needs attention",
         async () => (await import('./status/command.js')).defineStatus,
       ),
       entry(
-        'cluster',
-        'Show the members of a provisioner cluster and their share',
-        async () => (await import('./cluster/command.js')).defineCluster,
+        'fleet',
+        'List every node with its state and any failure',
+        async () => (await import('./fleet/command.js')).defineFleet,
       ),
       entry(
-        'fleet',
-        'Show which nodes are done, which are failing, and why',
-        async () => (await import('./fleet/command.js')).defineFleet,
+        'why <ID>',
+        "Explain one node's state and what to do about it",
+        async () => (await import('./hosts/show.js')).defineWhy,
+      ),
+      entry(
+        'ui',
+        'Open a live dashboard in the browser',
+        async () => (await import('./ui/command.js')).defineUi,
+      ),
+      entry(
+        'identity',
+        'Approve, list, retire and forget machines',
+        async () => (await import('./identity/command.js')).defineIdentity,
+      ),
+      entry(
+        'profiles',
+        'Check profiles and show what they give a node',
+        async () => (await import('./profiles/commands.js')).defineProfiles,
       ),
       entry(
         'plan [ID]',
@@ -44,39 +69,19 @@ export const commandTable: readonly CommandGroup[] = [
         async () => (await import('./plan/command.js')).definePlan,
       ),
       entry(
-        'hosts',
-        "List the provisioner's hosts",
-        async () => (await import('./hosts/list.js')).defineHosts,
+        'update [ID]',
+        'Send configured nodes their current configuration',
+        async () => (await import('./control/hosts.js')).defineUpdate,
       ),
       entry(
-        'host <ID>',
-        "Show a host's record and recent runs",
-        async () => (await import('./hosts/show.js')).defineHost,
+        'rollout',
+        'List, follow, stop and resume rollouts',
+        async () => (await import('./rollout/manage.js')).defineRollout,
       ),
       entry(
-        'why <ID>',
-        "Explain a host's state and what to do about it",
-        async () => (await import('./hosts/show.js')).defineWhy,
-      ),
-      entry(
-        'events',
-        'List or follow provisioning events',
-        async () => (await import('./events/command.js')).defineEvents,
-      ),
-      entry(
-        'webhooks',
-        'Show, test and unblock webhooks',
-        async () => (await import('./webhooks/command.js')).defineWebhooks,
-      ),
-      entry(
-        'nodes',
-        'List discovered nodes in provisioning mode',
-        async () => (await import('./nodes/commands.js')).defineNodes,
-      ),
-      entry(
-        'ui',
-        'Open a live dashboard in the browser',
-        async () => (await import('./ui/command.js')).defineUi,
+        'backup <FILE>',
+        "Save a site's settings, keys, profiles and store",
+        async () => (await import('./backup/backup.js')).defineBackup,
       ),
     ],
   },
@@ -92,11 +97,6 @@ export const commandTable: readonly CommandGroup[] = [
         'resume [MESSAGE]',
         'Resume provisioning',
         async () => (await import('./control/pause.js')).defineResume,
-      ),
-      entry(
-        'update [ID]',
-        'Send configured nodes their current configuration',
-        async () => (await import('./control/hosts.js')).defineUpdate,
       ),
       entry(
         'provision [ID]',
@@ -118,26 +118,6 @@ export const commandTable: readonly CommandGroup[] = [
         "Stop nodes' agents",
         async () => (await import('./control/hosts.js')).defineShutdown,
       ),
-      entry(
-        'rollout',
-        'List, follow, stop and resume rollouts',
-        async () => (await import('./rollout/manage.js')).defineRollout,
-      ),
-      entry(
-        'release <ID>',
-        'Remove a host record until its next sighting',
-        async () => (await import('./control/hosts.js')).defineRelease,
-      ),
-      entry(
-        'identity',
-        'Approve, list, retire and forget the machines behind names',
-        async () => (await import('./identity/command.js')).defineIdentity,
-      ),
-      entry(
-        'discover',
-        'Run a discovery cycle now',
-        async () => (await import('./nodes/commands.js')).defineDiscover,
-      ),
     ],
   },
   {
@@ -149,24 +129,9 @@ export const commandTable: readonly CommandGroup[] = [
         async () => (await import('./demo/command.js')).defineDemo,
       ),
       entry(
-        'init <DIR>',
-        'Create credentials and configuration for a new site',
-        async () => (await import('./init/command.js')).defineInit,
-      ),
-      entry(
-        'backup <FILE>',
-        "Save a site's settings, keys, profiles and store to a file",
-        async () => (await import('./backup/backup.js')).defineBackup,
-      ),
-      entry(
         'restore <FILE> <DIR>',
         'Restore a site from a backup',
         async () => (await import('./backup/restore.js')).defineRestore,
-      ),
-      entry(
-        'user-data',
-        'Print user data with a limited token for new machines',
-        async () => (await import('./user-data/command.js')).defineUserData,
       ),
       entry(
         'context',
@@ -178,12 +143,6 @@ export const commandTable: readonly CommandGroup[] = [
         'Add, list and revoke operators and viewers',
         async () => (await import('./operator/commands.js')).defineOperator,
       ),
-      entry(
-        'profiles',
-        'Check profiles and show what they give a node',
-        async () => (await import('./profiles/commands.js')).defineProfiles,
-      ),
-      entry('helper', 'Test the helper', async () => (await import('./helper/commands.js')).defineHelper),
       entry(
         'config',
         'Validate configuration files',
@@ -208,6 +167,15 @@ export const commandTable: readonly CommandGroup[] = [
     ],
   },
   {
+    heading: 'Service commands:',
+    commands: [
+      entry('discovery', 'Run the discovery service', async () => serviceCommand('discovery')),
+      entry('provisioner', 'Run the provisioner', async () => serviceCommand('provisioner')),
+      entry('agent', 'Run the agent that provisions this machine', async () => serviceCommand('agent')),
+      entry('mock-node', 'Simulate one or more nodes', async () => serviceCommand('mock-node')),
+    ],
+  },
+  {
     heading: 'General commands:',
     commands: [
       // runSlipway turns `help COMMAND` into `COMMAND --help`.
@@ -216,7 +184,7 @@ export const commandTable: readonly CommandGroup[] = [
       }),
       entry(
         'version',
-        'Show the versions of this command and of the provisioner',
+        'Show the versions of this command and the provisioner',
         async () => (await import('./version/command.js')).defineVersion,
       ),
       entry(
@@ -227,12 +195,49 @@ export const commandTable: readonly CommandGroup[] = [
     ],
   },
   {
-    heading: 'Service commands:',
+    heading: 'Diagnostic commands:',
     commands: [
-      entry('discovery', 'Run the discovery service', async () => serviceCommand('discovery')),
-      entry('provisioner', 'Run the provisioner', async () => serviceCommand('provisioner')),
-      entry('agent', 'Run the agent that provisions this machine', async () => serviceCommand('agent')),
-      entry('mock-node', 'Simulate one or more nodes', async () => serviceCommand('mock-node')),
+      entry(
+        'events',
+        'List or follow provisioning events',
+        async () => (await import('./events/command.js')).defineEvents,
+      ),
+      entry(
+        'cluster',
+        "Show a cluster's members and their share of the nodes",
+        async () => (await import('./cluster/command.js')).defineCluster,
+      ),
+      entry(
+        'webhooks',
+        'Show, test and unblock webhooks',
+        async () => (await import('./webhooks/command.js')).defineWebhooks,
+      ),
+      entry('helper', 'Test the helper', async () => (await import('./helper/commands.js')).defineHelper),
+      entry(
+        'hosts',
+        "List the scheduler's queue, runs, holds and backoffs",
+        async () => (await import('./hosts/list.js')).defineHosts,
+      ),
+      entry(
+        'host <ID>',
+        "Show one node's scheduling details and recent runs",
+        async () => (await import('./hosts/show.js')).defineHost,
+      ),
+      entry(
+        'release <ID>',
+        'Drop a node from the scheduler until its next sighting',
+        async () => (await import('./control/hosts.js')).defineRelease,
+      ),
+      entry(
+        'nodes',
+        'List what discovery sees in provisioning mode',
+        async () => (await import('./nodes/commands.js')).defineNodes,
+      ),
+      entry(
+        'discover',
+        'Run a discovery cycle now',
+        async () => (await import('./nodes/commands.js')).defineDiscover,
+      ),
     ],
   },
 ];

@@ -19,6 +19,19 @@ describe('the slipway command', () => {
     });
   });
 
+  test('starts --help with the common commands, and ends it with the diagnostic ones', async () => {
+    const { out } = await slipway(['--help']);
+    const groups = out.split('\n\n').filter((text) => /^\w+ commands:/.test(text));
+    const names = groups.map((text) => text.match(/(?<=^ {2})\S+/gm)?.join(' '));
+    expect(names[0]).toBe('init user-data status fleet why ui identity profiles plan update rollout backup');
+    expect(names.at(-1)).toBe('events cluster webhooks helper hosts host release nodes discover');
+  });
+
+  test('fits each command of --help on one line of 80 columns', async () => {
+    const lines = (await slipway(['--help'])).out.split('\n');
+    expect(lines.filter((line) => line.length > 80 || line.startsWith('   '))).toEqual([]);
+  });
+
   test('ignores the zero-width spaces in a name that was copied from a chat message', async () => {
     expect((await slipway(['web-1.\u200bexample.\u200bnet'])).err).toContain("'web-1.example.net'");
   });

@@ -89,8 +89,8 @@ describe('the CLI reference', () => {
     expect(page.rowsUnder('Exit codes').map(([code]) => Number(code))).toEqual(Object.values(exitCodes));
   });
 
-  test('the command table ends with the services', () => {
-    const last = commandTable.at(-1)?.commands.map(({ signature }) => signature as ServiceName);
-    expect(last).toEqual([...serviceNames]);
+  test('the command table has a group with exactly the services', () => {
+    const group = commandTable.find(({ heading }) => heading === 'Service commands:');
+    expect(group?.commands.map(({ signature }) => signature as ServiceName)).toEqual([...serviceNames]);
   });
 });
