@@ -65,7 +65,7 @@ describe.each(services)('the settings table of $name', ({ schema, given, rows })
 
 test('the mock node reference lists exactly the existing flags', () => {
   const names = (text: string) => new Set(text.match(/--[a-z-]+/g));
-  const documented = new Page('docs/reference/mock-node.md').namesUnder('Flags');
+  const documented = new Page('docs/development/mock-node.md').namesUnder('Flags');
   expect(names(documented.join('\n'))).toEqual(names(usage));
 });
 
