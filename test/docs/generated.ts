@@ -11,22 +11,6 @@ import {
   adviceByReason,
   type Reason,
 } from '../../services/provisioner/monitoring/status/waits/remediation.js';
-import { processCellText, variants } from '../faults/processes/variants.js';
-import {
-  cellText,
-  faults,
-  keyFaults,
-  keyTable,
-  keyWrites,
-  localStepMeanings,
-  meanings,
-  steps,
-  storeFaults,
-  storeTable,
-  storeWrites,
-  table,
-  updateFailures,
-} from '../faults/table.js';
 
 /** A header row followed by the body rows. */
 type Table = readonly (readonly string[])[];
@@ -41,48 +25,6 @@ const pages: Readonly<Record<string, Readonly<Record<string, Table>>>> = {
         capitalise(reasonMeanings[reason]),
         adviceByReason[reason],
       ]),
-    ],
-  },
-  'docs/reference/failure-matrix.md': {
-    matrix: [
-      ['Step', ...faults.map(capitalise)],
-      ...steps.map((step) => [step, ...faults.map((fault) => cellText(table[step][fault]))]),
-    ],
-    faults: [['Fault', 'Meaning'], ...faults.map((fault) => [fault, meanings[fault]].map(capitalise))],
-    'local-faults': [
-      ['Step', 'Fault', 'Meaning'],
-      ...Object.entries(localStepMeanings).flatMap(([step, byFault]) =>
-        Object.entries(byFault).map((cells) => [step, ...cells].map(capitalise)),
-      ),
-    ],
-    'store-writes': [
-      ["Provisioner's write", ...storeFaults.map(capitalise)],
-      ...storeWrites.map((write) => [
-        capitalise(write),
-        ...storeFaults.map((fault) => cellText(storeTable[fault])),
-      ]),
-    ],
-    'update-failures': [
-      ['Step', 'Fault', 'Reason'],
-      ...Object.entries(updateFailures).flatMap(([step, reasons]) =>
-        Object.entries(reasons)
-          .filter(([fault]) => fault !== 'pause')
-          .map(([fault, reason]) => [step, capitalise(fault), reason]),
-      ),
-    ],
-    'key-writes': [
-      ["Node's write", ...keyFaults.map(capitalise)],
-      ...keyWrites.map((write) => [
-        capitalise(write),
-        ...keyFaults.map((fault) => cellText(keyTable[write][fault])),
-      ]),
-    ],
-    variants: [
-      ['Fault', 'Variant', 'Cells'],
-      ...variants.flatMap(({ fault, name, overrides = {} }) => {
-        const cells = Object.entries(overrides).map(([step, cell]) => `\`${step}\` ${processCellText(cell)}`);
-        return cells.length === 0 ? [] : [[fault, name || 'default', cells.join('; ')].map(capitalise)];
-      }),
     ],
   },
 };

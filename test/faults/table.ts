@@ -1,5 +1,5 @@
-// The failure matrix: the expected result of each fault at each step of a run. matrix/ tests every cell, and
-// "npm run docs" copies the table to docs/reference/failure-matrix.md.
+// The failure matrix: the expected result of each fault at each step of a run. matrix/ tests every cell.
+// docs/development/failure-matrix.md describes the faults.
 
 import type { OutcomeKind } from '../../services/provisioner/model/outcome.js';
 
@@ -22,7 +22,7 @@ export const steps = [
 
 export type FaultStep = (typeof steps)[number];
 
-/** The faults that are injected at each step. {@link meanings} describes them. */
+/** The faults that are injected at each step. */
 export const faults = [
   'provisioner crash',
   'node crash',
@@ -51,23 +51,6 @@ export interface Cell {
   /** The number of committed configurations. */
   readonly commits: number;
 }
-
-/** Describes each fault at a step that calls the node, for the manual. */
-export const meanings: Readonly<Record<FaultName, string>> = {
-  'provisioner crash':
-    'the provisioner is killed after the node has handled the call but before the reply arrives. It restarts 2 seconds later without its in-memory state',
-  'node crash':
-    'the agent is killed, or the machine loses power, after handling the call but before replying. The node boots from its disk a second later',
-  'discovery crash':
-    'discovery is killed during the call. It restarts 2 seconds later with an empty registry',
-  'lost request': 'the connection breaks before the node receives the request',
-  'lost reply':
-    'the node handles the request, but the connection breaks or the call times out before the reply arrives',
-  duplicate: 'the node handles the request twice, and the provisioner receives the second reply',
-  hang: 'the node does not handle the request, and the call times out',
-  pause: 'an operator pauses the provisioner during the call, and resumes it 90 seconds later',
-  'node reboot': 'the node replies, and then reboots cleanly before the next step. It is down for a second',
-};
 
 /** Describes the faults that mean something different at the steps that do not call the node. */
 export const localStepMeanings: Readonly<
