@@ -11,11 +11,12 @@ import { Page, quoted } from './manual-support.js';
 
 const page = new Page('docs/reference/cli.md');
 const sections = [
-  'Status commands',
+  'Common commands',
   'Control commands',
   'Setup commands',
-  'General commands',
   'Service commands',
+  'General commands',
+  'Diagnostic commands',
 ];
 
 const flagPattern = /--[a-z][a-z0-9-]*/g;
