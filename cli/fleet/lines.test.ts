@@ -26,6 +26,23 @@ it('explains the counts by reason only if they exceed the failed nodes', () => {
   expect(linesFor(28).at(-1)).toContain('HELPER_EXIT');
 });
 
+it('accounts for refused and retired nodes apart from the failing ones', () => {
+  const totals = GetFleetTotalsResponse.fromPartial({
+    states: [
+      { state: NodeState.FAILED, count: 9 },
+      { state: NodeState.REFUSED, count: 2 },
+    ],
+    reasons: [
+      { reason: 'UNREACHABLE', count: 9 },
+      { reason: 'NODE_RETIRED', count: 4 },
+      { reason: 'NODE_REFUSED', count: 3 },
+    ],
+  });
+  expect(totalsLines(totals, plainView).at(-1)).toBe(
+    '  (9 failed, 2 refused, 1 being retried after a refusal and 4 retired)',
+  );
+});
+
 const confirmed = {
   identity: 'web-01.example.net',
   state: NodeState.CONFIRMED,

@@ -10,6 +10,7 @@ import { UpdateState } from '../../shared/gen/slipway/provisioner/v1/host.js';
 import { isWithdrawn } from '../../shared/model/withdrawn-update.js';
 import { printable } from '../../shared/telemetry/printable.js';
 import { count } from '../../shared/text.js';
+import { reasonsNote } from '../describe/failures.js';
 import { credentialMark, describeFaults, styledCondition } from '../describe/installation.js';
 import { describeReason } from '../describe/reasons.js';
 import { enumName } from '../text/enum-name.js';
@@ -76,19 +77,8 @@ export function totalsLines(totals: GetFleetTotalsResponse, view: View): string[
     const line = `  ${String(nodes).padStart(countWidth)} ${printable(reason).padEnd(reasonWidth)}  ${describeReason(reason)}`;
     return truncate(line.trimEnd(), view.columns ?? line.length);
   });
-  const note = retryNote(totals);
+  const note = reasonsNote(totals);
   return [totalsLine(totals, view), ...reasons, ...(note === '' ? [] : [`  (${note})`])];
-}
-
-/** Reconciles the counts by reason with the failed nodes: a node keeps its reason while it is retried. May be empty. */
-export function retryNote({ states, reasons }: GetFleetTotalsResponse): string {
-  const failed = states.find(({ state }) => state === NodeState.FAILED)?.count ?? 0;
-  const refused = states.find(({ state }) => state === NodeState.REFUSED)?.count ?? 0;
-  const retried =
-    reasons.filter(({ reason }) => reason !== 'NODE_RETIRED').reduce((sum, each) => sum + each.count, 0) -
-    failed -
-    refused;
-  return retried > 0 ? `${failed} failed and ${retried} being retried` : '';
 }
 
 /** Formats a table page by page, so that the first rows appear at once. A column widens if a later page needs it. */

@@ -64,7 +64,7 @@ export function refusalSummaryLines(summary: RefusalSummary | undefined, view: V
       style: 'bad' as const,
     })),
     ...unavailable.map((why) => `not counted: ${printable(why)}`),
-    'run "slipway nodes --refused" for details',
+    'refused access in the last hour; run "slipway nodes --refused"',
   ];
 }
 

@@ -14,6 +14,7 @@ import { printable } from '../../shared/telemetry/printable.js';
 import { count } from '../../shared/text.js';
 import { CommandError } from '../command-error.js';
 import { examples, failedProfile, needsFollowUp, problemTitles } from '../describe/attention.js';
+import { failingNodes } from '../describe/failures.js';
 import { totalsLine } from '../fleet/lines.js';
 import { enumName } from '../text/enum-name.js';
 import { summariseLines } from '../text/multiline.js';
@@ -60,11 +61,11 @@ export function webhookStatusLines(response: Extra<ListWebhooksResponse>): Style
 export function nodesLines(totals: Extra<GetFleetTotalsResponse>, view: View): StyledText[] {
   if (totals === undefined || totals instanceof CommandError) return totals ? [unknownLine(totals)] : [];
   const states = totalsLine(totals, { ...view, colour: false });
-  if (totals.reasons.length === 0) return [states];
-  // A node keeps its reason while it is retried, so the count of the state FAILED can be lower.
-  const failing = totals.reasons.reduce((sum, each) => sum + each.count, 0);
-  const reasons = totals.reasons.map((each) => `${each.count}${nonBreakingSpace}${printable(each.reason)}`);
-  return [states, { text: `${failing} failing: ${reasons.join(', ')}; see slipway fleet`, style: 'bad' }];
+  const { reasons, total, note } = failingNodes(totals);
+  if (total === 0) return [states];
+  const causes = reasons.map((each) => `${each.count}${nonBreakingSpace}${printable(each.reason)}`);
+  const text = `${total} failing${note && ` (${note})`}: ${causes.join(', ')}; see slipway fleet`;
+  return [states, { text, style: 'bad' }];
 }
 
 /** Returns a line for each problem, and for each cluster member whose nodes are missing. */

@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { GetFleetTotalsResponse, NodeState } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { Outcome } from '../../shared/gen/slipway/provisioner/v1/host.js';
 import { GetStatusResponse } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { Rollout, RolloutOperation, RolloutState } from '../../shared/gen/slipway/provisioner/v1/rollouts.js';
@@ -52,7 +53,7 @@ hosts       12 queued, 64 running, 300 held, 4 backing off
 per second  10.2 sightings, 5.0 runs, 4.9 provisioned, 0.1 failed, 4.9 confirmed (last minute)
 runs        1200 PROVISIONED
 failed      3 runs: 3 UNREACHABLE
-confirmed   1190 nodes; 10 pending, 0 missed
+confirmed   1190 runs since startup; 10 pending, 0 missed
 helper      ok
 discovery   d:7412: connected for 1 h, since 11:00:00, nodes are sighted every 1 min, revision 47
 events      1 to 480 in log l-1; 3 subscribers
@@ -156,4 +157,19 @@ test('shows how to resume a paused rollout, and a rollout that waits for absent 
     '\n',
   );
   expect(text).toMatch(/slipway rollout resume r1.*waits to update 2 absent nodes/s);
+});
+
+test('counts retried nodes as failing, but not retired or refused ones', () => {
+  const textFor = (failed: number, counts: Record<string, number>) => {
+    const totals = GetFleetTotalsResponse.fromPartial({
+      states: [{ state: NodeState.FAILED, count: failed }],
+      reasons: Object.entries(counts).map(([reason, count]) => ({ reason, count })),
+    });
+    return statusLines(GetStatusResponse.create(healthy), plainView, { totals }).join('\n');
+  };
+  const declined = { NODE_RETIRED: 3, NODE_REFUSED: 2 };
+  expect(textFor(0, declined)).not.toContain('failing');
+  expect(textFor(9, { UNREACHABLE: 10, ...declined })).toContain(
+    ' 10 failing (9 failed and 1 being retried): 10 UNREACHABLE; see',
+  );
 });

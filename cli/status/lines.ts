@@ -154,5 +154,5 @@ function sortByCount(outcomes: readonly OutcomeCount[]): OutcomeCount[] {
 function confirmationsLine({ confirmations }: GetStatusResponse): StyledText {
   if (confirmations === undefined) return '';
   const { confirmed, pending, missed } = confirmations;
-  return `${count(confirmed, 'node')}; ${pending} pending, ${missed} missed`;
+  return `${count(confirmed, 'run')} since startup; ${pending} pending, ${missed} missed`;
 }

@@ -74,6 +74,7 @@ test('finds a failed node and its reason, retries it, and reprovisions it', asyn
   const failures = region(page, 'Failures by reason');
   await expectText(failures).toContain('The helper exited with an error 1 node HELPER_EXIT Fix the helper.');
 
+  await expectText(region(page, 'Needs attention')).toContain('1 node failing');
   await failures.getByRole('link', { name: '1 node' }).click();
   await names(page).toEqual([third]);
   await page.getByRole('link', { name: third }).click();
@@ -231,7 +232,7 @@ test('lists a refused node with the cause, and explains it on its page', { tags:
   });
   const { url } = await startUi(stack);
   const page = await openPage(browser, url);
-  const refused = region(page, 'Refused nodes');
+  const refused = region(page, 'Refused access');
   await expectText(refused).toMatch(
     /tokenless.* TOKEN_INVALID The report was sent without a provisioning token/,
   );

@@ -5,13 +5,13 @@ import type { Clock } from '../../../shared/async/clock.js';
 import { EventFilter, EventType } from '../../../shared/gen/slipway/provisioner/v1/events.js';
 import { NodeFilter, NodeOrder, NodeState } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { Outcome } from '../../../shared/gen/slipway/provisioner/v1/host.js';
+import { isFailure } from '../../describe/failures.js';
 import { recordReasons } from '../../describe/reasons.js';
 import { collectDistinctLabel } from '../../fleet/filter.js';
 import { type Calendar, calendarOf } from '../../text/calendar.js';
 import { enumListParser } from '../../text/enum-option.js';
 import type { View } from '../../text/view.js';
 import { anyFailure } from '../protocol.js';
-import { isFailure } from '../views/nodes.js';
 import { HttpError } from './http.js';
 
 /** Returns a function that gives the current view in the browser's time zone. */

@@ -10,13 +10,13 @@ import { printable } from '../../../shared/telemetry/printable.js';
 import { counted } from '../../../shared/text.js';
 import { CommandError } from '../../command-error.js';
 import { examples, failedProfile, needsFollowUp, problemTitles } from '../../describe/attention.js';
+import { failingNodes } from '../../describe/failures.js';
 import { describeReason } from '../../describe/reasons.js';
 import { sentence } from '../../hosts/why.js';
 import { totalsOf } from '../../rollout/names.js';
 import type { Extra } from '../../status/extras.js';
 import type { View } from '../../text/view.js';
 import { anyFailure, type Banner } from '../protocol.js';
-import { isFailure } from './nodes.js';
 import { rolloutTitle, stopCause, stopTone } from './rollouts.js';
 import { ago, capitalise } from './tones.js';
 
@@ -53,12 +53,13 @@ export function attentionOf(sources: Sources, view: View): Banner[] {
 }
 
 /** A node keeps its reason while it is retried, so these items do not flicker. */
-function failedNodes({ reasons }: GetFleetTotalsResponse): Banner[] {
-  const failures = reasons.filter(({ reason }) => isFailure(reason));
+function failedNodes(totals: GetFleetTotalsResponse): Banner[] {
+  const { reasons: failures, total, note } = failingNodes(totals);
+  const breakdown = note && `: ${note}`;
   const rollbacks = failures.filter(({ reason }) => reason === 'ROLLBACK_FAILED');
   const items = rollbacks.map(
     ({ reason, count, advice }): Banner => ({
-      title: `${counted(count, 'node')} could not roll back.`,
+      title: `${counted(count, 'node')} could not roll back${count === total ? breakdown : ''}.`,
       text: sentence(printable(advice)),
       tone: 'bad',
       link: { label: 'View nodes', page: 'nodes', query: { reason } },
@@ -66,10 +67,9 @@ function failedNodes({ reasons }: GetFleetTotalsResponse): Banner[] {
   );
   const [commonest, second] = failures.filter((each) => !rollbacks.includes(each));
   if (commonest === undefined) return items;
-  const total = failures.reduce((sum, { count }) => sum + count, 0);
   const cause = describeReason(commonest.reason) || printable(commonest.reason);
   return items.concat({
-    title: `${counted(total, 'node')} failed${items.length > 0 ? ' in all' : ''}.`,
+    title: `${counted(total, 'node')} failing${items.length > 0 ? ' in all' : ''}${breakdown}.`,
     text: sentence(second ? `The commonest cause: ${cause}` : capitalise(cause)),
     tone: 'bad',
     link: { label: 'View nodes', page: 'nodes', query: { reason: anyFailure } },

@@ -5,6 +5,7 @@ import { Outcome, UpdateState } from '../../../shared/gen/slipway/provisioner/v1
 import { isCallHome } from '../../../shared/model/route.js';
 import { isWithdrawn } from '../../../shared/model/withdrawn-update.js';
 import { printable } from '../../../shared/telemetry/printable.js';
+import { retired } from '../../describe/failures.js';
 import { describeFaults, styledCondition, updateResult } from '../../describe/installation.js';
 import { describeRunResult } from '../../describe/outcomes.js';
 import { enumName } from '../../text/enum-name.js';
@@ -62,14 +63,6 @@ function expiryOf({ credentialExpiresAt: at }: NodeRecord, view: View): TonedTex
   const leftMs = at.getTime() - view.now;
   if (leftMs <= 0) return { text: 'Expired', tone: 'bad' };
   return { text: `in ${formatRoughSpan(leftMs)}`, tone: 'neutral' };
-}
-
-/** The reason of a retired node's record. */
-export const retired = 'NODE_RETIRED';
-
-/** A retirement and a refusal have reasons too, but are the site's own decisions. */
-export function isFailure(reason: string): boolean {
-  return reason !== retired && reason !== 'NODE_REFUSED';
 }
 
 export function stateNameOf(state: NodeState): StateName {

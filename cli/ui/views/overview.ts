@@ -8,8 +8,8 @@ import type { ListWebhooksResponse } from '../../../shared/gen/slipway/provision
 import { printable } from '../../../shared/telemetry/printable.js';
 import { count } from '../../../shared/text.js';
 import { problemOf } from '../../cluster/lines.js';
+import { reasonsNote, retired } from '../../describe/failures.js';
 import { describeReason } from '../../describe/reasons.js';
-import { retryNote } from '../../fleet/lines.js';
 import { sentence } from '../../hosts/why.js';
 import type { Extra } from '../../status/extras.js';
 import { enumName } from '../../text/enum-name.js';
@@ -18,7 +18,7 @@ import type { View } from '../../text/view.js';
 import type { Member, Overview, Progress } from '../protocol.js';
 import { attentionOf, type Lists, listed } from './attention.js';
 import { bannersOf, webhookBanners } from './banners.js';
-import { retired, stateNameOf } from './nodes.js';
+import { stateNameOf } from './nodes.js';
 import { rolloutRow } from './rollouts.js';
 import { statusSummary } from './services.js';
 import { ago, capitalise, labelOf } from './tones.js';
@@ -67,7 +67,7 @@ export function overviewOf(snapshot: Snapshot, view: View, allowActions = true):
       meaning: capitalise(describeReason(reason)) || printable(reason),
       advice: advice && sentence(printable(advice)),
     })),
-    failuresNote: retryNote({ ...totals, reasons }),
+    failuresNote: reasonsNote({ ...totals, reasons }),
     refused: refusedOf(snapshot, view),
     members: membersOf(status),
     status: statusSummary(status, listed(webhooks), view),

@@ -37,7 +37,10 @@ export function OverviewPage({ live, theme }: { readonly live: Live; readonly th
       <Attention overview={overview} />
       <FleetProgress overview={overview} />
       {overview.runningRollouts.length > 0 && (
-        <Card title="Rollouts in progress">
+        <Card
+          title="Rollouts in progress"
+          aside={<span class="muted">A node stays confirmed during an update</span>}
+        >
           <RolloutList rollouts={overview.runningRollouts} />
         </Card>
       )}
@@ -133,8 +136,8 @@ function Failures({ failures, failuresNote }: Pick<Overview, 'failures' | 'failu
 
 function Refused({ refused: { nodes, note } }: Pick<Overview, 'refused'>): JSX.Element {
   return (
-    <Card title="Refused nodes" aside={<span class="muted">Last hour</span>}>
-      {nodes.length === 0 && note === '' && <Empty icon="check" title="No refused nodes" />}
+    <Card title="Refused access" aside={<span class="muted">By discovery or a key check, last hour</span>}>
+      {nodes.length === 0 && note === '' && <Empty icon="check" title="No machine was refused access" />}
       <ul class="items">
         {nodes.map(({ identity, address, reason, message, count, last }, index) => (
           <li key={index}>
