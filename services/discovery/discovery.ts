@@ -30,6 +30,7 @@ import { type BusyTime, CapacityEstimator } from './reports/capacity-estimator.j
 import { CheckInPacer } from './reports/check-in-pacer.js';
 import { Intake } from './reports/intake.js';
 import { RefusalLog, type RefusalReason, type RefusalSummary, routineReasons } from './reports/refusals.js';
+import { RepeatBackoff } from './reports/repeat-backoff.js';
 import { ReportRateLimiter } from './reports/report-rate-limiter.js';
 import { originOf, SourceRateLimiter } from './reports/source-rates.js';
 import { ReportTrust } from './reports/trust.js';
@@ -129,7 +130,7 @@ export class Discovery {
           'a node is at another address: who was there before did not answer',
         ),
     });
-    this.metrics = discoveryMetrics(metrics, this.registry);
+    this.metrics = discoveryMetrics(metrics, this.registry, this.events);
     this.trust = new ReportTrust({
       clock,
       maxBoots: config.max_nodes,
@@ -150,6 +151,7 @@ export class Discovery {
         this.#estimator,
       ),
       checkIns: new CheckInPacer(clock, config.check_in_interval, this.#estimator),
+      repeats: new RepeatBackoff({ clock, maxIntervalMs: config.check_in_interval, events: this.events }),
       estimator: this.#estimator,
       sourceLimiter: new SourceRateLimiter(clock, config.max_reports_per_source),
       trustAdvertisedHost: config.trust_advertised_host,

@@ -23,7 +23,6 @@ export interface DiscoveryMetrics {
   connectionShed(): void;
   cycleCompleted(): void;
   probeFailed(): void;
-  onWatcherChange(change: 1 | -1): void;
 }
 
 /** Registers the certificate expiry gauge. */
@@ -37,7 +36,11 @@ export function registerExpiryMetric(metrics: Metrics, certificate: CertificateE
 }
 
 /** Registers the metrics for reports, cycles, probes and watches, starting at zero. */
-export function discoveryMetrics(metrics: Metrics, readings: Readings): DiscoveryMetrics {
+export function discoveryMetrics(
+  metrics: Metrics,
+  readings: Readings,
+  events: { readonly watchers: number },
+): DiscoveryMetrics {
   const reports = metrics.counter({
     name: 'reports_total',
     help: 'Accepted reports, by type.',
@@ -56,8 +59,7 @@ export function discoveryMetrics(metrics: Metrics, readings: Readings): Discover
     name: 'probe_errors_total',
     help: 'Probes of static targets that found no agent.',
   });
-  let watchers = 0;
-  metrics.gauge({ name: 'watchers', help: 'Open WatchNodes streams.', read: () => watchers });
+  metrics.gauge({ name: 'watchers', help: 'Open WatchNodes streams.', read: () => events.watchers });
   metrics.gauge({
     name: 'nodes',
     help: 'Nodes that hold a lease, by state.',
@@ -73,8 +75,5 @@ export function discoveryMetrics(metrics: Metrics, readings: Readings): Discover
     connectionShed: () => refused.inc({ reason: 'OVERLOADED' }),
     cycleCompleted: () => cycles.inc(),
     probeFailed: () => probeErrors.inc(),
-    onWatcherChange: (change) => {
-      watchers += change;
-    },
   };
 }

@@ -117,7 +117,7 @@ async function provisionerMetrics(): Promise<Metric[]> {
 
 function discoveryServiceMetrics(): Promise<Metric[]> {
   const metrics = new Metrics({ site: 'manual', service: 'discovery' });
-  discoveryMetrics(metrics, { liveCount: 0, configuredCount: 0 });
+  discoveryMetrics(metrics, { liveCount: 0, configuredCount: 0 }, { watchers: 0 });
   registerExpiryMetric(metrics, () => undefined);
   callHomeMetrics(metrics, () => ({ streams: { PROVISIONING: 0, KEEP_OPEN: 0 }, waiting: 0, tunnels: 0 }));
   return slipwayMetrics(metrics);

@@ -43,8 +43,6 @@ export interface DiscoveryServiceOptions {
   readonly events: EventLog;
   readonly cycles: Cycles;
   readonly intervalMs: number;
-  /** Called with 1 when a watch starts and with -1 when it ends. */
-  readonly onWatcherChange: (change: 1 | -1) => void;
 }
 
 /** The service definition, with WatchNodes taking serialised messages so that watchers can share one encoding. */
@@ -60,13 +58,10 @@ export function discoveryService(options: DiscoveryServiceOptions) {
   const slicer = new TimeSlicer(options.clock);
   return {
     watchNodes: serverStream<WatchNodesRequest, Buffer>(log, async (request, { signal }, write) => {
-      options.onWatcherChange(1);
       try {
         await watchNodes(options, encoded, request, signal, write);
       } catch (error) {
         throw error instanceof OvertakenError ? overtaken(error) : error;
-      } finally {
-        options.onWatcherChange(-1);
       }
     }),
     listNodes: unary(log, (request: ListNodesRequest, { signal }) =>

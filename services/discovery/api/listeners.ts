@@ -96,7 +96,7 @@ export class Listeners {
   /** @throws ListenError; listeners that were already open stay open */
   async open(discovery: Discovery, { clock }: Pick<Dependencies, 'clock'>, files: Files): Promise<void> {
     const log = this.#log;
-    const { metrics, registry, events, cycles, intake, trust, switchboard } = discovery;
+    const { registry, events, cycles, intake, trust, switchboard } = discovery;
     const { listen, listen_nodes, interval, monitor_host, monitor_port } = this.#config;
     if (monitor_port !== 0) {
       const ready = () => this.#readiness();
@@ -120,7 +120,6 @@ export class Listeners {
       events,
       cycles,
       intervalMs: interval,
-      onWatcherChange: (change) => metrics.onWatcherChange(change),
     });
     const reports: RegistryServiceOptions = {
       intake,

@@ -1,4 +1,5 @@
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
+import { newRunId } from '../../../shared/model/identity.js';
 import { parseCidr } from '../../../shared/net/dial-policy.js';
 import {
   announcement,
@@ -9,6 +10,7 @@ import type { Report } from '../model/announcement.js';
 import { CapacityEstimator } from './capacity-estimator.js';
 import { CheckInPacer } from './check-in-pacer.js';
 import { Intake, type IntakeOptions } from './intake.js';
+import { RepeatBackoff } from './repeat-backoff.js';
 import { ReportRateLimiter } from './report-rate-limiter.js';
 import { SourceRateLimiter } from './source-rates.js';
 
@@ -22,6 +24,7 @@ function setUp(
   const { maxNodes = 10_000 } = options;
   const harness = new RegistryHarness({ maxNodes });
   const estimator = new CapacityEstimator(() => 0);
+  const events = { watchers: 1 };
   const intake = new Intake({
     registry: harness.registry,
     rateLimiter: new ReportRateLimiter(
@@ -30,6 +33,7 @@ function setUp(
       estimator,
     ),
     checkIns: new CheckInPacer(harness.clock, 300_000, estimator),
+    repeats: new RepeatBackoff({ clock: harness.clock, maxIntervalMs: 300_000, events }),
     estimator,
     sourceLimiter: new SourceRateLimiter(harness.clock, options.perSource ?? 0),
     trustAdvertisedHost: false,
@@ -37,7 +41,7 @@ function setUp(
     lookup: () => Promise.reject(new Error('no such name')),
     ...options,
   });
-  return { harness, intake };
+  return { harness, intake, events };
 }
 
 function reportOf(boot: Boot, type: Report['type'], over: Partial<Report> = {}): Report {
@@ -174,4 +178,96 @@ test('limits the retry delay of a known node so that its lease does not expire',
   // With full jitter the node waits twice as long. Its lease is then about to expire, so the report is urgent.
   await harness.clock.advance(2 * 10_000);
   expect(await intake.submit(reportOf(known, 'ALIVE'), '10.0.0.1')).toMatchObject({ kind: 'ACCEPTED' });
+});
+
+describe('a repeated PROVISIONED report', () => {
+  const checkIn = {
+    updateRunId: undefined,
+    renewalDue: false,
+    routine: false,
+    trustedCas: [],
+    caStatement: 0,
+  };
+
+  function configuredNode(fields: Partial<Report> = { checkIn }, options: Parameters<typeof setUp>[0] = {}) {
+    const site = setUp(options);
+    const boot = site.harness.unreachableBoot('a');
+    const same = { eventId: 'provisioned', runId: newRunId(), ...fields };
+    let waitMs = 0;
+    /** Reports at the requested times, and returns each interval in seconds. */
+    const intervals = async (count: number, over: Partial<Report> = {}, from = '10.0.0.1') => {
+      const seconds = [];
+      while (seconds.length < count) {
+        await site.harness.advance(waitMs);
+        const outcome = await site.intake.submit(reportOf(boot, 'PROVISIONED', { ...same, ...over }), from);
+        waitMs = outcome.kind === 'ACCEPTED' ? outcome.reply.nextReportMs : expect.fail(outcome.message);
+        seconds.push(waitMs / 1000);
+      }
+      return seconds;
+    };
+    return { ...site, boot, intervals };
+  }
+
+  test.each([7430, 0])('doubles the interval up to that of check-ins, with port %d', async (port) => {
+    expect(await configuredNode({ checkIn, port }).intervals(7)).toEqual([10, 20, 40, 80, 160, 300, 300]);
+  });
+
+  test.each<[string, Partial<Report>, number[]]>([
+    ['new facts', { checkIn: { ...checkIn, factsDigest: 'new' } }, [80, 160]],
+    ['another installation', { checkIn: { ...checkIn, installationDigest: 'new' } }, [10, 20]],
+    ['another CA statement', { checkIn: { ...checkIn, caStatement: 1 } }, [10, 20]],
+    ['another event', { eventId: 'other' }, [10, 20]],
+    ['a due renewal', { checkIn: { ...checkIn, renewalDue: true } }, [10, 10]],
+    ['an invalid credential', { checkIn: { ...checkIn, outsideValidity: true } }, [10, 10]],
+  ])('is paced after %s', async (_, change, expected) => {
+    const { intervals } = configuredNode();
+    await intervals(3);
+    expect(await intervals(2, change)).toEqual(expected);
+  });
+
+  test('starts again at another address', async () => {
+    const { intervals } = configuredNode();
+    await intervals(3);
+    expect(await intervals(2, {}, '10.0.0.2')).toEqual([10, 20]);
+  });
+
+  test('keeps the report interval while no provisioner watches', async () => {
+    const { intervals, events } = configuredNode();
+    events.watchers = 0;
+    expect(await intervals(3)).toEqual([10, 10, 10]);
+    events.watchers = 1;
+    expect(await intervals(2)).toEqual([20, 40]);
+  });
+
+  test('never gets less than the report interval', async () => {
+    const repeats = new RepeatBackoff({ clock: Date, maxIntervalMs: 1_000, events: { watchers: 1 } });
+    expect(await configuredNode({ checkIn }, { repeats }).intervals(3)).toEqual([10, 10, 10]);
+  });
+
+  test('ends the lease of a node without check-ins soon after its last report', async () => {
+    const { intervals, harness } = configuredNode({});
+    expect(await intervals(7)).toEqual([10, 20, 40, 80, 160, 300, 10]);
+    await harness.advance(35_000);
+    expect(harness.registry.configuredCount).toBe(0);
+  });
+
+  test('keeps the report interval for a node that calls home without check-ins', async () => {
+    expect(await configuredNode({ port: 0 }).intervals(3)).toEqual([10, 10, 10]);
+  });
+
+  test.each(['dead', 'stalled'])(
+    'resolves a claim to the name of a %s node before its next report',
+    async (state) => {
+      const { intervals, harness, boot } = configuredNode({});
+      await intervals(6);
+      const newcomer = harness.boot('a', '10.0.0.2:7430');
+      const holder = () => harness.registry.leaseOf(boot.identity)?.bootId;
+      harness.report(newcomer, 'STARTUP');
+      await harness.advance(12_000);
+      expect(holder()).toBe(boot.bootId);
+      if (state === 'stalled') harness.prober.place(boot.address, boot);
+      await harness.advance(8_000);
+      expect(holder()).toBe(state === 'dead' ? newcomer.bootId : boot.bootId);
+    },
+  );
 });

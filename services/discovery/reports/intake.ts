@@ -9,13 +9,15 @@ import type { Outcome, Refused, Reply, Report } from '../model/announcement.js';
 import type { Registry } from '../registry/registry.js';
 import type { CapacityEstimator } from './capacity-estimator.js';
 import type { CheckInPacer } from './check-in-pacer.js';
-import type { ReportRateLimiter } from './report-rate-limiter.js';
+import type { RepeatBackoff } from './repeat-backoff.js';
+import { type ReportRateLimiter, replyOf } from './report-rate-limiter.js';
 import { originOf, type SourceRateLimiter } from './source-rates.js';
 
 export interface IntakeOptions {
   readonly registry: Registry;
   readonly rateLimiter: ReportRateLimiter;
   readonly checkIns: CheckInPacer;
+  readonly repeats: RepeatBackoff;
   readonly estimator: Pick<CapacityEstimator, 'recordReport'>;
   readonly sourceLimiter: SourceRateLimiter;
   readonly trustAdvertisedHost: boolean;
@@ -87,12 +89,16 @@ export class Intake {
       address: target.address,
       origin,
       // A node that is shutting down needs no slot for a next report.
-      reply: report.type === 'SHUTDOWN' ? defaultReply : this.#reserveNext(report),
+      reply: report.type === 'SHUTDOWN' ? defaultReply : this.#reserveNext(report, target.address),
     });
   }
 
-  #reserveNext({ checkIn }: Report): Reply {
-    const { registry, rateLimiter, checkIns } = this.#options;
-    return checkIn?.routine ? checkIns.reply(registry.checkingIn) : rateLimiter.reply(registry.reporting);
+  #reserveNext(report: Report, address: string): Reply {
+    const { registry, rateLimiter, checkIns, repeats } = this.#options;
+    if (report.checkIn?.routine) return checkIns.reply(registry.checkingIn);
+    const backoffMs = repeats.intervalMs(report, address, registry.leaseOf(report.identity));
+    // A repeat needs no slot, because the slot of the node's first reply has already spread the fleet.
+    if (backoffMs > this.reportIntervalMs) return { ...replyOf(backoffMs), isBackedOff: true };
+    return rateLimiter.reply(registry.reporting);
   }
 }

@@ -20,6 +20,8 @@ export class OutOfRangeError extends Error {
 export class EventLog {
   /** Identifies this process's log. Revisions are comparable only within one epoch. */
   readonly epoch: string;
+  /** The number of watches that are reading the log. */
+  watchers = 0;
   readonly #capacity: number;
   /** Revision `r` is at index `(r - 1) % capacity`. */
   readonly #ring: NodeEvent[] = [];

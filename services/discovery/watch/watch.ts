@@ -49,6 +49,15 @@ export class OvertakenError extends Error {
  * @throws OvertakenError if the watcher reads too slowly; the signal's reason; any error from `send`
  */
 export async function watch(options: WatchOptions): Promise<never> {
+  options.log.watchers++;
+  try {
+    return await syncAndFollow(options);
+  } finally {
+    options.log.watchers--;
+  }
+}
+
+async function syncAndFollow(options: WatchOptions): Promise<never> {
   const { log, resume } = options;
   let isSynced = false;
   const send = async (item: WatchItem) => {

@@ -13,6 +13,7 @@ import { SightingSlots } from '../../../services/discovery/registry/sighting-slo
 import { CapacityEstimator } from '../../../services/discovery/reports/capacity-estimator.js';
 import { CheckInPacer } from '../../../services/discovery/reports/check-in-pacer.js';
 import { Intake } from '../../../services/discovery/reports/intake.js';
+import { RepeatBackoff } from '../../../services/discovery/reports/repeat-backoff.js';
 import { ReportRateLimiter } from '../../../services/discovery/reports/report-rate-limiter.js';
 import { SourceRateLimiter } from '../../../services/discovery/reports/source-rates.js';
 import { EventLog, type Position } from '../../../services/discovery/watch/event-log.js';
@@ -87,6 +88,7 @@ export class SimulatedDiscovery {
       rateLimiter: new ReportRateLimiter(clock, { ...defaults.rateLimiter, reportIntervalMs }, estimator),
       estimator,
       checkIns: new CheckInPacer(clock, 300_000, estimator),
+      repeats: new RepeatBackoff({ clock, maxIntervalMs: 300_000, events: this.#log }),
       sourceLimiter: new SourceRateLimiter(clock, 0),
       trustAdvertisedHost: false,
       nodeNetworks: [],

@@ -1,0 +1,60 @@
+// Exponential backoff for the PROVISIONED report that a node repeats after each boot, update and renewal.
+
+import { isDeepStrictEqual } from 'node:util';
+import type { Clock } from '../../../shared/async/clock.js';
+import { repeatProvisionedMs } from '../../../shared/model/check-in.js';
+import { isCallHome } from '../../../shared/model/route.js';
+import type { Report } from '../model/announcement.js';
+import { isSameBoot } from '../model/boot.js';
+import type { Lease } from '../registry/lease.js';
+
+export interface RepeatBackoffOptions {
+  readonly clock: Pick<Clock, 'now'>;
+  readonly maxIntervalMs: number;
+  readonly events: { readonly watchers: number };
+}
+
+export class RepeatBackoff {
+  readonly #options: RepeatBackoffOptions;
+
+  constructor(options: RepeatBackoffOptions) {
+    this.#options = options;
+  }
+
+  /**
+   * Returns twice the node's last interval, up to the maximum, or 0 if the node needs the normal report interval.
+   *
+   * @param lease the identity's lease before the report is applied
+   */
+  intervalMs(report: Report, address: string, lease: Lease | undefined): number {
+    const { clock, maxIntervalMs, events } = this.#options;
+    if (lease?.address !== address || !isRepeat(report, lease)) return 0;
+    // Without a watcher, the confirmation exists only in this process, and a restart would lose it until the next report.
+    if (events.watchers === 0) return 0;
+    const { checkIn } = report;
+    // The provisioner starts a renewal, and retries one, only at a check-in.
+    if (checkIn?.renewalDue || checkIn?.outsideValidity) return 0;
+    if (checkIn === undefined) {
+      // Such a node may have no stream to probe, so its successor would have to wait for the whole interval.
+      if (isCallHome(address)) return 0;
+      // This is the node's last report, so its lease should end soon.
+      if (clock.now() - lease.firstSeen >= repeatProvisionedMs) return 0;
+    }
+    return Math.min(2 * lease.reply.nextReportMs, maxIntervalMs);
+  }
+}
+
+function isRepeat(report: Report, lease: Lease): boolean {
+  return (
+    report.type === 'PROVISIONED' &&
+    lease.phase === 'CONFIGURED' &&
+    isSameBoot(lease, report) &&
+    lease.provisionedEventId === report.eventId &&
+    isDeepStrictEqual(stateOf(lease), stateOf(report))
+  );
+}
+
+/** Omits the facts, which can change all the time, and the installation, which its digest covers. */
+function stateOf({ checkIn, activationFailure }: Lease | Report): object {
+  return { ...checkIn, factsDigest: undefined, installation: undefined, failedRun: activationFailure?.runId };
+}
