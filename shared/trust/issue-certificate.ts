@@ -139,11 +139,17 @@ export async function renewCertificate(
 }
 
 /** @throws Error if the key's type or size is unsuitable for a CA */
-export async function importSigningKey(key: KeyObject): Promise<CertificateSigningKey> {
+export function signingAlgorithmOf(key: KeyObject): CertificateSigningKey['signingAlgorithm'] {
   const { namedCurve, modulusLength = 2048 } = key.asymmetricKeyDetails ?? {};
   const signingAlgorithm = algorithms[namedCurve ?? key.asymmetricKeyType ?? ''];
   if (signingAlgorithm === undefined || modulusLength < 2048)
     throw new Error(`the key must be ${supportedKeys}`);
+  return signingAlgorithm;
+}
+
+/** @throws Error if the key's type or size is unsuitable for a CA */
+export async function importSigningKey(key: KeyObject): Promise<CertificateSigningKey> {
+  const signingAlgorithm = signingAlgorithmOf(key);
   const pkcs8 = key.export({ format: 'der', type: 'pkcs8' });
   return {
     signingKey: await webcrypto.subtle.importKey('pkcs8', pkcs8, signingAlgorithm, false, ['sign']),

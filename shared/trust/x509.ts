@@ -3,6 +3,7 @@
 import 'reflect-metadata';
 
 export {
+  AlgorithmProvider,
   AuthorityKeyIdentifierExtension,
   BasicConstraintsExtension,
   ExtendedKeyUsage,

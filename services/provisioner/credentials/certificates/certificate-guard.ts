@@ -19,8 +19,15 @@ import type { TlsMaterial } from '../../../../shared/tls/tls-material.js';
 import type { HelperReply } from '../../model/helper.js';
 import { embeddedCertificates } from './embedded-certificates.js';
 
-/** Returns why the reply must not be delivered, or undefined if it may be. */
-export type CertificateGuard = (reply: GuardedReply) => string | undefined;
+/**
+ * Returns why the reply must not be delivered, or undefined if it may be.
+ *
+ * @param parsed certificates of the reply that need not be parsed again
+ */
+export type CertificateGuard = (
+  reply: GuardedReply,
+  parsed?: readonly X509Certificate[],
+) => string | undefined;
 
 type GuardedReply = Pick<HelperReply, 'certificate' | 'ca'> & Partial<HelperReply>;
 
@@ -56,25 +63,30 @@ export function createCertificateGuard({
 }: CertificateGuardOptions): CertificateGuard {
   const rolesOf = compileRoles(roles);
   const siteFor = memoizeLast((material: typeof files.current) => siteOf(material, discoveryHosts, rolesOf));
-  return (reply) => {
+  return (reply, parsed = []) => {
     const delivered = certificatesIn(reply);
-    return delivered.length === 0 ? undefined : findViolation(delivered, siteFor(files.current));
+    return delivered.length === 0 ? undefined : findViolation(delivered, siteFor(files.current), parsed);
   };
 }
 
-function findViolation(delivered: readonly Delivered[], site: Site): string | undefined {
+function findViolation(
+  delivered: readonly Delivered[],
+  site: Site,
+  parsed: readonly X509Certificate[],
+): string | undefined {
+  const parse = (der: Buffer) => parsed.find(({ raw }) => raw.equals(der)) ?? tryParseCertificate(der);
   let issuers: X509Certificate[] | undefined;
   for (const [index, { field, der }] of delivered.entries()) {
     // The first certificate of that field is the one for the node's own key.
     const isOwn = index === 0 && field === 'certificate';
-    const certificate = isOwn || der.includes(alternativeNameId) ? tryParseCertificate(der) : undefined;
+    const certificate = isOwn || der.includes(alternativeNameId) ? parse(der) : undefined;
     if (certificate === undefined) continue;
     const power = isOwn && certificate.ca ? 'can sign other certificates' : powerOf(certificate, site);
     if (power === undefined) continue;
     issuers ??= [
       ...site.authorities,
       ...site.intermediates,
-      ...delivered.flatMap((each) => tryParseCertificate(each.der) ?? []),
+      ...delivered.flatMap((each) => parse(each.der) ?? []),
     ];
     const paths = certificatePaths(certificate, issuers);
     const subject = `the helper's reply (field ${field}) contains a certificate that ${power}`;

@@ -209,7 +209,7 @@ export class CertificateIssuer {
   ): Promise<IssueFailure | { files: NodeFile[]; key: NodeFile; credential: Credential }> {
     const { denyList, guard, trusted, clock } = this.#options;
     // A signer may copy names from the CSR, so it may have none but the identity.
-    const { publicKeyPem } = checkCsr(csrPem, identity, denyList, []);
+    const { publicKeyPem, publicKey } = checkCsr(csrPem, identity, denyList, []);
     const request = {
       csrPem,
       publicKeyPem,
@@ -217,11 +217,11 @@ export class CertificateIssuer {
       lifetimeMs: tls.lifetimeMs,
       usage: tls.usage,
     };
-    const chain = verifyIssued(await signer.sign(request), request, trusted(), clock.now());
+    const chain = verifyIssued(await signer.sign(request), request, trusted(), clock.now(), publicKey);
     this.outage = undefined;
     const certificate = chain.slice(0, -1).join('');
     const ca = [...chain.slice(-1), ...(signer.otherRoots ?? [])].join('');
-    const violation = guard?.({ certificate, ca });
+    const violation = guard?.({ certificate, ca }, chain);
     if (violation !== undefined) return failed('CERTIFICATE_DENIED', violation);
     const files = tlsFiles(tls, certificate, ca);
     const credential: Credential = {

@@ -4,13 +4,8 @@ import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
 import type { Clock } from '../../../../shared/async/clock.js';
 import { expiryOf, hasKeyOf, parseCertificates } from '../../../../shared/tls/certificate-chain.js';
-import {
-  authorityKeyIdOf,
-  type CertificateSigningKey,
-  importSigningKey,
-  newSerial,
-} from '../../../../shared/trust/issue-certificate.js';
-import * as x509 from '../../../../shared/trust/x509.js';
+import { newSerial, signingAlgorithmOf } from '../../../../shared/trust/issue-certificate.js';
+import { leafTemplate, type SignLeaf } from './leaf-template.js';
 import { restrictsSubjects, usagesOf } from './path-rules.js';
 import { clockSkewMs, type Signer, SignerError, type SigningRequest } from './signer.js';
 import { datesProblem, otherRootsOf, selectChain } from './verify.js';
@@ -22,26 +17,11 @@ export interface LocalAuthority {
   readonly otherRoots: readonly X509Certificate[];
   /** When another certificate in the file becomes valid, and may give a better chain. Unix milliseconds. */
   readonly staleAt: number;
-  readonly name: x509.Name;
-  /** The authority key identifier of the certificates that it signs. */
-  readonly keyId: x509.Extension;
-  /** The extended key usages that the chain allows. */
-  readonly usages: x509.Extension;
-  readonly key: CertificateSigningKey;
+  readonly signLeaf: SignLeaf;
 }
 
 /** The limit of X.520. A longer name appears only as an alternative name. */
 const maxCommonNameLength = 64;
-
-// These extensions are shared, because encoding one takes longer than signing the certificate.
-const { digitalSignature, keyEncipherment } = x509.KeyUsageFlags;
-const noAuthority = new x509.BasicConstraintsExtension(false, undefined, true);
-const signingUsage = new x509.KeyUsagesExtension(digitalSignature, true);
-const rsaUsage = new x509.KeyUsagesExtension(digitalSignature | keyEncipherment, true);
-const singleUsages = {
-  server: new x509.ExtendedKeyUsageExtension([x509.ExtendedKeyUsage.serverAuth]),
-  client: new x509.ExtendedKeyUsageExtension([x509.ExtendedKeyUsage.clientAuth]),
-};
 
 /**
  * @param certificatesPem the CA's certificate and its issuers, in any order
@@ -60,7 +40,8 @@ export async function parseAuthority(
   const key = parsePrivateKey(keyPem, 'certificates.ca_key');
   const own = certificates.find((each) => each.checkPrivateKey(key));
   if (own === undefined) throw new Error('no certificate in the file matches certificates.ca_key');
-  const signingKey = await importSigningKey(key);
+  // An unsuitable key is reported before any problem of the chain.
+  signingAlgorithmOf(key);
   const chain = selectChain(
     certificates.filter((each) => hasKeyOf(each, [own])),
     certificates,
@@ -69,15 +50,11 @@ export async function parseAuthority(
   );
   const problem = mustBeValid && datesProblem(chain, now);
   if (problem) throw new Error(problem);
-  const parsed = new x509.X509Certificate((chain[0] ?? own).raw);
   return {
     chain,
     otherRoots: otherRootsOf(certificates, [...chain, ...trusted]),
     staleAt: Math.min(...certificates.map(({ validFrom }) => Date.parse(validFrom)).filter((at) => at > now)),
-    name: parsed.subjectName,
-    keyId: await authorityKeyIdOf(parsed),
-    usages: new x509.ExtendedKeyUsageExtension(usagesOf(chain).map((usage) => x509.ExtendedKeyUsage[usage])),
-    key: signingKey,
+    signLeaf: await leafTemplate((chain[0] ?? own).raw, key, usagesOf(chain)),
   };
 }
 
@@ -120,35 +97,22 @@ export class LocalSigner implements Signer {
     lifetimeMs,
     usage,
   }: SigningRequest): Promise<readonly X509Certificate[]> {
-    const { chain, name: issuer, keyId, usages, key } = this.#authority.current;
+    const { chain, signLeaf } = this.#authority.current;
     const now = this.#clock.now();
     const problem = datesProblem(chain, now);
     if (problem !== undefined) throw new SignerError('UNAVAILABLE', problem);
-    const publicKey = new x509.PublicKey(publicKeyPem);
     const commonName = restrictsSubjects(chain)
       ? undefined
       : names.find((name) => isIP(name) === 0 && name.length <= maxCommonNameLength);
-    const issued = await x509.X509CertificateGenerator.create({
+    const issued = await signLeaf({
       serialNumber: newSerial(),
-      subject: commonName === undefined ? [] : [{ CN: [commonName] }],
-      issuer,
+      commonName,
       notBefore: new Date(now - clockSkewMs),
       notAfter: new Date(Math.min(now + lifetimeMs, expiryOf(chain))),
-      publicKey,
-      ...key,
-      extensions: [
-        noAuthority,
-        publicKey.algorithm.name.startsWith('RSA') ? rsaUsage : signingUsage,
-        usage ? singleUsages[usage] : usages,
-        // RFC 5280 requires the extension to be critical if the subject is empty.
-        new x509.SubjectAlternativeNameExtension(
-          names.map((value): x509.JsonGeneralName => ({ type: isIP(value) === 0 ? 'dns' : 'ip', value })),
-          commonName === undefined,
-        ),
-        await x509.SubjectKeyIdentifierExtension.create(publicKey),
-        keyId,
-      ],
+      publicKeyPem,
+      names,
+      usage,
     });
-    return [new X509Certificate(Buffer.from(issued.rawData)), ...chain];
+    return [new X509Certificate(issued), ...chain];
   }
 }

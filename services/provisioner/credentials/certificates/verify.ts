@@ -1,6 +1,6 @@
 // Verifies a node CA's chain, and the certificates that a signer returns.
 
-import { createPublicKey, type X509Certificate } from 'node:crypto';
+import { createPublicKey, type KeyObject, type X509Certificate } from 'node:crypto';
 import {
   bestPath,
   certificatePaths,
@@ -103,6 +103,7 @@ export function otherRootsOf(certificates: Certificates, known: Certificates): C
 /**
  * Returns the certificate and its issuers in order, ending with the root.
  *
+ * @param publicKey the request's key, if the caller has parsed it already
  * @throws SignerError if the certificate is not what was requested, or its CA is unusable
  */
 export function verifyIssued(
@@ -110,11 +111,11 @@ export function verifyIssued(
   request: SigningRequest,
   trusted: readonly X509Certificate[],
   now: number,
+  publicKey: KeyObject = createPublicKey(request.publicKeyPem),
 ): X509Certificate[] {
   const fail = (why: string) => new SignerError('REJECTED', `the signed certificate ${why}`);
   const [leaf] = certificates;
-  if (!leaf || !isSameKey(leaf.publicKey, createPublicKey(request.publicKeyPem)))
-    throw fail("is not for the node's key");
+  if (!leaf || !isSameKey(leaf.publicKey, publicKey)) throw fail("is not for the node's key");
   if (isAuthority(leaf)) throw fail('is that of a CA');
   const names = namesOf(leaf);
   if (names.join() !== request.names.toSorted().join()) {

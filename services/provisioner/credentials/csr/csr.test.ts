@@ -28,6 +28,7 @@ describe('a request from a common tool', () => {
     const csr = makeCsr({ dns: [identity, 'Alt.example.net'] });
     expect(check(csr)).toEqual({
       key: 'EC P-256',
+      publicKey: expect.objectContaining({ type: 'public', asymmetricKeyType: 'ec' }),
       publicKeyPem: expect.stringContaining('-----BEGIN PUBLIC KEY-----'),
       dnsNames: [identity, 'Alt.example.net'],
     });

@@ -1,5 +1,6 @@
 // Validates a node's certificate signing request (CSR) before it is passed to the helper.
 
+import type { KeyObject } from 'node:crypto';
 import { matchesNamePattern, namePatternProblem } from '../../../../shared/model/name-pattern.js';
 import { quote } from '../../../../shared/text.js';
 import { CsrError } from './csr-error.js';
@@ -20,6 +21,7 @@ export interface AcceptedCsr {
   readonly key: string;
   /** The key in the request (SPKI). The public key that the node sends beside the request is not trusted. */
   readonly publicKeyPem: string;
+  readonly publicKey: KeyObject;
   /** Subject alternative names, as written in the request. */
   readonly dnsNames: readonly string[];
 }
@@ -50,6 +52,7 @@ export function checkCsr(
   return {
     key: requestKey.description,
     publicKeyPem: requestKey.key.export({ type: 'spki', format: 'pem' }).toString(),
+    publicKey: requestKey.key,
     dnsNames,
   };
 }
