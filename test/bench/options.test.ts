@@ -70,7 +70,7 @@ test('reports all invalid arguments together', () => {
       '--tls maybe: expected required or insecure',
       '--sizes 1,x: expected comma-separated numbers from 1 to 200000',
       '--nodes 0: expected a whole number from 1 to 200000',
-      'fast: expected one of bare, provision, helper, watch, subscribers, registry, growth, overload, dashboard, cluster, records, site, fleet',
+      'fast: expected one of bare, provision, helper, watch, subscribers, registry, growth, overload, dashboard, cluster, records, site, cost, fleet',
       '--within soon: expected a duration such as 1s',
     ].join('\n'),
   );
@@ -129,4 +129,14 @@ test.each([
 test('accepts only TLS groups that the services accept', () => {
   expect(parseBenchOptions(['bare', '--groups', 'X25519,P-256'])?.fleet.groups).toEqual(['X25519', 'P-256']);
   expect(() => parseBenchOptions(['bare', '--groups', 'fast'])).toThrow('--groups fast: expected');
+});
+
+test('cost defaults to a small fleet, and --against needs a built checkout', () => {
+  expect(parseBenchOptions(['cost', '--without-streams'])).toMatchObject({
+    fleet: { nodes: 100, withinMs: 10_000 },
+    withoutStreams: true,
+  });
+  expect(() => parseBenchOptions(['cost', '--against', 'docs'])).toThrow(
+    '--against docs: expected a checkout',
+  );
 });

@@ -1,5 +1,7 @@
 // Parses and validates the options of `npm run bench`.
 
+import { existsSync } from 'node:fs';
+import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { parseWeights } from '../../services/mock-node/personas/weights.js';
 import { durationMs } from '../../shared/config/durations.js';
@@ -20,6 +22,7 @@ export const benchmarkNames = [
   'cluster',
   'records',
   'site',
+  'cost',
   'fleet',
 ] as const;
 
@@ -52,6 +55,10 @@ export interface BenchOptions {
   readonly simulators?: number;
   /** For site: the directory that receives the services' CPU profiles. */
   readonly profileDirectory?: string;
+  /** For site, cost and fleet: the absolute path of another built checkout to compare with. */
+  readonly against?: string;
+  /** For cost: configured nodes do not keep their streams open. */
+  readonly withoutStreams?: boolean;
   /** Number of measurements per side. */
   readonly rounds: number;
   /** For overload: the duration of each outage and of the steady phase. */
@@ -88,13 +95,14 @@ Benchmarks:
                and CPU per node with PostgreSQL against the embedded store
   records      Time the provisioner's start and slipway fleet with 50000 node records
   site         Compare the services' CPU per node on a site from slipway init with a minimal implementation
+  cost         Count the whole work of a provisioning, an update and a renewal on such a site
   fleet        Provision such a site, then measure it at rest, across restarts, in a plan and in renewals
 
 Options:
-  --nodes N             Number of nodes (default: 3000)
+  --nodes N             Number of nodes (default: 3000; for cost: 100)
   --within DURATION     Time window in which all nodes start (default: 1s). For growth, the window of the
                         largest fleet (default: 1m); smaller fleets start at the same rate.
-                        For site, the default is 40ms per node
+                        The default is 40ms per node for site, and 100ms per node for cost
   --workers N           Number of nodes provisioned concurrently (default: 64)
   --helper KIND         ${helperKinds.join(', ')}
                         (default: exec-sh; for growth: persistent-python)
@@ -107,6 +115,8 @@ Options:
                         With --call-home: nodes per connection to discovery; a real node has its own (default: 50)
   --simulators N        site, fleet: processes that share the nodes; for fleet, each 2000 nodes (default: 1)
   --profile DIR         site: write the services' CPU profiles to DIR, and print their top five entries
+  --against DIR         site, cost, fleet: also measure the built checkout in DIR, of 0.3.0 or later
+  --without-streams     cost: configured nodes connect for each report instead of keeping a stream open
   --rounds N            Measurements per side; the median is reported (default: 3)
   --outage DURATION     overload: duration of each service's outage (default: 30s)
   --steady DURATION     overload, fleet: duration of the steady phase (default: 30s)
@@ -127,7 +137,7 @@ const smallFleet = { within: '1s', helper: 'exec-sh' } as const;
 const largeFleet = { within: '1m', helper: 'persistent-python' } as const;
 
 /** Slow enough for two cores. Both sides of `site` then take equally long, and so receive as many reports. */
-const siteMsPerNode = 40;
+const msPerNode: Partial<Record<BenchmarkName, number>> = { site: 40, cost: 100 };
 
 /**
  * Parses the arguments that follow the program name.
@@ -187,16 +197,21 @@ export function parseBenchOptions(args: readonly string[]): BenchOptions | undef
     problems.push('--streams-per-connection: needs --call-home');
   const hasOwnSettings =
     values.helper ?? values.workers ?? (values.tls !== 'required' || features.length > 0);
-  if ((measure === 'site' || measure === 'fleet') && hasOwnSettings)
+  if ((measure === 'site' || measure === 'cost' || measure === 'fleet') && hasOwnSettings)
     problems.push(`--helper, --workers, --tls, --features: ${measure} uses the settings from slipway init`);
-  const nodes = number('nodes', 200_000, 3_000);
+  if (values.against !== undefined && !existsSync(resolve(values.against, 'dist/cli/main.js')))
+    problems.push(`--against ${values.against}: expected a checkout in which "npm run build" has run`);
+  if (values.against !== undefined && values.profile !== undefined)
+    problems.push('--against: cannot be combined with --profile');
+  const nodes = number('nodes', 200_000, measure === 'cost' ? 100 : 3_000);
+  const startMs = measure && msPerNode[measure];
   const defaults = measure === 'growth' ? largeFleet : smallFleet;
   const helper = helperKinds.find((kind) => kind === (values.helper ?? defaults.helper));
   const options: BenchOptions = {
     measure: required(positionals[0] ?? 'benchmark', measure, `one of ${benchmarkNames.join(', ')}`, 'bare'),
     fleet: {
       nodes,
-      withinMs: duration('within', measure === 'site' ? `${siteMsPerNode * nodes}ms` : defaults.within),
+      withinMs: duration('within', startMs ? `${startMs * nodes}ms` : defaults.within),
       paceMs: duration('pace', measure === 'fleet' ? '5m' : '1h'),
       workers: number('workers', 10_000, 64),
       helper: required(`--helper ${values.helper}`, helper, `one of ${helperKinds.join(', ')}`, 'exec-sh'),
@@ -215,6 +230,8 @@ export function parseBenchOptions(args: readonly string[]): BenchOptions | undef
     }),
     ...(values.simulators !== undefined && { simulators: number('simulators', 64, 1) }),
     ...(values.profile !== undefined && { profileDirectory: values.profile }),
+    ...(values.against !== undefined && { against: resolve(values.against) }),
+    ...(values['without-streams'] && { withoutStreams: true }),
     rounds: number('rounds', 100, 3),
     outageMs: duration('outage'),
     steadyMs: duration('steady'),
@@ -233,8 +250,8 @@ export function parseBenchOptions(args: readonly string[]): BenchOptions | undef
 
 /** Flags that apply only to some benchmarks. The other benchmarks reject them instead of ignoring them. */
 const benchmarksByFlag: Readonly<Record<string, readonly BenchmarkName[]>> = {
-  nodes: ['bare', 'provision', 'watch', 'subscribers', 'overload', 'cluster', 'site', 'fleet'],
-  rounds: ['bare', 'provision', 'helper', 'watch', 'subscribers', 'cluster', 'site'],
+  nodes: ['bare', 'provision', 'watch', 'subscribers', 'overload', 'cluster', 'site', 'cost', 'fleet'],
+  rounds: ['bare', 'provision', 'helper', 'watch', 'subscribers', 'cluster', 'site', 'cost'],
   sizes: ['watch', 'subscribers', 'registry', 'growth', 'records', 'dashboard'],
   outage: ['overload'],
   steady: ['overload', 'fleet'],
@@ -246,6 +263,8 @@ const benchmarksByFlag: Readonly<Record<string, readonly BenchmarkName[]>> = {
   'call-home': ['provision'],
   simulators: ['site', 'fleet'],
   profile: ['site'],
+  against: ['site', 'cost', 'fleet'],
+  'without-streams': ['cost'],
 };
 
 function unsupportedFlags(measure: BenchmarkName, values: Readonly<Record<string, unknown>>): string[] {
@@ -287,6 +306,8 @@ function read(args: readonly string[]) {
         'streams-per-connection': { type: 'string' },
         simulators: { type: 'string' },
         profile: { type: 'string' },
+        against: { type: 'string' },
+        'without-streams': { type: 'boolean' },
         rounds: { type: 'string' },
         outage: { type: 'string' },
         steady: { type: 'string' },

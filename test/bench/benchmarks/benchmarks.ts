@@ -4,6 +4,7 @@ import type { BenchmarkName, BenchOptions } from '../options.js';
 import { measureBare } from './bare.js';
 import { measureCallHome } from './call-home.js';
 import { measureCluster } from './cluster.js';
+import { measureCost } from './cost.js';
 import { measureDashboard } from './dashboard.js';
 import { measureGrowth } from './growth.js';
 import { measureHelper } from './helper.js';
@@ -41,5 +42,6 @@ export const benchmarks: Readonly<Record<BenchmarkName, Benchmark>> = {
   cluster: measureCluster,
   records: measureRecords,
   site: measureSite,
+  cost: measureCost,
   fleet: measureFleet,
 };

@@ -21,10 +21,23 @@ export async function measureFleet(
   newDirectory: () => string,
   progress: (text: string) => void,
 ): Promise<{ readonly sizes: readonly object[] }> {
+  const { against } = options;
+  const baseline = against
+    ? [{ checkout: against, ...(await runSide(newDirectory(), options, progress, against)) }]
+    : [];
+  return { sizes: [await runSide(newDirectory(), options, progress), ...baseline] };
+}
+
+async function runSide(
+  directory: string,
+  options: BenchOptions,
+  progress: (text: string) => void,
+  checkout?: string,
+): Promise<object> {
   const { nodes, groups, paceMs } = options.fleet;
   const disks = mkdtempSync(join(tmpfsDirectory() ?? tmpdir(), 'slipway-bench-'));
   process.once('exit', () => rmSync(disks, { recursive: true, force: true, maxRetries: 10 }));
-  await using site = await Site.init(newDirectory(), groups);
+  await using site = await Site.init(directory, groups, checkout);
   const [streams, renewals] = [Math.ceil(nodes / 4), Math.ceil(nodes / 10)];
   // Long enough that no node asks for a renewal while the others of its group are still in their runs.
   const lifetimeMs = Math.max(120_000, 200 * renewals);
@@ -57,7 +70,7 @@ export async function measureFleet(
   await wait(Math.max(expiredAt - performance.now(), 0));
   record('renewal', await fleet.renew(expiring));
   await fleet.assertRuns(0);
-  return { sizes: [figures] };
+  return figures;
 }
 
 type Group = Pick<NodeGroup, 'prefix' | 'nodes' | 'flags'>;

@@ -1,9 +1,10 @@
 // The `site` benchmark: compares the services' CPU time on a site from `slipway init` with the floor, a minimal
-// implementation that makes the same handshakes, calls and signatures. The two sides alternate.
+// implementation that makes the same handshakes, calls and signatures. The sides alternate.
 
 import type { BenchOptions } from '../options.js';
 import { Program } from '../process/program.js';
 import { AnonMemoryPeaks, type Components, UsageMeter } from '../process/usage.js';
+import { alternate } from '../sides/alternate.js';
 import type { FloorPlan } from '../site/floor.js';
 import { enableProfiling, startProfiles, type TopEntries } from '../site/profiles.js';
 import { Site, services } from '../site/site.js';
@@ -18,16 +19,15 @@ interface Side {
   readonly profile?: TopEntries;
 }
 
-interface Round {
-  readonly site: Side;
-  readonly floor: Side;
-}
+/** By the name of the side: site, floor and, with --against, baseline. */
+type Round = Readonly<Record<string, Side>>;
 
 /** Medians over the rounds, for discovery and the provisioner together. */
 export interface SiteResult {
   readonly cpuMsPerNode: number;
   readonly floorCpuMsPerNode: number;
   readonly timesFloor: number;
+  readonly timesBaseline?: number;
   readonly rounds: readonly Round[];
 }
 
@@ -37,27 +37,25 @@ export async function measureSite(
   progress: (text: string) => void,
 ): Promise<SiteResult> {
   if (options.profileDirectory !== undefined) enableProfiling();
-  const rounds: Round[] = [];
-  for (let round = 1; round <= options.rounds; round++) {
-    // Alternate the order, because the second side runs on a warmer machine.
-    const first = round % 2 === 1 ? await runFloor(newDirectory(), options) : undefined;
-    const site = await runSite(newDirectory(), options);
-    const floor = first ?? (await runFloor(newDirectory(), options));
-    rounds.push({ site, floor });
-    progress(`round ${round} of ${options.rounds}: ${cpuOf(site)} ms per node, floor ${cpuOf(floor)}`);
-  }
+  const { against } = options;
+  const rounds = await alternate(options.rounds, progress, {
+    ...(against && { baseline: () => runSite(newDirectory(), options, against) }),
+    site: () => runSite(newDirectory(), options),
+    floor: () => runFloor(newDirectory(), options),
+  });
   const medianOf = (figure: (round: Round) => number) => rounded(median(rounds.map(figure)));
   return {
     cpuMsPerNode: medianOf(({ site }) => cpuOf(site)),
     floorCpuMsPerNode: medianOf(({ floor }) => cpuOf(floor)),
     timesFloor: medianOf(({ site, floor }) => cpuOf(site) / cpuOf(floor)),
+    ...(against && { timesBaseline: medianOf(({ site, baseline }) => cpuOf(site) / cpuOf(baseline)) }),
     rounds,
   };
 }
 
-async function runSite(directory: string, options: BenchOptions): Promise<Side> {
+async function runSite(directory: string, options: BenchOptions, checkout?: string): Promise<Side> {
   const { fleet, profileDirectory } = options;
-  await using site = await Site.init(directory, fleet.groups);
+  await using site = await Site.init(directory, fleet.groups, checkout);
   for (const service of services) await site.start(service);
   const stopProfiles = profileDirectory === undefined ? undefined : startProfiles(site, profileDirectory);
   const costs = await provision(site, options, site.components, () => site.untilConfirmed(fleet.nodes));
@@ -114,6 +112,6 @@ async function provision(
   };
 }
 
-function cpuOf({ cpuMsPerNode }: Side): number {
-  return rounded(Object.values(cpuMsPerNode).reduce((sum, each) => sum + each, 0));
+function cpuOf(side: Side | undefined): number {
+  return rounded(Object.values(side?.cpuMsPerNode ?? {}).reduce((sum, each) => sum + each, 0));
 }

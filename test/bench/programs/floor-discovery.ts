@@ -15,7 +15,11 @@ import {
   NodeTunnelServiceService,
   type OpenTunnelRequest,
 } from '../../../shared/gen/slipway/discovery/v1/call_home.js';
-import { NodeReport, type ReportRequest } from '../../../shared/gen/slipway/discovery/v1/registry.js';
+import {
+  NodeReport,
+  type ReportRequest,
+  ReportType,
+} from '../../../shared/gen/slipway/discovery/v1/registry.js';
 import { toDuration } from '../../../shared/grpc/time.js';
 import { verifyNodeKey } from '../../../shared/trust/node-key.js';
 import { verifyReport, verifyStreamProof } from '../../../shared/trust/report-envelope.js';
@@ -24,6 +28,7 @@ import { type FloorEvent, floorService, startFloor } from '../site/floor.js';
 /** Discovery's defaults. */
 const heartbeatMs = 15_000;
 const reportIntervalMs = 10_000;
+const checkInIntervalMs = 300_000;
 const maxReportsPerSecond = 500;
 
 const { ports, ca, cert, key } = startFloor('discovery');
@@ -44,6 +49,7 @@ const callHome: CallHomeServiceServer['callHome'] = (call) => {
     heartbeatMs,
   );
   let boot: { readonly key: KeyObject; readonly certificateSha256: string } | undefined;
+  let intervalMs = 0;
   const onReport = (request: ReportRequest, nonceSignature?: Buffer) => {
     const { type, identity, nodeKey } = NodeReport.decode(request.report);
     boot ??= {
@@ -58,7 +64,9 @@ const callHome: CallHomeServiceServer['callHome'] = (call) => {
       streams.set(identity, stream);
     }
     reports++;
-    const nextReportIn = toDuration(Math.max(reportIntervalMs, (1000 * streams.size) / maxReportsPerSecond));
+    const backoffMs = type === ReportType.PROVISIONED ? Math.min(2 * intervalMs, checkInIntervalMs) : 0;
+    intervalMs = Math.max(backoffMs, reportIntervalMs, (1000 * streams.size) / maxReportsPerSecond);
+    const nextReportIn = toDuration(intervalMs);
     call.write({ message: { $case: 'accepted', value: { held: true, nextReportIn } } });
     watcher?.write({ type, identity, certificateSha256 });
   };

@@ -3,12 +3,13 @@
 import { execFile } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { parseDocument } from 'yaml';
 import { freePorts } from '../../../cli/launch/ports.js';
-import { builtFile, type ServiceName } from '../../../cli/launch/project.js';
+import { projectRoot, type ServiceName } from '../../../cli/launch/project.js';
 import { isReady, scrape } from '../../../cli/launch/scrape.js';
-import { launch, ServiceEndedError, type ServiceProcess } from '../../../cli/launch/service-process.js';
+import { type launch, ServiceEndedError, type ServiceProcess } from '../../../cli/launch/service-process.js';
 import { until } from '../../../cli/launch/until.js';
 import { sitePaths } from '../../../cli/site/layout.js';
 import type { Components } from '../process/usage.js';
@@ -43,16 +44,22 @@ export class Site implements AsyncDisposable {
   readonly ports: Readonly<Record<(typeof portNames)[number], number>>;
   /** By the name of the log file. */
   readonly #running = new Map<string, ServiceProcess>();
+  readonly #checkout: string;
   #paceMs = 0;
 
-  private constructor(directory: string, ports: Site['ports']) {
+  private constructor(directory: string, ports: Site['ports'], checkout: string) {
+    this.#checkout = checkout;
     this.directory = directory;
     this.ports = ports;
   }
 
-  /** Runs `slipway init`, then changes only the ports, `tls.groups` and `identify_timeout`. */
-  static async init(directory: string, groups: readonly string[]): Promise<Site> {
-    const site = new Site(directory, await freePorts(portNames));
+  /**
+   * Runs `slipway init`, then changes only the ports, `tls.groups` and `identify_timeout`.
+   *
+   * @param checkout the built checkout that supplies the command, the services and the nodes
+   */
+  static async init(directory: string, groups: readonly string[], checkout = projectRoot()): Promise<Site> {
+    const site = new Site(directory, await freePorts(portNames), checkout);
     await site.slipway('init', directory, '--host', '127.0.0.1', '--no-context');
     const { ports } = site;
     for (const service of services) {
@@ -78,7 +85,7 @@ export class Site implements AsyncDisposable {
   }
 
   /**
-   * Sets the interval of all reports. A node reports at report_interval for its first ten minutes. With equal
+   * Sets the interval of all reports. A new node's interval grows from report_interval. With equal
    * intervals, it starts at the pace of a fleet at rest, as long as that is at most 100 check-ins per second.
    */
   setPace(paceMs: number): void {
@@ -95,7 +102,7 @@ export class Site implements AsyncDisposable {
       SLIPWAY_TLS_KEY: this.path(sitePaths.certificates, 'operator-key.pem'),
       SLIPWAY_TLS_CA: this.path(sitePaths.certificates, 'ca.pem'),
     };
-    const command = [builtFile('cli/main.js'), ...args];
+    const command = [join(this.#checkout, 'dist/cli/main.js'), ...args];
     return (await promisify(execFile)(process.execPath, command, { env, maxBuffer: 1 << 28 })).stdout;
   }
 
@@ -178,7 +185,10 @@ export class Site implements AsyncDisposable {
 
   async #launch(name: string, service: ServiceName, args: readonly string[]): Promise<ServiceProcess> {
     await this.#running.get(name)?.end('SIGTERM');
-    const started = await launch({ service, args, logFile: this.path(`${name}.log`) });
+    const launcher: { launch: typeof launch } = await import(
+      pathToFileURL(join(this.#checkout, 'dist/cli/launch/service-process.js')).href
+    );
+    const started = await launcher.launch({ service, args, logFile: this.path(`${name}.log`) });
     this.#running.set(name, started);
     return started;
   }
