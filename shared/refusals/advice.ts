@@ -24,7 +24,7 @@ const adviceByReason = new Map(
     ARGUMENT_INVALID: "Check the agent's version and settings",
     CERTIFICATE_MISMATCH: 'Identify the sender: it used the boot ID of another machine',
     ENROLMENT_CLOSED:
-      'The store was restored or failed over, and may have lost bindings. Follow the recovery steps in docs/guides/bind-names.md, which end with "slipway identity open"',
+      'The store was restored or failed over, and may have lost bindings. Follow the recovery steps in docs/guides/back-up-and-restore.md, which end with "slipway identity open"',
     HANDSHAKE_FAILED:
       "Check the node's clock, that its token or ca file has this site's CA, and that it supports TLS 1.3. The agent's log has the exact cause",
     IDENTITY_NOT_ALLOWED:
