@@ -29,7 +29,7 @@ test(`updates the reachable ones of ${nodes} nodes, and the others when they ret
   onTestFinished(({ task }) => site.close(task.result?.state === 'fail'));
   const second = await freePorts(['nodes', 'watch']);
   const local = (port: number) => `127.0.0.1:${port}`;
-  site.configure('discovery', { interval: '30s', report_interval: '15s' });
+  site.configure('discovery', { interval: '30s', report_interval: '15s', check_in_interval: '15s' });
   site.configure('discovery', { listen_nodes: local(second.nodes), listen: local(second.watch) }, 'second');
   site.configure('provisioner', { discovery: [site.ports.watch, second.watch].map(local) });
   writeFileSync(site.path('rows.csv'), 'identity\nrow-1.test\n');

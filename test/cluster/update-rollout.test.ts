@@ -53,7 +53,12 @@ async function startSite(route: Route) {
   onTestFinished(({ task }) => site.close(task.result?.state === 'fail'));
   for (const [name, text] of Object.entries({ 'web.yaml': profiles, 'web.conf': 'old', motd: 'hello' }))
     writeFileSync(site.path(name), text);
-  site.configure('discovery', { interval: '30s', report_interval: '30s', trust_advertised_host: true });
+  site.configure('discovery', {
+    interval: '30s',
+    report_interval: '30s',
+    check_in_interval: '30s',
+    trust_advertised_host: true,
+  });
   const startMember = async (name: string) => {
     const { api, monitor } = await freePorts(['api', 'monitor']);
     const cluster = { name, url: database.url, lease: '5s' };

@@ -8,7 +8,10 @@ import { Site, slipway } from './site.js';
 test('forgets silent agents, enrols those that return with a valid token, and refuses the others', {
   timeout: 600_000,
 }, async () => {
-  const site = await Site.start({ SLIPWAY_HOLD: '1s' }, { SLIPWAY_REPORT_INTERVAL: '2s' });
+  const site = await Site.start(
+    { SLIPWAY_HOLD: '1s' },
+    { SLIPWAY_REPORT_INTERVAL: '2s', SLIPWAY_CHECK_IN_INTERVAL: '8s' },
+  );
   const inSite = (name: string) => join(site.directory, name);
   const tokenFor = async (name: string, ...flags: string[]) => {
     const trust = [

@@ -28,7 +28,12 @@ async function ageingSite(discoverySettings = {}) {
     FAKETIME_CACHE_DURATION: '1',
     FAKETIME_DONT_FAKE_MONOTONIC: '1',
   };
-  const site = await Site.start(time, { ...time, SLIPWAY_REPORT_INTERVAL: '1s', ...discoverySettings });
+  const site = await Site.start(time, {
+    ...time,
+    SLIPWAY_REPORT_INTERVAL: '1s',
+    SLIPWAY_CHECK_IN_INTERVAL: '2s',
+    ...discoverySettings,
+  });
   const path = (name: string) => join(site.directory, name);
   const image = (name: string) => join(site.root, 'image', name);
   for (const name of ['provisioning.jwt', 'certs/ca.pem']) cpSync(path(name), image(name));

@@ -47,7 +47,7 @@ export class KeySite {
     site.ports = ports;
     site.configure('discovery', {
       ...{ listen_nodes: `127.0.0.1:${ports.nodes}`, listen: `127.0.0.1:${ports.watch}`, monitor_port: 0 },
-      ...{ interval: '1s', report_interval: '1s' },
+      ...{ interval: '1s', report_interval: '1s', check_in_interval: '4s' },
     });
     site.configure('provisioner', {
       ...{
