@@ -190,7 +190,9 @@ async function makeToken(file: string, options: Options, terminal: Terminal): Pr
     terminal.err('without --ca: nodes need their own copy of the CA certificate to report over TLS\n');
   }
   if (options.default !== true) {
-    terminal.err('without --default: nodes enter provisioning mode only if their configuration enables it\n');
+    terminal.err(
+      "without --default: a node enters provisioning mode only if its configuration enables it, unless it runs Slipway's agent\n",
+    );
   }
 }
 
