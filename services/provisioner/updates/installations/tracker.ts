@@ -1,6 +1,6 @@
 // Makes a node's record follow the installation that the node reports, whether that is newer, older or unknown.
 
-import type { Clock } from '../../../../shared/async/clock.js';
+import { type Clock, sleep } from '../../../../shared/async/clock.js';
 import { Semaphore } from '../../../../shared/async/semaphore.js';
 import { messageOf } from '../../../../shared/errors.js';
 import type { CheckIn } from '../../../../shared/model/check-in.js';
@@ -19,7 +19,7 @@ import {
 } from '../../model/delivery-match.js';
 import type { EventSink } from '../../model/event.js';
 import type { SightedNode } from '../../model/node-event.js';
-import { installedRun, lastDeliveredRun, type NodeRecord } from '../../model/node-record.js';
+import { installedRun, isOpen, lastDeliveredRun, type NodeRecord } from '../../model/node-record.js';
 import type { Assessor } from './assessor.js';
 import type { Inspector } from './inspector.js';
 
@@ -40,6 +40,8 @@ interface Report extends NodeReport, Pick<CheckIn, 'installationDigest' | 'facts
   /** Set if the report is a check-in, and so did not come over the node's own connection. */
   readonly key?: string;
 }
+
+const readRetryMs = 10_000;
 
 export class InstallationTracker {
   readonly #options: TrackerOptions;
@@ -82,17 +84,15 @@ export class InstallationTracker {
 
   /** Returns false if the store failed, or if a later report or another provisioning has overtaken this one. */
   async follow(identity: Identity, report: Report): Promise<boolean> {
-    const { records, deliveries, assessor, owns } = this.#options;
+    const { records, assessor, owns, clock } = this.#options;
     const provisionedBy = records.get(identity)?.confirmed?.runId;
     this.#reading.set(identity, report);
-    const stored = await this.#reads
-      .use(() => deliveries.list(identity))
-      .catch((error: unknown) =>
-        this.#storeWarning.record(
-          () =>
-            `cannot read the deliveries of ${identity}; its next check-in tries again: ${messageOf(error)}`,
-        ),
-      );
+    let stored = await this.#readDeliveries(identity);
+    // The next check-in can come after the run's confirmation timeout.
+    while (stored === undefined && this.#confirmsOpenRun(identity, report)) {
+      await sleep(clock, readRetryMs);
+      if (this.#confirmsOpenRun(identity, report)) stored = await this.#readDeliveries(identity);
+    }
     if (this.#reading.get(identity) !== report) return false;
     this.#reading.delete(identity);
     const record = records.get(identity);
@@ -106,6 +106,24 @@ export class InstallationTracker {
 
   close(): void {
     this.#isClosed = true;
+  }
+
+  async #readDeliveries(identity: Identity): Promise<readonly Delivery[] | undefined> {
+    try {
+      return await this.#reads.use(() => this.#options.deliveries.list(identity));
+    } catch (error) {
+      this.#storeWarning.record(
+        () => `cannot read the deliveries of ${identity}; its next check-in tries again: ${messageOf(error)}`,
+      );
+      return undefined;
+    }
+  }
+
+  /** Returns true for a node's latest check-in if it reports a run that awaits its result. */
+  #confirmsOpenRun(identity: Identity, report: Report): boolean {
+    if (this.#isClosed || report.key === undefined || this.#reading.get(identity) !== report) return false;
+    const { update, renewal } = this.#options.records.get(identity) ?? {};
+    return [update, renewal].some((run) => isOpen(run) && run.runId === report.runId);
   }
 
   #apply(record: NodeRecord, stored: readonly Delivery[], report: Report): void {
