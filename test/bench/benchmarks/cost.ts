@@ -13,9 +13,12 @@ import { alternate } from '../sides/alternate.js';
 import { Site, services } from '../site/site.js';
 import { median, rounded } from '../statistics.js';
 
-/** Discovery's intervals and the nodes' ten minutes of repeats are shortened by this factor, which keeps the counts. */
+/**
+ * Discovery's intervals and the nodes' ten minutes of repeats are shortened by this factor. That keeps the counts, unless
+ * discovery is saturated and lengthens the intervals.
+ */
 const speed = 10;
-/** Without these, the JIT compiler would dominate the CPU time of a small fleet. */
+/** Without these warm-up nodes, the JIT compiler would dominate the CPU time of a small fleet. */
 const warmUp = { prefix: 'web-warm', nodes: 300, withinMs: 15_000 };
 /** The nodes' certificates have expired after this time, so no rate limit delays their renewal. */
 const expiryMs = 31 * 86_400_000;
@@ -59,6 +62,7 @@ async function runSide(directory: string, options: BenchOptions, checkout?: stri
   site.set('discovery', {
     report_interval: `${10 / speed}s`,
     check_in_interval: `${300 / speed}s`,
+    max_reports_per_second: 500 * speed,
     // Heartbeats belong to the cost at rest, which `fleet` measures.
     heartbeat_interval: '10m',
   });
@@ -86,7 +90,7 @@ async function runSide(directory: string, options: BenchOptions, checkout?: stri
   const update = await meter.untilAtRest('updates_total', { kind: 'UPDATE', result: 'CONFIRMED' });
 
   await meter.reset();
-  for (const pid of meter.pids) await read(pid, expiryMs);
+  for (const pid of meter.pids) await callInstruments(pid, { advanceClockMs: expiryMs });
   await meter.skipRest();
   const renewal = await meter.untilAtRest('updates_total', { kind: 'RENEWAL', result: 'CONFIRMED' });
   return { provision, update, renewal };
@@ -139,7 +143,7 @@ class CostMeter {
   }
 
   async #isAtRest(): Promise<boolean> {
-    const readings = await Promise.all(this.simulators.map((pid) => read(pid)));
+    const readings = await Promise.all(this.simulators.map((pid) => callInstruments(pid)));
     return readings.reduce((sum, { routineNodes }) => sum + routineNodes, 0) === this.#nodes;
   }
 
@@ -148,13 +152,13 @@ class CostMeter {
       cpuMs: Object.values(this.#usage.now).reduce((sum, { cpuMs }) => sum + cpuMs, 0),
     };
     for (const pid of this.pids)
-      for (const [name, count] of Object.entries((await read(pid)).counts))
+      for (const [name, count] of Object.entries((await callInstruments(pid)).counts))
         totals[name] = (totals[name] ?? 0) + count;
     return totals;
   }
 }
 
-async function read(pid: number, advanceClockMs = 0): Promise<Reading> {
+async function callInstruments(pid: number, { advanceClockMs = 0 } = {}): Promise<Reading> {
   const request = get({
     socketPath: join(tmpdir(), `${pid}.sock`),
     path: `/${advanceClockMs}`,

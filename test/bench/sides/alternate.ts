@@ -10,7 +10,8 @@ export async function alternate<Result>(
   const rounds: Record<string, Result>[] = [];
   for (let round = 1; round <= count; round++) {
     const results: Record<string, Result> = {};
-    for (const [name, run] of order.reverse()) {
+    order.reverse();
+    for (const [name, run] of order) {
       results[name] = await run();
       progress(`round ${round} of ${count}, ${name}: ${JSON.stringify(results[name])}`);
     }

@@ -33,7 +33,7 @@ function observe(object, method, observer) {
   });
 }
 
-/** Counts received gRPC messages, so that the sum over all processes has each message once. */
+/** Counts received gRPC messages. A tunnelled message counts once itself, and its frames count on each hop. */
 function countMessages() {
   const incomplete = new WeakMap();
   observe(Readable.prototype, 'push', (stream, chunk) => {

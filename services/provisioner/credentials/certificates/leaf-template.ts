@@ -1,5 +1,5 @@
-// Builds and signs node certificates with the X.509 library's ASN.1 types. Its certificate generator is several times
-// slower, because it parses every part again, and then the result.
+// Builds and signs node certificates with the X.509 library's ASN.1 types. The library's generator is several times
+// slower, because it parses each input and the finished certificate.
 
 import { hash, type KeyObject, sign } from 'node:crypto';
 import { isIP } from 'node:net';
