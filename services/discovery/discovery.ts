@@ -151,7 +151,7 @@ export class Discovery {
         this.#estimator,
       ),
       checkIns: new CheckInPacer(clock, config.check_in_interval, this.#estimator),
-      repeats: new RepeatBackoff({ clock, maxIntervalMs: config.check_in_interval, events: this.events }),
+      repeats: new RepeatBackoff({ maxIntervalMs: config.check_in_interval, events: this.events }),
       estimator: this.#estimator,
       sourceLimiter: new SourceRateLimiter(clock, config.max_reports_per_source),
       trustAdvertisedHost: config.trust_advertised_host,

@@ -3,9 +3,6 @@
 import type { RunId } from './identity.js';
 import type { Installation } from './installation.js';
 
-/** How long a configured node repeats the same content. It then stops, or marks its check-ins as routine. */
-export const repeatProvisionedMs = 600_000;
-
 export interface CheckIn {
   /** The last update or renewal that the node has activated since it was provisioned. */
   readonly updateRunId: RunId | undefined;

@@ -22,8 +22,6 @@ export const reportTypes = [
 export interface Reply {
   readonly leaseMs: number;
   readonly nextReportMs: number;
-  /** Set if the delay was lengthened because the node repeats its report. */
-  readonly isBackedOff?: true;
 }
 
 /** The fields that reports and announcements share. */

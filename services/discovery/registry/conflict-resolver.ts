@@ -43,9 +43,6 @@ export interface ConflictResolverOptions {
 /** The delay before the next probe, by the result of the last one. */
 const cooldownMs = { RETAINED: 5000, SILENT: 1000 } as const;
 
-/** How long the probes of a dialled incumbent must fail if backoff has postponed its next report. */
-const maxStallMs = 15_000;
-
 interface Contest {
   readonly identity: Identity;
   /** The announcement that gets the lease if the incumbent does not respond. */
@@ -55,8 +52,6 @@ interface Contest {
   notBefore: number;
   /** The incumbent's sequence number at the first of its consecutive failed probes. */
   silentAt: bigint | undefined;
-  /** The monotonic time of that probe. */
-  silentSince: number;
   readonly newcomers: Newcomers;
 }
 
@@ -170,15 +165,11 @@ export class ConflictResolver {
     const { candidate, silentAt } = contest;
     contest.silentAt = undefined;
     const lease = this.#handler.lease(contest.identity);
-    const now = this.#options.clock.monotonic();
-    if (silentAt === undefined || silentAt !== lease?.sequence) contest.silentSince = now;
-    const isProtected =
-      lease !== undefined &&
-      candidate !== undefined &&
-      this.#isProtected(lease, candidate, now - contest.silentSince);
+    const isProtected = lease !== undefined && candidate !== undefined && this.#isProtected(lease, candidate);
     // A report that arrived between two failed probes shows that the incumbent is alive.
     const responded = answered || (isProtected && silentAt !== undefined && lease.sequence > silentAt);
-    contest.notBefore = now + (responded ? cooldownMs.RETAINED : cooldownMs.SILENT);
+    contest.notBefore =
+      this.#options.clock.monotonic() + (responded ? cooldownMs.RETAINED : cooldownMs.SILENT);
     if (candidate === undefined || this.#options.signal.aborted) return;
     if (lease === undefined || lease.phase === 'GONE' || !holds(lease, probed)) {
       this.#decide(contest);
@@ -204,10 +195,9 @@ export class ConflictResolver {
    * One failed probe may only be a stall, so the incumbent keeps its lease until it has also missed a report. A
    * reboot at its address, and a move with its key, need no such wait. Nodes that call home share addresses.
    */
-  #isProtected(lease: Lease, candidate: Announcement, silentMs: number): boolean {
+  #isProtected(lease: Lease, candidate: Announcement): boolean {
     const isReboot = candidate.address === lease.address && !isCallHome(lease.address);
     if (isReboot || isSameBoot(lease, candidate) || isSuccessor(lease, candidate)) return false;
-    if (lease.reply.isBackedOff && !isCallHome(lease.address) && silentMs >= maxStallMs) return false;
     return !this.#handler.hasMissedReport(lease);
   }
 
@@ -235,7 +225,6 @@ export class ConflictResolver {
         state: 'IDLE',
         notBefore: 0,
         silentAt: undefined,
-        silentSince: 0,
         newcomers,
       };
       this.#contests.set(identity, contest);

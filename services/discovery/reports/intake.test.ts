@@ -33,7 +33,7 @@ function setUp(
       estimator,
     ),
     checkIns: new CheckInPacer(harness.clock, 300_000, estimator),
-    repeats: new RepeatBackoff({ clock: harness.clock, maxIntervalMs: 300_000, events }),
+    repeats: new RepeatBackoff({ maxIntervalMs: 300_000, events }),
     estimator,
     sourceLimiter: new SourceRateLimiter(harness.clock, options.perSource ?? 0),
     trustAdvertisedHost: false,
@@ -205,7 +205,7 @@ describe('a repeated PROVISIONED report', () => {
       }
       return seconds;
     };
-    return { ...site, boot, intervals };
+    return { ...site, intervals };
   }
 
   test.each([7430, 0])('doubles the interval up to that of check-ins, with port %d', async (port) => {
@@ -240,34 +240,14 @@ describe('a repeated PROVISIONED report', () => {
   });
 
   test('never gets less than the report interval', async () => {
-    const repeats = new RepeatBackoff({ clock: Date, maxIntervalMs: 1_000, events: { watchers: 1 } });
+    const repeats = new RepeatBackoff({ maxIntervalMs: 1_000, events: { watchers: 1 } });
     expect(await configuredNode({ checkIn }, { repeats }).intervals(3)).toEqual([10, 10, 10]);
   });
 
-  test('ends the lease of a node without check-ins soon after its last report', async () => {
-    const { intervals, harness } = configuredNode({});
-    expect(await intervals(7)).toEqual([10, 20, 40, 80, 160, 300, 10]);
-    await harness.advance(35_000);
-    expect(harness.registry.configuredCount).toBe(0);
-  });
-
-  test('keeps the report interval for a node that calls home without check-ins', async () => {
-    expect(await configuredNode({ port: 0 }).intervals(3)).toEqual([10, 10, 10]);
-  });
-
-  test.each(['dead', 'stalled'])(
-    'resolves a claim to the name of a %s node before its next report',
-    async (state) => {
-      const { intervals, harness, boot } = configuredNode({});
-      await intervals(6);
-      const newcomer = harness.boot('a', '10.0.0.2:7430');
-      const holder = () => harness.registry.leaseOf(boot.identity)?.bootId;
-      harness.report(newcomer, 'STARTUP');
-      await harness.advance(12_000);
-      expect(holder()).toBe(boot.bootId);
-      if (state === 'stalled') harness.prober.place(boot.address, boot);
-      await harness.advance(8_000);
-      expect(holder()).toBe(state === 'dead' ? newcomer.bootId : boot.bootId);
+  test.each([7430, 0])(
+    'keeps the report interval for a node that is not enrolled, with port %d',
+    async (port) => {
+      expect(await configuredNode({ port }).intervals(3)).toEqual([10, 10, 10]);
     },
   );
 });

@@ -97,8 +97,7 @@ export class Intake {
     const { registry, rateLimiter, checkIns, repeats } = this.#options;
     if (report.checkIn?.routine) return checkIns.reply(registry.checkingIn);
     const backoffMs = repeats.intervalMs(report, address, registry.leaseOf(report.identity));
-    // A repeat needs no slot, because the slot of the node's first reply has already spread the fleet.
-    if (backoffMs > this.reportIntervalMs) return { ...replyOf(backoffMs), isBackedOff: true };
-    return rateLimiter.reply(registry.reporting);
+    // A repeat needs no slot, because the first replies have already spread a large fleet.
+    return backoffMs > this.reportIntervalMs ? replyOf(backoffMs) : rateLimiter.reply(registry.reporting);
   }
 }

@@ -1,15 +1,11 @@
-// Exponential backoff for the PROVISIONED report that a node repeats after each boot, update and renewal.
+// Exponential backoff for the check-in that a node repeats after each boot, update and renewal.
 
 import { isDeepStrictEqual } from 'node:util';
-import type { Clock } from '../../../shared/async/clock.js';
-import { repeatProvisionedMs } from '../../../shared/model/check-in.js';
-import { isCallHome } from '../../../shared/model/route.js';
 import type { Report } from '../model/announcement.js';
 import { isSameBoot } from '../model/boot.js';
 import type { Lease } from '../registry/lease.js';
 
 export interface RepeatBackoffOptions {
-  readonly clock: Pick<Clock, 'now'>;
   readonly maxIntervalMs: number;
   readonly events: { readonly watchers: number };
 }
@@ -27,26 +23,21 @@ export class RepeatBackoff {
    * @param lease the identity's lease before the report is applied
    */
   intervalMs(report: Report, address: string, lease: Lease | undefined): number {
-    const { clock, maxIntervalMs, events } = this.#options;
+    const { maxIntervalMs, events } = this.#options;
     if (lease?.address !== address || !isRepeat(report, lease)) return 0;
     // Without a watcher, the confirmation exists only in this process, and a restart would lose it until the next report.
     if (events.watchers === 0) return 0;
     const { checkIn } = report;
+    // A node that is not enrolled holds its name only by reporting.
+    if (checkIn === undefined) return 0;
     // The provisioner starts a renewal, and retries one, only at a check-in.
-    if (checkIn?.renewalDue || checkIn?.outsideValidity) return 0;
-    if (checkIn === undefined) {
-      // Such a node may have no stream to probe, so its successor would have to wait for the whole interval.
-      if (isCallHome(address)) return 0;
-      // This is the node's last report, so its lease should end soon.
-      if (clock.now() - lease.firstSeen >= repeatProvisionedMs) return 0;
-    }
+    if (checkIn.renewalDue || checkIn.outsideValidity) return 0;
     return Math.min(2 * lease.reply.nextReportMs, maxIntervalMs);
   }
 }
 
 function isRepeat(report: Report, lease: Lease): boolean {
   return (
-    report.type === 'PROVISIONED' &&
     lease.phase === 'CONFIGURED' &&
     isSameBoot(lease, report) &&
     lease.provisionedEventId === report.eventId &&

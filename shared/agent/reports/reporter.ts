@@ -6,7 +6,7 @@ import { type BackoffOptions, backoffMs } from '../../async/backoff.js';
 import { type Clock, sleep } from '../../async/clock.js';
 import type { Random } from '../../async/random.js';
 import { RpcError } from '../../grpc/errors.js';
-import { type CheckIn, repeatProvisionedMs } from '../../model/check-in.js';
+import type { CheckIn } from '../../model/check-in.js';
 import type { Logger } from '../../telemetry/logger.js';
 import type { Provisioned, Registry, Report } from './report.js';
 
@@ -38,6 +38,9 @@ const backoff: BackoffOptions = { initialMs: 1_000, maxMs: 60_000, jitter: [0.1,
  * lower bound of that cap.
  */
 const minBackoffCapMs = 5_000;
+
+/** How long a configured node repeats the same content. It then stops, or marks its check-ins as routine. */
+const repeatProvisionedMs = 600_000;
 
 /** Bounds for the intervals and retry delays that discovery requests. */
 const minIntervalMs = 100;

@@ -1,6 +1,6 @@
 // Counts a node's reports with the default intervals, and checks that backoff loses no confirmation.
 
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import type { Report } from '../../../shared/agent/reports/report.js';
 import { Secret } from '../../../shared/trust/secret.js';
 import { Simulation } from '../simulation/simulation.js';
@@ -42,11 +42,30 @@ test('a node sends at most ten reports until it only checks in, also for a renew
   expect(reports.length - reports.findIndex(({ checkIn }) => checkIn?.renewalDue)).toBeLessThanOrEqual(10);
 });
 
-test('a dialled node without a key sends at most ten reports', async () => {
-  const { simulation, node, reports } = await open(false);
-  await simulation.advance(20 * minuteMs);
-  expect(simulation.confirmed(node)).toBe(true);
-  expect(reports.length).toBeLessThanOrEqual(10);
+test('a node without a key keeps its name across a restart of discovery', async () => {
+  const { simulation, node, events } = await open(false);
+  await simulation.advance(3 * minuteMs);
+  simulation.crashDiscovery();
+  await simulation.advance(30_000);
+  const newcomer = simulation.addNode(node.identity);
+  newcomer.start();
+  await simulation.advance(40_000);
+  expect(events).toContain('NODE_CONFLICT');
+  expect(simulation.confirmed(newcomer)).toBe(false);
+});
+
+test('an update is confirmed in time if the store recovers between two check-ins', async () => {
+  const { simulation, node, events } = await open(true);
+  await simulation.advance(minuteMs);
+  const request = { by: 'operator', force: true, revision: '', deadline: simulation.clock.now() + minuteMs };
+  void simulation.provisioner?.updater.request(node.identity, request);
+  await simulation.until(() => events.includes('UPDATE_FINISHED'), minuteMs);
+  const reads = vi.spyOn(simulation.keyedStore, 'get').mockRejectedValue(new Error('the store is down'));
+  await simulation.advance(90_000);
+  expect(events).not.toContain('UPDATE_CONFIRMED');
+  reads.mockRestore();
+  await simulation.until(() => events.includes('UPDATE_CONFIRMED'), 5 * minuteMs);
+  expect(events).not.toContain('UPDATE_FAILED');
 });
 
 test.for(

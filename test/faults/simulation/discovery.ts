@@ -88,7 +88,7 @@ export class SimulatedDiscovery {
       rateLimiter: new ReportRateLimiter(clock, { ...defaults.rateLimiter, reportIntervalMs }, estimator),
       estimator,
       checkIns: new CheckInPacer(clock, 300_000, estimator),
-      repeats: new RepeatBackoff({ clock, maxIntervalMs: 300_000, events: this.#log }),
+      repeats: new RepeatBackoff({ maxIntervalMs: 300_000, events: this.#log }),
       sourceLimiter: new SourceRateLimiter(clock, 0),
       trustAdvertisedHost: false,
       nodeNetworks: [],
