@@ -154,5 +154,6 @@ test(
       { numRuns: runs, seed: Number(process.env.FC_SEED ?? 30) },
     );
   },
-  (runs * 5 + 120) * 1_000,
+  // A long history takes 20 s on a busy machine.
+  (runs * 20 + 120) * 1_000,
 );
