@@ -90,7 +90,7 @@ export function addRolloutOptions(command: Command): Command {
     )
     .option(
       '--wait <DURATION>',
-      `count a node as failed if it takes longer (default: ${defaults.wait})`,
+      `count a node as failed if it takes longer, or as absent if it has not checked in (default: ${defaults.wait})`,
       parseTimeout,
     )
     .option('-y, --yes', 'do not ask for confirmation')
