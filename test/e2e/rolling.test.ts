@@ -1,6 +1,6 @@
 // Tests the rolling operations with real processes, TLS and mock nodes.
 
-import { readFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { freePorts } from '../../cli/launch/ports.js';
@@ -19,7 +19,7 @@ test('reprovisions, restarts and shuts down nodes from their records after a res
   const stack = await prepareStack({
     nodes: 5,
     helper,
-    provisioner: { restart_splay: '0s' },
+    provisioner: { restart_splay: '0s', helper_timeout: '2m' },
   });
   await stack.startAll();
   await untilConfirmed(stack, 5);
@@ -38,12 +38,18 @@ test('reprovisions, restarts and shuts down nodes from their records after a res
   expect((await fleetOf(stack)).records).toEqual(before);
 
   const stop = new AbortController();
-  const onOut = (out: string) => void (out.includes('2/5, batch 2') && setImmediate(() => stop.abort()));
-  const interrupted = await operate(stack, ['reprovision', '--all', '--batch', '2'], {
+  // The helper holds the second batch, so that the last node cannot begin before the interruption.
+  writeFileSync(join(folder, 'held'), `${before[2]?.identity}\n${before[3]?.identity}\n`);
+  const inputs = () => readFileSync(join(folder, 'inputs'), 'utf8').trim().split('\n');
+  const command = operate(stack, ['reprovision', '--all', '--batch', '2'], {
     answer: 'y',
     stop: stop.signal,
-    onOut,
   });
+  await expect.poll(inputs).toHaveLength(5 + 4);
+  stop.abort();
+  const interrupted = await command;
+  writeFileSync(join(folder, 'held'), '');
+  expect(interrupted.out).toContain('/5, batch 2');
   expect(interrupted.code).toBe(1);
   const [, continuation = ''] = /^ {2}slipway (.+)$/m.exec(interrupted.out) ?? [];
   expect(continuation).toBe(`reprovision --all --batch 2 --from ${before[4]?.identity}`);
@@ -52,10 +58,7 @@ test('reprovisions, restarts and shuts down nodes from their records after a res
   const disk = await nodesOnDisk(stack);
   expect(stateProblems(disk)).toEqual([]);
   expect([...disk.values()].map(({ configurations }) => configurations)).toEqual([2, 2, 2, 2, 2]);
-  const previous = readFileSync(join(folder, 'inputs'), 'utf8')
-    .trim()
-    .split('\n')
-    .map((line) => JSON.parse(line).previous?.run_id);
+  const previous = inputs().map((line) => JSON.parse(line).previous?.run_id);
   expect(new Set(previous)).toEqual(
     new Set([undefined, ...before.map(({ confirmedRunId }) => confirmedRunId)]),
   );
