@@ -14,6 +14,7 @@ import { ControlError } from '../../../services/provisioner/operator/control-err
 import { MemoryRecordStore } from '../../../services/provisioner/store/local/memory-record-store.js';
 import { ListNodeRecordsRequest, NodeState } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { HostState } from '../../../shared/gen/slipway/provisioner/v1/host.js';
+import { earliestExpiry } from '../../../shared/model/installation.js';
 import { silentLogger } from '../../../shared/telemetry/logger.js';
 import { identity } from '../../support/node-events.js';
 import type { SimulatedProvisioner } from '../simulation/provisioner.js';
@@ -101,6 +102,21 @@ function loggedFields(record: NodeRecord, now: number) {
   return logged;
 }
 
+/** The runs that were confirmed although a crash lost their RUN_FINISHED, which has the credentials' expiry. */
+const unfinishedRuns = new Set<string>();
+
+/** Adds the expiry of such a run, which only the node's check-in provides. */
+function withReportedExpiry(rebuilt: NodeRecord, { installation }: NodeRecord): NodeRecord {
+  const { run, confirmed } = rebuilt;
+  if (run !== undefined && run.runId === confirmed?.runId && run.outcome === undefined)
+    unfinishedRuns.add(run.runId);
+  if (installation === undefined || !unfinishedRuns.has(installation.runId)) return rebuilt;
+  const reported = earliestExpiry(installation.credentials) ?? 0;
+  // A later run's logged expiry replaces the reported one.
+  if (reported <= (rebuilt.credentialExpiresAt ?? 0)) return rebuilt;
+  return { ...rebuilt, credentialExpiresAt: reported };
+}
+
 async function checkReplay(
   { records }: SimulatedProvisioner,
   storage: SimulatedStorage,
@@ -123,7 +139,7 @@ async function checkReplay(
     const live = records.get(record.identity) as NodeRecord;
     // The log holds neither a call in flight, nor the state of a node that is sighted but has not been admitted.
     if (live.callInFlight !== undefined || (live.run === undefined && live.confirmed === undefined)) continue;
-    expect(loggedFields(record, now)).toEqual(loggedFields(live, now));
+    expect(loggedFields(withReportedExpiry(record, live), now)).toEqual(loggedFields(live, now));
   }
 }
 
@@ -154,6 +170,5 @@ test(
       { numRuns: runs, seed: Number(process.env.FC_SEED ?? 30) },
     );
   },
-  // A long history takes 20 s on a busy machine.
-  (runs * 20 + 120) * 1_000,
+  (runs * 5 + 120) * 1_000,
 );
