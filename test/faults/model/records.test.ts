@@ -137,9 +137,10 @@ async function checkReplay(
   }
   for (const record of rebuilt) {
     const live = records.get(record.identity) as NodeRecord;
+    const expected = withReportedExpiry(record, live);
     // The log holds neither a call in flight, nor the state of a node that is sighted but has not been admitted.
     if (live.callInFlight !== undefined || (live.run === undefined && live.confirmed === undefined)) continue;
-    expect(loggedFields(withReportedExpiry(record, live), now)).toEqual(loggedFields(live, now));
+    expect(loggedFields(expected, now)).toEqual(loggedFields(live, now));
   }
 }
 
