@@ -2,6 +2,7 @@
 
 import { expect, test, vi } from 'vitest';
 import type { Report } from '../../../shared/agent/reports/report.js';
+import type { Identity } from '../../../shared/model/identity.js';
 import { Secret } from '../../../shared/trust/secret.js';
 import { Simulation } from '../simulation/simulation.js';
 import { SimulatedStorage } from '../simulation/storage.js';
@@ -31,6 +32,11 @@ async function open(nodeKeys: boolean) {
   return { simulation, node, reports, events, untilRoutine };
 }
 
+function requestUpdate(simulation: Simulation, node: { identity: Identity }) {
+  const request = { by: 'operator', force: true, revision: '', deadline: simulation.clock.now() + minuteMs };
+  void simulation.provisioner?.updater.request(node.identity, request);
+}
+
 test('a node sends at most ten reports until it only checks in, also for a renewal', async () => {
   const { simulation, node, reports, events, untilRoutine } = await open(true);
   await untilRoutine();
@@ -57,8 +63,7 @@ test('a node without a key keeps its name across a restart of discovery', async 
 test('an update is confirmed in time if the store recovers between two check-ins', async () => {
   const { simulation, node, events } = await open(true);
   await simulation.advance(minuteMs);
-  const request = { by: 'operator', force: true, revision: '', deadline: simulation.clock.now() + minuteMs };
-  void simulation.provisioner?.updater.request(node.identity, request);
+  requestUpdate(simulation, node);
   await simulation.until(() => events.includes('UPDATE_FINISHED'), minuteMs);
   const reads = vi.spyOn(simulation.keyedStore, 'get').mockRejectedValue(new Error('the store is down'));
   await simulation.advance(90_000);
@@ -87,5 +92,24 @@ test.for(
     if (down !== 'the provisioner') simulation.crashDiscovery(15_000);
     await simulation.until(() => simulation.confirmed(node), minuteMs);
     expect(events).not.toContain('CONFIRMATION_MISSED');
+  },
+);
+
+test.for(['UPDATE', 'RENEWAL'])(
+  'a restarted provisioner confirms a run of kind %s that only another watcher saw',
+  async (kind) => {
+    const { simulation, node, reports, events, untilRoutine } = await open(true);
+    await untilRoutine();
+    simulation.discovery?.watch(undefined, () => {}, new AbortController().signal).catch(() => {});
+    if (kind === 'UPDATE') requestUpdate(simulation, node);
+    await simulation.until(() => events.includes('UPDATE_FINISHED'), 30 * minuteMs);
+    await simulation.advance(0);
+    expect(events).not.toContain('UPDATE_CONFIRMED');
+    simulation.crashProvisioner(6 * minuteMs);
+    await simulation.advance(6 * minuteMs);
+    const reportCount = reports.length;
+    await simulation.until(() => events.includes('UPDATE_CONFIRMED'), 6 * minuteMs);
+    expect(events).not.toContain('UPDATE_FAILED');
+    expect(reports).toHaveLength(reportCount);
   },
 );

@@ -82,7 +82,11 @@ export class InstallationTracker {
     return true;
   }
 
-  /** Returns false if the store failed, or if a later report or another provisioning has overtaken this one. */
+  /**
+   * Applies a report to the record. If a check-in confirms an open run, a failed read is retried until that run ends.
+   *
+   * @returns false if the store failed, or if a later report or another provisioning has overtaken this one
+   */
   async follow(identity: Identity, report: Report): Promise<boolean> {
     const { records, assessor, owns, clock } = this.#options;
     const provisionedBy = records.get(identity)?.confirmed?.runId;
