@@ -2,6 +2,7 @@
 
 import { execFileSync } from 'node:child_process';
 import { renameSync, rmSync } from 'node:fs';
+import pg from 'pg';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { eventEncoder } from '../../services/provisioner/api/convert-event.js';
 import type { EventStore } from '../../services/provisioner/history/events/log/event-store.js';
@@ -205,6 +206,33 @@ describe('the log ID', () => {
       ]);
     },
   );
+
+  it('changes if a restore is repeated after a deadlock with a reader', async () => {
+    const { name, url, stores, file, logId } = await dumped();
+    await stores.close();
+    const reader = new pg.Client({
+      host: postgres().folder,
+      port: postgres().port,
+      user: 'postgres',
+      database: name,
+    });
+    await reader.connect();
+    onTestFinished(() => reader.end());
+    // The session whose timeout ends first is aborted, and that must be the restore.
+    await reader.query(`alter database ${name} set deadlock_timeout = '5s'`);
+    await reader.query("set deadlock_timeout = '1min'; begin; select from slipway_lab.log_head");
+    const deadlock = async () => {
+      await expect.poll(() => postgres().sql(name, 'select from pg_locks where not granted')).toHaveLength(1);
+      await reader.query('select from slipway_lab.events; commit');
+    };
+    await Promise.all([
+      postgres().restore(name, file, ['--clean', '--if-exists', '--single-transaction']),
+      deadlock(),
+    ]);
+    const { events } = await open(url);
+    expect(events.logId).not.toBe(logId);
+    expect(await identities(events)).toEqual(['kept']);
+  });
 
   it('changes if the head row is updated by hand', async () => {
     const { name, stores, logId } = await dumped();

@@ -146,7 +146,16 @@ export class PostgresServer implements AsyncDisposable {
 
   /** Restores a dump with pg_restore. By default, it drops and recreates the dumped objects. */
   async restore(database: string, file: string, options = ['--clean', '--if-exists']): Promise<void> {
-    await this.#run('pg_restore', [...this.#connection, ...options, '--dbname', database, file]);
+    for (let attempt = 1; ; attempt++) {
+      try {
+        await this.#run('pg_restore', [...this.#connection, ...options, '--dbname', database, file]);
+        return;
+      } catch (error) {
+        // With --clean, PostgreSQL can abort the restore to end a deadlock with a running member.
+        const isDeadlock = options.includes('--clean') && String(error).includes('deadlock detected');
+        if (!isDeadlock || attempt === 3) throw error;
+      }
+    }
   }
 
   /** Starts an asynchronous standby of this server. The caller disposes of it. */
