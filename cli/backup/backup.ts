@@ -43,7 +43,7 @@ export function defineBackup(backup: Command, terminal: Terminal): void {
       "\nWithout connection options, it uses the site's own address and operator certificate.",
     )
     .action(async (name: string, options: Options) => {
-      const site = findSite(options, terminal.env);
+      const site = findSite(options, terminal);
       const file = await checkDestination(expandHome(name, terminal.env), site, options);
       const staging = mkdtempSync(join(dirname(file), stagingPrefix));
       await writeBackup({ site, file, staging }, options, terminal).finally(() =>

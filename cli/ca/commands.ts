@@ -19,7 +19,7 @@ import { CommandError } from '../command-error.js';
 import { addConnectionOptions, type ConnectionOptions } from '../connection/options.js';
 import { createAuthorities } from '../init/authorities.js';
 import { siteFile } from '../site/files.js';
-import { findSite, type SiteChoice, siteOption } from '../site/find.js';
+import { findSite, type SiteChoice, siteAt, siteOption } from '../site/find.js';
 import { sitePaths } from '../site/layout.js';
 import type { Terminal } from '../terminal.js';
 import { fetchCas } from './loaded.js';
@@ -69,7 +69,7 @@ async function trustedText(options: Options, terminal: Terminal): Promise<string
   if (options.provisioner !== undefined) return fromProvisioner(options, terminal);
   let hasSite = false;
   try {
-    const file = configFileOf(options, terminal.env);
+    const file = configFileOf(options, terminal);
     hasSite = true;
     return await fromFiles(file, options, terminal);
   } catch (error) {
@@ -101,17 +101,19 @@ function knownHostsLines(keys: readonly string[]): string {
 }
 
 /** Returns undefined if the environment has the settings or names their file, as in a container. */
-function configFileOf({ config, ...choice }: Options, env: Terminal['env']): string | undefined {
-  const isInEnvironment = Object.keys(env).some((name) => /^SLIPWAY_(?:CONFIG$|CERTIFICATES_)/.test(name));
+function configFileOf({ config, ...choice }: Options, terminal: Terminal): string | undefined {
+  const isInEnvironment = Object.keys(terminal.env).some((name) =>
+    /^SLIPWAY_(?:CONFIG$|CERTIFICATES_)/.test(name),
+  );
   if (config !== undefined || (isInEnvironment && (choice.site ?? choice.context) === undefined))
     return config;
-  return siteFile(findSite(choice, env), sitePaths.provisioner);
+  return siteFile(findSite(choice, terminal), sitePaths.provisioner);
 }
 
 async function sshLinesOf({ ssh_ca_key: path }: CertificateSettings): Promise<string> {
   if (path === undefined) throw new Error('certificates.ssh_ca_key is not set');
   const key = sshPublicKeyOf(parseSshAuthority(readTextFile(path, maxFileBytes.tls)));
-  const site = ignoreErrors(() => findSite({ site: dirname(path) }, {}));
+  const site = ignoreErrors(() => siteAt(dirname(path)));
   const both = site === undefined ? [] : sshKeysOf(readRotations(site).at(-1));
   return knownHostsLines(both.includes(key) ? both : [key]);
 }

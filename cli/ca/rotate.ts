@@ -79,7 +79,7 @@ export function defineRotate(ca: Command, terminal: Terminal): void {
     .option('-y, --yes', 'confirm that outside clients, images and operators are ready')
     .option('--again', 'start a rotation of a CA that has been rotated before');
   addConnectionOptions(command, 'provisioner').action(async (named: CaKind[], options: Options) => {
-    const site = findSite(options, terminal.env);
+    const site = findSite(options, terminal);
     const rotations = readRotations(site);
     const last = rotations.at(-1);
     const open = last?.step === 'finish' ? undefined : last;

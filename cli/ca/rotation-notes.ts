@@ -50,7 +50,7 @@ export function checklist(site: string, rotation: Rotation, step: Step): string[
 
 /** Returns the colleagues who have an unrevoked certificate from the old CA, and none from the new one. */
 function colleaguesOfOldCa(site: string, rotation: Rotation): string[] {
-  const opened = ignoreErrors(() => openSite({ site }, {}));
+  const opened = ignoreErrors(() => openSite(site));
   if (opened === undefined) return [];
   const revoked = opened.revocationFiles.map((path) => ignoreErrors(() => readFileSync(path, 'utf8'))).join();
   const holders = holdersOf(opened, () => {}).filter(

@@ -24,10 +24,10 @@ export function addStatementsOptions(command: Command): Command {
 }
 
 /** @throws UsageError if no file is named and there is no site */
-export function statementsPath({ statements, ...choice }: StatementsChoice, { env }: Terminal): string {
+export function statementsPath({ statements, ...choice }: StatementsChoice, terminal: Terminal): string {
   return statements === undefined
-    ? siteFile(findSite(choice, env), caStatementsFile)
-    : expandHome(statements, env);
+    ? siteFile(findSite(choice, terminal), caStatementsFile)
+    : expandHome(statements, terminal.env);
 }
 
 /** @throws UsageError */

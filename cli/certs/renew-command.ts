@@ -49,7 +49,7 @@ export function defineRenew(certs: Command, terminal: Terminal): void {
     );
 }
 
-function locate(choice: SiteChoice, { env }: Terminal): Pick<RenewOptions, 'directory' | 'site'> {
+function locate(choice: SiteChoice, terminal: Terminal): Pick<RenewOptions, 'directory' | 'site'> {
   const named = choice.site && resolve(choice.site);
   if (named && !isSite(named) && existsSync(pathsOf(named, 'ca').certificate)) {
     const parent = dirname(named);
@@ -58,7 +58,7 @@ function locate(choice: SiteChoice, { env }: Terminal): Pick<RenewOptions, 'dire
       site: isSite(parent) && named === join(parent, sitePaths.certificates) ? parent : undefined,
     };
   }
-  const site = findSite(choice, env);
+  const site = findSite(choice, terminal);
   return { directory: join(site, sitePaths.certificates), site };
 }
 

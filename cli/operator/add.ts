@@ -27,7 +27,7 @@ import { contextOf } from '../init/context.js';
 import { jsonDocument } from '../json/print.js';
 import { quoteWord } from '../launch/quote.js';
 import { layoutOf, mounts, siteFile } from '../site/files.js';
-import type { SiteChoice } from '../site/find.js';
+import { findSite, type SiteChoice } from '../site/find.js';
 import { ports, sitePaths } from '../site/layout.js';
 import type { Terminal } from '../terminal.js';
 import { readReportAddress } from '../user-data/site.js';
@@ -44,7 +44,7 @@ export async function addOperator(name: string, options: AddOptions, terminal: T
   if (!isContextName(name)) throw new UsageError(`invalid name: expected ${contextNameRule}`);
   if (/^(?:discovery|provisioner|[0-9a-f]{64})$/i.test(name))
     throw new UsageError(`${name} would be mistaken for a service or a key hash; choose another name`);
-  const site = openSite(options, terminal.env);
+  const site = openSite(findSite(options, terminal));
   // Adding a name again renews it, and must not widen its access.
   const earlier = holdersOf(site, terminal.err).filter((each) => each.name === name);
   const role =

@@ -17,7 +17,7 @@ export type ListOptions = ConnectionOptions & SiteChoice & { readonly json?: tru
 
 /** Needs the site's files or the provisioner, and warns if it has only one of them. */
 export async function listOperators(options: ListOptions, terminal: Terminal): Promise<void> {
-  const site = connectedSite(options, terminal.env);
+  const site = connectedSite(options, terminal);
   const warn = (error: unknown) => {
     if (site === undefined) throw error;
     terminal.err(`warning: some revocations may be missing: ${printable(messageOf(error))}\n`);

@@ -36,7 +36,7 @@ const outages = [
 
 /** @throws CommandError unless every service, the store and the site's files have the revocation */
 export async function revokeOperator(who: string, options: RevokeOptions, terminal: Terminal): Promise<void> {
-  const site = connectedSite(options, terminal.env);
+  const site = connectedSite(options, terminal);
   const files = site?.revocationFiles ?? [];
   const selection = await select(who, site, terminal);
   const { enforcedBy, unconfirmed } = await withOperators(

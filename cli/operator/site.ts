@@ -4,7 +4,6 @@ import type { X509Certificate } from 'node:crypto';
 import { existsSync, readdirSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { z } from 'zod';
-import type { Environment } from '../../client/contexts.js';
 import { readConfigFile } from '../../shared/config/config-file.js';
 import { ignoreErrors } from '../../shared/errors.js';
 import { maxFileBytes, readTextFile } from '../../shared/files/text-file.js';
@@ -19,6 +18,7 @@ import { type ConnectionOptions, type Peer, resolveTarget } from '../connection/
 import { layoutOf, siteFile } from '../site/files.js';
 import { findSite, type SiteChoice } from '../site/find.js';
 import { issuedDirectory, sitePaths } from '../site/layout.js';
+import type { Terminal } from '../terminal.js';
 
 export interface Holder {
   readonly name: string;
@@ -45,9 +45,8 @@ const settingsSchema = z.object({
   tls: z.object({ ca: text, roles: roleLists.catch({}) }).catch({ roles: {} }),
 });
 
-/** @throws UsageError if there is no site; ConfigError if its settings cannot be read */
-export function openSite(choice: SiteChoice, env: Environment): OperatorSite {
-  const directory = findSite(choice, env);
+/** @throws ConfigError if the site's settings cannot be read */
+export function openSite(directory: string): OperatorSite {
   const read = (service: Peer) => {
     const path = siteFile(directory, sitePaths[service]);
     const settings = settingsSchema.parse(readConfigFile({ path, namedBy: undefined }).settings);
@@ -76,11 +75,11 @@ export function openSite(choice: SiteChoice, env: Environment): OperatorSite {
  */
 export function connectedSite(
   options: ConnectionOptions & SiteChoice,
-  env: Environment,
+  { env, err }: Terminal,
 ): OperatorSite | undefined {
   const ca = ignoreErrors(() => resolveTarget('provisioner', options, { env, err: () => {} }))?.tls?.ca;
   const open = (choice: SiteChoice) => {
-    const site = openSite(choice, env);
+    const site = openSite(findSite(choice, { env, err }));
     const keys = certificatesIn(site.caFile).map(keySha256);
     if (ca === undefined || certificatesIn(ca).some((each) => keys.includes(keySha256(each)))) return site;
     throw new UsageError(

@@ -1,11 +1,16 @@
 // Finds a site that `slipway init` created.
 
+import { realpathSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { Option } from 'commander';
 import { Contexts, type Environment } from '../../client/contexts.js';
+import { ignoreErrors } from '../../shared/errors.js';
 import { expandHome } from '../../shared/files/home.js';
+import { maxFileBytes, readTextFile } from '../../shared/files/text-file.js';
+import { printable } from '../../shared/telemetry/printable.js';
 import { UsageError } from '../command-error.js';
-import { isSite, layoutOf } from './files.js';
+import type { Terminal } from '../terminal.js';
+import { isSite, layoutOf, siteFile } from './files.js';
 import { sitePaths, systemDirectory } from './layout.js';
 
 export interface SiteChoice {
@@ -23,26 +28,59 @@ export function siteOption(): Option {
 
 /**
  * Returns the absolute path of the named site. Otherwise tries the working directory, the selected context's
- * directory and /etc/slipway.
+ * directory and /etc/slipway. Warns if the caller named no site or context, and a context leads to a copy of the site.
  *
  * @throws UsageError if there is none; SettingsError if the context is unusable
  */
-export function findSite({ site, context }: SiteChoice, env: Environment): string {
-  const choose = (): string => {
-    if (site !== undefined) return resolve(expandHome(site, env));
-    if (context === undefined && isSite('.')) return resolve();
-    const name = context ?? (env.SLIPWAY_CONTEXT?.trim() || Contexts.of(env)?.currentName());
-    if (name === undefined) return systemDirectory;
-    const { tls_ca: ca } = Contexts.required(env).read(name);
-    if (ca === undefined)
-      throw new UsageError(`the context ${name} does not lead to a site. Pass --site DIR.`);
-    return resolve(ca, '../..');
-  };
-  const directory = choose();
+export function findSite({ site, context }: SiteChoice, { env, err }: Pick<Terminal, 'env' | 'err'>): string {
+  if (site !== undefined) return siteAt(expandHome(site, env));
+  const isHere = isSite('.');
+  const named = context ?? (isHere ? undefined : env.SLIPWAY_CONTEXT?.trim() || undefined);
+  if (named !== undefined) return siteOfContext(named, env);
+  const directory = isHere ? siteAt('.') : currentSite(env);
+  warnOfCopies(directory, env, err);
+  return directory;
+}
+
+function currentSite(env: Environment): string {
+  const name = Contexts.of(env)?.currentName();
+  return name === undefined ? siteAt(systemDirectory) : siteOfContext(name, env);
+}
+
+function siteOfContext(name: string, env: Environment): string {
+  const { tls_ca: ca } = Contexts.required(env).read(name);
+  if (ca === undefined) throw new UsageError(`the context ${name} does not lead to a site. Pass --site DIR.`);
+  return siteAt(resolve(ca, '../..'));
+}
+
+/** Returns the site that a directory holds. @throws UsageError if there is none */
+export function siteAt(path: string): string {
+  const directory = resolve(path);
   // The provisioner's directory in a compose site looks like a flat site.
   if (layoutOf(dirname(directory)) === 'compose') return dirname(directory);
   if (isSite(directory)) return directory;
   throw new UsageError(
     `found no site: ${directory} has no ${sitePaths.provisioner}. Run this command on the site's host, and pass --site with the directory that "slipway init" created.`,
   );
+}
+
+/**
+ * A restore into another directory keeps the current context, in case the restore is a drill. That context still
+ * connects to the restored services, so nothing else would show that a command uses the old files.
+ */
+function warnOfCopies(site: string, env: Environment, err: Terminal['err']): void {
+  for (const name of ignoreErrors(() => Contexts.required(env).names()) ?? []) {
+    const other = ignoreErrors(() => siteOfContext(name, env));
+    if (other === undefined || !ignoreErrors(() => areCopies(site, other))) continue;
+    err(
+      `warning: using ${printable(site)}, but ${printable(other)} (context ${name}) may be a copy of this site. If the services use that copy, discard this command's result, and repeat it with --site. To end this warning, select the right context and remove the other (see "slipway context --help").\n`,
+    );
+  }
+}
+
+/** Compares the keys that verify tokens, which a CA rotation does not change. */
+function areCopies(one: string, other: string): boolean {
+  const keyOf = (site: string) =>
+    readTextFile(siteFile(site, sitePaths.publicKey), maxFileBytes.tls, { regularOnly: true }).trim();
+  return realpathSync(one) !== realpathSync(other) && keyOf(one) === keyOf(other);
 }

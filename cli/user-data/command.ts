@@ -120,7 +120,7 @@ export function defineUserData(command: Command, terminal: Terminal): void {
 async function printUserData(options: Options, terminal: Terminal): Promise<void> {
   const { env } = terminal;
   const notify = (line: string) => terminal.err(`${printable(line)}\n`);
-  const site = findSite(options, env);
+  const site = findSite(options, terminal);
   const { secret, ca, cert } = readSite(site, env);
   const expand = (path: string | undefined) => path && expandHome(path, env);
   const agent = agentSettings(site, expand(options.agentConfig), options.managed ?? false);
