@@ -67,10 +67,19 @@ test('approves a machine, shows its key and configuration, and sorts, exports an
     .textContent();
   expect((await operate(stack, ['identity', 'pending'])).out).toContain(`${name}  ${fingerprint}`);
   await expectAccessible(page);
-  await button(page, `Approve ${name}`).click();
+  // The browser emits a dialog's close event later, which must not dismiss the next dialog.
+  await button(page, `Retire ${name}`).click();
+  await expectText(page.getByRole('dialog')).toContain(`Retire ${name}?`);
+  await page.evaluate(`new Promise((resolve) => {
+    const dialog = document.querySelector('dialog');
+    dialog.addEventListener('close', () => resolve());
+    dialog.close();
+    document.querySelector('[aria-label="Approve ${name}"]').click() })`);
   await expectText(page.getByRole('dialog')).toContain(fingerprint);
   await expectAccessible(page);
   await page.getByRole('dialog').getByRole('button', { name: 'Approve' }).click();
+  // The other rows move when this one leaves the table.
+  await button(page, `Approve ${name}`).waitFor({ state: 'detached' });
   await confirm(page, 'Retire new-00002.swarm.local', 'Retire');
   await expectText(region(page, 'Bound and retired names')).toMatch(
     /Bound Approved by operator .* Retired Retired by operator/,

@@ -47,7 +47,9 @@ export function App(): JSX.Element {
   const id = query.get('id') ?? '';
   const title = (page === 'node' && id) || titles[page];
   const isLive = connection.state === 'live';
-  const onAction = isLive && overview?.caller.canOperate ? setPrompt : undefined;
+  // The copy gives each dialog its own key. A close event can arrive after the next dialog has opened.
+  const ask = (next: Prompt): void => setPrompt({ ...next });
+  const onAction = isLive && overview?.caller.canOperate ? ask : undefined;
 
   useEffect(() => {
     document.title = [title, overview?.site, 'Slipway'].filter(Boolean).join(' · ');
@@ -113,10 +115,11 @@ export function App(): JSX.Element {
       </main>
       {prompt !== undefined && (
         <ActionDialog
+          key={prompt}
           prompt={prompt}
           paused={overview?.paused ?? false}
           onDone={setNotice}
-          onClose={() => setPrompt(undefined)}
+          onClose={() => setPrompt((current) => (current === prompt ? undefined : current))}
         />
       )}
       <div role="status">{notice !== '' && <p class="toast">{notice}</p>}</div>
