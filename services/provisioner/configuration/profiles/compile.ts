@@ -218,6 +218,7 @@ class Compiler {
       throw new ProfileError(
         `${this.#context.locate(path)}: ${path[0]} cannot use facts or labels, because a node can report anything; use match, data or vars`,
       );
+    template.hideLabels();
     if (template.literal === undefined) this.samples.set(template, managedSamples[key] ?? 'sample');
     return template;
   }

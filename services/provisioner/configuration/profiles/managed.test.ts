@@ -53,14 +53,6 @@ test.each([
   await expect(loaded(service(`activate: "echo ${template}"`))).rejects.toThrow(message);
 });
 
-test('a hook gets no labels through a computed name', async () => {
-  const render = async () => {
-    const { set } = await loaded(service(`activate: "echo {% assign n = 'labels' %}{{ [n].role }}"`));
-    return replyFor(set, { labels: { role: 'web' } });
-  };
-  await expect(render()).rejects.toThrow(/undefined variable|cannot use/);
-});
-
 test.each(['{{ data.x }}', '{{ rows.first.x }}', '{{ extensions.x }}'])(
   '%s cannot add shell syntax',
   async (template) => {

@@ -47,6 +47,7 @@ export class Template {
   readonly #text: string;
   readonly #parsed: ParsedTemplate | undefined;
   readonly #locate: Locate;
+  #hidesLabels = false;
 
   /** @param parsed undefined if the text has no Liquid markup */
   constructor(text: string, parsed: ParsedTemplate | undefined, use: Use, locate: Locate) {
@@ -64,6 +65,11 @@ export class Template {
   /** Returns true if it reads one of these variables, such as `facts`. */
   reads(...names: readonly string[]): boolean {
     return this.#parsed?.references.some(({ name }) => names.includes(name)) ?? false;
+  }
+
+  /** Withholds the node's labels. A check with {@link reads} is not enough, because it misses a computed name. */
+  hideLabels(): void {
+    this.#hidesLabels = true;
   }
 
   /** @throws ProfileError with the file and line */
@@ -89,8 +95,7 @@ export class Template {
       identity,
       extensions,
       tpm,
-      // The compiler rejects a command that reads labels, but the parser can miss a reference.
-      labels: use === 'command' ? undefined : labels,
+      labels: this.#hidesLabels ? undefined : labels,
       // The first use of the facts parses them, which can take longer than the rendering.
       facts: this.reads('facts') ? variables.facts : undefined,
       data: typedRow(data, table, use),
@@ -138,14 +143,11 @@ function typedRow(
     return value.at(table?.rows.get(row?.identity as Identity)?.line ?? 0);
   };
   return Object.fromEntries(
-    Object.entries(row ?? {}).map(([column, cell]) => [
-      column,
+    Object.entries(row ?? {}).map(([column, cell]) => {
+      const value = typedValue(cell, table?.types.get(column)) ?? emptyNumber(column);
       // A cell must not become shell syntax. Only vars may, because they are written in the same file as the command.
-      trusted(
-        typedValue(cell, table?.types.get(column)) ?? emptyNumber(column),
-        use === 'command' ? 'text' : use,
-      ),
-    ]),
+      return [column, use === 'command' ? value : trusted(value, use)];
+    }),
   );
 }
 
