@@ -1,7 +1,7 @@
 // Lists all commands in the order of `--help`. Each command's module is loaded on demand, to keep startup fast.
 
 import type { Command } from 'commander';
-import { serviceCommand } from './services/commands.js';
+import { serviceCommand } from './commands/services/commands.js';
 import type { Terminal } from './terminal.js';
 
 /** Adds options and an action to a command. `args` is the whole command line. */
@@ -26,62 +26,62 @@ export const commandTable: readonly CommandGroup[] = [
       entry(
         'init <DIR>',
         'Create credentials and configuration for a new site',
-        async () => (await import('./init/command.js')).defineInit,
+        async () => (await import('./commands/init/command.js')).defineInit,
       ),
       entry(
         'user-data',
         'Print user data with a limited token for new machines',
-        async () => (await import('./user-data/command.js')).defineUserData,
+        async () => (await import('./commands/user-data/command.js')).defineUserData,
       ),
       entry(
         'status',
         "Show the site's health and what needs attention",
-        async () => (await import('./status/command.js')).defineStatus,
+        async () => (await import('./commands/status/command.js')).defineStatus,
       ),
       entry(
         'fleet',
         'List every node with its state and any failure',
-        async () => (await import('./fleet/command.js')).defineFleet,
+        async () => (await import('./commands/fleet/command.js')).defineFleet,
       ),
       entry(
         'why <ID>',
         "Explain one node's state and what to do about it",
-        async () => (await import('./hosts/show.js')).defineWhy,
+        async () => (await import('./commands/hosts/show.js')).defineWhy,
       ),
       entry(
         'ui',
         'Open a live dashboard in the browser',
-        async () => (await import('./ui/command.js')).defineUi,
+        async () => (await import('./commands/ui/command.js')).defineUi,
       ),
       entry(
         'identity',
         'Approve, list, retire and forget machines',
-        async () => (await import('./identity/command.js')).defineIdentity,
+        async () => (await import('./commands/identity/command.js')).defineIdentity,
       ),
       entry(
         'profiles',
         'Check profiles and show what they give a node',
-        async () => (await import('./profiles/commands.js')).defineProfiles,
+        async () => (await import('./commands/profiles/commands.js')).defineProfiles,
       ),
       entry(
         'plan [ID]',
         'Show what an update would change on each node',
-        async () => (await import('./plan/command.js')).definePlan,
+        async () => (await import('./commands/plan/command.js')).definePlan,
       ),
       entry(
         'update [ID]',
         'Send configured nodes their current configuration',
-        async () => (await import('./control/hosts.js')).defineUpdate,
+        async () => (await import('./commands/control/hosts.js')).defineUpdate,
       ),
       entry(
         'rollout',
         'List, follow, stop and resume rollouts',
-        async () => (await import('./rollout/manage.js')).defineRollout,
+        async () => (await import('./commands/rollout/command.js')).defineRollout,
       ),
       entry(
         'backup <FILE>',
         "Save a site's settings, keys, profiles and store",
-        async () => (await import('./backup/backup.js')).defineBackup,
+        async () => (await import('./commands/backup/command.js')).defineBackup,
       ),
     ],
   },
@@ -91,32 +91,32 @@ export const commandTable: readonly CommandGroup[] = [
       entry(
         'pause [MESSAGE]',
         'Pause provisioning',
-        async () => (await import('./control/pause.js')).definePause,
+        async () => (await import('./commands/control/pause.js')).definePause,
       ),
       entry(
         'resume [MESSAGE]',
         'Resume provisioning',
-        async () => (await import('./control/pause.js')).defineResume,
+        async () => (await import('./commands/control/pause.js')).defineResume,
       ),
       entry(
         'provision [ID]',
         'Provision nodes now',
-        async () => (await import('./control/hosts.js')).defineProvision,
+        async () => (await import('./commands/control/hosts.js')).defineProvision,
       ),
       entry(
         'reprovision [ID]',
         'Return configured nodes to provisioning mode',
-        async () => (await import('./control/hosts.js')).defineReprovision,
+        async () => (await import('./commands/control/hosts.js')).defineReprovision,
       ),
       entry(
         'restart [ID]',
         "Restart nodes' agents",
-        async () => (await import('./control/hosts.js')).defineRestart,
+        async () => (await import('./commands/control/hosts.js')).defineRestart,
       ),
       entry(
         'shutdown [ID]',
         "Stop nodes' agents",
-        async () => (await import('./control/hosts.js')).defineShutdown,
+        async () => (await import('./commands/control/hosts.js')).defineShutdown,
       ),
     ],
   },
@@ -126,43 +126,47 @@ export const commandTable: readonly CommandGroup[] = [
       entry(
         'demo',
         'Provision simulated nodes on this machine',
-        async () => (await import('./demo/command.js')).defineDemo,
+        async () => (await import('./commands/demo/command.js')).defineDemo,
       ),
       entry(
         'restore <FILE> <DIR>',
         'Restore a site from a backup',
-        async () => (await import('./backup/restore.js')).defineRestore,
+        async () => (await import('./commands/restore/command.js')).defineRestore,
       ),
       entry(
         'context',
         'Save and select connection settings',
-        async () => (await import('./context/commands.js')).defineContext,
+        async () => (await import('./commands/context/commands.js')).defineContext,
       ),
       entry(
         'operator',
         'Add, list and revoke operators and viewers',
-        async () => (await import('./operator/commands.js')).defineOperator,
+        async () => (await import('./commands/operator/commands.js')).defineOperator,
       ),
       entry(
         'config',
         'Validate configuration files',
-        async () => (await import('./config/commands.js')).defineConfig,
+        async () => (await import('./commands/config/commands.js')).defineConfig,
       ),
-      entry('ca', 'Show, create and replace CAs', async () => (await import('./ca/commands.js')).defineCa),
+      entry(
+        'ca',
+        'Show, create and replace CAs',
+        async () => (await import('./commands/ca/commands.js')).defineCa,
+      ),
       entry(
         'certs',
         "Renew a site's certificates, or create development ones",
-        async () => (await import('./certs/commands.js')).defineCerts,
+        async () => (await import('./commands/certs/commands.js')).defineCerts,
       ),
       entry(
         'keys',
         'Create ed25519 keys for signing tokens',
-        async () => (await import('./keys/commands.js')).defineKeys,
+        async () => (await import('./commands/keys/commands.js')).defineKeys,
       ),
       entry(
         'token',
         'Create, view and verify tokens',
-        async () => (await import('./token/commands.js')).defineToken,
+        async () => (await import('./commands/token/commands.js')).defineToken,
       ),
     ],
   },
@@ -185,12 +189,12 @@ export const commandTable: readonly CommandGroup[] = [
       entry(
         'version',
         'Show the versions of this command and the provisioner',
-        async () => (await import('./version/command.js')).defineVersion,
+        async () => (await import('./commands/version/command.js')).defineVersion,
       ),
       entry(
         'completion <SHELL>',
         'Print the completion script for bash, zsh or fish',
-        async () => (await import('./completion/command.js')).defineCompletion,
+        async () => (await import('./commands/completion/command.js')).defineCompletion,
       ),
     ],
   },
@@ -200,43 +204,47 @@ export const commandTable: readonly CommandGroup[] = [
       entry(
         'events',
         'List or follow provisioning events',
-        async () => (await import('./events/command.js')).defineEvents,
+        async () => (await import('./commands/events/command.js')).defineEvents,
       ),
       entry(
         'cluster',
         "Show a cluster's members and their share of the nodes",
-        async () => (await import('./cluster/command.js')).defineCluster,
+        async () => (await import('./commands/cluster/command.js')).defineCluster,
       ),
       entry(
         'webhooks',
         'Show, test and unblock webhooks',
-        async () => (await import('./webhooks/command.js')).defineWebhooks,
+        async () => (await import('./commands/webhooks/command.js')).defineWebhooks,
       ),
-      entry('helper', 'Test the helper', async () => (await import('./helper/commands.js')).defineHelper),
+      entry(
+        'helper',
+        'Test the helper',
+        async () => (await import('./commands/helper/commands.js')).defineHelper,
+      ),
       entry(
         'hosts',
         "List the scheduler's queue, runs, holds and backoffs",
-        async () => (await import('./hosts/list.js')).defineHosts,
+        async () => (await import('./commands/hosts/list.js')).defineHosts,
       ),
       entry(
         'host <ID>',
         "Show one node's scheduling details and recent runs",
-        async () => (await import('./hosts/show.js')).defineHost,
+        async () => (await import('./commands/hosts/show.js')).defineHost,
       ),
       entry(
         'release <ID>',
         'Drop a node from the scheduler until its next sighting',
-        async () => (await import('./control/hosts.js')).defineRelease,
+        async () => (await import('./commands/control/hosts.js')).defineRelease,
       ),
       entry(
         'nodes',
         'List what discovery sees in provisioning mode',
-        async () => (await import('./nodes/commands.js')).defineNodes,
+        async () => (await import('./commands/nodes/commands.js')).defineNodes,
       ),
       entry(
         'discover',
         'Run a discovery cycle now',
-        async () => (await import('./nodes/commands.js')).defineDiscover,
+        async () => (await import('./commands/nodes/commands.js')).defineDiscover,
       ),
     ],
   },

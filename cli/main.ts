@@ -32,5 +32,6 @@ process.exitCode = await runSlipway(args, {
   onStop: (callback) => {
     for (const signal of stopSignals) process.once(signal, callback);
   },
-  runService: async (name, flags) => (await import('./services/run.js')).runService(name, flags, process),
+  runService: async (name, flags) =>
+    (await import('./commands/services/run.js')).runService(name, flags, process),
 });

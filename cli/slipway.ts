@@ -64,7 +64,7 @@ function withHelpAsFlag(args: readonly string[]): readonly string[] {
 
 /** Serves the scripts of `slipway completion`. */
 async function complete(typed: readonly string[], terminal: Terminal): Promise<void> {
-  const { completionLines } = await import('./completion/candidates.js');
+  const { completionLines } = await import('./commands/completion/candidates.js');
   const before = typed.slice(0, -1);
   // A leading --context has no command yet, so its value is completed as for any command that connects.
   const isLeadingContext = before.length === 1 && before[0] === '--context';

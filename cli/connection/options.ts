@@ -11,8 +11,8 @@ import {
 } from '../../client/settings.js';
 import { durationMs } from '../../shared/config/durations.js';
 import { printable } from '../../shared/telemetry/printable.js';
+import { parseTimeout } from '../options/parsers.js';
 import type { Terminal } from '../terminal.js';
-import { parseTimeout } from '../text/option-parsers.js';
 
 export type { Peer };
 

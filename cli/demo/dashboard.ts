@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
 import { connect } from '../../client/index.js';
 import { messageOf } from '../../shared/errors.js';
-import { ServiceEndedError } from '../launch/service-process.js';
-import type { Stack } from '../launch/stack.js';
 import { serveDashboard } from '../ui/serve.js';
+import { ServiceEndedError } from './launch/service-process.js';
+import type { Stack } from './launch/stack.js';
 import { type DemoOptions, hasTour } from './options.js';
 import { runTour } from './tour.js';
 

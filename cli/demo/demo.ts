@@ -2,11 +2,11 @@
 
 import { setTimeout as wait } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
-import { projectRoot } from '../launch/project.js';
-import { quoteWord } from '../launch/quote.js';
-import { ServiceEndedError } from '../launch/service-process.js';
-import { Stack } from '../launch/stack.js';
+import { quoteWord } from '../../shared/process/shell-words.js';
+import { projectRoot } from '../files/project-root.js';
 import { ProgressDisplay, type Screen } from './display.js';
+import { ServiceEndedError } from './launch/service-process.js';
+import { Stack } from './launch/stack.js';
 import { prepareMixedFleet } from './mixed-fleet.js';
 import { type DemoOptions, hasTour } from './options.js';
 import { writeProfiles } from './profiles.js';

@@ -2,7 +2,7 @@
 
 import { join } from 'node:path';
 import { writeAtomically } from '../files/write.js';
-import { authorityFiles, createAuthorities } from '../init/authorities.js';
+import { authorityFiles, createAuthorities } from '../site/certs/authorities.js';
 
 /** A simulated node's role depends on the last digit of its number. */
 const profiles = `profiles:

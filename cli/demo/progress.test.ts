@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { Samples } from '../launch/scrape.js';
+import { Samples } from './launch/scrape.js';
 import { initialProgress, ProgressTracker, readProgress } from './progress.js';
 
 const scraped = new Samples(`

@@ -4,8 +4,8 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { messageOf } from '../../shared/errors.js';
-import type { Stack } from '../launch/stack.js';
 import { followDemo, prepareDemo } from './demo.js';
+import type { Stack } from './launch/stack.js';
 import { type DemoOptions, parseDemoOptions, UsageError, usage } from './options.js';
 import { summaryLines } from './summary.js';
 

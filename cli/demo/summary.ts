@@ -1,7 +1,7 @@
 // Formats the demo's final summary, with an example of each failure reason from the provisioner's log.
 
 import { printable } from '../../shared/telemetry/printable.js';
-import { summariseLines } from '../text/multiline.js';
+import { summariseLines } from '../presentation/text/multiline.js';
 import type { Progress } from './progress.js';
 
 export interface DemoResult {

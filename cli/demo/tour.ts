@@ -4,9 +4,9 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Client } from '../../client/index.js';
 import { count } from '../../shared/text.js';
-import type { Stack } from '../launch/stack.js';
-import { mintToken } from '../launch/trust.js';
-import { until } from '../launch/until.js';
+import type { Stack } from './launch/stack.js';
+import { mintToken } from './launch/trust.js';
+import { until } from './launch/until.js';
 import { faultFile, reliableNodes } from './mixed-fleet.js';
 import { editWebProfile } from './profiles.js';
 

@@ -13,10 +13,10 @@ import { fromDuration } from '../../shared/grpc/time.js';
 import { CommandError, exitCodes, SilentExitError } from '../command-error.js';
 import { type Connection, withProvisioner } from '../connection/connect.js';
 import type { ConnectionOptions } from '../connection/options.js';
-import { jsonDocument } from '../json/print.js';
+import { operationOf, stateOf } from '../presentation/describe/rollouts.js';
+import { jsonDocument } from '../presentation/json/print.js';
+import { type View, viewOf } from '../presentation/text/view.js';
 import type { Terminal } from '../terminal.js';
-import { type View, viewOf } from '../text/view.js';
-import { operationOf, stateOf } from './names.js';
 import { commandFrom, RolloutReport } from './report.js';
 
 export type Call = Connection<unknown>['call'];

@@ -8,15 +8,15 @@ import {
   RolloutOperation,
   RolloutResult,
 } from '../../shared/gen/slipway/provisioner/v1/rollouts.js';
+import { quoteWord } from '../../shared/process/shell-words.js';
 import { printable } from '../../shared/telemetry/printable.js';
 import { count } from '../../shared/text.js';
-import { failedProfile } from '../describe/attention.js';
-import { quoteWord } from '../launch/quote.js';
-import { enumName } from '../text/enum-name.js';
-import { colourise } from '../text/style.js';
-import { formatClock } from '../text/time.js';
-import type { View } from '../text/view.js';
-import { resultOf, totalsOf } from './names.js';
+import { failedProfile } from '../presentation/describe/attention.js';
+import { resultOf, totalsOf } from '../presentation/describe/rollouts.js';
+import { enumName } from '../presentation/text/enum-name.js';
+import { colourise } from '../presentation/text/style.js';
+import { formatClock } from '../presentation/text/time.js';
+import type { View } from '../presentation/text/view.js';
 
 const barWidth = 24;
 const clearLine = '\r\u001b[K';

@@ -12,9 +12,9 @@ import { printable } from '../../shared/telemetry/printable.js';
 import { count } from '../../shared/text.js';
 import { CommandError } from '../command-error.js';
 import type { Connection } from '../connection/connect.js';
-import { filterOf } from '../fleet/filter.js';
-import { fetchPlan } from '../plan/fetch.js';
-import { movesToHelperWithoutDryRun, restoreAdvice, sectionOf } from '../plan/groups.js';
+import { fetchPlan } from '../connection/plan.js';
+import { filterOf } from '../options/node-filter.js';
+import { movesToHelperWithoutDryRun, restoreAdvice, sectionOf } from '../presentation/plan/groups.js';
 import type { Terminal } from '../terminal.js';
 
 export interface UpdateSelection {

@@ -1,11 +1,13 @@
 // Reads the settings of a site that may be damaged or incomplete.
 
+import { join } from 'node:path';
 import { agentSchema } from '../../services/agent/config.js';
 import { discoverySchema } from '../../services/discovery/config.js';
 import { provisionerSchema } from '../../services/provisioner/config.js';
 import { readConfigFile } from '../../shared/config/config-file.js';
 import { resolvePaths } from '../../shared/config/paths.js';
 import { ConfigError } from '../../shared/config-error.js';
+import { UsageError } from '../command-error.js';
 import { siteFile } from './files.js';
 import { sitePaths } from './layout.js';
 
@@ -29,4 +31,14 @@ export function readSettings(site: string, program: keyof typeof schemas): Reado
     if (error instanceof ConfigError) return new Map();
     throw error;
   }
+}
+
+/** Returns the `discovery` setting of the site's own agent, which has the host that `init` was given. */
+export function readReportAddress(directory: string): unknown {
+  const path = join(directory, sitePaths.agent);
+  const { discovery } = readConfigFile({ path, namedBy: undefined }).settings;
+  if (discovery !== undefined) return discovery;
+  throw new UsageError(
+    `found no discovery address in ${path}. Set discovery in the file for --agent-config.`,
+  );
 }

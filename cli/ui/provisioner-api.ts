@@ -11,9 +11,9 @@ import type { ProvisionerServiceService } from '../../shared/gen/slipway/provisi
 import { RolloutServiceService } from '../../shared/gen/slipway/provisioner/v1/rollouts.js';
 import { WebhookServiceService } from '../../shared/gen/slipway/provisioner/v1/webhooks.js';
 import { type Connection, withProvisioner } from '../connection/connect.js';
+import { extraTimeoutMs } from '../connection/extra.js';
 import type { ConnectionOptions } from '../connection/options.js';
-import { watch } from '../events/watch.js';
-import { extraTimeoutMs } from '../status/extras.js';
+import { watch } from '../connection/watch.js';
 import type { Terminal } from '../terminal.js';
 
 /** One function for each RPC that the dashboard uses. They reject with a CommandError. */

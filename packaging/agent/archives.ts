@@ -15,8 +15,8 @@ import {
 import { tmpdir } from 'node:os';
 import { basename, join, resolve } from 'node:path';
 import { gzipSync } from 'node:zlib';
-import { projectRoot } from '../../cli/launch/project.js';
-import type { PackageFormat } from '../../cli/user-data/package-name.js';
+import { projectRoot } from '../../cli/files/project-root.js';
+import type { PackageFormat } from '../../shared/agent/package-name.js';
 import { bundleAgent } from './bundle.js';
 import { PackagingError, type Runtime } from './runtime.js';
 

@@ -3,7 +3,7 @@
 import { cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { build } from 'esbuild';
-import { projectRoot } from '../../cli/launch/project.js';
+import { projectRoot } from '../../cli/files/project-root.js';
 
 /** Bundled CommonJS dependencies expect these two names, which ES modules lack. */
 const commonJsShim = `import { createRequire as __createRequire } from 'node:module';

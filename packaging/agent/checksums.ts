@@ -4,7 +4,7 @@ import { createHash } from 'node:crypto';
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { writeAtomically } from '../../cli/files/write.js';
-import { checksumFile, parsePackageName } from '../../cli/user-data/package-name.js';
+import { checksumFile, parsePackageName } from '../../shared/agent/package-name.js';
 import { readOrEmpty } from '../../shared/files/text-file.js';
 
 /**

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Command, Option } from 'commander';
 import { CommandError } from '../../cli/command-error.js';
-import { projectRoot } from '../../cli/launch/project.js';
+import { projectRoot } from '../../cli/files/project-root.js';
 import { productVersion } from '../../shared/telemetry/version.js';
 import { buildPackages, isInstalled } from './archives.js';
 import { writeChecksums } from './checksums.js';

@@ -5,7 +5,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { freePorts } from '../../cli/launch/ports.js';
+import { freePorts } from '../../cli/demo/launch/ports.js';
 import { slipway, testFolder } from '../support/fakes/fake-terminal.js';
 import { launchChromium } from './chromium.js';
 import { nginx, startNginx } from './nginx.js';

@@ -3,8 +3,8 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
-import { builtFile } from '../../cli/launch/project.js';
-import type { Stack } from '../../cli/launch/stack.js';
+import { builtFile } from '../../cli/demo/launch/programs.js';
+import type { Stack } from '../../cli/demo/launch/stack.js';
 
 export interface UiProcess {
   readonly url: string;

@@ -2,8 +2,8 @@
 
 import { appendFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
-import { freePorts } from '../../cli/launch/ports.js';
-import { scrape } from '../../cli/launch/scrape.js';
+import { freePorts } from '../../cli/demo/launch/ports.js';
+import { scrape } from '../../cli/demo/launch/scrape.js';
 import { shareOf } from '../../services/provisioner/cluster/placement.js';
 import { size } from '../fleets/sizes.js';
 import { Machine, routes } from '../support/e2e/node-keys/machine.js';

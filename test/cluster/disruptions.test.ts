@@ -1,7 +1,7 @@
 // Provisions a fleet with three provisioners while they and PostgreSQL are killed, frozen, cut off and restarted.
 
 import { expect, test } from 'vitest';
-import { until } from '../../cli/launch/until.js';
+import { until } from '../../cli/demo/launch/until.js';
 import { partitionOf } from '../../services/provisioner/model/partition.js';
 import { Event, EventType } from '../../shared/gen/slipway/provisioner/v1/events.js';
 import { size } from '../fleets/sizes.js';

@@ -1,8 +1,8 @@
 // Tests limited tokens and approvals across the members of a cluster.
 
 import { assert, expect, onTestFinished, test } from 'vitest';
-import { freePorts } from '../../cli/launch/ports.js';
-import { scrape } from '../../cli/launch/scrape.js';
+import { freePorts } from '../../cli/demo/launch/ports.js';
+import { scrape } from '../../cli/demo/launch/scrape.js';
 import { shareOf } from '../../services/provisioner/cluster/placement.js';
 import { eventually } from '../support/e2e/node-keys/program.js';
 import { collect, KeySite } from '../support/e2e/node-keys/site.js';

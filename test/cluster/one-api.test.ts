@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { status } from '@grpc/grpc-js';
 import { expect, onTestFinished, test } from 'vitest';
-import { builtFile } from '../../cli/launch/project.js';
+import { builtFile } from '../../cli/demo/launch/programs.js';
 import { shareOf } from '../../services/provisioner/cluster/placement.js';
 import { partitionOf } from '../../services/provisioner/model/partition.js';
 import { MemberState, PeerServiceClient } from '../../shared/gen/slipway/provisioner/v1/cluster.js';

@@ -3,8 +3,8 @@
 import { X509Certificate } from 'node:crypto';
 import { rmSync } from 'node:fs';
 import { type TestContext, test } from 'vitest';
-import { freePorts } from '../../cli/launch/ports.js';
-import { scrape } from '../../cli/launch/scrape.js';
+import { freePorts } from '../../cli/demo/launch/ports.js';
+import { scrape } from '../../cli/demo/launch/scrape.js';
 import { shareOf } from '../../services/provisioner/cluster/placement.js';
 import { routes } from '../support/e2e/node-keys/machine.js';
 import { ProfiledNode, profilesOnly } from '../support/e2e/node-keys/profiled-node.js';

@@ -2,7 +2,7 @@
 
 import { X509Certificate } from 'node:crypto';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
-import { until } from '../../cli/launch/until.js';
+import { until } from '../../cli/demo/launch/until.js';
 import { ComposeProject, type ComposeService, dashboardPort, findCompose } from './compose.js';
 
 const command = findCompose();

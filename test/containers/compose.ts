@@ -2,9 +2,9 @@
 
 import { execFile, spawnSync } from 'node:child_process';
 import { promisify } from 'node:util';
-import { freePorts as reservePorts } from '../../cli/launch/ports.js';
-import { projectRoot } from '../../cli/launch/project.js';
-import { type Samples, scrape } from '../../cli/launch/scrape.js';
+import { freePorts as reservePorts } from '../../cli/demo/launch/ports.js';
+import { type Samples, scrape } from '../../cli/demo/launch/scrape.js';
+import { projectRoot } from '../../cli/files/project-root.js';
 
 const run = promisify(execFile);
 

@@ -4,8 +4,8 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { z } from 'zod';
-import { reasonMeanings } from '../../cli/describe/reasons.js';
-import { projectRoot } from '../../cli/launch/project.js';
+import { projectRoot } from '../../cli/files/project-root.js';
+import { reasonMeanings } from '../../cli/presentation/describe/reasons.js';
 import { profilesSchema } from '../../services/provisioner/configuration/profiles/schema.js';
 import {
   adviceByReason,

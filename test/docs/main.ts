@@ -2,7 +2,7 @@
 
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { projectRoot } from '../../cli/launch/project.js';
+import { projectRoot } from '../../cli/files/project-root.js';
 import { generatedPages } from './generated.js';
 
 for (const { path, current, expected } of generatedPages()) {

@@ -4,7 +4,7 @@
 import { type ClientHttp2Session, type ClientHttp2Stream, connect, constants } from 'node:http2';
 import { type ServiceError, status } from '@grpc/grpc-js';
 import { expect, onTestFinished, test } from 'vitest';
-import type { Stack } from '../../cli/launch/stack.js';
+import type { Stack } from '../../cli/demo/launch/stack.js';
 import {
   EventType,
   type ProvisioningEventServiceClient,

@@ -6,8 +6,9 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { parse } from 'yaml';
-import { builtFile, projectRoot } from '../../cli/launch/project.js';
-import { until } from '../../cli/launch/until.js';
+import { builtFile } from '../../cli/demo/launch/programs.js';
+import { until } from '../../cli/demo/launch/until.js';
+import { projectRoot } from '../../cli/files/project-root.js';
 import { processesWith } from '../support/e2e/processes.js';
 import { testHelper } from '../support/e2e/workspace.js';
 import { slipway } from '../support/fakes/fake-terminal.js';
@@ -41,7 +42,7 @@ function run(command: string, args: readonly string[]): Demo {
 }
 
 function startDemo(...flags: string[]): Demo {
-  const follow = pathToFileURL(builtFile('cli/launch/follow-launcher.js')).href;
+  const follow = pathToFileURL(builtFile('cli/demo/launch/follow-launcher.js')).href;
   return run(process.execPath, ['--import', follow, builtFile('cli/demo/main.js'), ...flags]);
 }
 

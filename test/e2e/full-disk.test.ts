@@ -7,9 +7,9 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { credentials, status } from '@grpc/grpc-js';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { builtFile } from '../../cli/launch/project.js';
-import type { Stack } from '../../cli/launch/stack.js';
-import { until } from '../../cli/launch/until.js';
+import { builtFile } from '../../cli/demo/launch/programs.js';
+import type { Stack } from '../../cli/demo/launch/stack.js';
+import { until } from '../../cli/demo/launch/until.js';
 import { GapReason } from '../../shared/gen/slipway/provisioner/v1/events.js';
 import {
   type LogStatus,

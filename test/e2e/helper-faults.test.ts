@@ -2,8 +2,8 @@
 
 import { randomUUID } from 'node:crypto';
 import { expect, test } from 'vitest';
-import type { Stack } from '../../cli/launch/stack.js';
-import { until } from '../../cli/launch/until.js';
+import type { Stack } from '../../cli/demo/launch/stack.js';
+import { until } from '../../cli/demo/launch/until.js';
 import { untilConfirmed } from '../support/e2e/confirmed.js';
 import { peakMemoryMiB, processesWith } from '../support/e2e/processes.js';
 import { prepareStack, testHelper } from '../support/e2e/workspace.js';

@@ -2,8 +2,8 @@
 // @module-tag extended
 
 import { expect, onTestFinished, test } from 'vitest';
-import type { Stack } from '../../cli/launch/stack.js';
-import { until } from '../../cli/launch/until.js';
+import type { Stack } from '../../cli/demo/launch/stack.js';
+import { until } from '../../cli/demo/launch/until.js';
 import { announce } from '../support/e2e/announce.js';
 import { prepareKeylessStack, testHelper } from '../support/e2e/workspace.js';
 import { FakeNodes } from '../support/fakes/fake-nodes.js';

@@ -7,8 +7,8 @@ import { release } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
-import { builtFile } from '../../cli/launch/project.js';
-import { until } from '../../cli/launch/until.js';
+import { builtFile } from '../../cli/demo/launch/programs.js';
+import { until } from '../../cli/demo/launch/until.js';
 import { testFolder } from '../support/fakes/fake-terminal.js';
 
 test('the three commands confirm this machine and write only the site and its context', async () => {

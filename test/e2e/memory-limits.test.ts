@@ -8,7 +8,7 @@ import type { ClientHttp2Session } from 'node:http2';
 import { gzipSync } from 'node:zlib';
 import { status } from '@grpc/grpc-js';
 import { expect, test } from 'vitest';
-import { freePorts } from '../../cli/launch/ports.js';
+import { freePorts } from '../../cli/demo/launch/ports.js';
 import { ProvisionHostRequest } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { startPeer } from '../integration/peers.js';
 import { prepareKeylessStack, testHelper } from '../support/e2e/workspace.js';

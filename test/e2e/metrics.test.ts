@@ -1,8 +1,8 @@
 // Checks the metrics that real processes expose, and that the shipped alerts and dashboard query them correctly.
 
 import { expect, test } from 'vitest';
-import type { Stack } from '../../cli/launch/stack.js';
-import { until } from '../../cli/launch/until.js';
+import type { Stack } from '../../cli/demo/launch/stack.js';
+import { until } from '../../cli/demo/launch/until.js';
 import { untilConfirmed } from '../support/e2e/confirmed.js';
 import { exampleHelper, prepareKeylessStack, prepareStack, testHelper } from '../support/e2e/workspace.js';
 import {

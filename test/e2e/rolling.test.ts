@@ -3,8 +3,8 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { freePorts } from '../../cli/launch/ports.js';
-import { quoteWord } from '../../cli/launch/quote.js';
+import { freePorts } from '../../cli/demo/launch/ports.js';
+import { quoteWord } from '../../shared/process/shell-words.js';
 import { fleetOf, operate, untilConfirmed } from '../support/e2e/fleet-command.js';
 import { launchNode } from '../support/e2e/lone-node.js';
 import { nodesOnDisk, stateProblems } from '../support/e2e/nodes-on-disk.js';

@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test } from 'vitest';
-import type { Stack } from '../../cli/launch/stack.js';
-import { until } from '../../cli/launch/until.js';
+import type { Stack } from '../../cli/demo/launch/stack.js';
+import { until } from '../../cli/demo/launch/until.js';
 import { announce } from '../support/e2e/announce.js';
 import { untilCommitted } from '../support/e2e/confirmed.js';
 import { nodesOnDisk } from '../support/e2e/nodes-on-disk.js';

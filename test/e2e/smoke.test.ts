@@ -2,7 +2,7 @@
 
 import { execFile } from 'node:child_process';
 import { expect, test } from 'vitest';
-import { projectRoot } from '../../cli/launch/project.js';
+import { projectRoot } from '../../cli/files/project-root.js';
 import { processesWith } from '../support/e2e/processes.js';
 
 test('npm run demo confirms all 25 nodes and leaves no process behind', async ({ signal }) => {

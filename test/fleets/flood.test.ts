@@ -4,7 +4,7 @@
 import { randomBytes, randomUUID } from 'node:crypto';
 import { setInterval as every } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
-import type { Stack } from '../../cli/launch/stack.js';
+import type { Stack } from '../../cli/demo/launch/stack.js';
 import { openCompactToken } from '../support/e2e/compact-tokens.js';
 import { untilConfirmed } from '../support/e2e/confirmed.js';
 import { linesOf } from '../support/e2e/json-log.js';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { Stack } from '../../cli/launch/stack.js';
+import type { Stack } from '../../cli/demo/launch/stack.js';
 import { untilCommitted, untilConfigured } from '../support/e2e/confirmed.js';
 import { credentialProblems } from '../support/e2e/credentials-on-disk.js';
 import { linesOf } from '../support/e2e/json-log.js';

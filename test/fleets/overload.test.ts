@@ -2,7 +2,7 @@
 // @module-tag extended
 
 import { expect, onTestFinished, test } from 'vitest';
-import { until } from '../../cli/launch/until.js';
+import { until } from '../../cli/demo/launch/until.js';
 import { ReportingFleet } from '../bench/overload/fleet.js';
 import { Observer } from '../bench/overload/observer.js';
 import type { Phase } from '../bench/overload/phase.js';

@@ -7,8 +7,8 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import type { Stack } from '../../cli/launch/stack.js';
-import { until } from '../../cli/launch/until.js';
+import type { Stack } from '../../cli/demo/launch/stack.js';
+import { until } from '../../cli/demo/launch/until.js';
 import { sleep, systemClock } from '../../shared/async/clock.js';
 import { untilConfigured } from '../support/e2e/confirmed.js';
 import { credentialsOf } from '../support/e2e/credentials-on-disk.js';

@@ -4,9 +4,9 @@
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { quoteWord } from '../../cli/launch/quote.js';
-import type { Stack } from '../../cli/launch/stack.js';
-import { until } from '../../cli/launch/until.js';
+import type { Stack } from '../../cli/demo/launch/stack.js';
+import { until } from '../../cli/demo/launch/until.js';
+import { quoteWord } from '../../shared/process/shell-words.js';
 import { type FleetJson, fleetOf, operate, untilConfirmed } from '../support/e2e/fleet-command.js';
 import { nodesOnDisk, stateProblems } from '../support/e2e/nodes-on-disk.js';
 import { prepareStack, testHelper } from '../support/e2e/workspace.js';

@@ -6,7 +6,7 @@ import { randomBytes } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import type { Stack } from '../../cli/launch/stack.js';
+import type { Stack } from '../../cli/demo/launch/stack.js';
 import { startAnotherSwarm } from '../support/e2e/another-swarm.js';
 import { isSignedBy, issuerInChain, openCompactToken, publicKeyOf } from '../support/e2e/compact-tokens.js';
 import { untilConfirmed } from '../support/e2e/confirmed.js';

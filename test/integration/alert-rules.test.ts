@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { stringify } from 'yaml';
-import { projectRoot } from '../../cli/launch/project.js';
+import { projectRoot } from '../../cli/files/project-root.js';
 import { alertRules } from '../support/queries/shipped.js';
 
 const promtool = spawnSync('promtool', ['--version']).error === undefined;

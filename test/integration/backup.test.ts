@@ -16,10 +16,16 @@ import { join } from 'node:path';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { create, extract } from 'tar';
 import { expect, test, vi } from 'vitest';
-import { readArchive } from '../../cli/backup/archive.js';
-import { type CaKind, caKinds, readRotations, rotationSteps, saveRotation } from '../../cli/ca/rotation.js';
-import { createRotation, currentCa, missingWrites } from '../../cli/ca/rotation-files.js';
-import { reissueSiteCredentials } from '../../cli/certs/renew.js';
+import { readArchive } from '../../cli/site/backup/archive.js';
+import {
+  type CaKind,
+  caKinds,
+  readRotations,
+  rotationSteps,
+  saveRotation,
+} from '../../cli/site/ca/rotation.js';
+import { createRotation, currentCa, missingWrites } from '../../cli/site/ca/rotation-files.js';
+import { reissueSiteCredentials } from '../../cli/site/certs/renew.js';
 import { siteFile } from '../../cli/site/files.js';
 import { describeBackups, siteToBackUp, storesOf } from '../support/backup-suite.js';
 import { newCa } from '../support/ca-statements.js';

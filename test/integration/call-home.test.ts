@@ -12,7 +12,7 @@ import {
   status,
 } from '@grpc/grpc-js';
 import { expect, onTestFinished, test } from 'vitest';
-import { nodeRow } from '../../cli/nodes/rows.js';
+import { nodeRow } from '../../cli/commands/nodes/rows.js';
 import {
   type CallHomeRequest,
   type CallHomeResponse,

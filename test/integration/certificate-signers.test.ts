@@ -7,8 +7,8 @@ import { createServer, type RequestListener } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { authorityFiles, createAuthorities } from '../../cli/init/authorities.js';
-import { freePorts } from '../../cli/launch/ports.js';
+import { freePorts } from '../../cli/demo/launch/ports.js';
+import { authorityFiles, createAuthorities } from '../../cli/site/certs/authorities.js';
 import {
   type OpenOptions,
   openCertificates,

@@ -15,7 +15,7 @@ import { silentLogger } from '../../shared/telemetry/logger.js';
 
 const kills = Math.ceil(20 / Number(process.env.KILL_STRIDE ?? 1));
 const writer = fileURLToPath(new URL('./event-log-writer.ts', import.meta.url));
-const follow = pathToFileURL(join(import.meta.dirname, '../../cli/launch/follow-launcher.ts')).href;
+const follow = pathToFileURL(join(import.meta.dirname, '../../cli/demo/launch/follow-launcher.ts')).href;
 
 /** Kills the writer after `commits` commit notices. Returns the last sequence number that it printed. */
 async function writeAndKill(dataDir: string, commits: number): Promise<number> {

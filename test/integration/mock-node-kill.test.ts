@@ -10,7 +10,7 @@ import { readNodeState } from '../support/node-state/read-node-state.js';
 import { configureRequest, NodeClient, newRun, pollOptions, temporaryFolder } from './mock-node-support.js';
 
 const main = join(import.meta.dirname, '../../services/mock-node/main.ts');
-const follow = pathToFileURL(join(import.meta.dirname, '../../cli/launch/follow-launcher.ts')).href;
+const follow = pathToFileURL(join(import.meta.dirname, '../../cli/demo/launch/follow-launcher.ts')).href;
 
 interface Process {
   readonly child: ChildProcess;

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
 import { status } from '@grpc/grpc-js';
 import { expect, test } from 'vitest';
-import { freePorts } from '../../cli/launch/ports.js';
+import { freePorts } from '../../cli/demo/launch/ports.js';
 import { loopbackHost } from '../../services/mock-node/swarm/names.js';
 import { loggerTo } from '../../shared/telemetry/logger.js';
 import {

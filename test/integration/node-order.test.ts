@@ -1,7 +1,7 @@
 // Tests sorting and CSV from the CLI and the client to the real handler, and against a provisioner that ignores the order.
 
 import { expect, onTestFinished, test } from 'vitest';
-import { csvHeader } from '../../cli/fleet/csv.js';
+import { csvHeader } from '../../cli/presentation/fleet/csv.js';
 import { connect } from '../../client/index.js';
 import { getFleetTotals, listNodeRecords } from '../../services/provisioner/api/node-records.js';
 import { MemoryRecordStore } from '../../services/provisioner/store/local/memory-record-store.js';

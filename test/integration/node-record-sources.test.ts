@@ -4,7 +4,7 @@
 import { cpSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { until } from '../../cli/launch/until.js';
+import { until } from '../../cli/demo/launch/until.js';
 import type { ProvisionerApp } from '../../services/provisioner/app.js';
 import { NodeEventType, NodeSource } from '../../shared/gen/slipway/discovery/v1/discovery.js';
 import { RunStage } from '../../shared/gen/slipway/node/v1/node.js';

@@ -4,7 +4,7 @@ import { copyFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'no
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { expect, it } from 'vitest';
-import { until } from '../../cli/launch/until.js';
+import { until } from '../../cli/demo/launch/until.js';
 import type { ProvisionerApp } from '../../services/provisioner/app.js';
 import { systemClock } from '../../shared/async/clock.js';
 import { eventMessage, wireNode } from '../support/fakes/fake-discovery.js';

@@ -6,7 +6,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
-import { projectRoot } from '../../cli/launch/project.js';
+import { projectRoot } from '../../cli/files/project-root.js';
 import { readQuery } from '../support/queries/promql.js';
 import {
   alertRules,

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { parse, stringify } from 'yaml';
-import { projectRoot } from '../../cli/launch/project.js';
+import { projectRoot } from '../../cli/files/project-root.js';
 import { inspectRuntime } from '../../packaging/agent/runtime.js';
 import { productVersion } from '../../shared/telemetry/version.js';
 import { buildRelease } from '../support/agent-release.js';

@@ -3,10 +3,10 @@
 import { execFile, execFileSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { projectRoot } from '../../cli/launch/project.js';
-import type { PackageFormat } from '../../cli/user-data/package-name.js';
+import { projectRoot } from '../../cli/files/project-root.js';
 import { buildPackages, isInstalled } from '../../packaging/agent/archives.js';
 import { inspectRuntime } from '../../packaging/agent/runtime.js';
+import type { PackageFormat } from '../../shared/agent/package-name.js';
 import { testFolder } from '../support/fakes/fake-terminal.js';
 import { pathOf } from '../support/user-data-machine.js';
 

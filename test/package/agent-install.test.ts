@@ -14,7 +14,7 @@ import {
 import { createServer } from 'node:http';
 import { basename, dirname, join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { projectRoot } from '../../cli/launch/project.js';
+import { projectRoot } from '../../cli/files/project-root.js';
 import { sha256, writeChecksums } from '../../packaging/agent/checksums.js';
 import { readOrEmpty } from '../../shared/files/text-file.js';
 import { listenAnywhere } from '../support/e2e/listen.js';

@@ -6,7 +6,7 @@ import { copyFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { expect, onTestFinished } from 'vitest';
-import { projectRoot } from '../../cli/launch/project.js';
+import { projectRoot } from '../../cli/files/project-root.js';
 import { connect } from '../../client/index.js';
 import { operatorEnvironment, untilConfirmed } from '../support/e2e/fleet-command.js';
 import { prepareStack } from '../support/e2e/workspace.js';

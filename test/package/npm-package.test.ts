@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { projectRoot } from '../../cli/launch/project.js';
+import { projectRoot } from '../../cli/files/project-root.js';
 import { expectEveryEvent, expectLightImport } from './client-consumer.js';
 
 const workspace = mkdtempSync(join(tmpdir(), 'slipway-package-'));

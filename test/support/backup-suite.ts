@@ -3,7 +3,7 @@
 import { appendFileSync, cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { freePorts } from '../../cli/launch/ports.js';
+import { freePorts } from '../../cli/demo/launch/ports.js';
 import { siteFile } from '../../cli/site/files.js';
 import { loadProvisionerConfig } from '../../services/provisioner/config.js';
 import { allPartitions } from '../../services/provisioner/model/partition.js';

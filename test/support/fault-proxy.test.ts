@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
-import { until } from '../../cli/launch/until.js';
+import { until } from '../../cli/demo/launch/until.js';
 import { parseHostPort } from '../../shared/net/addresses.js';
 import { FakeClock } from './fakes/fake-clock.js';
 import { FaultProxy, type FaultProxyOptions } from './fault-proxy.js';

@@ -6,7 +6,7 @@ import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node
 import { dirname, join } from 'node:path';
 import { onTestFinished } from 'vitest';
 import { stringify } from 'yaml';
-import { until } from '../../cli/launch/until.js';
+import { until } from '../../cli/demo/launch/until.js';
 import type { KeySite, Settings } from '../support/e2e/node-keys/site.js';
 import { baseImage, run } from './image.js';
 

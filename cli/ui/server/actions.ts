@@ -1,9 +1,9 @@
 // Validates and performs the dashboard's actions. The provisioner decides whether the caller may.
 
 import { z } from 'zod';
-import { provisionLine, reprovisionLine } from '../../control/lines.js';
-import { obstacleWarning } from '../../status/obstacle.js';
-import { summariseLines } from '../../text/multiline.js';
+import { obstacleWarning } from '../../connection/obstacle.js';
+import { provisionLine, reprovisionLine } from '../../presentation/hosts/control.js';
+import { summariseLines } from '../../presentation/text/multiline.js';
 import { type ActionRequest, maxNamedNodes, type Notice, rolloutOperations } from '../protocol.js';
 import type { ProvisionerApi } from '../provisioner-api.js';
 import { HttpError, parseBody } from './http.js';

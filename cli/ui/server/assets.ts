@@ -3,7 +3,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { CommandError } from '../../command-error.js';
-import { projectRoot } from '../../launch/project.js';
+import { projectRoot } from '../../files/project-root.js';
 
 export interface Asset {
   readonly type: string;

@@ -3,7 +3,7 @@
 import { pageSize } from '../../../client/pages.js';
 import { inOrder } from '../../../client/watch.js';
 import type { Event, Gap, ListEventsResponse } from '../../../shared/gen/slipway/provisioner/v1/events.js';
-import type { View } from '../../text/view.js';
+import type { View } from '../../presentation/text/view.js';
 import type { EventRow, Page } from '../protocol.js';
 import type { ProvisionerApi } from '../provisioner-api.js';
 import { eventRow, isRoutine } from '../views/events.js';

@@ -3,7 +3,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { z } from 'zod';
 import { CommandError, type ExitCode, exitCodes } from '../../command-error.js';
-import { isUnimplemented } from '../../status/extras.js';
+import { isUnimplemented } from '../../connection/extra.js';
 
 /** Fits the names and fingerprints of 1,000 machines. */
 const maxJsonBytes = 512 << 10;

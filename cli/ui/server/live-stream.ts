@@ -8,7 +8,7 @@ import {
   ListEventsResponse,
 } from '../../../shared/gen/slipway/provisioner/v1/events.js';
 import { CommandError } from '../../command-error.js';
-import type { View } from '../../text/view.js';
+import type { View } from '../../presentation/text/view.js';
 import { type LiveMessage, liveEventRows } from '../protocol.js';
 import type { ProvisionerApi } from '../provisioner-api.js';
 import { eventRow, eventTypes } from '../views/events.js';

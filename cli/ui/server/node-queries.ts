@@ -6,9 +6,9 @@ import { EventFilter } from '../../../shared/gen/slipway/provisioner/v1/events.j
 import { NodeFilter } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { matchesGlob } from '../../../shared/model/name-pattern.js';
 import { printable } from '../../../shared/telemetry/printable.js';
-import { sentence } from '../../hosts/why.js';
-import { extra } from '../../status/extras.js';
-import type { View } from '../../text/view.js';
+import { extra } from '../../connection/extra.js';
+import { sentence } from '../../presentation/text/sentence.js';
+import type { View } from '../../presentation/text/view.js';
 import type { Identities, NodeDetails, NodePage } from '../protocol.js';
 import type { ProvisionerApi } from '../provisioner-api.js';
 import { bindingRow, pendingRow } from '../views/identities.js';

@@ -5,7 +5,7 @@ import type { Clock, Timer } from '../../../shared/async/clock.js';
 import { type Event, EventFilter } from '../../../shared/gen/slipway/provisioner/v1/events.js';
 import type { GetStatusResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { CommandError } from '../../command-error.js';
-import { extra, extraTimeoutMs } from '../../status/extras.js';
+import { extra, extraTimeoutMs } from '../../connection/extra.js';
 import { chartPeriodMs } from '../protocol.js';
 import type { ProvisionerApi } from '../provisioner-api.js';
 import type { Lists } from '../views/attention.js';

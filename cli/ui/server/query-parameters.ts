@@ -5,12 +5,12 @@ import type { Clock } from '../../../shared/async/clock.js';
 import { EventFilter, EventType } from '../../../shared/gen/slipway/provisioner/v1/events.js';
 import { NodeFilter, NodeOrder, NodeState } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { Outcome } from '../../../shared/gen/slipway/provisioner/v1/host.js';
-import { isFailure } from '../../describe/failures.js';
-import { recordReasons } from '../../describe/reasons.js';
-import { collectDistinctLabel } from '../../fleet/filter.js';
-import { type Calendar, calendarOf } from '../../text/calendar.js';
-import { enumListParser } from '../../text/enum-option.js';
-import type { View } from '../../text/view.js';
+import { enumListParser } from '../../options/enum-option.js';
+import { collectDistinctLabel } from '../../options/node-filter.js';
+import { isFailure } from '../../presentation/describe/failures.js';
+import { recordReasons } from '../../presentation/describe/reasons.js';
+import { type Calendar, calendarOf } from '../../presentation/text/calendar.js';
+import type { View } from '../../presentation/text/view.js';
 import { anyFailure } from '../protocol.js';
 import { HttpError } from './http.js';
 

@@ -2,8 +2,8 @@
 
 import { LRUCache } from 'lru-cache';
 import { Rollout, RolloutResult } from '../../../shared/gen/slipway/provisioner/v1/rollouts.js';
-import { resultOf } from '../../rollout/names.js';
-import type { View } from '../../text/view.js';
+import { resultOf } from '../../presentation/describe/rollouts.js';
+import type { View } from '../../presentation/text/view.js';
 import type { RolloutDetails } from '../protocol.js';
 import type { ProvisionerApi } from '../provisioner-api.js';
 import { rolloutDetails, type ShownResults } from '../views/rollouts.js';

@@ -7,7 +7,7 @@ import { pageSize, pagesOf } from '../../../client/pages.js';
 import { NodeFilter, type NodeRecord } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { counted } from '../../../shared/text.js';
-import { sentence } from '../../hosts/why.js';
+import { sentence } from '../../presentation/text/sentence.js';
 import {
   type ExportRequest,
   maxNamedNodes,

@@ -9,13 +9,18 @@ import type { ListWebhooksResponse } from '../../../shared/gen/slipway/provision
 import { printable } from '../../../shared/telemetry/printable.js';
 import { counted } from '../../../shared/text.js';
 import { CommandError } from '../../command-error.js';
-import { examples, failedProfile, needsFollowUp, problemTitles } from '../../describe/attention.js';
-import { failingNodes } from '../../describe/failures.js';
-import { describeReason } from '../../describe/reasons.js';
-import { sentence } from '../../hosts/why.js';
-import { totalsOf } from '../../rollout/names.js';
-import type { Extra } from '../../status/extras.js';
-import type { View } from '../../text/view.js';
+import {
+  examples,
+  failedProfile,
+  needsFollowUp,
+  problemTitles,
+} from '../../presentation/describe/attention.js';
+import { failingNodes } from '../../presentation/describe/failures.js';
+import { describeReason } from '../../presentation/describe/reasons.js';
+import { totalsOf } from '../../presentation/describe/rollouts.js';
+import type { Extra } from '../../presentation/status/extras.js';
+import { sentence } from '../../presentation/text/sentence.js';
+import type { View } from '../../presentation/text/view.js';
 import { anyFailure, type Banner } from '../protocol.js';
 import { rolloutTitle, stopCause, stopTone } from './rollouts.js';
 import { ago, capitalise } from './tones.js';

@@ -7,8 +7,7 @@ import type {
 } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import type { ListWebhooksResponse } from '../../../shared/gen/slipway/provisioner/v1/webhooks.js';
 import { printable } from '../../../shared/telemetry/printable.js';
-import { problemOf, unownedNote } from '../../cluster/lines.js';
-import { sentence } from '../../hosts/why.js';
+import { problemOf, unownedNote } from '../../presentation/status/cluster.js';
 import {
   breakerLine,
   credentialLine,
@@ -16,11 +15,12 @@ import {
   logLines,
   problemText,
   profilesLines,
-} from '../../status/dependencies.js';
-import { type Extra, webhookStatusLines } from '../../status/extras.js';
-import type { StyledText } from '../../text/style.js';
-import { formatSince } from '../../text/time.js';
-import type { View } from '../../text/view.js';
+} from '../../presentation/status/dependencies.js';
+import { type Extra, webhookStatusLines } from '../../presentation/status/extras.js';
+import { sentence } from '../../presentation/text/sentence.js';
+import type { StyledText } from '../../presentation/text/style.js';
+import { formatSince } from '../../presentation/text/time.js';
+import type { View } from '../../presentation/text/view.js';
 import type { Banner, Tone } from '../protocol.js';
 import { capitalise, toned } from './tones.js';
 

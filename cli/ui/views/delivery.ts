@@ -6,11 +6,11 @@ import type {
 } from '../../../shared/gen/slipway/provisioner/v1/inspection.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { CommandError } from '../../command-error.js';
-import { sentence } from '../../hosts/why.js';
-import type { Extra } from '../../status/extras.js';
-import type { Field } from '../../text/fields.js';
-import { formatWireDuration } from '../../text/time.js';
-import { truncate } from '../../text/wrap.js';
+import type { Extra } from '../../presentation/status/extras.js';
+import type { Field } from '../../presentation/text/fields.js';
+import { sentence } from '../../presentation/text/sentence.js';
+import { formatWireDuration } from '../../presentation/text/time.js';
+import { truncate } from '../../presentation/text/wrap.js';
 import type { NodeDetails } from '../protocol.js';
 import { capitalise } from './tones.js';
 

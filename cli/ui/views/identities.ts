@@ -7,12 +7,12 @@ import {
   type PendingMachine,
 } from '../../../shared/gen/slipway/provisioner/v1/identity.js';
 import { printable } from '../../../shared/telemetry/printable.js';
-import { sentence } from '../../hosts/why.js';
-import { bindingNote } from '../../identity/lines.js';
-import { enumName } from '../../text/enum-name.js';
-import type { Field } from '../../text/fields.js';
-import { formatTime } from '../../text/time.js';
-import type { View } from '../../text/view.js';
+import { bindingNote } from '../../presentation/fleet/identities.js';
+import { enumName } from '../../presentation/text/enum-name.js';
+import type { Field } from '../../presentation/text/fields.js';
+import { sentence } from '../../presentation/text/sentence.js';
+import { formatTime } from '../../presentation/text/time.js';
+import type { View } from '../../presentation/text/view.js';
 import type { BindingRow, PendingRow, Tone } from '../protocol.js';
 import { ago, capitalise, labelOf } from './tones.js';
 

@@ -5,13 +5,13 @@ import { Outcome, UpdateState } from '../../../shared/gen/slipway/provisioner/v1
 import { isCallHome } from '../../../shared/model/route.js';
 import { isWithdrawn } from '../../../shared/model/withdrawn-update.js';
 import { printable } from '../../../shared/telemetry/printable.js';
-import { retired } from '../../describe/failures.js';
-import { describeFaults, styledCondition, updateResult } from '../../describe/installation.js';
-import { describeRunResult } from '../../describe/outcomes.js';
-import { enumName } from '../../text/enum-name.js';
-import { summariseLines } from '../../text/multiline.js';
-import { formatRoughSpan } from '../../text/time.js';
-import type { View } from '../../text/view.js';
+import { retired } from '../../presentation/describe/failures.js';
+import { describeFaults, styledCondition, updateResult } from '../../presentation/describe/installation.js';
+import { describeRunResult } from '../../presentation/describe/outcomes.js';
+import { enumName } from '../../presentation/text/enum-name.js';
+import { summariseLines } from '../../presentation/text/multiline.js';
+import { formatRoughSpan } from '../../presentation/text/time.js';
+import type { View } from '../../presentation/text/view.js';
 import type { NodeRow, StateName, TonedText } from '../protocol.js';
 import { ago, capitalise, labelOf, toned } from './tones.js';
 

@@ -3,9 +3,8 @@
 import { NodePlan, PlanResult } from '../../../shared/gen/slipway/provisioner/v1/plan.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { counted } from '../../../shared/text.js';
-import { editedPaths } from '../../describe/installation.js';
-import { sentence } from '../../hosts/why.js';
-import type { Plan } from '../../plan/fetch.js';
+import type { Plan } from '../../connection/plan.js';
+import { editedPaths } from '../../presentation/describe/installation.js';
 import {
   advice,
   cloneAdvice,
@@ -16,10 +15,11 @@ import {
   pathChanges,
   sectionOf,
   sections,
-} from '../../plan/groups.js';
-import { joinLines } from '../../text/multiline.js';
-import { formatClock } from '../../text/time.js';
-import type { View } from '../../text/view.js';
+} from '../../presentation/plan/groups.js';
+import { joinLines } from '../../presentation/text/multiline.js';
+import { sentence } from '../../presentation/text/sentence.js';
+import { formatClock } from '../../presentation/text/time.js';
+import type { View } from '../../presentation/text/view.js';
 import type { PlanGroup, PlanView, TonedText } from '../protocol.js';
 import { capitalise, toned } from './tones.js';
 

@@ -8,12 +8,12 @@ import {
 } from '../../../shared/gen/slipway/provisioner/v1/rollouts.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { counted } from '../../../shared/text.js';
-import { failedProfile } from '../../describe/attention.js';
-import { sentence } from '../../hosts/why.js';
-import { operationOf, resultOf, stateOf, totalsOf } from '../../rollout/names.js';
-import { joinLines } from '../../text/multiline.js';
-import { formatClock, formatTime } from '../../text/time.js';
-import type { View } from '../../text/view.js';
+import { failedProfile } from '../../presentation/describe/attention.js';
+import { operationOf, resultOf, stateOf, totalsOf } from '../../presentation/describe/rollouts.js';
+import { joinLines } from '../../presentation/text/multiline.js';
+import { sentence } from '../../presentation/text/sentence.js';
+import { formatClock, formatTime } from '../../presentation/text/time.js';
+import type { View } from '../../presentation/text/view.js';
 import type { RolloutDetails, RolloutResultRow, RolloutRow, Tone } from '../protocol.js';
 import { ago, capitalise, factsOf } from './tones.js';
 

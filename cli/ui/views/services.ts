@@ -12,13 +12,13 @@ import {
 } from '../../../shared/gen/slipway/provisioner/v1/webhooks.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { counted } from '../../../shared/text.js';
-import { credentialLine } from '../../status/dependencies.js';
-import { enumName } from '../../text/enum-name.js';
-import type { Field } from '../../text/fields.js';
-import { summariseLines } from '../../text/multiline.js';
-import type { StyledText } from '../../text/style.js';
-import { formatClock, formatDistance, formatWireDuration } from '../../text/time.js';
-import type { View } from '../../text/view.js';
+import { credentialLine } from '../../presentation/status/dependencies.js';
+import { enumName } from '../../presentation/text/enum-name.js';
+import type { Field } from '../../presentation/text/fields.js';
+import { summariseLines } from '../../presentation/text/multiline.js';
+import type { StyledText } from '../../presentation/text/style.js';
+import { formatClock, formatDistance, formatWireDuration } from '../../presentation/text/time.js';
+import type { View } from '../../presentation/text/view.js';
 import type { Fact, ServiceRow, Services } from '../protocol.js';
 import { ago, capitalise, factsOf, labelOf, toned } from './tones.js';
 

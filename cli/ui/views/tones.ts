@@ -1,9 +1,9 @@
 // Converts the CLI's styled text and fields for the page.
 
-import type { Field } from '../../text/fields.js';
-import { plainText, type Style, type StyledText } from '../../text/style.js';
-import { formatRoughSpan } from '../../text/time.js';
-import type { View } from '../../text/view.js';
+import type { Field } from '../../presentation/text/fields.js';
+import { plainText, type Style, type StyledText } from '../../presentation/text/style.js';
+import { formatRoughSpan } from '../../presentation/text/time.js';
+import type { View } from '../../presentation/text/view.js';
 import type { Fact, Tone, TonedText } from '../protocol.js';
 
 const tones: Readonly<Record<Style, Tone>> = {

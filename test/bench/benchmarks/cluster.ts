@@ -2,9 +2,9 @@
 
 import { chmodSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { quoteWord } from '../../../cli/launch/quote.js';
-import { until } from '../../../cli/launch/until.js';
+import { until } from '../../../cli/demo/launch/until.js';
 import { schemaOf } from '../../../services/provisioner/store/postgres/database.js';
+import { quoteWord } from '../../../shared/process/shell-words.js';
 import { ClusterMember, untilBalanced } from '../../support/e2e/cluster.js';
 import { PostgresServer } from '../../support/postgres/server.js';
 import { helperSettings } from '../fleet/helper.js';

@@ -3,7 +3,7 @@
 import { join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
 import type { Browser } from 'playwright-core';
-import type { Stack } from '../../../cli/launch/stack.js';
+import type { Stack } from '../../../cli/demo/launch/stack.js';
 import { launchChromium } from '../../browser/chromium.js';
 import { connectionFlags, startUiProcess } from '../../browser/ui-process.js';
 import { seedRecords } from '../fleet/seed-records.js';

@@ -1,8 +1,8 @@
 // The `growth` benchmark: CPU time per node, peak memory and idle memory for fleets of increasing size.
 
 import { setTimeout as wait } from 'node:timers/promises';
-import type { Stack } from '../../../cli/launch/stack.js';
-import { until } from '../../../cli/launch/until.js';
+import type { Stack } from '../../../cli/demo/launch/stack.js';
+import { until } from '../../../cli/demo/launch/until.js';
 import type { BenchOptions, FleetOptions } from '../options.js';
 import type { Usage, UsageMeter } from '../process/usage.js';
 import { type Provisioned, type ProvisionFigures, withProvisioned } from '../sides/provision/provision.js';

@@ -1,7 +1,7 @@
 // The `overload` benchmark: a whole fleet reports at once, one connection per report, and then each service has an
 // outage. Shows whether discovery paces the fleet and stays responsive to other clients.
 
-import { Stack } from '../../../cli/launch/stack.js';
+import { Stack } from '../../../cli/demo/launch/stack.js';
 import { helperSettings } from '../fleet/helper.js';
 import { dispose } from '../fleet/stack.js';
 import type { BenchOptions } from '../options.js';

@@ -1,7 +1,7 @@
 // The `registry` benchmark: discovery's report throughput and memory per registered node.
 
 import { setTimeout as wait } from 'node:timers/promises';
-import type { Stack } from '../../../cli/launch/stack.js';
+import type { Stack } from '../../../cli/demo/launch/stack.js';
 import { dispose, prepareStack } from '../fleet/stack.js';
 import type { BenchOptions, FleetOptions } from '../options.js';
 import { Program } from '../process/program.js';

@@ -1,8 +1,8 @@
 // The `subscribers` benchmark: provisions a fleet at full speed with (`watched`) and without (`alone`) event
 // subscribers, and measures their CPU overhead and delivery lag.
 
-import type { Stack } from '../../../cli/launch/stack.js';
-import { until } from '../../../cli/launch/until.js';
+import type { Stack } from '../../../cli/demo/launch/stack.js';
+import { until } from '../../../cli/demo/launch/until.js';
 import type { LagReport } from '../../fleets/subscribers/subscriber-pool.js';
 import type { BenchOptions } from '../options.js';
 import { Program } from '../process/program.js';

@@ -3,7 +3,7 @@
 
 import { mkdirSync } from 'node:fs';
 import { setTimeout as wait } from 'node:timers/promises';
-import { freePorts } from '../../../cli/launch/ports.js';
+import { freePorts } from '../../../cli/demo/launch/ports.js';
 import type { LagReport } from '../../fleets/subscribers/subscriber-pool.js';
 import type { BenchOptions } from '../options.js';
 import { Program } from '../process/program.js';

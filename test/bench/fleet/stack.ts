@@ -2,7 +2,7 @@
 
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { Stack } from '../../../cli/launch/stack.js';
+import { Stack } from '../../../cli/demo/launch/stack.js';
 import type { FleetOptions } from '../options.js';
 import { helperSettings } from './helper.js';
 

@@ -2,9 +2,9 @@
 // in-memory disks, so that disk speed does not affect the results.
 
 import { join } from 'node:path';
-import { type Samples, scrape } from '../../../cli/launch/scrape.js';
-import { launch, ServiceEndedError, type ServiceProcess } from '../../../cli/launch/service-process.js';
-import type { Stack } from '../../../cli/launch/stack.js';
+import { type Samples, scrape } from '../../../cli/demo/launch/scrape.js';
+import { launch, ServiceEndedError, type ServiceProcess } from '../../../cli/demo/launch/service-process.js';
+import type { Stack } from '../../../cli/demo/launch/stack.js';
 import type { FleetOptions } from '../options.js';
 
 export interface RunningSwarm {

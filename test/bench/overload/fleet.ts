@@ -1,7 +1,7 @@
 // A fleet of nodes that only send reports, spread over several processes to stay within the open file limit.
 
 import { join } from 'node:path';
-import type { Stack } from '../../../cli/launch/stack.js';
+import type { Stack } from '../../../cli/demo/launch/stack.js';
 import type { FleetOptions } from '../options.js';
 import { Program } from '../process/program.js';
 import type { FleetPlan } from '../programs/reporting-fleet.js';

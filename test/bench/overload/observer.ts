@@ -1,7 +1,7 @@
 // Observes a stack under load, one phase at a time.
 
 import { setTimeout as wait } from 'node:timers/promises';
-import type { Stack } from '../../../cli/launch/stack.js';
+import type { Stack } from '../../../cli/demo/launch/stack.js';
 import { Program } from '../process/program.js';
 import { type Usage, UsageMeter } from '../process/usage.js';
 import type { ProbePlan, ProbeResults } from '../programs/probes.js';

@@ -1,7 +1,7 @@
 // Reads the CPU time and memory use of processes from /proc, and finds and kills child processes.
 
 import { readdirSync, readFileSync } from 'node:fs';
-import { until } from '../../../cli/launch/until.js';
+import { until } from '../../../cli/demo/launch/until.js';
 import { rounded } from '../statistics.js';
 
 /** Linux reports CPU time in hundredths of a second (USER_HZ). */

@@ -3,7 +3,7 @@
 
 import { createInterface } from 'node:readline';
 import { Client, credentials } from '@grpc/grpc-js';
-import { scrape } from '../../../cli/launch/scrape.js';
+import { scrape } from '../../../cli/demo/launch/scrape.js';
 import { NodeDiscoveryServiceClient } from '../../../shared/gen/slipway/discovery/v1/discovery.js';
 import { ProvisionerServiceClient } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { callUnary } from '../../../shared/grpc/client/call.js';

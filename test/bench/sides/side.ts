@@ -1,6 +1,6 @@
 // The figures that both sides of a comparison report: `bare` (grpc-js alone) and `provision` (the services).
 
-import type { Samples } from '../../../cli/launch/scrape.js';
+import type { Samples } from '../../../cli/demo/launch/scrape.js';
 import type { Usage } from '../process/usage.js';
 import { percentile, rounded } from '../statistics.js';
 

@@ -1,16 +1,21 @@
 // Runs a site that `slipway init` has written, with simulated nodes that call home on their own connections.
 
 import { execFile } from 'node:child_process';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { parseDocument } from 'yaml';
-import { freePorts } from '../../../cli/launch/ports.js';
-import { projectRoot, type ServiceName } from '../../../cli/launch/project.js';
-import { isReady, scrape } from '../../../cli/launch/scrape.js';
-import { type launch, ServiceEndedError, type ServiceProcess } from '../../../cli/launch/service-process.js';
-import { until } from '../../../cli/launch/until.js';
+import { freePorts } from '../../../cli/demo/launch/ports.js';
+import type { ServiceName } from '../../../cli/demo/launch/programs.js';
+import { isReady, scrape } from '../../../cli/demo/launch/scrape.js';
+import {
+  type launch,
+  ServiceEndedError,
+  type ServiceProcess,
+} from '../../../cli/demo/launch/service-process.js';
+import { until } from '../../../cli/demo/launch/until.js';
+import { projectRoot } from '../../../cli/files/project-root.js';
 import { sitePaths } from '../../../cli/site/layout.js';
 import type { Components } from '../process/usage.js';
 import { roundTimeoutMs } from '../sides/side.js';
@@ -185,8 +190,10 @@ export class Site implements AsyncDisposable {
 
   async #launch(name: string, service: ServiceName, args: readonly string[]): Promise<ServiceProcess> {
     await this.#running.get(name)?.end('SIGTERM');
+    // Releases before 0.5.0 have the launcher in cli/launch.
+    const folder = existsSync(join(this.#checkout, 'dist/cli/launch')) ? 'launch' : 'demo/launch';
     const launcher: { launch: typeof launch } = await import(
-      pathToFileURL(join(this.#checkout, 'dist/cli/launch/service-process.js')).href
+      pathToFileURL(join(this.#checkout, 'dist/cli', folder, 'service-process.js')).href
     );
     const started = await launcher.launch({ service, args, logFile: this.path(`${name}.log`) });
     this.#running.set(name, started);

@@ -3,7 +3,7 @@
 import { randomInt } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
 import { onTestFinished } from 'vitest';
-import type { Stack } from '../../../cli/launch/stack.js';
+import type { Stack } from '../../../cli/demo/launch/stack.js';
 import {
   type Event,
   type Gap,

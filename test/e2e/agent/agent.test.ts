@@ -2,7 +2,7 @@ import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from '
 import { release } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { freePorts } from '../../../cli/launch/ports.js';
+import { freePorts } from '../../../cli/demo/launch/ports.js';
 import { snapshot } from '../../support/directory-snapshot.js';
 import { mayMount, SmallDisk } from '../../support/small-disk.js';
 import { Site, slipway } from './site.js';

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { status } from '@grpc/grpc-js';
 import { expect, test } from 'vitest';
-import { freePorts } from '../../../cli/launch/ports.js';
+import { freePorts } from '../../../cli/demo/launch/ports.js';
 import { ConfigureRequest, NodeAgentServiceService } from '../../../shared/gen/slipway/node/v1/node.js';
 import { snapshot } from '../../support/directory-snapshot.js';
 import { callerWith } from './caller.js';

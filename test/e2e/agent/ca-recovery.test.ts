@@ -5,7 +5,7 @@ import { X509Certificate } from 'node:crypto';
 import { appendFileSync, copyFileSync, cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { until } from '../../../cli/launch/until.js';
+import { until } from '../../../cli/demo/launch/until.js';
 import { webProfile } from '../../support/e2e/init-stack.js';
 import { slipway } from '../../support/fakes/fake-terminal.js';
 import { Service, Site, timeoutMs } from './site.js';

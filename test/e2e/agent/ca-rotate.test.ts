@@ -4,7 +4,7 @@ import { generateKeyPairSync, X509Certificate } from 'node:crypto';
 import { copyFileSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { until } from '../../../cli/launch/until.js';
+import { until } from '../../../cli/demo/launch/until.js';
 import {
   parseSshAuthority,
   sshFingerprintOf,

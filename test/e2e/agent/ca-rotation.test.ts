@@ -4,8 +4,8 @@ import { appendFileSync, copyFileSync, cpSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { status } from '@grpc/grpc-js';
 import { expect, test } from 'vitest';
-import { freePorts } from '../../../cli/launch/ports.js';
-import { until } from '../../../cli/launch/until.js';
+import { freePorts } from '../../../cli/demo/launch/ports.js';
+import { until } from '../../../cli/demo/launch/until.js';
 import { NodeAgentServiceService } from '../../../shared/gen/slipway/node/v1/node.js';
 import {
   ApplyCaStatementsRequest,

@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { connect, createServer } from 'node:tls';
 import { expect, onTestFinished, test } from 'vitest';
-import { authorityFiles, createAuthorities } from '../../../cli/init/authorities.js';
+import { authorityFiles, createAuthorities } from '../../../cli/site/certs/authorities.js';
 import { snapshot } from '../../support/directory-snapshot.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { Site, slipway } from './site.js';

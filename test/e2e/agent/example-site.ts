@@ -6,7 +6,7 @@ import { userInfo } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { onTestFinished } from 'vitest';
-import { freePorts } from '../../../cli/launch/ports.js';
+import { freePorts } from '../../../cli/demo/launch/ports.js';
 import { ignoreErrors } from '../../../shared/errors.js';
 import { PostgresServer } from '../../support/postgres/server.js';
 import { Service, Site } from './site.js';

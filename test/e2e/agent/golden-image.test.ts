@@ -11,7 +11,7 @@ import {
 } from 'node:fs';
 import { join, relative } from 'node:path';
 import { expect, test } from 'vitest';
-import { authorityFiles, createAuthorities } from '../../../cli/init/authorities.js';
+import { authorityFiles, createAuthorities } from '../../../cli/site/certs/authorities.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { Site } from './site.js';
 

@@ -8,7 +8,7 @@ import { createServer, type RequestListener } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
-import { projectRoot } from '../../../cli/launch/project.js';
+import { projectRoot } from '../../../cli/files/project-root.js';
 import { bundleAgent } from '../../../packaging/agent/bundle.js';
 import { Site, timeoutMs } from './site.js';
 

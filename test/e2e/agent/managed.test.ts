@@ -3,7 +3,7 @@ import { appendFileSync, existsSync, readFileSync, rmSync, writeFileSync } from 
 import { type AddressInfo, connect, createServer } from 'node:net';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { freePorts } from '../../../cli/launch/ports.js';
+import { freePorts } from '../../../cli/demo/launch/ports.js';
 import { identity, ManagedNode } from './managed-node.js';
 import { timeoutMs } from './site.js';
 

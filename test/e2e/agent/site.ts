@@ -5,9 +5,9 @@ import { once } from 'node:events';
 import { mkdirSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
-import { freePorts } from '../../../cli/launch/ports.js';
-import { builtFile } from '../../../cli/launch/project.js';
-import { until } from '../../../cli/launch/until.js';
+import { freePorts } from '../../../cli/demo/launch/ports.js';
+import { builtFile } from '../../../cli/demo/launch/programs.js';
+import { until } from '../../../cli/demo/launch/until.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 
 type Env = Readonly<Record<string, string>>;

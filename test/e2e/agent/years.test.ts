@@ -4,7 +4,7 @@ import { spawnSync } from 'node:child_process';
 import { cpSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { until } from '../../../cli/launch/until.js';
+import { until } from '../../../cli/demo/launch/until.js';
 import { formatStatements } from '../../../shared/trust/ca-statement.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { Site, slipway, timeoutMs } from './site.js';

@@ -4,9 +4,9 @@
 import { mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { projectRoot } from '../../../cli/launch/project.js';
-import { quoteWord } from '../../../cli/launch/quote.js';
-import type { Stack } from '../../../cli/launch/stack.js';
+import type { Stack } from '../../../cli/demo/launch/stack.js';
+import { projectRoot } from '../../../cli/files/project-root.js';
+import { quoteWord } from '../../../shared/process/shell-words.js';
 import { untilConfirmed } from '../../support/e2e/confirmed.js';
 import { needsOpenssl, openssl } from '../../support/e2e/credentials/openssl.js';
 import { loggedOf, secretsOf } from '../../support/e2e/logged.js';

@@ -1,7 +1,7 @@
 // Returns a configured node to provisioning mode by calling its agent directly.
 
 import { readFileSync } from 'node:fs';
-import type { Stack } from '../../../cli/launch/stack.js';
+import type { Stack } from '../../../cli/demo/launch/stack.js';
 import { loopbackHost } from '../../../services/mock-node/swarm/names.js';
 import { NodeAgentServiceClient } from '../../../shared/gen/slipway/node/v1/node.js';
 import { callUnary } from '../../../shared/grpc/client/call.js';

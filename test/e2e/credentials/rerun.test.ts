@@ -4,9 +4,9 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { quoteWord } from '../../../cli/launch/quote.js';
-import type { Stack } from '../../../cli/launch/stack.js';
-import { until } from '../../../cli/launch/until.js';
+import type { Stack } from '../../../cli/demo/launch/stack.js';
+import { until } from '../../../cli/demo/launch/until.js';
+import { quoteWord } from '../../../shared/process/shell-words.js';
 import { openCompactToken, publicKeyOf } from '../../support/e2e/compact-tokens.js';
 import { untilCommitted, untilConfigured, untilConfirmed } from '../../support/e2e/confirmed.js';
 import {

@@ -3,7 +3,7 @@
 import { createPrivateKey, randomUUID, X509Certificate } from 'node:crypto';
 import { Metadata, type ServiceError } from '@grpc/grpc-js';
 import { onTestFinished } from 'vitest';
-import type { Stack } from '../../../cli/launch/stack.js';
+import type { Stack } from '../../../cli/demo/launch/stack.js';
 import type { Node } from '../../../shared/gen/slipway/discovery/v1/discovery.js';
 import {
   NodeRegistryServiceClient,

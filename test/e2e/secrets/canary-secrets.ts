@@ -3,8 +3,8 @@
 import { createPrivateKey, generateKeyPairSync, type KeyObject } from 'node:crypto';
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { authorityFiles } from '../../../cli/init/authorities.js';
-import type { Trust } from '../../../cli/launch/trust.js';
+import type { Trust } from '../../../cli/demo/launch/trust.js';
+import { authorityFiles } from '../../../cli/site/certs/authorities.js';
 import { sitePaths } from '../../../cli/site/layout.js';
 import {
   mintProvisioningToken,

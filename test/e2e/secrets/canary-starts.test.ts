@@ -4,7 +4,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { makeTrust } from '../../../cli/launch/trust.js';
+import { makeTrust } from '../../../cli/demo/launch/trust.js';
 import { listenAnywhere } from '../../support/e2e/listen.js';
 import { RotatingIssuer } from '../../support/e2e/rotating-issuer.js';
 import { tlsPathsIn } from '../../support/e2e/rotating-trust.js';

@@ -4,7 +4,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { authorityFiles } from '../../../cli/init/authorities.js';
+import { authorityFiles } from '../../../cli/site/certs/authorities.js';
 import { operate } from '../../support/e2e/fleet-command.js';
 import { listenAnywhere } from '../../support/e2e/listen.js';
 import { prepareStack } from '../../support/e2e/workspace.js';

@@ -4,7 +4,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
-import type { Stack } from '../../../cli/launch/stack.js';
+import type { Stack } from '../../../cli/demo/launch/stack.js';
 import { operate } from '../../support/e2e/fleet-command.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { ChatRoom } from '../../support/webhooks/chat-room.js';

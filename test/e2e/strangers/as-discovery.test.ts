@@ -2,8 +2,8 @@
 
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { freePorts } from '../../../cli/launch/ports.js';
-import type { Stack } from '../../../cli/launch/stack.js';
+import { freePorts } from '../../../cli/demo/launch/ports.js';
+import type { Stack } from '../../../cli/demo/launch/stack.js';
 import { type LogLine, untilLine } from '../../support/e2e/json-log.js';
 import { launchNode, logOfNode } from '../../support/e2e/lone-node.js';
 import { fleetToken } from '../../support/e2e/raw-reports.js';

@@ -4,8 +4,8 @@
 import { randomUUID } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { freePorts } from '../../../cli/launch/ports.js';
-import type { Stack } from '../../../cli/launch/stack.js';
+import { freePorts } from '../../../cli/demo/launch/ports.js';
+import type { Stack } from '../../../cli/demo/launch/stack.js';
 import { pinMismatch } from '../../../shared/grpc/client/node-credentials.js';
 import { linesOf, untilRunEnded } from '../../support/e2e/json-log.js';
 import { launchNode } from '../../support/e2e/lone-node.js';

@@ -3,7 +3,7 @@
 import { X509Certificate } from 'node:crypto';
 import type { Socket } from 'node:net';
 import { onTestFinished } from 'vitest';
-import type { Stack } from '../../../cli/launch/stack.js';
+import type { Stack } from '../../../cli/demo/launch/stack.js';
 import { issueCertificate } from '../../../shared/trust/issue-certificate.js';
 import { makeAuthority, makeCertificate, type TestCertificate } from '../../support/certificates.js';
 import { readCertFile } from '../../support/e2e/raw-reports.js';

@@ -4,7 +4,7 @@
 
 import { randomUUID } from 'node:crypto';
 import { expect, test } from 'vitest';
-import { freePorts } from '../../../cli/launch/ports.js';
+import { freePorts } from '../../../cli/demo/launch/ports.js';
 import { openCompactToken, publicKeyOf } from '../../support/e2e/compact-tokens.js';
 import { untilConfirmed } from '../../support/e2e/confirmed.js';
 import { linesOf, untilLine, untilRunEnded } from '../../support/e2e/json-log.js';

@@ -4,8 +4,8 @@
 import { randomUUID } from 'node:crypto';
 import { setInterval as every } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
-import { freePorts } from '../../../cli/launch/ports.js';
-import type { Stack } from '../../../cli/launch/stack.js';
+import { freePorts } from '../../../cli/demo/launch/ports.js';
+import type { Stack } from '../../../cli/demo/launch/stack.js';
 import { openCompactToken, publicKeyOf } from '../../support/e2e/compact-tokens.js';
 import { untilConfirmed } from '../../support/e2e/confirmed.js';
 import { linesOf } from '../../support/e2e/json-log.js';

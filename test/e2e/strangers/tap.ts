@@ -2,7 +2,7 @@
 // way in which an impostor could obtain a node's signed reports.
 
 import { expect } from 'vitest';
-import type { Stack } from '../../../cli/launch/stack.js';
+import type { Stack } from '../../../cli/demo/launch/stack.js';
 import { decode } from '../../support/e2e/raw-grpc.js';
 import { type Envelope, readCertFile, registryAt } from '../../support/e2e/raw-reports.js';
 import { type RecordedCall, RecordingServer } from './servers.js';

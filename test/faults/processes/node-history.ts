@@ -1,6 +1,6 @@
 // Reads a node's runs, confirmations and injected faults from the logs of a stack.
 
-import type { Stack } from '../../../cli/launch/stack.js';
+import type { Stack } from '../../../cli/demo/launch/stack.js';
 import { type LogLine, linesOf } from '../../support/e2e/json-log.js';
 import type { FirstOutcome } from '../table.js';
 

@@ -1,6 +1,6 @@
 // Collects the result of each node in a scenario, and cross-checks the logs, disks and metrics.
 
-import { until } from '../../../cli/launch/until.js';
+import { until } from '../../../cli/demo/launch/until.js';
 import { credentialsOf } from '../../support/e2e/credentials-on-disk.js';
 import { NodeFiles } from '../../support/e2e/node-files.js';
 import { mixedStamps } from '../../support/e2e/nodes-on-disk.js';

@@ -1,7 +1,7 @@
 // Pauses and resumes a stack's provisioner with an operator certificate.
 
 import { join } from 'node:path';
-import type { Stack } from '../../../cli/launch/stack.js';
+import type { Stack } from '../../../cli/demo/launch/stack.js';
 import { systemClock } from '../../../shared/async/clock.js';
 import { ProvisionerServiceClient } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { callUnary } from '../../../shared/grpc/client/call.js';

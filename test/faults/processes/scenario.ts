@@ -2,12 +2,12 @@
 
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { projectRoot } from '../../../cli/launch/project.js';
-import { quoteWord } from '../../../cli/launch/quote.js';
-import type { ServiceProcess } from '../../../cli/launch/service-process.js';
-import type { Stack } from '../../../cli/launch/stack.js';
-import { until } from '../../../cli/launch/until.js';
+import type { ServiceProcess } from '../../../cli/demo/launch/service-process.js';
+import type { Stack } from '../../../cli/demo/launch/stack.js';
+import { until } from '../../../cli/demo/launch/until.js';
+import { projectRoot } from '../../../cli/files/project-root.js';
 import { identityOf } from '../../../services/mock-node/swarm/names.js';
+import { quoteWord } from '../../../shared/process/shell-words.js';
 import { type NodeRoute, webProfile } from '../../support/e2e/init-stack.js';
 import { linesOf } from '../../support/e2e/json-log.js';
 import { prepareKeylessStack, prepareStack } from '../../support/e2e/workspace.js';

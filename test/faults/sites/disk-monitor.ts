@@ -1,7 +1,7 @@
 // Polls all node disks during provisioning, to detect inconsistent states that a crash would leave behind.
 
-import type { Stack } from '../../../cli/launch/stack.js';
-import { until } from '../../../cli/launch/until.js';
+import type { Stack } from '../../../cli/demo/launch/stack.js';
+import { until } from '../../../cli/demo/launch/until.js';
 import { nodesOnDisk } from '../../support/e2e/nodes-on-disk.js';
 
 export interface DiskObservations {

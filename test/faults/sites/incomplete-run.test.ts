@@ -1,9 +1,9 @@
 // Breaks a real node's connection between Configure and Restart, and checks that a later run recovers the node.
 
 import { expect, test } from 'vitest';
-import { freePorts } from '../../../cli/launch/ports.js';
-import type { Stack } from '../../../cli/launch/stack.js';
-import { until } from '../../../cli/launch/until.js';
+import { freePorts } from '../../../cli/demo/launch/ports.js';
+import type { Stack } from '../../../cli/demo/launch/stack.js';
+import { until } from '../../../cli/demo/launch/until.js';
 import { agentFlags } from '../../support/e2e/init-stack.js';
 import { type LogLine, linesOf, untilLine } from '../../support/e2e/json-log.js';
 import { launchNode } from '../../support/e2e/lone-node.js';

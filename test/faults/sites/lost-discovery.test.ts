@@ -3,9 +3,9 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import { freePorts } from '../../../cli/launch/ports.js';
-import type { Stack } from '../../../cli/launch/stack.js';
-import { until } from '../../../cli/launch/until.js';
+import { freePorts } from '../../../cli/demo/launch/ports.js';
+import type { Stack } from '../../../cli/demo/launch/stack.js';
+import { until } from '../../../cli/demo/launch/until.js';
 import { startAnotherSwarm } from '../../support/e2e/another-swarm.js';
 import { untilCommitted, untilConfirmed } from '../../support/e2e/confirmed.js';
 import { agentFlags } from '../../support/e2e/init-stack.js';

@@ -1,7 +1,7 @@
 // @module-tag extended
 
 import { expect, test } from 'vitest';
-import { until } from '../../../cli/launch/until.js';
+import { until } from '../../../cli/demo/launch/until.js';
 import { identityOf } from '../../../services/mock-node/swarm/names.js';
 import { webProfile } from '../../support/e2e/init-stack.js';
 import { nodesOnDisk } from '../../support/e2e/nodes-on-disk.js';

@@ -1,9 +1,9 @@
 // Applies planned disruptions to a stack in sequence, and records when each happened.
 
-import type { ServiceName } from '../../../cli/launch/project.js';
-import type { ServiceProcess } from '../../../cli/launch/service-process.js';
-import { ServiceEndedError } from '../../../cli/launch/service-process.js';
-import type { Stack } from '../../../cli/launch/stack.js';
+import type { ServiceName } from '../../../cli/demo/launch/programs.js';
+import type { ServiceProcess } from '../../../cli/demo/launch/service-process.js';
+import { ServiceEndedError } from '../../../cli/demo/launch/service-process.js';
+import type { Stack } from '../../../cli/demo/launch/stack.js';
 import { type Clock, sleep } from '../../../shared/async/clock.js';
 import type { Operator } from './operator.js';
 import type { Disruption } from './plan.js';

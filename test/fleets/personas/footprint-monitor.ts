@@ -3,7 +3,7 @@
 // late.
 
 import { appendFileSync, writeFileSync } from 'node:fs';
-import type { ServiceName } from '../../../cli/launch/project.js';
+import type { ServiceName } from '../../../cli/demo/launch/programs.js';
 import { type Clock, sleep } from '../../../shared/async/clock.js';
 import type { DisruptionRunner } from './disruption-runner.js';
 import { footprintOf } from './footprint.js';

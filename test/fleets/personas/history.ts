@@ -1,6 +1,6 @@
 // Builds each node's history from the logs of the provisioner, discovery and the swarm, and from the refusals.
 
-import type { Stack } from '../../../cli/launch/stack.js';
+import type { Stack } from '../../../cli/demo/launch/stack.js';
 import { connect } from '../../../client/index.js';
 import { operatorEnvironment } from '../../support/e2e/fleet-command.js';
 import { type LogLine, linesOf } from '../../support/e2e/json-log.js';

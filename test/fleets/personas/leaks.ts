@@ -2,8 +2,8 @@
 
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import type { ServiceName } from '../../../cli/launch/project.js';
-import type { Stack } from '../../../cli/launch/stack.js';
+import type { ServiceName } from '../../../cli/demo/launch/programs.js';
+import type { Stack } from '../../../cli/demo/launch/stack.js';
 import type { DisruptionRunner } from './disruption-runner.js';
 import { type Footprint, footprintOf } from './footprint.js';
 import { services } from './footprint-monitor.js';

@@ -1,7 +1,7 @@
 // Lists the machines of a swarm with their personas and disk state.
 
 import { join } from 'node:path';
-import type { Stack } from '../../../cli/launch/stack.js';
+import type { Stack } from '../../../cli/demo/launch/stack.js';
 import { personasOf } from '../../../services/mock-node/personas/assignment.js';
 import type { Persona } from '../../../services/mock-node/personas/persona.js';
 import { parseWeights } from '../../../services/mock-node/personas/weights.js';

@@ -1,6 +1,6 @@
 // The memory limits for each service at the end of the personas test.
 
-import type { ServiceName } from '../../../cli/launch/project.js';
+import type { ServiceName } from '../../../cli/demo/launch/programs.js';
 import type { Memory } from './footprint-monitor.js';
 
 interface Limit {

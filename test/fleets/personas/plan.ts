@@ -1,6 +1,6 @@
 // Plans the kills, stalls and pauses of the personas test from a duration and a random source.
 
-import type { ServiceName } from '../../../cli/launch/project.js';
+import type { ServiceName } from '../../../cli/demo/launch/programs.js';
 import type { Random } from '../../../shared/async/random.js';
 import { between } from './seeded-random.js';
 

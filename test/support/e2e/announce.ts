@@ -3,7 +3,7 @@
 import { randomUUID } from 'node:crypto';
 import { credentials } from '@grpc/grpc-js';
 import { onTestFinished } from 'vitest';
-import type { Stack } from '../../../cli/launch/stack.js';
+import type { Stack } from '../../../cli/demo/launch/stack.js';
 import {
   NodeRegistryServiceClient,
   NodeReport,

@@ -4,11 +4,11 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
 import { parse, stringify } from 'yaml';
-import { freePorts } from '../../../cli/launch/ports.js';
-import { isReady } from '../../../cli/launch/scrape.js';
-import { launch, type ServiceProcess } from '../../../cli/launch/service-process.js';
-import type { Stack } from '../../../cli/launch/stack.js';
-import { until } from '../../../cli/launch/until.js';
+import { freePorts } from '../../../cli/demo/launch/ports.js';
+import { isReady } from '../../../cli/demo/launch/scrape.js';
+import { launch, type ServiceProcess } from '../../../cli/demo/launch/service-process.js';
+import type { Stack } from '../../../cli/demo/launch/stack.js';
+import { until } from '../../../cli/demo/launch/until.js';
 
 /** Resolves when the provisioner is ready. It is killed after the test. */
 export async function startAnotherProvisioner(

@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { appendFileSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
-import { builtFile } from '../../../cli/launch/project.js';
+import { builtFile } from '../../../cli/demo/launch/programs.js';
 import { siteToBackUp } from '../backup-suite.js';
 
 function start(program: string, site: string, env: Record<string, string> = {}): () => Promise<unknown> {

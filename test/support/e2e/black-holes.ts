@@ -3,7 +3,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { connect, createServer, type Socket } from 'node:net';
 import { onTestFinished } from 'vitest';
-import { until } from '../../../cli/launch/until.js';
+import { until } from '../../../cli/demo/launch/until.js';
 import { listenAnywhere } from './listen.js';
 
 /** Returns a port that accepts connections and never sends data. */

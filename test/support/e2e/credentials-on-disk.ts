@@ -1,7 +1,7 @@
 // Checks that each node's key and server token match, without using the services' code.
 
 import { readFileSync } from 'node:fs';
-import type { Stack } from '../../../cli/launch/stack.js';
+import type { Stack } from '../../../cli/demo/launch/stack.js';
 import { isSignedBy, openCompactToken, publicKeyOf } from './compact-tokens.js';
 import { filesOfNodes } from './node-files.js';
 

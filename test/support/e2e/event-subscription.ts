@@ -1,7 +1,7 @@
 // Subscribes to a stack's events from the oldest, and checks that no sequence number is missing or repeated.
 
 import { onTestFinished } from 'vitest';
-import type { Stack } from '../../../cli/launch/stack.js';
+import type { Stack } from '../../../cli/demo/launch/stack.js';
 import type { GapReason, WatchEventsResponse } from '../../../shared/gen/slipway/provisioner/v1/events.js';
 import { eventsOf } from './events-client.js';
 

@@ -1,7 +1,7 @@
 // Connects to a stack's event service.
 
 import { onTestFinished } from 'vitest';
-import type { Stack } from '../../../cli/launch/stack.js';
+import type { Stack } from '../../../cli/demo/launch/stack.js';
 import { ProvisioningEventServiceClient } from '../../../shared/gen/slipway/provisioner/v1/events.js';
 import { clientAs } from './cluster.js';
 

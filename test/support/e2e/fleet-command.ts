@@ -1,8 +1,8 @@
 // Runs `slipway fleet` and other commands against a stack's provisioner.
 
 import { join } from 'node:path';
-import type { Stack } from '../../../cli/launch/stack.js';
-import { until } from '../../../cli/launch/until.js';
+import type { Stack } from '../../../cli/demo/launch/stack.js';
+import { until } from '../../../cli/demo/launch/until.js';
 import { type SlipwayOptions, type SlipwayResult, slipway } from '../fakes/fake-terminal.js';
 
 export interface RecordJson {

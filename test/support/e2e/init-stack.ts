@@ -4,10 +4,10 @@ import { randomBytes } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parse, stringify } from 'yaml';
-import { createAuthorities } from '../../../cli/init/authorities.js';
-import { discoveryYaml, helperScript, provisionerYaml } from '../../../cli/init/templates.js';
-import type { StackOptions } from '../../../cli/launch/configuration.js';
-import { Stack } from '../../../cli/launch/stack.js';
+import type { StackOptions } from '../../../cli/demo/launch/configuration.js';
+import { Stack } from '../../../cli/demo/launch/stack.js';
+import { createAuthorities } from '../../../cli/site/certs/authorities.js';
+import { discoveryYaml, helperScript, provisionerYaml } from '../../../cli/site/create/templates.js';
 import { caStatementsFile, profilesFile, siteNetwork, sitePaths } from '../../../cli/site/layout.js';
 import { formatStatements } from '../../../shared/trust/ca-statement.js';
 

@@ -2,8 +2,8 @@
 
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
-import { launch, type ServiceProcess } from '../../../cli/launch/service-process.js';
-import type { Stack } from '../../../cli/launch/stack.js';
+import { launch, type ServiceProcess } from '../../../cli/demo/launch/service-process.js';
+import type { Stack } from '../../../cli/demo/launch/stack.js';
 
 export interface LoneNode {
   readonly identity: string;

@@ -2,8 +2,8 @@
 
 import type { ClientReadableStream } from '@grpc/grpc-js';
 import { onTestFinished } from 'vitest';
-import type { Stack } from '../../../cli/launch/stack.js';
-import { until } from '../../../cli/launch/until.js';
+import type { Stack } from '../../../cli/demo/launch/stack.js';
+import { until } from '../../../cli/demo/launch/until.js';
 import { systemClock } from '../../../shared/async/clock.js';
 import {
   type ListNodesResponse,

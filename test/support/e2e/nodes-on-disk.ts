@@ -2,7 +2,7 @@
 
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { Stack } from '../../../cli/launch/stack.js';
+import type { Stack } from '../../../cli/demo/launch/stack.js';
 import { type NodeOnDisk, readNodeState } from '../node-state/read-node-state.js';
 
 /** @returns the state of every node that has a folder, by identity */

@@ -3,8 +3,8 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { authorityFiles } from '../../../cli/init/authorities.js';
-import type { Stack } from '../../../cli/launch/stack.js';
+import type { Stack } from '../../../cli/demo/launch/stack.js';
+import { authorityFiles } from '../../../cli/site/certs/authorities.js';
 import { filesOfNodes, type NodeFiles } from './node-files.js';
 
 /**

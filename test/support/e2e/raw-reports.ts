@@ -5,7 +5,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { credentials } from '@grpc/grpc-js';
 import { expect } from 'vitest';
-import type { Stack } from '../../../cli/launch/stack.js';
+import type { Stack } from '../../../cli/demo/launch/stack.js';
 import { makeCertificate, type TestCertificate } from '../certificates.js';
 import { decode, encode, type Message, RawChannel } from './raw-grpc.js';
 

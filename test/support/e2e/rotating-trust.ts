@@ -3,10 +3,10 @@
 import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { makeDevelopmentCertificates } from '../../../cli/certs/development.js';
+import type { Stack } from '../../../cli/demo/launch/stack.js';
+import type { Trust } from '../../../cli/demo/launch/trust.js';
 import { writeAtomically } from '../../../cli/files/write.js';
-import type { Stack } from '../../../cli/launch/stack.js';
-import type { Trust } from '../../../cli/launch/trust.js';
+import { makeDevelopmentCertificates } from '../../../cli/site/certs/development.js';
 import type { TlsPaths } from '../../../shared/tls/tls-files.js';
 import { mintProvisioningToken } from '../../../shared/trust/mint-provisioning-token.js';
 import { certificateSha256 } from '../../../shared/trust/report-envelope.js';

@@ -4,10 +4,10 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
-import type { StackOptions } from '../../../cli/launch/configuration.js';
-import { projectRoot } from '../../../cli/launch/project.js';
-import { quoteWord } from '../../../cli/launch/quote.js';
-import { Stack } from '../../../cli/launch/stack.js';
+import type { StackOptions } from '../../../cli/demo/launch/configuration.js';
+import { Stack } from '../../../cli/demo/launch/stack.js';
+import { projectRoot } from '../../../cli/files/project-root.js';
+import { quoteWord } from '../../../shared/process/shell-words.js';
 import { generousTimeouts, type InitStackOptions, prepareInitStack } from './init-stack.js';
 
 /** @returns the command line of a helper in test/e2e/helpers */

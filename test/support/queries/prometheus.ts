@@ -6,8 +6,8 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
 import { stringify } from 'yaml';
-import { freePorts } from '../../../cli/launch/ports.js';
-import { projectRoot } from '../../../cli/launch/project.js';
+import { freePorts } from '../../../cli/demo/launch/ports.js';
+import { projectRoot } from '../../../cli/files/project-root.js';
 import { temporaryDirectory } from '../temporary-directory.js';
 import { prometheusConfig } from './shipped.js';
 

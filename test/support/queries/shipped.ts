@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parse } from 'yaml';
 import { z } from 'zod';
-import { projectRoot } from '../../../cli/launch/project.js';
+import { projectRoot } from '../../../cli/files/project-root.js';
 
 export interface ShippedQuery {
   /** The alert or panel that contains the query, for failure messages. */

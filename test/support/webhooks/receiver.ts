@@ -9,7 +9,7 @@ import { buffer } from 'node:stream/consumers';
 import { CloudEvent, HTTP } from 'cloudevents';
 import { Webhook } from 'standardwebhooks';
 import { expect, onTestFinished } from 'vitest';
-import { freePorts } from '../../../cli/launch/ports.js';
+import { freePorts } from '../../../cli/demo/launch/ports.js';
 import { temporaryDirectory } from '../temporary-directory.js';
 
 export interface ReceivedEvent {

@@ -1,7 +1,7 @@
 // Checks shellquote.json: splitting the `helper` setting into words.
 
 import { z } from 'zod';
-import { splitWords, WordsError } from '../../../services/provisioner/configuration/helper/words.js';
+import { splitWords, WordsError } from '../../../shared/process/shell-words.js';
 import { checker, same } from '../checker.js';
 
 const shape = z.object({

@@ -3,7 +3,7 @@
 import { access, constants, open, stat } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { expandHome } from '../../../../shared/files/home.js';
-import { splitWords, WordsError } from './words.js';
+import { splitWords, WordsError } from '../../../../shared/process/shell-words.js';
 
 export type HelperCommand = readonly [program: string, ...args: string[]];
 

@@ -1,11 +1,11 @@
 import { readFileSync } from 'node:fs';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
+import { splitWords, WordsError } from '../../../../shared/process/shell-words.js';
 import { errorOf, mutationsOf, seeded } from '../../../../test/support/mutations.js';
 import { parseReply } from './reply.js';
 import { encodeFrame, FrameReader } from './spawner/frames.js';
 import { decodeFromSpawner, encodeMessage } from './spawner/protocol.js';
-import { splitWords, WordsError } from './words.js';
 
 function expectReplyOrRejection(text: string): void {
   const error = errorOf(() => parseReply(text, { filesEnabled: true }));

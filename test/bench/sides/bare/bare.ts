@@ -2,8 +2,8 @@
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Stack } from '../../../../cli/launch/stack.js';
-import { until } from '../../../../cli/launch/until.js';
+import type { Stack } from '../../../../cli/demo/launch/stack.js';
+import { until } from '../../../../cli/demo/launch/until.js';
 import { createServerTokenIssuer } from '../../../../shared/trust/server-token.js';
 import { configurationOf, modeOf } from '../../fleet/helper.js';
 import { dispose, prepareStack } from '../../fleet/stack.js';

@@ -2,7 +2,7 @@
 
 import { join } from 'node:path';
 import { type ChannelCredentials, type ChannelOptions, credentials } from '@grpc/grpc-js';
-import type { Stack } from '../../../../cli/launch/stack.js';
+import type { Stack } from '../../../../cli/demo/launch/stack.js';
 import { systemClock } from '../../../../shared/async/clock.js';
 import { serviceChannelOptions } from '../../../../shared/grpc/client/channel.js';
 import { serviceCredentials } from '../../../../shared/grpc/client/service-credentials.js';

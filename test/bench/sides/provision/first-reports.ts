@@ -1,7 +1,7 @@
 // Reads the time of each node's first report from discovery's events. They are read afterwards, so that the provisioner
 // is the only watcher during the measurement.
 
-import type { Stack } from '../../../../cli/launch/stack.js';
+import type { Stack } from '../../../../cli/demo/launch/stack.js';
 import {
   NodeDiscoveryServiceClient,
   NodeEventType,

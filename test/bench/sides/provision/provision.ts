@@ -1,8 +1,8 @@
 // Runs one round of `provision`: the built discovery and provisioner services provision a swarm until all nodes are
 // confirmed.
 
-import type { Stack } from '../../../../cli/launch/stack.js';
-import { until } from '../../../../cli/launch/until.js';
+import type { Stack } from '../../../../cli/demo/launch/stack.js';
+import { until } from '../../../../cli/demo/launch/until.js';
 import { dispose, type EventRetention, prepareStack } from '../../fleet/stack.js';
 import { type RunningSwarm, startSwarm } from '../../fleet/swarm.js';
 import type { FleetOptions } from '../../options.js';

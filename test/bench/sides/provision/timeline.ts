@@ -1,7 +1,7 @@
 // Derives timings and run statistics from the provisioner's event log.
 
-import type { Stack } from '../../../../cli/launch/stack.js';
-import { enumName } from '../../../../cli/text/enum-name.js';
+import type { Stack } from '../../../../cli/demo/launch/stack.js';
+import { enumName } from '../../../../cli/presentation/text/enum-name.js';
 import {
   type Event,
   type ListEventsResponse,

@@ -3,9 +3,13 @@
 import { mkdirSync } from 'node:fs';
 import { readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { nodesDirectory, swarmFlags } from '../../../../cli/launch/configuration.js';
-import { launch, ServiceEndedError, type ServiceProcess } from '../../../../cli/launch/service-process.js';
-import type { Stack } from '../../../../cli/launch/stack.js';
+import { nodesDirectory, swarmFlags } from '../../../../cli/demo/launch/configuration.js';
+import {
+  launch,
+  ServiceEndedError,
+  type ServiceProcess,
+} from '../../../../cli/demo/launch/service-process.js';
+import type { Stack } from '../../../../cli/demo/launch/stack.js';
 import { connect } from '../../../../client/index.js';
 import { operatorEnvironment } from '../../../support/e2e/fleet-command.js';
 import { agentFlags } from '../../../support/e2e/init-stack.js';

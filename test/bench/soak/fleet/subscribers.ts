@@ -1,6 +1,6 @@
 // Event subscribers that stay connected for the whole soak test. One of them stalls after its first message.
 
-import type { Stack } from '../../../../cli/launch/stack.js';
+import type { Stack } from '../../../../cli/demo/launch/stack.js';
 import type { LagReport } from '../../../fleets/subscribers/subscriber-pool.js';
 import { Program } from '../../process/program.js';
 import { withTimeout } from '../timeout.js';

@@ -2,8 +2,8 @@
 
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Samples } from '../../../../cli/launch/scrape.js';
-import type { Stack } from '../../../../cli/launch/stack.js';
+import type { Samples } from '../../../../cli/demo/launch/scrape.js';
+import type { Stack } from '../../../../cli/demo/launch/stack.js';
 import { footprintOf } from '../../../fleets/personas/footprint.js';
 import { descendantsOf } from '../../process/usage.js';
 import type { Figures } from './sample.js';

@@ -1,7 +1,7 @@
 // A machine of a KeySite: a disk, and the real agent that runs on it.
 
 import { existsSync } from 'node:fs';
-import { freePorts } from '../../../../cli/launch/ports.js';
+import { freePorts } from '../../../../cli/demo/launch/ports.js';
 import { createApp } from '../../../../services/agent/app.js';
 import { loadAgentConfig } from '../../../../services/agent/config.js';
 import { send } from '../../../../services/agent/control/socket.js';

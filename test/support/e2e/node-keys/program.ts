@@ -4,8 +4,8 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { appendFileSync, closeSync, openSync, readFileSync, statSync } from 'node:fs';
 import { pathToFileURL } from 'node:url';
-import { builtFile } from '../../../../cli/launch/project.js';
-import { until } from '../../../../cli/launch/until.js';
+import { builtFile } from '../../../../cli/demo/launch/programs.js';
+import { until } from '../../../../cli/demo/launch/until.js';
 import { type Logger, loggerTo } from '../../../../shared/telemetry/logger.js';
 
 export type CreateApp = (log: Logger) => Promise<{ stop(): Promise<void> }>;
@@ -51,7 +51,7 @@ export class Program {
   static spawn(logFile: string, [service, ...args]: readonly string[]): Program {
     const program = new Program(logFile);
     const output = openSync(logFile, 'a');
-    const follow = pathToFileURL(builtFile('cli/launch/follow-launcher.js')).href;
+    const follow = pathToFileURL(builtFile('cli/demo/launch/follow-launcher.js')).href;
     const child = spawn(
       process.execPath,
       ['--import', follow, builtFile(`services/${service}/main.js`), ...args],

@@ -1,7 +1,7 @@
 // The scenarios of node keys, for one store and one route. They share a site, which starts with node_keys off.
 
 import { afterAll, assert, beforeAll, describe } from 'vitest';
-import { freePorts } from '../../../../cli/launch/ports.js';
+import { freePorts } from '../../../../cli/demo/launch/ports.js';
 import { createApp } from '../../../../services/mock-node/app.js';
 import { parseFlags } from '../../../../services/mock-node/config.js';
 import { Machine, type Route, routes } from './machine.js';

@@ -4,7 +4,7 @@ import { randomUUID } from 'node:crypto';
 import { readFileSync, rmSync } from 'node:fs';
 import { credentials } from '@grpc/grpc-js';
 import { expect, test } from 'vitest';
-import { scrape } from '../../../../cli/launch/scrape.js';
+import { scrape } from '../../../../cli/demo/launch/scrape.js';
 import { proveNodeKey } from '../../../../shared/trust/node-key.js';
 import { ed25519KeyFromSeed } from '../../../../shared/trust/raw-keys.js';
 import { encode, RawChannel } from '../raw-grpc.js';

@@ -4,7 +4,7 @@ import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parse, stringify } from 'yaml';
-import { freePorts } from '../../../../cli/launch/ports.js';
+import { freePorts } from '../../../../cli/demo/launch/ports.js';
 import { type Client, connect, type EventOf, type EventType } from '../../../../client/index.js';
 import { type SlipwayResult, slipway } from '../../fakes/fake-terminal.js';
 import { type CreateApp, eventually, Program } from './program.js';

@@ -1,0 +1,130 @@
+// The `slipway ca` commands, which show, create and replace a site's CAs.
+
+import { existsSync, readdirSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { type Command, Option } from 'commander';
+import { SettingsError } from '../../../client/settings-error.js';
+import { loadCertificateSettings } from '../../../services/provisioner/config.js';
+import {
+  parseSshAuthority,
+  sshPublicKeyOf,
+} from '../../../services/provisioner/credentials/certificates/ssh-authority.js';
+import { VaultSigner } from '../../../services/provisioner/credentials/certificates/vault-signer.js';
+import type { CertificateSettings } from '../../../services/provisioner/model/certificate-settings.js';
+import { ignoreErrors, messageOf } from '../../../shared/errors.js';
+import { maxFileBytes, readTextFile } from '../../../shared/files/text-file.js';
+import { isSelfSigned, parseCertificates } from '../../../shared/tls/certificate-chain.js';
+import { CommandError } from '../../command-error.js';
+import { addConnectionOptions, type ConnectionOptions } from '../../connection/options.js';
+import { nameCas, readRotations } from '../../site/ca/rotation.js';
+import { sshKeysOf } from '../../site/ca/rotation-files.js';
+import { createAuthorities } from '../../site/certs/authorities.js';
+import { createSiteAuthority } from '../../site/certs/development.js';
+import { siteFile } from '../../site/files.js';
+import { findSite, type SiteChoice, siteAt, siteOption } from '../../site/find.js';
+import { sitePaths } from '../../site/layout.js';
+import type { Terminal } from '../../terminal.js';
+import { fetchCas } from './loaded.js';
+import { defineRotate } from './rotate.js';
+import { defineStatus } from './status.js';
+import { defineTrust } from './trust.js';
+
+interface Options extends SiteChoice, ConnectionOptions {
+  readonly ssh?: true;
+  readonly config?: string;
+}
+
+export function defineCa(ca: Command, terminal: Terminal): void {
+  const show = ca
+    .command('show')
+    .description("Print the root certificate of the node CA, or the SSH host CA's line for known_hosts")
+    .option('--ssh', 'print the line for known_hosts')
+    .addOption(siteOption().conflicts(['context', 'provisioner']))
+    .addOption(
+      new Option(
+        '--config <FILE>',
+        "the provisioner's configuration (default: SLIPWAY_CONFIG, or the site's)",
+      ).conflicts(['site', 'context', 'provisioner']),
+    );
+  addConnectionOptions(show, 'provisioner').action(async (options: Options) => {
+    terminal.out(await trustedText(options, terminal));
+  });
+  defineRotate(ca, terminal);
+  ca.command('create')
+    .description("Create a site CA, a node CA and an SSH host CA, with which to replace a site's")
+    .argument('<DIR>', 'a new or empty directory')
+    .action(async (directory: string) => {
+      if (existsSync(directory) && readdirSync(directory).length > 0)
+        throw new CommandError(`${directory} is not empty; choose a new directory`);
+      await createAuthorities(directory, terminal.now());
+      await createSiteAuthority({ directory, now: terminal.now() });
+      for (const name of readdirSync(directory).sort()) terminal.out(`Created ${join(directory, name)}\n`);
+    });
+  defineTrust(ca, terminal);
+  defineStatus(ca, terminal);
+}
+
+/** Prefers the site's files, which need no running service. */
+async function trustedText(options: Options, terminal: Terminal): Promise<string> {
+  if (options.provisioner !== undefined) return fromProvisioner(options, terminal);
+  let hasSite = false;
+  try {
+    const file = configFileOf(options, terminal);
+    hasSite = true;
+    return await fromFiles(file, options, terminal);
+  } catch (error) {
+    if ((options.site ?? options.config) !== undefined) throw error;
+    return fromProvisioner(options, terminal).catch((remote: unknown) => {
+      const hasNoContext = remote instanceof SettingsError && remote.reason === 'CERTIFICATE_REQUIRED';
+      throw hasSite || hasNoContext ? error : remote;
+    });
+  }
+}
+
+async function fromFiles(file: string | undefined, { ssh }: Options, { env }: Terminal): Promise<string> {
+  const settings = loadCertificateSettings({ file, env });
+  return await (ssh ? sshLinesOf(settings) : rootOf(settings)).catch((cause: unknown) => {
+    throw new CommandError(`cannot show the ${ssh ? 'SSH host' : 'node'} CA: ${messageOf(cause)}`, { cause });
+  });
+}
+
+async function fromProvisioner(options: Options, terminal: Terminal): Promise<string> {
+  const kind = options.ssh ? 'ssh' : 'node';
+  const loaded = await fetchCas(options, terminal, { omitNode: kind === 'ssh', compareMembers: false });
+  const trusted = loaded[kind]?.trusted ?? [];
+  if (trusted.length === 0) throw new CommandError(`the provisioner has no ${nameCas([kind])} to show`);
+  return kind === 'ssh' ? knownHostsLines(trusted) : trusted.join('');
+}
+
+function knownHostsLines(keys: readonly string[]): string {
+  return keys.map((key) => `@cert-authority * ${key}\n`).join('');
+}
+
+/** Returns undefined if the environment has the settings or names their file, as in a container. */
+function configFileOf({ config, ...choice }: Options, terminal: Terminal): string | undefined {
+  const isInEnvironment = Object.keys(terminal.env).some((name) =>
+    /^SLIPWAY_(?:CONFIG$|CERTIFICATES_)/.test(name),
+  );
+  if (config !== undefined || (isInEnvironment && (choice.site ?? choice.context) === undefined))
+    return config;
+  return siteFile(findSite(choice, terminal), sitePaths.provisioner);
+}
+
+async function sshLinesOf({ ssh_ca_key: path }: CertificateSettings): Promise<string> {
+  if (path === undefined) throw new Error('certificates.ssh_ca_key is not set');
+  const key = sshPublicKeyOf(parseSshAuthority(readTextFile(path, maxFileBytes.tls)));
+  const site = ignoreErrors(() => siteAt(dirname(path)));
+  const both = site === undefined ? [] : sshKeysOf(readRotations(site).at(-1));
+  return knownHostsLines(both.includes(key) ? both : [key]);
+}
+
+async function rootOf({ ca_cert: path, vault }: CertificateSettings): Promise<string> {
+  if ((path ?? vault.url) === undefined)
+    throw new Error('neither certificates.ca_cert nor certificates.vault.url is set');
+  const chain = path
+    ? parseCertificates(readTextFile(path, maxFileBytes.tls))
+    : await new VaultSigner(vault).authorities();
+  const roots = new Set(chain.filter(isSelfSigned).map(String));
+  if (roots.size === 0) throw new Error(`${path ?? vault.url} has no root certificate`);
+  return [...roots].join('');
+}

@@ -1,0 +1,117 @@
+// Formats the operator's tasks for each step of a rotation: preparing clients, copying files and visiting nodes.
+
+import { readFileSync } from 'node:fs';
+import { ignoreErrors } from '../../../shared/errors.js';
+import { printable } from '../../../shared/telemetry/printable.js';
+import { table } from '../../presentation/text/table.js';
+import { formatTime } from '../../presentation/text/time.js';
+import type { View } from '../../presentation/text/view.js';
+import type { CaKind, Rotation, Step } from '../../site/ca/rotation.js';
+import { caFiles, casOf } from '../../site/ca/rotation-files.js';
+import { siteFile } from '../../site/files.js';
+import { caStatementsFile, sitePaths } from '../../site/layout.js';
+import { holdersOf, openSite } from '../../site/operators.js';
+import { readSettings } from '../../site/settings.js';
+import type { LaggingNode } from './next-step.js';
+
+/** The conditions that Slipway cannot check. A step that has any needs confirmation. */
+const conditions: Partial<Record<Step, Record<CaKind, string[]>>> = {
+  switch: {
+    site: [
+      "Every discovery service, operator and API client has the site's ca.pem with both CAs.",
+      'You are ready to replace the tokens in images and user data, which pin the old CA.',
+    ],
+    node: ['TLS clients outside the fleet trust both roots from "slipway ca show".'],
+    ssh: ['SSH clients have both lines from "slipway ca show --ssh".'],
+  },
+  drop: {
+    site: [
+      'Every discovery service, operator and API client has a certificate from the new CA.',
+      'Images and user data have a new token, from provisioning.jwt or "slipway user-data".',
+    ],
+    node: ['No client or server outside the fleet still has a certificate from the old node CA.'],
+    ssh: ['No host outside the fleet still has a certificate from the old SSH host CA.'],
+  },
+};
+
+const maxListedNodes = 50;
+
+/** Returns the conditions for a step as a list, or no lines if it has none. */
+export function checklist(site: string, rotation: Rotation, step: Step): string[] {
+  const items = rotation.cas.flatMap((kind) => conditions[step]?.[kind] ?? []);
+  if (items.length === 0) return [];
+  const names = rotation.cas.includes('site') ? colleaguesOfOldCa(site, rotation).join(', ') : '';
+  if (names)
+    items.push(
+      `Between the switch and the drop, you run "slipway operator add NAME" again for those who keep access: ${names}.`,
+    );
+  return [`Before the ${step}, make sure that:`, ...items.map((item) => `  - ${item}`)];
+}
+
+/** Returns the colleagues who have an unrevoked certificate from the old CA, and none from the new one. */
+function colleaguesOfOldCa(site: string, rotation: Rotation): string[] {
+  const opened = ignoreErrors(() => openSite(site));
+  if (opened === undefined) return [];
+  const revoked = opened.revocationFiles.map((path) => ignoreErrors(() => readFileSync(path, 'utf8'))).join();
+  const holders = holdersOf(opened, () => {}).filter(
+    ({ role, name, keyHash }) => role !== 'service' && name !== role && !revoked.includes(keyHash),
+  );
+  const [old = [], next = []] = casOf(rotation, 'site').map(({ own: [ca] }) =>
+    holders.filter(({ certificate }) => certificate.issuer === ca?.subject).map(({ name }) => name),
+  );
+  return [...new Set(old)].filter((name) => !next.includes(name));
+}
+
+/** Lists the files that services on other machines need. The site CA's key is never among them. */
+export function filesToCopy(site: string, cas: readonly CaKind[]): string[] {
+  const ofSite = (service: string) => [
+    'certs/ca.pem',
+    caStatementsFile,
+    `certs/${service}.pem`,
+    `certs/${service}-key.pem`,
+  ];
+  const lines = (service: string, names: string[]) => [
+    `Copy these files to each ${service} that does not read them from here:`,
+    ...names.map((name) => `  ${siteFile(site, name)}`),
+  ];
+  return [
+    ...lines(
+      'provisioner',
+      cas.flatMap((kind) => (kind === 'site' ? ofSite('provisioner') : Object.values(caFiles[kind]))),
+    ),
+    ...(cas.includes('site') ? lines('discovery service', ofSite('discovery')) : []),
+  ];
+}
+
+/** Lists the nodes that were seen longest ago. */
+export function nodeTable(nodes: readonly LaggingNode[], view: View): string[] {
+  const rows = nodes
+    .toSorted((a, b) => Number(a.record.lastSeenAt ?? 0) - Number(b.record.lastSeenAt ?? 0))
+    .slice(0, maxListedNodes)
+    .map(({ record, why }) => [
+      record.identity,
+      formatTime(record.lastSeenAt, view) || 'never',
+      printable(why),
+    ]);
+  const columns = ['IDENTITY', 'LAST SEEN', 'WHY'].map((title) => ({ title }));
+  return [
+    ...table(columns, rows, view),
+    ...(nodes.length > rows.length ? [`and ${nodes.length - rows.length} more`] : []),
+  ];
+}
+
+/** Warns about the nodes that would not recover by themselves if a rotation of the site CA skipped them. */
+export function skipWarnings(site: string, nodes: readonly LaggingNode[]): string[] {
+  const names = nodes.flatMap(({ needsVisit, record }) => (needsVisit ? record.identity : [])).join(', ');
+  const settings = siteFile(site, sitePaths.discovery);
+  const warnings: string[] = [];
+  if (names)
+    warnings.push(
+      `warning: agents of 0.3.0 or older cannot fetch CA statements, and these nodes may have one: ${names}. If such a node misses the new CA, set "ca" in its settings to a file with that CA, and restart its agent.`,
+    );
+  if (!readSettings(site, 'discovery').has('ca_statements'))
+    warnings.push(
+      `warning: ${settings} does not set ca_statements. A skipped node cannot recover until discovery runs with it.`,
+    );
+  return warnings;
+}

@@ -1,0 +1,51 @@
+// Finds and reads a site's CA statements file.
+
+import type { Command } from 'commander';
+import { messageOf } from '../../../shared/errors.js';
+import { expandHome } from '../../../shared/files/home.js';
+import { printable } from '../../../shared/telemetry/printable.js';
+import { keySha256 } from '../../../shared/trust/ca-pin.js';
+import { type CaStatement, maxStatementsBytes, parseStatements } from '../../../shared/trust/ca-statement.js';
+import { UsageError } from '../../command-error.js';
+import { readText } from '../../files/read.js';
+import { siteFile } from '../../site/files.js';
+import { findSite, type SiteChoice, siteOption } from '../../site/find.js';
+import { caStatementsFile } from '../../site/layout.js';
+import type { Terminal } from '../../terminal.js';
+
+export interface StatementsChoice extends SiteChoice {
+  readonly statements?: string;
+}
+
+export function addStatementsOptions(command: Command): Command {
+  return command
+    .option('--statements <FILE>', `the statements file (default: the site's ${caStatementsFile})`)
+    .addOption(siteOption());
+}
+
+/** @throws UsageError if no file is named and there is no site */
+export function statementsPath({ statements, ...choice }: StatementsChoice, terminal: Terminal): string {
+  return statements === undefined
+    ? siteFile(findSite(choice, terminal), caStatementsFile)
+    : expandHome(statements, terminal.env);
+}
+
+/** @throws UsageError */
+export async function readStatements(path: string, terminal: Terminal): Promise<CaStatement[]> {
+  const text = await readText(path, 'the CA statements', terminal, { maxLength: maxStatementsBytes });
+  try {
+    return parseStatements(text);
+  } catch (cause) {
+    throw new UsageError(`${path}: ${messageOf(cause)}`, { cause });
+  }
+}
+
+/** Returns the start of a key hash, and the CA's subject if a statement lists it. */
+export function describeCa(key: string, statements: readonly CaStatement[]): string {
+  return printable(`${key.slice(0, 12)} ${subjectOf(key, statements) ?? ''}`.trim());
+}
+
+export function subjectOf(key: string, statements: readonly CaStatement[]): string | undefined {
+  const certificate = statements.flatMap(({ cas }) => cas).find((each) => keySha256(each) === key);
+  return certificate?.subject?.replaceAll('\n', ', ');
+}

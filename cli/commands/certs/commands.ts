@@ -1,0 +1,90 @@
+// The `slipway certs` commands, which create and renew certificates.
+
+import { X509Certificate } from 'node:crypto';
+import { type Command, InvalidArgumentError } from 'commander';
+import { certificateFiles, makeDevelopmentCertificates } from '../../site/certs/development.js';
+import { dayMs, periodOf } from '../../site/certs/lifetimes.js';
+import { collectHost } from '../../site/hosts.js';
+import type { Terminal } from '../../terminal.js';
+import { defineRenew } from './renew-command.js';
+import { report } from './report.js';
+
+const defaultDays = 365;
+/** Ten years: longer than any certificate needs, and well within the X.509 date range. */
+const maxDays = 3650;
+
+export function defineCerts(certs: Command, terminal: Terminal): void {
+  defineRenew(certs, terminal);
+  certs
+    .command('dev')
+    .description(
+      'Create a development CA and certificates for discovery, the provisioner, an operator and a viewer',
+    )
+    .argument('<DIR>', 'output directory, created if missing')
+    .option('--days <N>', 'validity of the certificates in days', parseDays, defaultDays)
+    .option('--host <NAME>', 'additional host name or IP address of the services (repeatable)', collectHost)
+    .option(
+      '--operator <NAME>',
+      'additional operator certificate, such as one for the dashboard (repeatable)',
+      (name: string, before: readonly string[] = []) => [...before, validateOperator(name)],
+    )
+    .option('--force', 'renew the certificates, keeping the existing CA')
+    .addHelpText('after', notes)
+    .action(async (directory: string, options: DevOptions) => {
+      const made = await makeDevelopmentCertificates({
+        directory,
+        days: options.days,
+        hosts: options.host ?? [],
+        operators: options.operator ?? [],
+        force: options.force === true,
+        now: terminal.now(),
+      });
+      terminal.out(report(made));
+      const { until } = periodOf(new X509Certificate(made.authority.certificatePem));
+      if (
+        made.members.some(({ state }) => state === 'renewed') &&
+        until < terminal.now().getTime() + (options.days - 1) * dayMs
+      )
+        terminal.err(
+          `The certificates end early, because their CA does. Extend it with "slipway certs renew ${directory}".\n`,
+        );
+    });
+}
+
+interface DevOptions {
+  readonly days: number;
+  readonly host?: readonly string[];
+  readonly operator?: readonly string[];
+  readonly force?: true;
+}
+
+const notes = `
+Existing files are kept, and only missing ones are created. If an existing certificate was not issued by the CA
+in DIR or does not cover every --host, the command fails without changes.
+
+--force renews all certificates and keys, which services reload without a restart. It never replaces the CA,
+because provisioning tokens pin it. "slipway certs renew" extends the CA, and "slipway ca rotate" replaces it.
+If ca.pem has several certificates, the one that matches ca-key.pem issues.
+A renewed certificate keeps its host names. To drop one, remove the certificate first.
+An additional operator certificate is renewed only if --operator names it again.
+
+Anyone with ca-key.pem can issue a certificate for any role. To create a site, use "slipway init".
+`;
+
+function parseDays(text: string): number {
+  const days = /^\d{1,4}$/.test(text) ? Number(text) : 0;
+  if (days < 1 || days > maxDays)
+    throw new InvalidArgumentError(`Expected a whole number of days from 1 to ${maxDays}.`);
+  return days;
+}
+
+function validateOperator(name: string): string {
+  // A name that ends in -key would be another certificate's key file.
+  if (!/^[a-z0-9][a-z0-9._-]{0,63}$/.test(name) || name.endsWith('-key'))
+    throw new InvalidArgumentError(
+      'Expected up to 64 lower-case letters, digits and . _ -, not ending in -key.',
+    );
+  if (certificateFiles('.').includes(`${name}.pem`))
+    throw new InvalidArgumentError('One of the standard certificates has that name.');
+  return name;
+}

@@ -1,0 +1,79 @@
+// The `slipway certs renew` command.
+
+import { spawnSync } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
+import { type Command, Option } from 'commander';
+import { printable } from '../../../shared/telemetry/printable.js';
+import { exitCodes, SilentExitError, UsageError } from '../../command-error.js';
+import { pathsOf } from '../../site/certs/inspect.js';
+import type { Renewal } from '../../site/certs/lifetimes.js';
+import { type RenewOptions, renewCredentials } from '../../site/certs/renew.js';
+import { isSite } from '../../site/files.js';
+import { findSite, type SiteChoice, siteOption } from '../../site/find.js';
+import { collectHost } from '../../site/hosts.js';
+import { sitePaths, systemDirectory } from '../../site/layout.js';
+import type { Terminal } from '../../terminal.js';
+
+export function defineRenew(certs: Command, terminal: Terminal): void {
+  certs
+    .command('renew')
+    .description(
+      "Renew the site's CAs, certificates and token that are due or expired, under their existing keys",
+    )
+    .argument('[DIR]', 'a site, or a directory from "certs dev"')
+    .addOption(siteOption())
+    .addOption(new Option('--context <NAME>', 'use the site that saved this context').conflicts('site'))
+    .option(
+      '--host <NAME>',
+      "add a host name or IP address to the services' certificates (repeatable)",
+      collectHost,
+    )
+    .action(
+      async (directory: string | undefined, { host = [], ...choice }: SiteChoice & { host?: string[] }) => {
+        if (directory !== undefined && (choice.site ?? choice.context) !== undefined)
+          throw new UsageError('pass only one of DIR, --site and --context');
+        const place = locate(directory === undefined ? choice : { site: directory }, terminal);
+        const results = await renewCredentials({ ...place, hosts: host, now: terminal.now() });
+        terminal.out(results.map(lineOf).join(''));
+        const states = results.map(({ state }) => state);
+        if (states.includes('renewed')) {
+          terminal.out(
+            '\nRunning services reload these files. Copy them to each other machine that uses them.\n',
+          );
+          if (place.site === systemDirectory) startFailedUnits(terminal);
+        }
+        if (states.includes('failed')) throw new SilentExitError(exitCodes.failed);
+        if (!states.includes('renewed')) terminal.out('\nNothing is due.\n');
+      },
+    );
+}
+
+function locate(choice: SiteChoice, terminal: Terminal): Pick<RenewOptions, 'directory' | 'site'> {
+  const named = choice.site && resolve(choice.site);
+  if (named && !isSite(named) && existsSync(pathsOf(named, 'ca').certificate)) {
+    const parent = dirname(named);
+    return {
+      directory: named,
+      site: isSite(parent) && named === join(parent, sitePaths.certificates) ? parent : undefined,
+    };
+  }
+  const site = findSite(choice, terminal);
+  return { directory: join(site, sitePaths.certificates), site };
+}
+
+function lineOf({ path, state, until = Infinity, note }: Renewal): string {
+  const date = Number.isFinite(until) ? `until ${new Date(until).toISOString().slice(0, 10)}` : '';
+  const detail = (note?.split('\n') ?? []).map((line) => `${' '.repeat(9)}${printable(line)}\n`).join('');
+  return `${state.padEnd(9)}${date.padEnd(18)}${printable(path)}\n${detail}`;
+}
+
+/** systemd does not retry a service that was started with an expired certificate. */
+function startFailedUnits(terminal: Terminal): void {
+  for (const unit of ['slipway-discovery', 'slipway-provisioner']) {
+    const succeeds = (action: string) =>
+      spawnSync('systemctl', ['--no-ask-password', action, unit]).status === 0;
+    if (succeeds('is-failed'))
+      terminal.out(succeeds('start') ? `Started ${unit}.\n` : `Run "systemctl start ${unit}".\n`);
+  }
+}

@@ -1,0 +1,35 @@
+// The `slipway cluster` command.
+
+import type { Command } from 'commander';
+import { ClusterStatus } from '../../../shared/gen/slipway/provisioner/v1/cluster.js';
+import { CommandError } from '../../command-error.js';
+import { withProvisioner } from '../../connection/connect.js';
+import { addConnectionOptions, type ConnectionOptions } from '../../connection/options.js';
+import { printJson } from '../../presentation/json/print.js';
+import { memberTable } from '../../presentation/status/cluster.js';
+import { viewOf } from '../../presentation/text/view.js';
+import type { Terminal } from '../../terminal.js';
+import { defineImport } from './import.js';
+
+export function defineCluster(command: Command, terminal: Terminal): void {
+  const members = command
+    .command('members', { isDefault: true })
+    .description('List the members and their share of the partitions (the default)')
+    .option('--json', 'print JSON');
+  addConnectionOptions(members, 'provisioner').action(
+    async (options: ConnectionOptions & { json?: true }) => {
+      const { cluster } = await withProvisioner(options, terminal, ({ client, call }) =>
+        call(client.getStatus, {}),
+      );
+      if (cluster === undefined) {
+        throw new CommandError('the provisioner is not a member of a cluster: its cluster.url is not set');
+      }
+      if (options.json === true) {
+        await printJson('slipway.provisioner.v1.ClusterStatus', ClusterStatus, cluster, terminal);
+      } else {
+        terminal.out(`${memberTable(cluster, viewOf(terminal)).join('\n')}\n`);
+      }
+    },
+  );
+  defineImport(command, terminal);
+}

@@ -1,0 +1,64 @@
+// The `slipway config check` command.
+
+import { Argument, type Command } from 'commander';
+import { withVariableOrigins } from '../../../shared/config/origin.js';
+import { ConfigError } from '../../../shared/config-error.js';
+import { exitCodes, SilentExitError } from '../../command-error.js';
+import { jsonDocument } from '../../presentation/json/print.js';
+import { viewOf } from '../../presentation/text/view.js';
+import type { Terminal } from '../../terminal.js';
+import { type CheckedService, type CheckResult, checkedServices, checkService } from './check.js';
+import { formatCheckResult } from './lines.js';
+
+export function defineConfig(config: Command, terminal: Terminal): void {
+  config
+    .command('check')
+    .description("Validate a service's configuration and the files that it names")
+    .addArgument(new Argument('<SERVICE>', 'discovery, provisioner or agent').choices([...checkedServices]))
+    .argument('[FILE]', 'configuration file (default: SLIPWAY_CONFIG, or /etc/slipway/SERVICE.yaml)')
+    .option('--json', 'print JSON')
+    .addHelpText(
+      'after',
+      '\nEnvironment variables apply as they do for the service. The service is not started.\n' +
+        'Exit codes: 0 valid, 2 invalid.',
+    )
+    .action((service: CheckedService, file: string | undefined, options: { readonly json?: true }) =>
+      check(service, file, options.json === true, terminal),
+    );
+}
+
+async function check(
+  service: CheckedService,
+  file: string | undefined,
+  json: boolean,
+  terminal: Terminal,
+): Promise<void> {
+  const checked = await runCheck(service, file, terminal);
+  if (json) {
+    const { problems, warnings } = checked;
+    terminal.out(jsonDocument({ ok: problems.length === 0, problems, warnings }));
+  } else {
+    const { results, errors } = formatCheckResult(service, checked, viewOf(terminal));
+    terminal.out(results.map((line) => `${line}\n`).join(''));
+    terminal.err(errors.map((line) => `${line}\n`).join(''));
+  }
+  if (checked.problems.length > 0) throw new SilentExitError(exitCodes.usage);
+}
+
+async function runCheck(
+  service: CheckedService,
+  file: string | undefined,
+  terminal: Terminal,
+): Promise<CheckResult> {
+  const warnings: string[] = [];
+  try {
+    const source = { file, env: terminal.env };
+    await withVariableOrigins(terminal.env, () =>
+      checkService(service, source, (warning) => warnings.push(warning)),
+    );
+    return { problems: [], warnings, message: '' };
+  } catch (error) {
+    if (!(error instanceof ConfigError)) throw error;
+    return { problems: error.problems, warnings, message: error.message };
+  }
+}

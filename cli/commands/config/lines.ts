@@ -1,0 +1,29 @@
+// Formats the problems and warnings of a configuration check.
+
+import { printable } from '../../../shared/telemetry/printable.js';
+import { colourise } from '../../presentation/text/style.js';
+import type { View } from '../../presentation/text/view.js';
+import type { CheckResult } from './check.js';
+
+export interface CheckOutput {
+  readonly results: readonly string[];
+  readonly errors: readonly string[];
+}
+
+/** Returns the lines for standard output (`results`) and standard error (`errors`). */
+export function formatCheckResult(
+  service: string,
+  { problems, warnings, message }: CheckResult,
+  view: View,
+): CheckOutput {
+  const warned = warnings.map((text) =>
+    colourise({ text: `warning: ${printable(text)}`, style: 'busy' }, view),
+  );
+  if (problems.length > 0) {
+    return { results: [], errors: [...warned, ...message.split('\n').map(printable)] };
+  }
+  return {
+    results: [colourise({ text: `ok: the ${service} configuration is valid`, style: 'good' }, view)],
+    errors: warned,
+  };
+}

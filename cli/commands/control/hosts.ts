@@ -1,0 +1,173 @@
+// The `slipway provision`, `reprovision`, `restart`, `shutdown`, `update` and `release` commands.
+
+import type { Command } from 'commander';
+import {
+  RestartNodeResponse,
+  ShutdownNodeResponse,
+} from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
+import {
+  ProvisionHostResponse,
+  ReleaseHostResponse,
+  ReprovisionHostResponse,
+} from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
+import { defaultPorts, tryNormaliseAddress } from '../../../shared/net/typed-address.js';
+import { UsageError } from '../../command-error.js';
+import { withFleet, withProvisioner } from '../../connection/connect.js';
+import { warnAboutObstacle } from '../../connection/obstacle.js';
+import { addConnectionOptions, type ConnectionOptions } from '../../connection/options.js';
+import type { OperationName } from '../../presentation/describe/rollouts.js';
+import { provisionLine, releaseLine, reprovisionLine, stopLine } from '../../presentation/hosts/control.js';
+import { printJson } from '../../presentation/json/print.js';
+import { addRolloutOptions, hasRolloutFlags, type RolloutFlags, runRollout } from '../../rollout/start.js';
+import type { Terminal } from '../../terminal.js';
+
+interface Options extends ConnectionOptions {
+  readonly json?: true;
+}
+
+/** Longer than the default, because these calls may contact the node or wait for a run to end. */
+const timeout = '1m';
+
+const addressHelp = "address of the node's agent; required if the provisioner does not know it";
+
+export function defineProvision(command: Command, terminal: Terminal, args: readonly string[]): void {
+  command
+    .option('--force', 'override a fence set by a provisioner whose clock was far ahead (FENCE_AHEAD)')
+    .addHelpText(
+      'after',
+      '\nWith an ID, ends any hold or backoff, and exits once the host is queued or running.\n' +
+        'To see the result, run: slipway events --follow --host ID',
+    );
+  defineOperation('provision', command, terminal, args, async (identity, options) => {
+    const { address = '', force = false } = options;
+    const response = await withProvisioner(options, terminal, async (connection) => {
+      const accepted = await connection.call(connection.client.provisionHost, { identity, address, force });
+      await warnAboutObstacle(connection, terminal);
+      return accepted;
+    });
+    if (options.json === undefined) return terminal.out(`${provisionLine(identity, response)}\n`);
+    await printJson(
+      'slipway.provisioner.v1.ProvisionHostResponse',
+      ProvisionHostResponse,
+      response,
+      terminal,
+    );
+  });
+}
+
+export function defineReprovision(command: Command, terminal: Terminal, args: readonly string[]): void {
+  defineOperation('reprovision', command, terminal, args, async (identity, options) => {
+    const response = await withProvisioner(options, terminal, async (connection) => {
+      const accepted = await connection.call(connection.client.reprovisionHost, {
+        identity,
+        address: options.address ?? '',
+      });
+      await warnAboutObstacle(connection, terminal);
+      return accepted;
+    });
+    if (options.json === undefined) return terminal.out(`${reprovisionLine(identity, response)}\n`);
+    await printJson(
+      'slipway.provisioner.v1.ReprovisionHostResponse',
+      ReprovisionHostResponse,
+      response,
+      terminal,
+    );
+  });
+}
+
+export function defineRestart(command: Command, terminal: Terminal, args: readonly string[]): void {
+  defineOperation('restart', command, terminal, args, async (identity, options) => {
+    const response = await withFleet(options, terminal, ({ client, call }) =>
+      call(client.restartNode, { identity, address: options.address ?? '' }),
+    );
+    if (options.json === undefined) return terminal.out(`${stopLine(identity, response)}\n`);
+    await printJson('slipway.provisioner.v1.RestartNodeResponse', RestartNodeResponse, response, terminal);
+  });
+}
+
+export function defineShutdown(command: Command, terminal: Terminal, args: readonly string[]): void {
+  command.addHelpText('after', '\nSlipway cannot start an agent that it has shut down.');
+  defineOperation('shutdown', command, terminal, args, async (identity, options) => {
+    const response = await withFleet(options, terminal, ({ client, call }) =>
+      call(client.shutdownNode, { identity, address: options.address ?? '' }),
+    );
+    if (options.json === undefined) return terminal.out(`${stopLine(identity, response)}\n`);
+    await printJson('slipway.provisioner.v1.ShutdownNodeResponse', ShutdownNodeResponse, response, terminal);
+  });
+}
+
+export function defineUpdate(command: Command, terminal: Terminal, args: readonly string[]): void {
+  command
+    .option('--force', 'send the configuration and new credentials even if nothing has changed')
+    .option(
+      '--allow-removal',
+      'pass nodes that have lost their profile to the helper, and remove certificates that the plan does not list',
+    )
+    .option('--json', 'print JSON')
+    .addHelpText(
+      'after',
+      '\nWith an ID, waits for the result. With filters or --all, leaves out the nodes that would\n' +
+        'not change, asks for confirmation, updates a single node, and then --batch nodes at a time.',
+    );
+  addConnectionOptions(addRolloutOptions(command), 'provisioner', timeout).action(
+    (identity: string | undefined, flags: RolloutFlags) => {
+      rejectPattern(identity);
+      return runRollout({ name: 'update', identity, flags, args }, terminal);
+    },
+  );
+}
+
+function rejectPattern(identity = ''): void {
+  if (/[*?]/.test(identity))
+    throw new UsageError('an ID cannot contain * or ?; to select nodes by a pattern, use --match');
+}
+
+/** Defines a command that sends one request for an ID, and is a rolling operation otherwise. */
+function defineOperation(
+  name: OperationName,
+  command: Command,
+  terminal: Terminal,
+  args: readonly string[],
+  single: (identity: string, options: RolloutFlags) => Promise<void>,
+): void {
+  command
+    .option('--address <HOST:PORT>', addressHelp, parseAddress)
+    .option('--json', 'print JSON')
+    .addHelpText(
+      'after',
+      '\nWith filters or --all, lists the nodes, asks for confirmation and takes --batch at a time.',
+    );
+  addConnectionOptions(addRolloutOptions(command), 'provisioner', timeout).action(
+    (identity: string | undefined, flags: RolloutFlags) => {
+      rejectPattern(identity);
+      return identity === undefined || hasRolloutFlags(flags)
+        ? runRollout({ name, identity, flags, args }, terminal)
+        : single(identity, flags);
+    },
+  );
+}
+
+export function defineRelease(command: Command, terminal: Terminal): void {
+  command
+    .option('--json', 'print JSON')
+    .addHelpText(
+      'after',
+      "\nCancels the host's active run. A run that has started configuring the node finishes first.",
+    );
+  addConnectionOptions(command, 'provisioner', timeout).action(async (identity: string, options: Options) => {
+    const response = await withProvisioner(options, terminal, ({ client, call }) =>
+      call(client.releaseHost, { identity }),
+    );
+    if (options.json === true) {
+      await printJson('slipway.provisioner.v1.ReleaseHostResponse', ReleaseHostResponse, response, terminal);
+    } else {
+      terminal.out(`${releaseLine(identity, response)}\n`);
+    }
+  });
+}
+
+/** Leaves an invalid address for the provisioner to reject. */
+function parseAddress(text: string): string {
+  const address = tryNormaliseAddress(text, defaultPorts.agent);
+  return typeof address === 'string' ? address : text;
+}

@@ -1,0 +1,67 @@
+// The `slipway pause` and `slipway resume` commands.
+
+import type { Command } from 'commander';
+import {
+  PauseResponse,
+  type PauseStatus,
+  ResumeResponse,
+} from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
+import { withProvisioner } from '../../connection/connect.js';
+import { addConnectionOptions, type ConnectionOptions } from '../../connection/options.js';
+import { printJson } from '../../presentation/json/print.js';
+import { pauseLine } from '../../presentation/status/lines.js';
+import { plainText } from '../../presentation/text/style.js';
+import { viewOf } from '../../presentation/text/view.js';
+import type { Terminal } from '../../terminal.js';
+
+interface Options extends ConnectionOptions {
+  readonly json?: true;
+}
+
+export function definePause(command: Command, terminal: Terminal): void {
+  command
+    .option('--json', 'print JSON')
+    .addHelpText(
+      'after',
+      '\nRuns that have started configuring their node finish. Other runs return to the front of the queue.\n' +
+        'MESSAGE appears in slipway status and slipway why. The pause persists across provisioner restarts.',
+    );
+  addConnectionOptions(command, 'provisioner').action(
+    async (message: string | undefined, options: Options) => {
+      const response = await withProvisioner(options, terminal, ({ client, call }) =>
+        call(client.pause, { message: message ?? '' }),
+      );
+      if (options.json === true) {
+        await printJson('slipway.provisioner.v1.PauseResponse', PauseResponse, response, terminal);
+      } else {
+        terminal.out(`paused: ${pauseText(response.pause, terminal)}\n`);
+        if (message !== undefined && message !== response.pause?.message)
+          terminal.err(
+            'already paused, so the message was not changed; resume and pause again to change it\n',
+          );
+      }
+    },
+  );
+}
+
+export function defineResume(command: Command, terminal: Terminal): void {
+  command.option('--json', 'print JSON');
+  addConnectionOptions(command, 'provisioner').action(
+    async (message: string | undefined, options: Options) => {
+      const response = await withProvisioner(options, terminal, ({ client, call }) =>
+        call(client.resume, { message: message ?? '' }),
+      );
+      if (options.json === true) {
+        await printJson('slipway.provisioner.v1.ResumeResponse', ResumeResponse, response, terminal);
+      } else if (response.pause?.paused === true) {
+        terminal.out(`resumed, but still paused: ${pauseText(response.pause, terminal)}\n`);
+      } else {
+        terminal.out('resumed\n');
+      }
+    },
+  );
+}
+
+function pauseText(pause: PauseStatus | undefined, terminal: Terminal): string {
+  return plainText(pauseLine(pause, viewOf(terminal)));
+}

@@ -1,0 +1,18 @@
+// The `slipway demo` command.
+
+import type { Command } from 'commander';
+import { exitCodes, SilentExitError } from '../../command-error.js';
+import { runDemo } from '../../demo/run.js';
+import type { Terminal } from '../../terminal.js';
+
+/** Passes all arguments to the demo, which parses them and prints its own help. */
+export function defineDemo(demo: Command, _terminal: Terminal, args: readonly string[]): void {
+  demo
+    .helpOption(false)
+    .allowUnknownOption()
+    .allowExcessArguments()
+    .action(async () => {
+      const exitCode = await runDemo(args.slice(args.indexOf('demo') + 1));
+      if (exitCode !== exitCodes.done) throw new SilentExitError(exitCode);
+    });
+}

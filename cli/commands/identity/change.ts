@@ -1,0 +1,126 @@
+// The commands `slipway identity retire`, `forget`, `allow-rebind` and `open`.
+
+import {
+  AllowRebindResponse,
+  BindingState,
+  ForgetIdentityResponse,
+  OpenEnrolmentResponse,
+  RetireIdentityResponse,
+} from '../../../shared/gen/slipway/provisioner/v1/identity.js';
+import { toDuration } from '../../../shared/grpc/time.js';
+import { count } from '../../../shared/text.js';
+import { CommandError, exitCodes, UsageError } from '../../command-error.js';
+import { confirm } from '../../confirm.js';
+import { withIdentities } from '../../connection/connect.js';
+import { bindingLines } from '../../presentation/fleet/identities.js';
+import { printJson } from '../../presentation/json/print.js';
+import { formatClock } from '../../presentation/text/time.js';
+import { viewOf } from '../../presentation/text/view.js';
+import type { Terminal } from '../../terminal.js';
+import { changeEach } from './each.js';
+import { type IdentityConnection, type IdentityOptions, selectBindings } from './list.js';
+
+export async function retire(
+  names: readonly string[],
+  options: IdentityOptions,
+  terminal: Terminal,
+): Promise<void> {
+  if ((options.token !== undefined) === names.length > 0)
+    throw new UsageError('retire needs either names or --token');
+  await withIdentities(options, terminal, async (connection) => {
+    const { client, call } = connection;
+    const selected = names.length > 0 ? names : await enrolledBy(connection, options, terminal);
+    await changeEach(
+      requestsFor(selected),
+      {
+        type: 'RetireIdentityResponse',
+        codec: RetireIdentityResponse,
+        send: (request) => call(client.retireIdentity, request),
+        describe: (_, { identity }) =>
+          `Retired ${identity}. Its delivered credentials stay valid until they expire.`,
+      },
+      options,
+      terminal,
+    );
+  });
+}
+
+async function enrolledBy(
+  connection: IdentityConnection,
+  options: IdentityOptions,
+  terminal: Terminal,
+): Promise<string[]> {
+  const bindings = (await selectBindings(connection, options, terminal)).filter(
+    ({ state }) => state !== BindingState.RETIRED,
+  );
+  if (bindings.length === 0)
+    throw new CommandError('no bound name was enrolled by that token', { exitCode: exitCodes.notFound });
+  if (!options.yes) {
+    terminal.err(`${bindingLines(bindings, viewOf(terminal)).join('\n')}\n`);
+    await confirm(`retire ${count(bindings.length, 'node')}`, terminal);
+  }
+  return bindings.map(({ identity }) => identity);
+}
+
+export function forget(
+  names: readonly string[],
+  options: IdentityOptions,
+  terminal: Terminal,
+): Promise<void> {
+  return withIdentities(options, terminal, ({ client, call }) =>
+    changeEach(
+      requestsFor(names),
+      {
+        type: 'ForgetIdentityResponse',
+        codec: ForgetIdentityResponse,
+        send: (request) => call(client.forgetIdentity, request),
+        describe: (_, { identity }) =>
+          `Forgot ${identity}. Any machine in provisioning mode with a valid token can take the name.`,
+      },
+      options,
+      terminal,
+    ),
+  );
+}
+
+export function allowRebind(
+  names: readonly string[],
+  options: IdentityOptions & { readonly for?: number },
+  terminal: Terminal,
+): Promise<void> {
+  const duration = options.for === undefined ? undefined : toDuration(options.for);
+  return withIdentities(options, terminal, ({ client, call }) =>
+    changeEach(
+      requestsFor(names),
+      {
+        type: 'AllowRebindResponse',
+        codec: AllowRebindResponse,
+        send: (request) => call(client.allowRebind, { ...request, duration }),
+        describe: ({ binding }, { identity }) =>
+          binding?.rebindableUntil === undefined
+            ? `The window for replacing the key of ${identity} is closed.`
+            : `The first new key with a valid token replaces that of ${identity}, until ${formatClock(binding.rebindableUntil, viewOf(terminal))}.`,
+      },
+      options,
+      terminal,
+    ),
+  );
+}
+
+export async function open(options: IdentityOptions, terminal: Terminal): Promise<void> {
+  const response = await withIdentities(options, terminal, ({ client, call }) =>
+    call(client.openEnrolment, {}),
+  );
+  if (options.json)
+    await printJson(
+      'slipway.provisioner.v1.OpenEnrolmentResponse',
+      OpenEnrolmentResponse,
+      response,
+      terminal,
+    );
+  else terminal.out(response.wasClosed ? 'Enrolment is open.\n' : 'Enrolment was already open.\n');
+}
+
+function requestsFor(names: readonly string[]): { readonly identity: string }[] {
+  return [...new Set(names)].map((identity) => ({ identity }));
+}

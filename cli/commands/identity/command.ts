@@ -1,0 +1,86 @@
+// Defines the `slipway identity` commands.
+
+import { type Command, Option } from 'commander';
+import { addConnectionOptions } from '../../connection/options.js';
+import { parseTimeout } from '../../options/parsers.js';
+import type { Terminal } from '../../terminal.js';
+import { approve } from './approve.js';
+import { allowRebind, forget, open, retire } from './change.js';
+import { list, pending } from './list.js';
+
+const approveHelp = `
+Compare each fingerprint with the one that "slipway agent status" shows on the machine: any machine can appear as
+pending. A name alone is enough only if it is free, and the one machine that claims it has shown a valid token.
+
+Examples:
+  slipway identity approve db1.example.net SHA256:nThbg6kXUpJWGl7E1IGOCspRomTxdCARLviKw6E5SY8
+  slipway identity approve web1.example.net web2.example.net
+  slipway identity approve --match 'web*'
+`;
+
+/** Forgetting waits for the node's run to end. */
+const changeTimeout = '90s';
+
+export function defineIdentity(identity: Command, terminal: Terminal): void {
+  const define = (signature: string, description: string, timeout?: string) => {
+    const command = identity.command(signature, { isDefault: signature === 'list' }).description(description);
+    return addConnectionOptions(command.option('--json', 'print JSON'), 'provisioner', timeout).optionsGroup(
+      'Options:',
+    );
+  };
+  const match = () => new Option('--match <GLOB>', 'select the names that match, such as "web*.example.net"');
+  const token = () =>
+    new Option('--token <TOKEN>', 'select the nodes that a token enrolled: its file or its fingerprint');
+  const yes = () => new Option('-y, --yes', 'do not ask for confirmation');
+
+  define('list', 'List the bound and the retired names (the default)')
+    .addOption(match())
+    .addOption(token())
+    .addOption(
+      new Option('--unbound', 'list the confirmed nodes that have no binding instead').conflicts('token'),
+    )
+    .action((options) => list(options, terminal));
+  define('pending', 'List the machines that wait for approval').action((options) =>
+    pending(options, terminal),
+  );
+  define(
+    'approve [NAME...]',
+    "Bind names to machines' node keys; each NAME may be followed by its FINGERPRINT",
+    changeTimeout,
+  )
+    .usage('[options] NAME [FINGERPRINT]...')
+    .addOption(
+      new Option('--all', 'select every pending machine that needs no fingerprint').conflicts('match'),
+    )
+    .addOption(match())
+    .addOption(yes())
+    .addHelpText('after', approveHelp)
+    .action((words: string[], options) => approve(words, options, terminal));
+  define(
+    'retire [NAME...]',
+    'Refuse every machine under these names, and leave them out of rolling operations',
+    changeTimeout,
+  )
+    .addOption(token())
+    .addOption(yes())
+    .action((names: string[], options) => retire(names, options, terminal));
+  define(
+    'forget <NAME...>',
+    'Delete bindings, retirements and records, so that any machine with a token can take the names',
+    changeTimeout,
+  ).action((names: string[], options) => forget(names, options, terminal));
+  define(
+    'allow-rebind <NAME...>',
+    'Let one new key with a valid token replace the bound one, for a planned reinstallation',
+    changeTimeout,
+  )
+    .option('--for <DURATION>', 'length of the window, at most 30d; 0 closes it (default: 1h)', parseWindow)
+    .action((names: string[], options) => allowRebind(names, options, terminal));
+  define('open', 'Let new nodes enrol again after a restore or a failover').action((options) =>
+    open(options, terminal),
+  );
+}
+
+function parseWindow(text: string): number {
+  return /^0[smhd]?$/.test(text) ? 0 : parseTimeout(text);
+}

@@ -1,0 +1,67 @@
+// Applies one change to several names, and reports each result.
+
+import { Semaphore } from '../../../shared/async/semaphore.js';
+import { printable } from '../../../shared/telemetry/printable.js';
+import { CommandError, exitCodes, SilentExitError } from '../../command-error.js';
+import { type MessageCodec, toDocument } from '../../presentation/json/document.js';
+import { jsonDocument } from '../../presentation/json/print.js';
+import type { Terminal } from '../../terminal.js';
+import type { IdentityOptions } from './list.js';
+
+export interface Change<Request, Response> {
+  /** The response's message name, without its package. */
+  readonly type: string;
+  readonly codec: MessageCodec<Response>;
+  send(request: Request): Promise<Response>;
+  describe(response: Response, request: Request): string;
+}
+
+const maxConcurrentCalls = 8;
+
+/**
+ * A refused name does not stop the others.
+ *
+ * @throws SilentExitError if a change failed, with that error's exit code if all failed alike
+ */
+export async function changeEach<Request extends { readonly identity: string }, Response>(
+  requests: readonly Request[],
+  change: Change<Request, Response>,
+  { json }: IdentityOptions,
+  terminal: Terminal,
+): Promise<void> {
+  const slots = new Semaphore(maxConcurrentCalls);
+  let fatal: CommandError | undefined;
+  const attempt = async (request: Request) => {
+    // Without a connection or the role, every further call would fail in the same way.
+    if (fatal !== undefined) return { request, error: fatal };
+    try {
+      return { request, response: await change.send(request) };
+    } catch (error) {
+      if (!(error instanceof CommandError)) throw error;
+      if (error.exitCode === exitCodes.unreachable || error.exitCode === exitCodes.notAllowed) fatal = error;
+      return { request, error };
+    }
+  };
+  const results = [];
+  const codes = new Set<CommandError['exitCode']>();
+  for (const pending of requests.map((request) => slots.use(() => attempt(request)))) {
+    const { request, response, error } = await pending;
+    const { identity } = request;
+    if (error === undefined) {
+      results.push({
+        identity,
+        response: json && toDocument(`slipway.provisioner.v1.${change.type}`, change.codec, response),
+      });
+      if (!json) terminal.out(`${printable(change.describe(response, request))}\n`);
+    } else {
+      results.push({ identity, error: error.message });
+      codes.add(error.exitCode);
+      terminal.err(
+        `slipway: ${error.message.includes(identity) ? '' : `${printable(identity)}: `}${error.message}\n`,
+      );
+    }
+  }
+  if (json) terminal.out(jsonDocument({ results }));
+  const [code] = codes;
+  if (code !== undefined) throw new SilentExitError(codes.size === 1 ? code : exitCodes.failed);
+}

@@ -1,0 +1,148 @@
+// Implements `slipway operator add`, which issues a certificate and writes its access file.
+
+import { X509Certificate } from 'node:crypto';
+import { existsSync, realpathSync } from 'node:fs';
+import { chmod, rm } from 'node:fs/promises';
+import { basename, dirname, join, resolve } from 'node:path';
+import { contextNameRule, isContextName } from '../../../client/contexts.js';
+import { type Peer, parseAddresses } from '../../../client/settings.js';
+import { parsePrivateKey } from '../../../services/provisioner/credentials/certificates/local-signer.js';
+import { ignoreErrors, messageOf } from '../../../shared/errors.js';
+import { expandHome } from '../../../shared/files/home.js';
+import { maxFileBytes, readTextFile } from '../../../shared/files/text-file.js';
+import { formatHostPort, parseHostPort } from '../../../shared/net/addresses.js';
+import { quoteWord } from '../../../shared/process/shell-words.js';
+import {
+  type IssuedCertificate,
+  importSigningKey,
+  issueCertificate,
+} from '../../../shared/trust/issue-certificate.js';
+import { CommandError, UsageError } from '../../command-error.js';
+import { type AccessFile, parseAccessFile } from '../../connection/access-file.js';
+import { readText } from '../../files/read.js';
+import { writeAtomically } from '../../files/write.js';
+import { jsonDocument } from '../../presentation/json/print.js';
+import { recordCertificate } from '../../site/certs/development.js';
+import { matchesKey } from '../../site/certs/inspect.js';
+import { newestOf, validity } from '../../site/certs/lifetimes.js';
+import { contextOf } from '../../site/context.js';
+import { layoutOf, mounts, siteFile } from '../../site/files.js';
+import { findSite, type SiteChoice } from '../../site/find.js';
+import { ports, sitePaths } from '../../site/layout.js';
+import { certificatesIn, holdersOf, type OperatorSite, openSite } from '../../site/operators.js';
+import { readReportAddress } from '../../site/settings.js';
+import type { Terminal } from '../../terminal.js';
+
+export interface AddOptions extends SiteChoice, Partial<Record<Peer | 'output' | 'key', string>> {
+  readonly viewer?: true;
+  readonly operator?: true;
+  readonly days: number;
+}
+
+/** Validates everything before it writes a file. */
+export async function addOperator(name: string, options: AddOptions, terminal: Terminal): Promise<void> {
+  if (!isContextName(name)) throw new UsageError(`invalid name: expected ${contextNameRule}`);
+  if (/^(?:discovery|provisioner|[0-9a-f]{64})$/i.test(name))
+    throw new UsageError(`${name} would be mistaken for a service or a key hash; choose another name`);
+  const site = openSite(findSite(options, terminal));
+  // Adding a name again renews it, and must not widen its access.
+  const earlier = holdersOf(site, terminal.err).filter((each) => each.name === name);
+  const role =
+    options.viewer || (!options.operator && earlier.some((each) => each.role === 'viewer'))
+      ? 'viewer'
+      : 'operator';
+  const uri = `slipway:role:${role}`;
+  if (!site.rolesOf([{ kind: 'URI', value: uri }]).has(role))
+    throw new CommandError(`the site would refuse the certificate: add "URI:${uri}" to tls.roles.${role}`);
+  const addresses = addressesOf(site, options);
+  const output = resolve(expandHome(options.output ?? `${name}.slipway.json`, terminal.env));
+  const replaces = checkOutput(output, { name, ...addresses }, site);
+  const issuer = await readIssuer(site, options.key, terminal);
+
+  const { notBefore, notAfter } = validity(
+    terminal.now(),
+    options.days,
+    new X509Certificate(issuer.certificatePem),
+  );
+  const request = { commonName: name, notBefore, notAfter, uris: [uri], usages: ['clientAuth'] } as const;
+  const { certificatePem: cert, keyPem: key } = await issueCertificate(request, issuer);
+  const access: AccessFile = {
+    format: 1,
+    name,
+    ...addresses,
+    ca: certificatesIn(site.caFile).join(''),
+    cert,
+    key,
+  };
+  // The record comes first, so that no usable certificate escapes a revocation by name.
+  const record = await recordCertificate(join(site.directory, sitePaths.certificates), name, cert);
+  try {
+    if (replaces) await chmod(output, 0o600);
+    await writeAtomically({ path: output, text: jsonDocument(access), isPrivate: true }, replaces);
+  } catch (error) {
+    await rm(record);
+    throw error;
+  }
+  terminal.out(
+    `Added the ${role} ${name} for ${addresses.provisioner}, valid until ${notAfter.toISOString().slice(0, 10)}.\n` +
+      `Wrote ${output}. It contains a private key, so send it over a private channel.\n` +
+      `Its holder runs: slipway context import ${quoteWord(basename(output))}\n`,
+  );
+}
+
+/** Defaults to the host that nodes use, because the site's own context has a loopback address. */
+function addressesOf({ directory }: OperatorSite, options: AddOptions): Record<Peer, string> {
+  const given = (peer: Peer) => options[peer] && parseAddresses(peer, options[peer], `--${peer}`).join();
+  const known = given('provisioner') || ignoreErrors(() => String(readReportAddress(directory)));
+  if (!known) throw new UsageError(`found no public address in ${directory}; pass --provisioner HOST:PORT`);
+  const { host } = parseHostPort(parseAddresses('provisioner', known, 'discovery in agent.yaml')[0] ?? '');
+  const addressOf = (peer: Peer) =>
+    given(peer) ||
+    formatHostPort(host, Number(/:(\d+)$/.exec(contextOf(directory)[peer])?.[1]) || ports[peer]);
+  return { provisioner: addressOf('provisioner'), discovery: addressOf('discovery') };
+}
+
+/** Returns true if the path has an earlier access file for this name and site. No other file is replaced. */
+function checkOutput(
+  path: string,
+  wanted: Pick<AccessFile, 'name' | 'provisioner'>,
+  { directory }: OperatorSite,
+): boolean {
+  const real = `${realpathSync(existsSync(path) ? path : dirname(path))}/`;
+  const isInside = (mount: string) => real.startsWith(`${realpathSync(join(directory, mount))}/`);
+  if (layoutOf(directory) === 'compose' && mounts.some(isInside))
+    throw new UsageError(`${path} is in a directory that a container mounts; choose another --output`);
+  if (!existsSync(path)) return false;
+  const old = parseAccessFile(
+    ignoreErrors(() => readTextFile(path, maxFileBytes.tls, { regularOnly: true })) ?? '',
+  );
+  if (old?.name === wanted.name && old.provisioner === wanted.provisioner) return true;
+  throw new CommandError(`${path} already exists; choose another --output`);
+}
+
+async function readIssuer(
+  { directory, caFile }: OperatorSite,
+  keyFile: string | undefined,
+  terminal: Terminal,
+): Promise<IssuedCertificate> {
+  const path = keyFile ?? siteFile(directory, 'certs/ca-key.pem');
+  if (keyFile === undefined && !existsSync(path))
+    throw new CommandError(
+      `cannot sign: ${path} is missing. If the site CA's key is offline, pass --key FILE.`,
+    );
+  const keyPem = await readText(path, "the site CA's key", terminal);
+  try {
+    await importSigningKey(parsePrivateKey(keyPem, path));
+  } catch (cause) {
+    throw new CommandError(`cannot sign: ${messageOf(cause)}`, { cause });
+  }
+  const issuer = newestOf(
+    certificatesIn(caFile).filter((each) => matchesKey(each, keyPem)),
+    terminal.now(),
+  );
+  if (issuer === undefined)
+    throw new CommandError(`cannot sign: ${path} is not the key of a CA in ${caFile}`);
+  if (new Date(issuer.validTo) <= terminal.now())
+    throw new CommandError(`cannot sign: the CA in ${caFile} has expired; run "slipway certs renew"`);
+  return { certificatePem: String(issuer), keyPem };
+}

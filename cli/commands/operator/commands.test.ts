@@ -1,0 +1,136 @@
+import {
+  chownSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
+import { join } from 'node:path';
+import { expect, it } from 'vitest';
+import { slipway, testFolder } from '../../../test/support/fakes/fake-terminal.js';
+import { freePorts } from '../../demo/launch/ports.js';
+import { mounts, siteFile } from '../../site/files.js';
+
+/** Creates a site whose services are not running. */
+async function newSite() {
+  const home = testFolder();
+  const [site, file] = [join(home, 'site'), join(home, 'access.json')];
+  const env = { HOME: home, SLIPWAY_PROVISIONER: `127.0.0.1:${(await freePorts(['api'])).api}` };
+  const run = (...argv: string[]) => slipway(argv, { env });
+  await run('init', site, '--host', 'site.example.invalid');
+  const add = (...flags: string[]) => run('operator', 'add', 'ops-2', '--output', file, ...flags);
+  const list = async (now = new Date()): Promise<string[]> =>
+    JSON.parse((await slipway(['operator', 'list', '--json'], { env, now })).out).operators.map(
+      ({ name, role, state }: Record<string, string>) => `${name} ${role} ${state}`,
+    );
+  return { home, site, file, run, add, list };
+}
+
+it('writes a private file with public addresses, which can be imported again after a renewal', async () => {
+  const { home, file, run, add } = await newSite();
+  for (const prefix of ['', '\uFEFF']) {
+    expect((await add()).code).toBe(0);
+    const text = readFileSync(file, 'utf8');
+    expect(statSync(file).mode & 0o777).toBe(0o600);
+    expect(JSON.parse(text)).toMatchObject({
+      provisioner: 'site.example.invalid:7420',
+      discovery: 'site.example.invalid:7412',
+    });
+    writeFileSync(file, prefix + text.replaceAll('\n', '\r\n'));
+    expect((await run('context', 'import', file)).code).toBe(0);
+    expect(readFileSync(join(home, '.config/slipway/contexts/ops-2.tls/key.pem'), 'utf8')).toBe(
+      JSON.parse(text).key,
+    );
+  }
+  expect((await run('context', 'import', file, '--name', 'site')).code).toBe(1);
+  const text = readFileSync(file, 'utf8');
+  for (const damaged of [
+    text.slice(0, -50),
+    text.replace('ops-2', '../x'),
+    text.replace('BEGIN PRIVATE', ''),
+  ]) {
+    writeFileSync(file, damaged);
+    expect((await run('context', 'import', file)).code).toBe(2);
+  }
+});
+
+it('signs with an offline key, and writes neither over other files nor into a mount', async () => {
+  const { home, site, add } = await newSite();
+  const key = join(home, 'offline.pem');
+  renameSync(join(site, 'certs/ca-key.pem'), key);
+  expect((await add()).err).toContain('--key');
+  expect((await add('--key', join(site, 'certs/viewer-key.pem'))).code).toBe(1);
+  expect((await add('--key', key, '--output', key)).code).toBe(1);
+  for (const mount of mounts) mkdirSync(join(site, mount));
+  for (const name of ['provisioner.yaml', 'certs/ca.pem'])
+    renameSync(join(site, name), siteFile(site, name, 'compose'));
+  expect((await add('--key', key, '--output', join(site, 'public/a.json'))).code).toBe(2);
+  expect((await add('--key', key)).code).toBe(0);
+  expect(readdirSync(join(site, 'certs/operators'))).toHaveLength(1);
+});
+
+it('lists each state, and revokes all certificates of a name while the provisioner is down', async () => {
+  const { site, run, add, list } = await newSite();
+  const other = await newSite();
+  await add('--days', '1', '--viewer');
+  await add('--operator');
+  await run('certs', 'dev', join(other.site, 'certs'), '--operator', 'old');
+  renameSync(join(other.site, 'certs/old.pem'), join(site, 'certs/old.pem'));
+  expect(await list(new Date(Date.now() + 2 * 86_400_000))).toEqual([
+    'old operator ca-dropped',
+    'operator operator valid',
+    'ops-2 viewer expired',
+    'ops-2 operator valid',
+    'viewer viewer valid',
+  ]);
+  const refused = [
+    ['provisioner'],
+    ['discovery'],
+    ['operator'],
+    [join(site, 'certs/ca.pem')],
+    ['viewer', '--site', other.site],
+  ];
+  for (const argv of refused) expect((await run('operator', 'revoke', ...argv)).code).toBe(2);
+  expect((await run('operator', 'revoke', 'nobody')).code).toBe(3);
+  expect((await run('operator', 'revoke', 'ops-2')).code).toBe(1);
+  expect((await list()).filter((line) => line.endsWith('revoked'))).toEqual([
+    'ops-2 viewer revoked',
+    'ops-2 operator revoked',
+  ]);
+});
+
+it('revokes a name together with its key that was replaced', async () => {
+  const { site, run, list } = await newSite();
+  await run('certs', 'dev', join(site, 'certs'), '--force');
+  await run('operator', 'revoke', 'viewer');
+  expect((await list()).filter((line) => line.startsWith('viewer'))).toEqual(
+    Array(2).fill('viewer viewer revoked'),
+  );
+});
+
+it('keeps the role of a viewer that is added again', async () => {
+  const { add } = await newSite();
+  await add('--viewer');
+  expect((await add()).out).toContain('Added the viewer ops-2');
+});
+
+it('uses the ports that a compose site publishes', async () => {
+  const site = testFolder();
+  const [compose, file] = [join(site, 'docker-compose.yml'), join(site, 'access.json')];
+  await slipway(['init', site, '--host', 'site.example.invalid', '--compose']);
+  writeFileSync(compose, readFileSync(compose, 'utf8').replace('- "7420:', '- "8420:'));
+  await slipway(['operator', 'add', 'ops-2', '--site', site, '--output', file]);
+  expect(JSON.parse(readFileSync(file, 'utf8')).provisioner).toBe('site.example.invalid:8420');
+});
+
+it.runIf(process.geteuid?.() === 0)(
+  "leaves the records to the site's owner if root adds a colleague",
+  async () => {
+    const { site, add } = await newSite();
+    chownSync(join(site, 'certs'), 4242, 4242);
+    await add();
+    expect(statSync(join(site, 'certs/operators')).uid).toBe(4242);
+  },
+);

@@ -1,0 +1,37 @@
+// The `slipway operator` commands, which give people access to a site and withdraw it.
+
+import { type Command, Option } from 'commander';
+import { addConnectionOptions } from '../../connection/options.js';
+import { wholeNumberParser } from '../../options/parsers.js';
+import { siteOption } from '../../site/find.js';
+import type { Terminal } from '../../terminal.js';
+import { type AddOptions, addOperator } from './add.js';
+import { type ListOptions, listOperators } from './list.js';
+import { type RevokeOptions, revokeOperator } from './revoke.js';
+
+export function defineOperator(operator: Command, terminal: Terminal): void {
+  const command = (signature: string, description: string) =>
+    operator.command(signature).description(description).addOption(siteOption());
+  command('add <NAME>', 'Issue a certificate, and write one file for "slipway context import"')
+    .addOption(new Option('--context <NAME>', 'use the site that saved this context').conflicts('site'))
+    .option('--viewer', 'give read-only access (the default for a name that has been a viewer)')
+    .addOption(
+      new Option('--operator', 'give full access to a name that has been a viewer').conflicts('viewer'),
+    )
+    .option('--output <FILE>', 'the file to write (default: NAME.slipway.json)')
+    .option('--days <N>', "validity, limited by the CA's", wholeNumberParser(1, 3650), 365)
+    .option('--key <FILE>', "the site CA's key, if it is not in the site")
+    .option(
+      '--provisioner <HOST:PORT>',
+      "addresses for the holder, separated by commas (default: the site's host)",
+    )
+    .option('--discovery <HOST:PORT>', "address for the holder (default: the provisioner's host)")
+    .action((name: string, options: AddOptions) => addOperator(name, options, terminal));
+  addConnectionOptions(command('list', 'List the certificates of operators and viewers'), 'provisioner')
+    .option('--json', 'print JSON')
+    .action((options: ListOptions) => listOperators(options, terminal));
+  addConnectionOptions(command('revoke', 'Permanently revoke an operator or a viewer'), 'provisioner')
+    .argument('<WHO>', 'a name, for all its certificates; a certificate or access file; or a key hash')
+    .option('-y, --yes', 'do not ask before revoking the certificate in use')
+    .action((who: string, options: RevokeOptions) => revokeOperator(who, options, terminal));
+}

@@ -1,0 +1,74 @@
+// Implements `slipway operator list`, which combines a site's certificates with the provisioner's revocations.
+
+import { messageOf } from '../../../shared/errors.js';
+import { printable } from '../../../shared/telemetry/printable.js';
+import { buildCertificatePath, containsAuthority } from '../../../shared/tls/certificate-chain.js';
+import { readRevocationList } from '../../../shared/trust/revoked-tokens.js';
+import { withOperators } from '../../connection/connect.js';
+import type { ConnectionOptions } from '../../connection/options.js';
+import { jsonDocument } from '../../presentation/json/print.js';
+import { table } from '../../presentation/text/table.js';
+import { viewOf } from '../../presentation/text/view.js';
+import type { SiteChoice } from '../../site/find.js';
+import { certificatesIn, connectedSite, type Holder, holdersOf } from '../../site/operators.js';
+import type { Terminal } from '../../terminal.js';
+
+export type ListOptions = ConnectionOptions & SiteChoice & { readonly json?: true };
+
+/** Needs the site's files or the provisioner, and warns if it has only one of them. */
+export async function listOperators(options: ListOptions, terminal: Terminal): Promise<void> {
+  const site = connectedSite(options, terminal);
+  const warn = (error: unknown) => {
+    if (site === undefined) throw error;
+    terminal.err(`warning: some revocations may be missing: ${printable(messageOf(error))}\n`);
+    return [];
+  };
+  const stored = await withOperators(options, terminal, ({ client, call }) =>
+    call(client.listRevokedOperators, {}),
+  ).then(({ revoked }) => revoked, warn);
+  const revoked = new Map(stored.map((each) => [each.keyHash, each]));
+  const files = await Promise.all(
+    site?.revocationFiles.map((path) => readRevocationList(path).catch(warn)) ?? [],
+  );
+  const inFiles = new Set(files.flatMap((entries) => [...entries]));
+  const trusted = site ? certificatesIn(site.caFile) : [];
+  const stateOf = ({ keyHash, certificate, intermediates }: Holder) => {
+    if (revoked.has(keyHash) || inFiles.has(`sha256:${keyHash}`)) return 'revoked';
+    if (new Date(certificate.validTo) < terminal.now()) return 'expired';
+    const path = buildCertificatePath(certificate, [...trusted, ...intermediates]);
+    return containsAuthority(path, trusted) ? 'valid' : 'ca-dropped';
+  };
+  const holders = (site ? holdersOf(site, terminal.err) : []).filter(
+    ({ role }) => role === 'operator' || role === 'viewer',
+  );
+  const describe = ({ name, keyHash }: Pick<Holder, 'name' | 'keyHash'>, holder?: Holder) => ({
+    name,
+    role: holder?.role,
+    expiresAt: holder && new Date(holder.certificate.validTo).toISOString(),
+    state: holder ? stateOf(holder) : 'revoked',
+    keyHash,
+    revokedBy: revoked.get(keyHash)?.by,
+    revokedAt: revoked.get(keyHash)?.time,
+  });
+  const unknown = stored.filter(({ keyHash }) => !holders.some((each) => each.keyHash === keyHash));
+  const operators = [
+    ...holders.map((each) => describe(each, each)),
+    ...unknown.map((each) => describe(each)),
+  ];
+  operators.sort((one, other) =>
+    `${one.name} ${one.expiresAt}`.localeCompare(`${other.name} ${other.expiresAt}`),
+  );
+
+  if (site === undefined)
+    terminal.err('only revocations are listed; to include the certificates, pass --site DIR\n');
+  const columns = ['NAME', 'ROLE', 'EXPIRES', 'STATE', 'KEY HASH'].map((title) => ({
+    title,
+    noTruncate: true as const,
+  }));
+  const rows = operators.map(({ name, role = '-', expiresAt = '-', state, keyHash }) =>
+    [name || '-', role, expiresAt.slice(0, 10), state, keyHash].map((cell) => printable(cell)),
+  );
+  if (options.json) terminal.out(jsonDocument({ operators }));
+  else if (rows.length === 0) terminal.err('nothing to list\n');
+  else terminal.out(`${table(columns, rows, viewOf(terminal)).join('\n')}\n`);
+}

@@ -1,0 +1,78 @@
+// The `slipway plan` command.
+
+import type { Command } from 'commander';
+import { formatDuration } from '../../../shared/config/durations.js';
+import { NodeState } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
+import { PlanNodesResponse } from '../../../shared/gen/slipway/provisioner/v1/plan.js';
+import { printable } from '../../../shared/telemetry/printable.js';
+import { CommandError, exitCodes } from '../../command-error.js';
+import { withFleet } from '../../connection/connect.js';
+import { addConnectionOptions, type ConnectionOptions } from '../../connection/options.js';
+import { fetchPlan } from '../../connection/plan.js';
+import { addFilterOptions, type FilterOptions, filterOf } from '../../options/node-filter.js';
+import { printJson } from '../../presentation/json/print.js';
+import { planLines } from '../../presentation/plan/lines.js';
+import { enumName } from '../../presentation/text/enum-name.js';
+import { viewOf } from '../../presentation/text/view.js';
+import type { Terminal } from '../../terminal.js';
+
+interface Options extends ConnectionOptions, FilterOptions {
+  readonly full?: true;
+  readonly allowRemoval?: true;
+  readonly json?: true;
+}
+
+export function definePlan(command: Command, terminal: Terminal): void {
+  addFilterOptions(command)
+    .option('--allow-removal', 'plan to pass the nodes that have lost their profile to the helper')
+    .option('--full', 'list every group, node and path')
+    .option('--json', 'print JSON');
+  addConnectionOptions(command, 'provisioner', '1m').action(
+    (identity: string | undefined, options: Options) => showPlan(identity, options, terminal),
+  );
+}
+
+async function showPlan(identity: string | undefined, options: Options, terminal: Terminal): Promise<void> {
+  const filter = filterOf(options, identity === undefined ? [] : [identity]);
+  const plan = await withFleet(options, terminal, (connection) =>
+    fetchPlan(connection, filter, options.allowRemoval),
+  );
+  if (identity !== undefined && plan.nodes.length === 0) {
+    const message = `no confirmed node matches ${identity}; "slipway why" shows a node's state`;
+    throw new CommandError(message, { exitCode: exitCodes.notFound });
+  }
+  if (plan.profilesProblem !== '')
+    terminal.err(
+      `warning: the profiles are invalid, so the plan uses the previous ones: ${printable(plan.profilesProblem)}\n`,
+    );
+  if (plan.revisionChanged)
+    terminal.err('warning: the profiles changed during the plan, so it mixes revisions; run it again\n');
+  if (options.json)
+    return printJson('slipway.provisioner.v1.PlanNodesResponse', PlanNodesResponse, plan, terminal);
+  const flags = options.allowRemoval && plan.updatesEnabled ? ['--allow-removal'] : [];
+  const layout = { full: options.full === true, selection: selectionOf(identity, options).concat(flags) };
+  terminal.out(`${planLines(plan, layout, viewOf(terminal)).join('\n')}\n`);
+}
+
+/** Returns the arguments that select the same site and nodes in another command. */
+function selectionOf(identity: string | undefined, options: Options): string[] {
+  const flag = (name: string, value: string | undefined) => (value === undefined ? [] : [`--${name}`, value]);
+  const states = options.state?.map((state) => enumName(NodeState, state).toLowerCase().replaceAll('_', '-'));
+  const { expiresWithin } = options;
+  const filters = [
+    ...flag('state', states?.join()),
+    ...flag('reason', options.reason?.join()),
+    ...flag('match', options.match),
+    ...flag('expires-within', expiresWithin === undefined ? undefined : formatDuration(expiresWithin)),
+    ...Object.entries(options.label ?? {}).flatMap(([name, value]) => flag('label', `${name}=${value}`)),
+  ];
+  return [
+    ...(identity === undefined && filters.length === 0 ? ['--all'] : filters.concat(identity ?? [])),
+    ...flag('context', options.context),
+    ...flag('provisioner', options.provisioner),
+    ...flag('tls-cert', options.tlsCert),
+    ...flag('tls-key', options.tlsKey),
+    ...flag('tls-ca', options.tlsCa),
+    ...(options.insecure ? ['--insecure'] : []),
+  ];
+}

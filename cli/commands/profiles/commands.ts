@@ -1,0 +1,126 @@
+// The `slipway profiles` commands.
+
+import type { Command } from 'commander';
+import { ProfileFiles } from '../../../services/provisioner/configuration/profiles/files.js';
+import {
+  type LoadedProfiles,
+  type LoadOptions,
+  loadProfiles,
+} from '../../../services/provisioner/configuration/profiles/load.js';
+import { evaluateProfiles } from '../../../services/provisioner/configuration/profiles/profile-set.js';
+import { ProfileError } from '../../../services/provisioner/model/profile.js';
+import { ConfigError } from '../../../shared/config-error.js';
+import { expandHome } from '../../../shared/files/home.js';
+import { printable } from '../../../shared/telemetry/printable.js';
+import { count } from '../../../shared/text.js';
+import { CommandError, exitCodes, SilentExitError } from '../../command-error.js';
+import { jsonDocument } from '../../presentation/json/print.js';
+import type { Terminal } from '../../terminal.js';
+import { defineDiff } from './diff-command.js';
+import { renderedDocument, renderedLines } from './lines.js';
+import { addNodeOptions, identityOf, type NodeOptions, readNodeValues } from './node-options.js';
+
+const defaultFile = 'profiles.yaml';
+
+interface CheckOptions {
+  readonly strict?: true;
+  readonly secrets: boolean;
+  readonly json?: true;
+}
+
+interface RenderOptions extends NodeOptions {
+  readonly profiles: string;
+  readonly json?: true;
+}
+
+export function defineProfiles(profiles: Command, terminal: Terminal): void {
+  profiles
+    .command('check')
+    .description('Validate a profiles file with its data and templates')
+    .argument('[FILE]', 'profiles file', defaultFile)
+    .option('--strict', 'also fail if there are warnings')
+    .option('--no-secrets', 'do not read the secrets (default if secrets_dir is missing or empty)')
+    .option('--json', 'print JSON')
+    .addHelpText('after', '\nExit codes: 0 valid, 2 invalid.')
+    .action((file: string, options: CheckOptions) => check(file, options, terminal));
+  const render = profiles
+    .command('render')
+    .description('Show what the profiles give a node')
+    .argument('<NAME>', "the node's identity")
+    .option('--profiles <FILE>', 'profiles file', defaultFile);
+  addNodeOptions(render)
+    .option('--json', 'print JSON')
+    .addHelpText(
+      'after',
+      '\nExit codes: 0 rendered, 1 the profile fails for this node, 2 invalid, 3 no profile matches.',
+    )
+    .action((name: string, options: RenderOptions) => renderNode(name, options, terminal));
+  defineDiff(profiles.command('diff'), defaultFile, terminal);
+}
+
+/** Returns the error instead of throwing it. */
+function load(file: string, { env }: Terminal, options: LoadOptions): Promise<LoadedProfiles | ConfigError> {
+  return loadProfiles(new ProfileFiles(expandHome(file, env)), undefined, options).catch((error: unknown) => {
+    if (error instanceof ConfigError) return error;
+    throw error;
+  });
+}
+
+function reportInvalid({ message }: ConfigError, terminal: Terminal): SilentExitError {
+  terminal.err(`${message.split('\n').map(printable).join('\n')}\n`);
+  return new SilentExitError(exitCodes.usage);
+}
+
+async function check(file: string, options: CheckOptions, terminal: Terminal): Promise<void> {
+  const loaded = await load(file, terminal, { secrets: options.secrets ? 'READ_IF_PRESENT' : 'MASK' });
+  if (loaded instanceof ConfigError) {
+    if (!options.json) throw reportInvalid(loaded, terminal);
+    terminal.out(jsonDocument({ ok: false, problems: loaded.problems, warnings: [] }));
+    throw new SilentExitError(exitCodes.usage);
+  }
+  const { set, warnings } = loaded;
+  const ok = !options.strict || warnings.length === 0;
+  const [profiles, rows] = [set.profiles.length, set.data?.rows.size ?? 0];
+  const unreadSecrets = [...set.secrets].flatMap(([name, value]) => (value ? [] : name));
+  if (options.json) {
+    terminal.out(
+      jsonDocument({
+        ok,
+        problems: [],
+        warnings,
+        revision: set.revision,
+        profiles,
+        dataRows: rows,
+        ...(set.secrets.size > 0 && { unreadSecrets }),
+      }),
+    );
+  } else {
+    for (const warning of warnings) terminal.err(`warning: ${printable(warning)}\n`);
+    const why = options.secrets ? ', because secrets_dir is missing, unreadable or empty' : '';
+    if (unreadSecrets.length > 0)
+      terminal.err(`note: these secrets were not read${why}: ${unreadSecrets.join(', ')}\n`);
+    if (ok)
+      terminal.out(
+        `ok: ${count(profiles, 'profile')}, ${count(rows, 'data row')}, revision ${set.revision}\n`,
+      );
+  }
+  if (!ok) throw new SilentExitError(exitCodes.usage);
+}
+
+async function renderNode(name: string, options: RenderOptions, terminal: Terminal): Promise<void> {
+  const identity = identityOf(name);
+  const values = await readNodeValues(options, terminal);
+  const loaded = await load(options.profiles, terminal, { secrets: 'MASK' });
+  if (loaded instanceof ConfigError) throw reportInvalid(loaded, terminal);
+  try {
+    const evaluation = evaluateProfiles(loaded.set, { identity, ...values });
+    if (evaluation === undefined) {
+      const message = `no profile matches ${identity}; a run would call the helper, or defer the node if none is set`;
+      throw new CommandError(message, { exitCode: exitCodes.notFound });
+    }
+    const document = renderedDocument(identity, evaluation);
+    terminal.out(options.json ? jsonDocument(document) : `${renderedLines(document).join('\n')}\n`);
+  } catch (cause) {
+    throw cause instanceof ProfileError ? new CommandError(printable(cause.message), { cause }) : cause;
+  }
+}

@@ -1,0 +1,82 @@
+import { execFileSync } from 'node:child_process';
+import { readFileSync, symlinkSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { slipway } from '../../../test/support/fakes/fake-terminal.js';
+import { oneProfile, writeProfiles } from '../../../test/support/profiles.js';
+import { temporaryDirectory } from '../../../test/support/temporary-directory.js';
+
+const env = { PATH: process.env.PATH ?? '' };
+const diff = (...args: string[]) => slipway(['profiles', 'diff', ...args], { env });
+const yaml = `data: nodes.csv\n${oneProfile('files: [{ path: f, template: link }]')}`;
+const inline = (content: string) => writeProfiles(oneProfile(`files: [{ path: f, content: "${content}" }]`));
+
+/** Commits a site in a subdirectory, and then edits its template and data. */
+function editedSite(committed = yaml, template = 'old {{ data.rack }}\n') {
+  const top = temporaryDirectory();
+  const site = join(top, 'the site');
+  const git = (...args: string[]) => execFileSync('git', args, { cwd: top, env, stdio: 'pipe' });
+  writeProfiles(committed, { '../t': template, 'nodes.csv': 'identity,rack\nn1,a\nn2,a\n' }, site);
+  symlinkSync('../t', join(site, 'link'));
+  git('init');
+  git('add', '.');
+  git('-c', 'user.name=a', '-c', 'user.email=a@example.net', 'commit', '-m', 'Add the site');
+  const edits = { '../t': 'new {{ data.rack }}\n', 'nodes.csv': 'identity,rack\nn1,b\nn3,b\n' };
+  return { top, file: writeProfiles(yaml, edits, site) };
+}
+
+test('reads all files from a revision, and falls back to the rows of both data files', async () => {
+  const { top, file } = editedSite();
+  const state = () => ['.git/index', 't'].map((name) => readFileSync(join(top, name)));
+  const before = state();
+  const { code, out, err } = await diff('HEAD', file, '--json');
+  expect([code, err]).toEqual([0, expect.stringContaining("using the data files' rows")]);
+  expect(JSON.parse(out)).toMatchObject({
+    source: 'ROWS',
+    groups: [
+      { nodes: ['n1'], files: [{ diff: '@@ -1,1 +1,1 @@\n-old a\n+new b\n' }] },
+      { nodes: ['n2'], new: { result: 'FAILED' } },
+      { nodes: ['n3'], files: [{ change: 'ADDED' }] },
+    ],
+  });
+  expect(state()).toEqual(before);
+  expect(await diff('HEAD', file, '--rows', '--match', 'N1')).toMatchObject({
+    out: expect.stringContaining('1 node changed, 0 unchanged\n'),
+    err: '',
+  });
+});
+
+test('reads a file outside the repository from disk', async () => {
+  const outside = join(writeProfiles('', { t: 'outside\n' }), '../t');
+  const { out, err } = await diff('HEAD', editedSite(yaml.replace('link', outside)).file, '--rows');
+  expect(out).toContain('-outside\n');
+  expect(err).toContain('is outside the repository');
+});
+
+test.each([
+  ['has no such revision', () => diff('gone', editedSite().file)],
+  ['"--help" is not a file', () => diff('--', '--help', editedSite().file)],
+  ['control character', () => diff('HEAD\nHEAD', editedSite().file)],
+  [
+    'revision HEAD has no file the site/gone',
+    () => diff('HEAD', editedSite(yaml.replace('link', 'gone')).file),
+  ],
+  ['exceeds the limit', () => diff('HEAD', editedSite(yaml, 'a'.repeat(2 ** 19)).file)],
+  ['not a git repository', () => diff('HEAD', inline('a'))],
+  [
+    'git is not installed',
+    () => slipway(['profiles', 'diff', 'HEAD', inline('a')], { env: { PATH: temporaryDirectory() } }),
+  ],
+  ['no data rows', () => diff(inline('a'), inline('b'))],
+  ['certificate is required', () => diff(inline('a'), inline('b'), '--label', 'a=b')],
+  ['--fact needs --rows', () => diff('HEAD', '--fact', 'a=b')],
+  ['cannot be used with', () => diff('HEAD', '--rows', '--state', 'failed')],
+])('exits with 2 and reports: %s', async (message, run) => {
+  expect(await run()).toEqual({ code: 2, out: '', err: expect.stringContaining(message) });
+});
+
+test('compares two files for given names, facts and labels', async () => {
+  const flags = ['--node', 'n2', '--node', 'N1', '--fact', 'f=1', '--label', 'l=2'];
+  const { out } = await diff(inline('a'), inline('{{ facts.f }} {{ labels.l }}'), ...flags);
+  expect(out).toMatch(/^2 nodes: n1, n2\n.*\n\+1 2\n/s);
+});

@@ -1,0 +1,145 @@
+// The `slipway profiles diff` command: loads both sets, and selects the nodes to compare.
+
+import { stat } from 'node:fs/promises';
+import { type Command, Option } from 'commander';
+import { pageSize, pagesOf } from '../../../client/pages.js';
+import { SettingsError } from '../../../client/settings-error.js';
+import { ProfileFiles } from '../../../services/provisioner/configuration/profiles/files.js';
+import { loadProfiles } from '../../../services/provisioner/configuration/profiles/load.js';
+import type { ProfileSet } from '../../../services/provisioner/configuration/profiles/profile-set.js';
+import { ConfigError } from '../../../shared/config-error.js';
+import { expandHome } from '../../../shared/files/home.js';
+import {
+  InspectionServiceService as inspection,
+  type NodeProfileInput,
+} from '../../../shared/gen/slipway/provisioner/v1/inspection.js';
+import { RpcError } from '../../../shared/grpc/errors.js';
+import { matchesGlob } from '../../../shared/model/name-pattern.js';
+import { printable } from '../../../shared/telemetry/printable.js';
+import { CommandError, exitCodes, UsageError } from '../../command-error.js';
+import { withFleet } from '../../connection/connect.js';
+import { addConnectionOptions, type ConnectionOptions, flagOf } from '../../connection/options.js';
+import { addFilterOptions, type FilterOptions, filterOf } from '../../options/node-filter.js';
+import { jsonDocument } from '../../presentation/json/print.js';
+import type { Terminal } from '../../terminal.js';
+import { compareNodes, type DiffInput, type DiffReport, reportText } from './diff-report.js';
+import { filesAtRevision } from './git-revision.js';
+import { addNodeOptions, identityOf, type NodeOptions, readNodeValues } from './node-options.js';
+
+interface Options extends ConnectionOptions, FilterOptions, NodeOptions {
+  readonly rows?: true;
+  readonly node?: readonly string[];
+  readonly json?: true;
+}
+
+type Sets = readonly [old: ProfileSet, next: ProfileSet];
+
+const fleetFlags = ['state', 'reason', 'expiresWithin', 'provisioner', 'context'] as const;
+const nodeFlags = ['fact', 'facts', 'labels', 'extension', 'extensions', 'tpm', 'tpmCertified'] as const;
+
+export function defineDiff(command: Command, defaultFile: string, terminal: Terminal): void {
+  command
+    .description("Show how an edit of the profiles changes each node's files")
+    .argument('<OLD>', 'profiles file, or a git revision of NEW')
+    .argument('[NEW]', 'profiles file', defaultFile)
+    .option('--json', 'print JSON');
+  addFilterOptions(command)
+    .optionsGroup('Without a service (--label then sets a label):')
+    .addOption(new Option('--rows', 'compare the rows of both data files').conflicts([...fleetFlags, 'node']))
+    .addOption(
+      new Option('--node <NAME>', 'compare this node (repeatable)')
+        .argParser((name, before: string[] = []) => [...before, name])
+        .conflicts([...fleetFlags]),
+    );
+  addConnectionOptions(addNodeOptions(command), 'provisioner')
+    .addHelpText('after', '\nExit codes: 0 with or without differences, 1 a limit is exceeded, 2 invalid.')
+    .action((old: string, file: string, options: Options) => diff(old, file, options, terminal));
+}
+
+async function diff(old: string, file: string, options: Options, terminal: Terminal): Promise<void> {
+  const isLocal = options.rows || options.node !== undefined;
+  const nodeFlag = nodeFlags.find((name) => options[name] !== undefined);
+  if (nodeFlag && !isLocal) throw new UsageError(`${flagOf(nodeFlag)} needs --rows or --node NAME`);
+  const sets = await loadSets(old, expandHome(file, terminal.env), terminal);
+  const fleet = isLocal ? undefined : await compareFleet(sets, options, terminal);
+  const report = fleet ?? (await compareLocally(sets, options, terminal));
+  if (report.unchanged + report.groups.length + report.skipped.length === 0)
+    terminal.err('warning: no node was selected; check the filters, or pass --rows or --node NAME\n');
+  if (!options.json) return terminal.out(reportText(report));
+  const source = fleet ? 'FLEET' : options.node ? 'NAMES' : 'ROWS';
+  const [oldRevision, newRevision] = sets.map(({ revision }) => revision);
+  terminal.out(jsonDocument({ source, oldRevision, newRevision, ...report }));
+}
+
+async function loadSets(old: string, file: string, terminal: Terminal): Promise<Sets> {
+  const load = (files: ProfileFiles) => loadProfiles(files, undefined, { secrets: 'MASK' });
+  const next = await load(new ProfileFiles(file)).catch((cause: unknown) => {
+    if (!(cause instanceof ConfigError)) throw cause;
+    throw new UsageError(`cannot load the profiles file NEW: ${cause.message}`, { cause });
+  });
+  const path = expandHome(old, terminal.env);
+  // A branch can have the name of a directory.
+  const isFile = (await stat(path).catch(() => undefined))?.isDirectory() === false;
+  const files = isFile ? new ProfileFiles(path) : filesAtRevision(old, file, terminal);
+  const { set } = await load(files).catch((cause: unknown) => {
+    if (!(cause instanceof ConfigError)) throw cause;
+    throw new UsageError(`cannot load OLD (${old}): ${cause.message}`, { cause });
+  });
+  return [set, next.set];
+}
+
+/** Returns undefined, with a warning, if there is no provisioner and the flags do not need one. */
+async function compareFleet(
+  sets: Sets,
+  options: Options,
+  terminal: Terminal,
+): Promise<DiffReport | undefined> {
+  let mayFallBack = options.label === undefined && fleetFlags.every((name) => options[name] === undefined);
+  const request = { filter: filterOf(options), pageSize };
+  try {
+    return await withFleet(options, terminal, ({ call }) => {
+      const pages = pagesOf((pageToken) => call(inspection.listProfileInputs, { ...request, pageToken }));
+      async function* inputs() {
+        for await (const { nodes } of pages) {
+          mayFallBack = false;
+          yield* nodes.map(toInput);
+        }
+      }
+      return compareNodes(...sets, inputs());
+    });
+  } catch (error) {
+    const cause = describeMissingService(error);
+    if (!mayFallBack || cause === undefined) throw error;
+    terminal.err(`warning: using the data files' rows, without facts or labels: ${printable(cause)}\n`);
+    return undefined;
+  }
+}
+
+function describeMissingService(error: unknown): string | undefined {
+  if (error instanceof SettingsError && error.reason === 'CERTIFICATE_REQUIRED')
+    return 'no connection to a provisioner is configured';
+  if (!(error instanceof CommandError) || error.exitCode !== exitCodes.unreachable) return undefined;
+  // An error with a reason comes from the provisioner itself.
+  return error.cause instanceof RpcError && error.cause.reason === '' ? error.message : undefined;
+}
+
+function toInput(node: NodeProfileInput): DiffInput {
+  if (node.missingReason !== '') return node;
+  return {
+    identity: identityOf(node.identity),
+    inventory: { factsJson: node.factsJson },
+    labels: node.labels,
+    claimsJson: `{"extensions":${node.extensionsJson}}`,
+    tpm: node.tpmEkSha256 === '' ? null : { ekSha256: node.tpmEkSha256, certified: node.tpmCertified },
+  };
+}
+
+async function compareLocally(sets: Sets, options: Options, terminal: Terminal): Promise<DiffReport> {
+  const names = options.node?.map(identityOf) ?? sets.flatMap(({ data }) => [...(data?.rows.keys() ?? [])]);
+  if (names.length === 0) throw new UsageError('the profiles have no data rows to compare; pass --node NAME');
+  const values = await readNodeValues(options, terminal);
+  const glob = options.match?.toLowerCase() ?? '*';
+  const selected = [...new Set(names)].filter((name) => matchesGlob(glob, name)).sort();
+  const inputs = selected.map((identity) => ({ identity, ...values }));
+  return await compareNodes(...sets, inputs);
+}

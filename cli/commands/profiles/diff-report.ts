@@ -1,0 +1,111 @@
+// Groups the nodes that have the same change, and formats the result of `slipway profiles diff`.
+
+import { hash } from 'node:crypto';
+import { isDeepStrictEqual } from 'node:util';
+import type {
+  ProfileInput,
+  ProfileSet,
+} from '../../../services/provisioner/configuration/profiles/profile-set.js';
+import { formatDuration } from '../../../shared/config/durations.js';
+import { printable } from '../../../shared/telemetry/printable.js';
+import { count } from '../../../shared/text.js';
+import { CommandError } from '../../command-error.js';
+import { compareNode, type NodeChange, type Verdict } from './node-change.js';
+
+export type DiffInput = ProfileInput | { readonly identity: string; readonly missingReason: string };
+
+type Group = NodeChange & { readonly nodes: string[] };
+
+export interface DiffReport {
+  readonly changed: number;
+  readonly unchanged: number;
+  /** The nodes for which the new profiles fail, even if the old ones failed too. */
+  readonly failed: number;
+  /** Largest first. Each has the change of its first node. */
+  readonly groups: readonly Group[];
+  readonly skipped: readonly { readonly reason: string; readonly nodes: readonly string[] }[];
+}
+
+const defaultLimits = { ms: 600_000, mebibytes: 32 };
+const maxListedNames = 10;
+
+/** Keeps one diff for each group, and no inputs. @throws CommandError if a limit is exceeded */
+export async function compareNodes(
+  oldSet: ProfileSet,
+  newSet: ProfileSet,
+  inputs: AsyncIterable<DiffInput> | Iterable<DiffInput>,
+  limits = defaultLimits,
+): Promise<DiffReport> {
+  const totals = { changed: 0, unchanged: 0, failed: 0 };
+  const groups = new Map<string, Group>();
+  const skipped = new Map<string, string[]>();
+  const endsAt = performance.now() + limits.ms;
+  const exceeded = (limit: string) =>
+    new CommandError(`the diff exceeds its limit of ${limit}; select fewer nodes with --match`);
+  let bytes = 0;
+  for await (const input of inputs) {
+    if (performance.now() >= endsAt) throw exceeded(formatDuration(limits.ms));
+    if ('missingReason' in input) {
+      if (!skipped.has(input.missingReason)) skipped.set(input.missingReason, []);
+      skipped.get(input.missingReason)?.push(input.identity);
+      continue;
+    }
+    const change = compareNode(oldSet, newSet, input);
+    const text = changeText(change);
+    if (text === '') {
+      totals.unchanged++;
+      continue;
+    }
+    totals[change.new.result === 'FAILED' ? 'failed' : 'changed']++;
+    // The key omits line numbers and context lines, including a context line's note about a missing newline.
+    const key = hash('sha256', text.replaceAll(/\n[ @][^\n]*(?:\n\\[^\n]*)?/g, ''));
+    if (!groups.has(key)) {
+      bytes += Buffer.byteLength(JSON.stringify(change));
+      if (bytes > limits.mebibytes * 2 ** 20) throw exceeded(`${limits.mebibytes} MiB`);
+      groups.set(key, { nodes: [], ...change });
+    }
+    groups.get(key)?.nodes.push(input.identity);
+  }
+  return {
+    ...totals,
+    groups: [...groups.values()].sort((a, b) => b.nodes.length - a.nodes.length),
+    skipped: [...skipped].map(([reason, nodes]) => ({ reason, nodes })),
+  };
+}
+
+/** Formats the report, and escapes all control characters but tabs and its own line breaks. */
+export function reportText({ changed, unchanged, failed, groups, skipped }: DiffReport): string {
+  const missing = skipped.reduce((sum, { nodes }) => sum + nodes.length, 0);
+  const others = `${failed > 0 ? `, ${failed} failed` : ''}${missing > 0 ? `, ${missing} not compared` : ''}`;
+  const sections = [
+    ...groups.map((group) => `${listNames(group.nodes)}\n${changeText(group)}`),
+    ...skipped.map(({ reason, nodes }) => `${listNames(nodes)}\nnot compared: no stored input (${reason})\n`),
+    `${count(changed, 'node')} changed, ${unchanged} unchanged${others}\n`,
+  ];
+  return sections.map((text) => text.replaceAll(/[^\t\n]+/g, printable)).join('\n');
+}
+
+function listNames(nodes: readonly string[]): string {
+  const more = nodes.length > maxListedNames ? ', … (--json lists all)' : '';
+  return `${count(nodes.length, 'node')}: ${nodes.slice(0, maxListedNames).join(', ')}${more}`;
+}
+
+/** Returns empty text if nothing changes. A failure is always shown, because it can hide a change. */
+function changeText({ old, new: next, settings, files }: NodeChange): string {
+  const isSame = isDeepStrictEqual(old, next) && next.result !== 'FAILED';
+  return [
+    isSame ? '' : `old: ${describe(old)}\nnew: ${describe(next)}\n`,
+    settings && `--- (settings)\n+++ (settings)\n${settings}`,
+    ...files.map(({ path, change, diff }) => {
+      const name = (absentIf: typeof change) => (change === absentIf ? '/dev/null' : printable(path));
+      return `--- ${name('ADDED')}\n+++ ${name('REMOVED')}\n${diff}`;
+    }),
+  ].join('');
+}
+
+function describe({ result, profile, message }: Verdict): string {
+  if (result === 'NO_PROFILE') return 'no profile matches';
+  if (result === 'FAILED') return printable(`failed: ${message}`);
+  const action = result === 'CONFIGURED' ? '' : `, ${result.toLowerCase()}: ${message}`;
+  return printable(`profile ${profile}${action}`);
+}

@@ -1,0 +1,123 @@
+// The `slipway restore` command.
+
+import { existsSync, readdirSync, statSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { type Command, Option } from 'commander';
+import { ignoreErrors } from '../../../shared/errors.js';
+import { expandHome } from '../../../shared/files/home.js';
+import { quoteWord } from '../../../shared/process/shell-words.js';
+import { printable } from '../../../shared/telemetry/printable.js';
+import { CommandError, UsageError } from '../../command-error.js';
+import { type Manifest, readArchive } from '../../site/backup/archive.js';
+import { isIncidental } from '../../site/backup/site-contents.js';
+import { nameCas, readRotations } from '../../site/ca/rotation.js';
+import { contextOf, type SavedContext, saveSiteContext } from '../../site/context.js';
+import { siteFile } from '../../site/files.js';
+import { sitePaths } from '../../site/layout.js';
+import type { NewerCas } from '../../site/restore/newer-cas.js';
+import { type RestoredSite, type RestoreOptions, restoreSite } from '../../site/restore/restore-site.js';
+import { installRuntime } from '../../site/runtime/runtime.js';
+import { assertSystemdSite } from '../../site/runtime/systemd.js';
+import { readSettings } from '../../site/settings.js';
+import type { Terminal } from '../../terminal.js';
+
+export function defineRestore(restore: Command, terminal: Terminal): void {
+  restore
+    .option(
+      '--systemd',
+      'also install and start the services as systemd units; needs root, and /etc/slipway as DIR',
+    )
+    .addOption(
+      new Option(
+        '--compose',
+        'prepare the site for "docker compose up" (the default for a compose site)',
+      ).conflicts('systemd'),
+    )
+    .option('--force', 'replace existing files and an existing store, and keep copies of them')
+    .option('--cluster-url-file <FILE>', 'use the PostgreSQL database whose URL is in this file')
+    .addOption(
+      new Option('--no-cluster', "use data_dir instead of the backup's database").conflicts('clusterUrlFile'),
+    )
+    .action(async (name: string, directory: string, options: RestoreOptions) => {
+      if (directory === '') throw new UsageError('DIR is empty. Pass "." for the current directory.');
+      const [file, site] = [
+        resolve(expandHome(name, terminal.env)),
+        resolve(expandHome(directory, terminal.env)),
+      ];
+      if (!statSync(file, { throwIfNoEntry: false })?.isFile())
+        throw new UsageError(`${file} does not exist, or is not a regular file`);
+      if (options.systemd) assertSystemdSite(site);
+      const manifest = await readArchive(file);
+      const present = (existsSync(site) ? readdirSync(site) : []).filter(
+        (each) => !isIncidental(each) && resolve(site, each) !== file,
+      );
+      if (present.length > 0 && !options.force)
+        throw new CommandError(
+          `${site} is not empty. Nothing was changed. Choose another directory, or pass --force to replace the site and keep a copy of it.`,
+        );
+      const restored = await restoreSite(file, site, options, terminal);
+      const context = await saveSiteContext(contextOf(site), {
+        directory: site,
+        wanted: undefined,
+        env: terminal.env,
+      });
+      await installRuntime(site, restored.runtime);
+      terminal.out(nextSteps(site, manifest, restored, context));
+    });
+}
+
+function nextSteps(
+  site: string,
+  { created, leftOut }: Manifest,
+  { runtime, store, kept, newerCas }: RestoredSite,
+  context: SavedContext,
+): string {
+  const list = (lines: readonly string[]) => lines.map((line) => `  ${printable(line)}\n`).join('');
+  const start = {
+    manual: (['discovery', 'provisioner'] as const).map(
+      (name) => `slipway ${name} --config ${quoteWord(siteFile(site, sitePaths[name]))}`,
+    ),
+    compose: ["docker compose up -d --force-recreate    # in the site's directory"],
+    systemd: [],
+  }[runtime];
+  const select =
+    context.kind === 'saved' && !context.isCurrent ? [`slipway context use ${context.name}`] : [];
+  const usesNodeKeys = !['off', 'false'].includes(
+    readSettings(site, 'provisioner').get('node_keys') ?? 'off',
+  );
+  return `Restored the backup of ${created} to ${site}.
+${store === undefined ? 'The provisioner loads the store when it first starts.' : `The store is in ${store}.`}
+${context.kind === 'saved' ? `The operator's context is ${context.name}.` : `No context was saved: ${context.why}.`}
+${kept.length === 0 ? '' : `The replaced data is kept in:\n${list(kept)}`}The backup left out:
+${list(leftOut)}
+${caAdvice(site, newerCas)}
+If the certificates have expired or this host has a new name, run "slipway certs renew [--host NAME]".
+${runtime === 'systemd' ? 'The units are starting. Check the site:' : 'Make sure that the old provisioner is stopped, and start the site:'}
+${list([...start, ...select, 'slipway status'])}
+Enrolment is closed and rollouts are stopped, while enrolled nodes keep renewing. Repeat your changes since ${created}:
+  approvals and retirements   slipway identity approve, retire and forget
+  token revocations           slipway token revoke, also for limited tokens that were used since then
+  operator revocations        slipway operator revoke
+  profile edits               and edits of secrets, the settings and the helper; then check "slipway plan"
+
+${usesNodeKeys ? 'Then' : 'Closed enrolment has no effect while node_keys is off. After you turn node_keys on,'} let new nodes enrol:
+  slipway identity open
+`;
+}
+
+function caAdvice(site: string, { kinds, stale, reverted }: NewerCas): string {
+  const step = ignoreErrors(() => readRotations(site))?.at(-1)?.step ?? 'finish';
+  const lines = [
+    kinds.length > 0 && `Kept the current ${nameCas(kinds)}, which changed after the backup.`,
+    stale.length > 0 &&
+      `These files were missing or damaged, and the backup's copies may not match: ${stale.join(', ')}. Take them from a later backup, or from another machine of the site.`,
+    reverted.length > 0 &&
+      `The backup does not have the replaced site's ${reverted.join(', ')}. If those keys are newer, copy them back with their public files, and restart any running service.`,
+    step !== 'finish' &&
+      'A CA rotation is unfinished. Continue it with "slipway ca rotate". Until the switch, --skip only the nodes that have already dropped the old site CA.',
+  ];
+  return (
+    lines.filter(Boolean).join('\n') ||
+    'If a CA rotation began after this backup, restore a later one, because this one lacks the new keys.'
+  );
+}

@@ -1,0 +1,119 @@
+// The `slipway token verify` command, which applies the same checks as the services.
+
+import { type Command, Option } from 'commander';
+import { systemClock } from '../../../shared/async/clock.js';
+import { printable } from '../../../shared/telemetry/printable.js';
+import { formatUnixTime, textClaim } from '../../../shared/trust/claims.js';
+import { decodeToken } from '../../../shared/trust/compact-token.js';
+import {
+  enrolmentPurpose,
+  identityProblem,
+  provisioningPurpose,
+  verifyProvisioningToken,
+} from '../../../shared/trust/provisioning-token.js';
+import { isRevoked } from '../../../shared/trust/revoked-tokens.js';
+import { verifyServerToken } from '../../../shared/trust/server-token.js';
+import { isSignedBySeed } from '../../../shared/trust/signed-by-seed.js';
+import { TrustError } from '../../../shared/trust/trust-error.js';
+import type { VerificationKey } from '../../../shared/trust/verification-key.js';
+import { VerificationKeySource } from '../../../shared/trust/verification-key-source.js';
+import { CommandError, UsageError } from '../../command-error.js';
+import { readText } from '../../files/read.js';
+import { readList } from '../../site/revocation-list.js';
+import type { Terminal } from '../../terminal.js';
+
+const purposes = ['provisioning', 'server'] as const;
+
+type Purpose = (typeof purposes)[number];
+
+export function addVerifyCommand(token: Command, terminal: Terminal): void {
+  token
+    .command('verify')
+    .description('Verify a provisioning token or a server token with the checks that the services apply')
+    .argument('<FILE>', 'token file ("-" for standard input)')
+    .requiredOption(
+      '--key <KEY>',
+      "public key, as a file or ed25519 hex: the organisation's for a server token, the site's (jwt_verify_cert) for a provisioning token",
+    )
+    .addOption(
+      new Option('--purpose <PURPOSE>', 'required purpose; taken from the token if omitted').choices([
+        ...purposes,
+      ]),
+    )
+    .option('--revoked-tokens <FILE>', 'also reject a provisioning token that this file lists')
+    .option('--identity <NAME>', 'also require that the token is valid for this node')
+    .addHelpText('after', '\nExit codes: 0 valid, 1 invalid, 2 invalid arguments or unreadable input.')
+    .action(async (file: string, options: Options) => {
+      const text = await readText(file, 'the token', terminal);
+      const key = await openKey(options.key);
+      try {
+        terminal.out(`valid: ${printable(await verify(text, key, options, terminal.now()))}\n`);
+      } catch (error) {
+        if (!(error instanceof TrustError)) throw error;
+        if (error.fault === 'SIGNATURE' && (await isSignedBySeed(text, key))) {
+          throw new UsageError(
+            '--key: this is the private key that signed the token; pass the public key instead',
+          );
+        }
+        throw new CommandError(`not valid, ${error.fault}: ${error.message}`);
+      }
+    });
+}
+
+interface Options {
+  readonly key: string;
+  readonly purpose?: Purpose;
+  readonly revokedTokens?: string;
+  readonly identity?: string;
+}
+
+async function openKey(setting: string): Promise<VerificationKey> {
+  try {
+    const source = await VerificationKeySource.open(setting, { clock: systemClock, warn: () => {} });
+    return await source.current();
+  } catch (error) {
+    if (!(error instanceof TrustError)) throw error;
+    throw new UsageError(`--key: ${error.message}`);
+  }
+}
+
+/** Returns a description of the verified token. Throws TrustError if it is invalid. */
+async function verify(
+  text: string,
+  key: VerificationKey,
+  { purpose: wanted, revokedTokens, identity: node }: Options,
+  date: Date,
+): Promise<string> {
+  const now = date.getTime() / 1000;
+  if ((wanted ?? statedPurpose(text)) === 'provisioning') {
+    const claims = await verifyProvisioningToken(text, key, now);
+    if (revokedTokens !== undefined && isRevoked(await readList(revokedTokens), claims)) {
+      throw new TrustError('REVOKED', `the token is listed in ${revokedTokens}`);
+    }
+    const problem = node === undefined ? undefined : identityProblem(claims, node);
+    if (problem !== undefined) throw new TrustError('CLAIM', problem);
+    const scope = claims.identities === undefined ? '' : ` for ${claims.identities.join(', ')}`;
+    return `a provisioning token${scope}, ${endOf(claims.expiresAt)}`;
+  }
+  const { identity, expiresAt } = await verifyServerToken(text, key, now);
+  if (node !== undefined && node.toLowerCase() !== identity.toLowerCase()) {
+    throw new TrustError('CLAIM', `the token is for ${printable(identity)}, not for ${node}`);
+  }
+  return `a server token for ${identity}, ${endOf(expiresAt)}`;
+}
+
+function endOf(expiresAt: number | undefined): string {
+  return expiresAt === undefined ? 'no expiry' : `until ${formatUnixTime(expiresAt)}`;
+}
+
+/** Reads the unverified purpose claim to select the verifier, which checks the claim again. */
+function statedPurpose(text: string): Purpose {
+  const { claims } = decodeToken(text);
+  const purpose = textClaim(claims, 'purpose') || textClaim(claims, 'sub');
+  if (purpose === provisioningPurpose || purpose === enrolmentPurpose) return 'provisioning';
+  if (purpose === 'choria_server') return 'server';
+  throw new TrustError(
+    'PURPOSE',
+    `its purpose is ${JSON.stringify(purpose.slice(0, 50))}; only provisioning and server tokens can be verified`,
+  );
+}

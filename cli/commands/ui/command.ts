@@ -1,0 +1,38 @@
+// The `slipway ui` command.
+
+import { type Command, InvalidArgumentError } from 'commander';
+import { addConnectionOptions } from '../../connection/options.js';
+import type { Terminal } from '../../terminal.js';
+import { parsePort } from '../../ui/port.js';
+import { type ServeOptions, serveDashboard } from '../../ui/serve.js';
+
+const help = `
+Serves the dashboard on 127.0.0.1 until interrupted, and prints its URL. The URL contains a random token:
+anyone on this machine who has it can act with your certificate.
+
+With --token-file, it runs as a service: the URL stays the same, users sign in with the token, no browser is
+opened, and actions need --allow-actions. An address other than loopback also needs --public-url.
+
+Example, behind a reverse proxy:
+  slipway ui --listen 127.0.0.1:7450 --public-url https://ops.example.net/slipway/ --token-file ui.token`;
+
+export function defineUi(command: Command, terminal: Terminal): void {
+  command
+    .option('--port <N>', 'port to listen on (default: a free one)', portArgument)
+    .option('--no-open', 'do not open a browser')
+    .option('--listen <HOST[:PORT]>', 'address to listen on, with IPv6 in brackets (default: 127.0.0.1)')
+    .option('--public-url <URL>', 'URL that browsers open: HTTPS, or HTTP on loopback')
+    .option('--token-file <FILE>', 'run as a service, and let users sign in with the token in this file')
+    .option('--allow-actions', 'let users who have signed in act with the client certificate')
+    .addHelpText('after', help);
+  addConnectionOptions(command, 'provisioner').action(async (options: ServeOptions) => {
+    const stopped = new Promise<void>((resolve) => terminal.onStop(resolve));
+    await serveDashboard(options, terminal, () => stopped);
+  });
+}
+
+function portArgument(text: string): number {
+  const port = parsePort(text);
+  if (port === undefined) throw new InvalidArgumentError('Expected a port from 0 to 65535.');
+  return port;
+}

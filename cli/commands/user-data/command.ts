@@ -1,0 +1,228 @@
+// The `slipway user-data` command, which prints everything that a new machine needs to be provisioned.
+
+import { chmodSync, existsSync, lstatSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { type Command, InvalidArgumentError, Option } from 'commander';
+import { ignoreErrors } from '../../../shared/errors.js';
+import { expandHome } from '../../../shared/files/home.js';
+import { readOrEmpty } from '../../../shared/files/text-file.js';
+import { isWithin } from '../../../shared/model/file-rules.js';
+import { printable } from '../../../shared/telemetry/printable.js';
+import { count } from '../../../shared/text.js';
+import { formatUnixTime } from '../../../shared/trust/claims.js';
+import { mintProvisioningToken } from '../../../shared/trust/mint-provisioning-token.js';
+import { maxTokenUses, readProvisioningToken } from '../../../shared/trust/provisioning-token.js';
+import { UsageError } from '../../command-error.js';
+import { assertDistinctPaths, writeAtomically } from '../../files/write.js';
+import { readAuthorityPin } from '../../options/authority-hash.js';
+import { parseSpan, wholeNumberParser } from '../../options/parsers.js';
+import {
+  addPattern,
+  assertReadable,
+  parseEphemeral,
+  parseValidity,
+  readSigningKey,
+  type Validity,
+} from '../../options/token.js';
+import { siteFile } from '../../site/files.js';
+import { findSite, type SiteChoice, siteOption } from '../../site/find.js';
+import { sitePaths, systemDirectory } from '../../site/layout.js';
+import type { Terminal } from '../../terminal.js';
+import { agentPackagesOf, type PackageOptions } from './agent-packages.js';
+import { agentSettings } from './agent-settings.js';
+import { notice, renderers } from './render.js';
+import { readSite } from './site.js';
+import { readSshKeys } from './ssh-keys.js';
+
+interface Options extends SiteChoice, PackageOptions {
+  readonly uses: number;
+  readonly validity?: Validity;
+  readonly identity?: readonly string[];
+  readonly requireApproval?: true;
+  /** In seconds. */
+  readonly ephemeral?: number;
+  readonly agentConfig?: string;
+  readonly install?: readonly string[];
+  readonly managed?: true;
+  readonly sshAuthorizedKey?: readonly string[];
+  /** In seconds. */
+  readonly retryFor: number;
+  readonly output?: string;
+  readonly format: keyof typeof renderers;
+  readonly signingKey?: string;
+  readonly ca?: string;
+}
+
+/** Amazon EC2's limit, the lowest among the large clouds. */
+const portableBytes = 16 * 1024;
+
+const notes = `
+Without --package-url, the image must contain the agent. With it, and without --package-file or --package-sha256, this
+command downloads that file once to get the hashes. With the URL of SHA256SUMS, each node picks the package that fits it.
+Keep the output private: it contains the token.
+`;
+
+export function defineUserData(command: Command, terminal: Terminal): void {
+  command
+    .option('--uses <N>', 'enrol at most N nodes', wholeNumberParser(1, maxTokenUses), 1)
+    .option(
+      '--validity <DURATION>',
+      'validity of the token, such as 30d, or "never" (default: 1d)',
+      parseValidity,
+    )
+    .option('--identity <PATTERN>', 'accept only identities that match this glob (repeatable)', addPattern)
+    .option('--require-approval', 'make each new node wait for "slipway identity approve"')
+    .option('--ephemeral <DURATION>', 'forget each node after this much silence, 1m to 365d', parseEphemeral)
+    .option('--agent-config <FILE>', "YAML settings to add to the node's agent.yaml, such as services")
+    .option(
+      '--managed',
+      "let the site set the node's services, addresses and agent version, which gives it root",
+    )
+    .option(
+      '--ssh-authorized-key <FILE>',
+      'authorize the public keys in this file (repeatable)',
+      (path: string, before: readonly string[] = []) => [...before, path],
+    )
+    .option('--install <PACKAGE>', 'install a package with apt-get or dnf (repeatable)', addPackage)
+    .option(
+      '--package-url <URL>',
+      'where nodes download the agent: its SHA256SUMS, or one .deb, .rpm or .tar.gz',
+      parseUrl,
+    )
+    .option('--package-file <FILE>', 'a local copy of that file, to take the hashes from')
+    .addOption(
+      new Option('--package-sha256 <HEX>', "that package's SHA-256")
+        .argParser(parseHash)
+        .conflicts('packageFile'),
+    )
+    .addOption(
+      new Option('--retry-for <DURATION>', 'how long a node retries each download and installation')
+        .argParser(parseRetryTime)
+        .default(15 * 60, '15m'),
+    )
+    .option('--output <FILE>', 'write to this file, with mode 0600, instead of standard output')
+    .addOption(
+      new Option('--format <FORMAT>', 'output format')
+        .choices(Object.keys(renderers))
+        .default('cloud-config'),
+    )
+    .addOption(siteOption())
+    .addOption(new Option('--context <NAME>', 'use the site that saved this context').conflicts('site'))
+    .option(
+      '--signing-key <FILE>',
+      `the key that signs the token (default: the site's ${sitePaths.signingKey})`,
+    )
+    .option('--ca <FILE>', "the CA certificate to pin (default: the provisioner's tls.ca)")
+    .addHelpText('after', notes)
+    .action((options: Options) => printUserData(options, terminal));
+}
+
+async function printUserData(options: Options, terminal: Terminal): Promise<void> {
+  const { env } = terminal;
+  const notify = (line: string) => terminal.err(`${printable(line)}\n`);
+  const site = findSite(options, terminal);
+  const { secret, ca, cert } = readSite(site, env);
+  const expand = (path: string | undefined) => path && expandHome(path, env);
+  const agent = agentSettings(site, expand(options.agentConfig), options.managed ?? false);
+  const keyFiles = (options.sshAuthorizedKey ?? []).map((path) => expandHome(path, env));
+  const sshKeys = [...new Set(keyFiles.flatMap(readSshKeys))];
+  const signingKeyFile = options.signingKey ?? siteFile(site, sitePaths.signingKey);
+  const signingKey = await readSigningKey(signingKeyFile, terminal);
+  const pin = await readAuthorityPin(options.ca ?? ca, terminal, options.ca === undefined ? cert : undefined);
+  const agentPackages = await agentPackagesOf(options, env);
+  const output = expand(options.output) ?? '-';
+  for (const input of [
+    options.agentConfig,
+    options.packageFile,
+    options.ca ?? ca,
+    signingKeyFile,
+    ...keyFiles,
+  ])
+    assertDistinctPaths([expand(input), output]);
+  if (
+    output !== '-' &&
+    isWithin(resolve(output), resolve(site)) &&
+    existsSync(output) &&
+    !readOrEmpty(output).includes(notice)
+  )
+    throw new UsageError(`--output ${output} would replace one of the site's files; choose another name`);
+
+  const now = Math.floor(terminal.now().getTime() / 1000);
+  const { seconds } = options.validity ?? parseValidity('1d');
+  const token = await mintProvisioningToken(
+    {
+      secret,
+      ...pin,
+      ...(seconds !== undefined && { expiresAt: now + seconds }),
+      ...(options.identity && { identities: options.identity }),
+      maxUses: options.uses,
+      ephemeralSeconds: options.ephemeral,
+      requiresApproval: options.requireApproval ?? false,
+    },
+    signingKey,
+    now,
+  );
+  assertReadable(token);
+
+  const files = [
+    { path: agent.config.jwt_file, content: token },
+    { path: join(systemDirectory, sitePaths.agent), content: agent.text },
+  ];
+  const text = renderers[options.format]({
+    files,
+    sshKeys,
+    packages: options.install ?? [],
+    agentPackages,
+    retrySeconds: options.retryFor,
+  });
+  if (output === '-') terminal.out(text);
+  else await writePrivately(output, text);
+
+  const expiry = seconds === undefined ? 'with no expiry' : `until ${formatUnixTime(now + seconds)}`;
+  notify(`The token enrols at most ${count(options.uses, 'node')} in the site ${site}, ${expiry}.`);
+  notify(`Its fingerprint is ${readProvisioningToken(token).fingerprint}.`);
+  const offered = agentPackages.flatMap(({ name }) => (name ? `${name.architecture} ${name.format}` : []));
+  if (offered.length > 0)
+    notify(
+      `Nodes install version ${agentPackages[0]?.name?.version} of the agent from: ${offered.join(', ')}.`,
+    );
+  for (const warning of agent.warnings) notify(`warning: ${warning}`);
+  if (agent.config.discovery.every((address) => /^(?:127\.|\[::1\]|(?:.*\.)?localhost:)/.test(address)))
+    notify(`warning: other machines cannot reach discovery at ${agent.config.discovery.join(', ')}`);
+  if (options.ephemeral !== undefined && options.validity === undefined)
+    notify('warning: the token expires in a day, and then no machine can join or return; pass --validity');
+  if (Buffer.byteLength(text) > portableBytes)
+    notify('warning: the user data exceeds 16 KiB, which some clouds reject');
+}
+
+/** A replaced file would keep its group's access, so its mode changes before it receives the token. */
+async function writePrivately(path: string, text: string): Promise<void> {
+  ignoreErrors(() => lstatSync(path).isFile() && chmodSync(path, 0o600));
+  await writeAtomically({ path, text, isPrivate: true }, true);
+  // The path may be a symbolic link, which is only now known to be safe to follow.
+  chmodSync(path, 0o600);
+}
+
+function parseRetryTime(text: string): number {
+  const seconds = Math.ceil(parseSpan(text) / 1000);
+  if (seconds <= 86_400) return seconds;
+  throw new InvalidArgumentError('Expected at most 1d.');
+}
+
+/** apt-get takes a leading "-" for an option, and a trailing one for a removal. */
+function addPackage(name: string, before: readonly string[] = []): string[] {
+  if (/^[a-z0-9][\w.+:=~-]{0,254}(?<!-)$/i.test(name)) return [...before, name];
+  throw new InvalidArgumentError(
+    'Expected one package name, such as nginx or nginx=1.22.1-9. Repeat the flag for more.',
+  );
+}
+
+function parseUrl(text: string): URL {
+  if (/^https?:\/\//i.test(text) && URL.canParse(text)) return new URL(text);
+  throw new InvalidArgumentError('Expected an http:// or https:// URL.');
+}
+
+function parseHash(text: string): string {
+  if (/^[0-9a-f]{64}$/i.test(text)) return text.toLowerCase();
+  throw new InvalidArgumentError('Expected 64 hexadecimal digits.');
+}

@@ -1,0 +1,71 @@
+// Reads an agent package or a checksum file from a local file or a URL, and computes a package's SHA-256.
+
+import { createHash } from 'node:crypto';
+import { createReadStream } from 'node:fs';
+import { messageOf } from '../../../shared/errors.js';
+import { CommandError } from '../../command-error.js';
+
+const maxPackageMebibytes = 512;
+const downloadTimeoutMs = 5 * 60_000;
+
+/** The first bytes of a Debian archive, an RPM and a gzip file. */
+const signatures = ['!<arch>', '\xed\xab\xee\xdb', '\x1f\x8b'];
+
+/**
+ * @param source a URL to download, or the path of a file
+ * @throws CommandError if it cannot be read, or is not a package
+ */
+export async function packageHash(source: URL | string): Promise<string> {
+  const hash = createHash('sha256');
+  let start = '';
+  await readSource(source, maxPackageMebibytes, (chunk) => {
+    if (start.length < 8) start += Buffer.from(chunk).toString('latin1', 0, 8);
+    hash.update(chunk);
+  });
+  if (signatures.some((each) => start.startsWith(each))) return hash.digest('hex');
+  throw new CommandError(
+    `cannot use the package ${describeSource(source)}: it is not a .deb, an .rpm or a .tar.gz`,
+  );
+}
+
+/**
+ * Passes the content of a URL or a file to `consume`.
+ *
+ * @throws CommandError if it cannot be read, or is too large
+ */
+export async function readSource(
+  source: URL | string,
+  maxMebibytes: number,
+  consume: (chunk: Uint8Array) => void,
+): Promise<void> {
+  let size = 0;
+  try {
+    for await (const chunk of source instanceof URL ? await download(source) : createReadStream(source)) {
+      size += chunk.length;
+      if (size > maxMebibytes * 2 ** 20) throw new Error(`it is larger than ${maxMebibytes} MiB`);
+      consume(chunk);
+    }
+  } catch (cause) {
+    const why = messageOf(cause instanceof Error ? (cause.cause ?? cause) : cause);
+    const message =
+      source instanceof URL
+        ? `cannot download ${describeSource(source)}: ${why}. If only nodes can reach it, pass --package-file with a local copy.`
+        : `cannot read ${source}: ${why}`;
+    throw new CommandError(message, { cause });
+  }
+}
+
+/** Omits a URL's credentials and query. */
+export function describeSource(source: URL | string): string {
+  return source instanceof URL ? `${source.origin}${source.pathname}` : source;
+}
+
+async function download(url: URL): Promise<AsyncIterable<Uint8Array>> {
+  if (url.username + url.password !== '') throw new Error('the URL contains credentials');
+  // Nodes hash the bytes as they arrive, so the server must not compress them for this request.
+  const headers = { 'accept-encoding': 'identity' };
+  const { ok, status, body } = await fetch(url, { headers, signal: AbortSignal.timeout(downloadTimeoutMs) });
+  if (ok && body !== null) return body;
+  await body?.cancel();
+  throw new Error(`the server replied with status ${status}`);
+}

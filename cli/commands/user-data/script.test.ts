@@ -1,0 +1,235 @@
+import { execFileSync } from 'node:child_process';
+import { createHash } from 'node:crypto';
+import { existsSync, mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { createServer, type ServerResponse } from 'node:http';
+import { join } from 'node:path';
+import { describe, expect, test } from 'vitest';
+import { productVersion } from '../../../shared/telemetry/version.js';
+import { listenAnywhere } from '../../../test/support/e2e/listen.js';
+import { testFolder } from '../../../test/support/fakes/fake-terminal.js';
+import { newMachine } from '../../../test/support/user-data-machine.js';
+
+const sha256 = (content: Buffer) => createHash('sha256').update(content).digest('hex');
+const started = /systemctl restart --no-block slipway-agent.service\n$/;
+
+function tarball(agent: string): Buffer {
+  const tree = testFolder();
+  mkdirSync(join(tree, 'bin'));
+  writeFileSync(join(tree, 'bin/slipway-agent'), `#!/bin/sh\n${agent}\n`, { mode: 0o755 });
+  return execFileSync('tar', ['-cz', '-C', tree, 'bin']);
+}
+
+function release(version: string): Record<string, Buffer> {
+  const deb = (text: string) => Buffer.from(`!<arch>\n${text}`);
+  const rpm = (text: string) => Buffer.from(`\xed\xab\xee\xdb${text}`, 'latin1');
+  return {
+    [`slipway-agent-${version}-1.aarch64.rpm`]: rpm('arm'),
+    [`slipway-agent-${version}-1.x86_64.rpm`]: rpm('x64'),
+    [`slipway-agent-${version}-linux-amd64.tar.gz`]: tarball('echo x64'),
+    [`slipway-agent-${version}-linux-arm64.tar.gz`]: tarball('echo arm'),
+    [`slipway-agent_${version}_amd64.deb`]: deb('x64'),
+    [`slipway-agent_${version}_arm64.deb`]: deb('arm'),
+  };
+}
+
+type Fault = (response: ServerResponse, body: Buffer) => void;
+
+/** Serves the files and their SHA256SUMS below /files/. Each request for a package takes the next fault. */
+async function serve(files: Record<string, Buffer>, faults: Fault[] = []) {
+  const sums = Object.entries(files).map(([name, content]) => `${sha256(content)}  ${name}\n`);
+  const requests: string[] = [];
+  const server = createServer(({ url = '' }, response) => {
+    const name = url.replace(/^\/files\/|\?.*/g, '');
+    if (name === 'SHA256SUMS') return void response.end(sums.join(''));
+    requests.push(url.replace('/files/', ''));
+    const body = files[name];
+    if (body === undefined) return void response.writeHead(404).end();
+    (faults.shift() ?? (() => response.end(body)))(response, body);
+  });
+  const base = `http://127.0.0.1:${await listenAnywhere(server, '127.0.0.1')}/files`;
+  return { requests, base, flags: ['--package-url', `${base}/SHA256SUMS`] };
+}
+
+describe('the choice of a package', () => {
+  test.each([
+    ['x86_64', 'apt-get', 'slipway-agent_1.2.3_amd64.deb', /apt-get .* install \S+\.deb\n/],
+    ['aarch64', 'apt-get dnf', 'slipway-agent_1.2.3_arm64.deb', /apt-get .* install \S+\.deb\n/],
+    ['x86_64', 'dnf', 'slipway-agent-1.2.3-1.x86_64.rpm', /dnf install .*\.rpm\n/],
+    ['aarch64', 'dnf', 'slipway-agent-1.2.3-1.aarch64.rpm', /dnf install .*\.rpm\n/],
+    ['x86_64', 'pacman', 'slipway-agent-1.2.3-linux-amd64.tar.gz', /^uname -m\nsystemctl/],
+    ['aarch64', 'zypper', 'slipway-agent-1.2.3-linux-arm64.tar.gz', /^uname -m\nsystemctl/],
+  ])('on %s with %s is %s', async (architecture, managers, file, call) => {
+    const [machine, { base, requests }] = [await newMachine(), await serve(release('1.2.3'))];
+    machine.program('uname', `echo ${architecture}`);
+    for (const manager of managers.split(' ')) machine.program(manager);
+    const result = await machine.boot(['--package-url', `${base}/SHA256SUMS?sig=1`], '/bin/bash');
+    expect(result).toMatchObject({ failed: false, console: '', calls: expect.stringMatching(started) });
+    expect(result.calls).toMatch(call);
+    expect(requests).toEqual([`${file}?sig=1`]);
+    expect(existsSync(machine.at('local/bin/slipway-agent'))).toBe(file.endsWith('.tar.gz'));
+  });
+
+  test.each([
+    ['riscv64', 'SHA256SUMS', /no agent package fits this riscv64 machine.*aarch64 with dnf/],
+    ['aarch64', 'slipway-agent-1.2.3-linux-amd64.tar.gz', /fits this aarch64 machine.*x86_64 with tar\n/],
+    ['x86_64', 'renamed', /is a \.rpm, and this machine has no dnf/],
+  ])('fails on %s with the URL of %s', async (architecture, file, message) => {
+    const machine = await newMachine();
+    const { base } = await serve({ ...release('1.2.3'), renamed: Buffer.from('edabeedb', 'hex') });
+    machine.program('uname', `echo ${architecture}`);
+    const result = await machine.boot(['--package-url', `${base}/${file}`]);
+    expect(result).toMatchObject({ failed: true, console: expect.stringMatching(message) });
+    expect(existsSync(machine.at('etc'))).toBe(false);
+  });
+
+  test("takes the command's own version if the file lists several", async () => {
+    const machine = await newMachine();
+    const { flags, requests } = await serve({
+      ...release('0.0.1'),
+      ...release(productVersion()),
+      ...release('99.0.0'),
+    });
+    await machine.boot(flags);
+    expect(requests).toEqual([`slipway-agent-${productVersion()}-linux-amd64.tar.gz`]);
+  });
+
+  test('rejects a checksum file that it cannot use', async () => {
+    const { userData, at } = await newMachine();
+    const { flags } = await serve({ ...release('0.0.1'), ...release('0.0.2') });
+    const refusal = (code: number, text: string) => ({ code, out: '', err: expect.stringContaining(text) });
+    expect(await userData(...flags)).toEqual(refusal(1, 'lists the versions 0.0.1, 0.0.2'));
+    expect(await userData(...flags, '--package-sha256', '0'.repeat(64))).toEqual(refusal(2, 'one package'));
+    writeFileSync(at('sums'), '<html>');
+    expect(await userData(...flags, '--package-file', at('sums'))).toEqual(refusal(1, 'no agent package'));
+    writeFileSync(at('sums'), Buffer.alloc(2 ** 20 + 1));
+    expect(await userData(...flags, '--package-file', at('sums'))).toEqual(refusal(1, 'larger than 1 MiB'));
+  });
+
+  test('reports an agent that does not run on the machine', async () => {
+    const { flags } = await serve({
+      'slipway-agent-1-linux-amd64.tar.gz': tarball('echo no GLIBC_2.28; exit 1'),
+    });
+    expect(await (await newMachine()).boot(flags)).toMatchObject({
+      failed: true,
+      console: expect.stringMatching(/^no GLIBC_2.28\nslipway: the agent does not run/),
+    });
+  });
+});
+
+describe.each(['curl', 'wget'])('a download with %s', (client) => {
+  async function machineWithClient() {
+    const machine = await newMachine();
+    machine.remove('curl');
+    machine.link(client);
+    return machine;
+  }
+  const status =
+    (code: number): Fault =>
+    (response) =>
+      response.writeHead(code).end();
+
+  test('outlasts resets, error statuses and truncation', async () => {
+    const faults: Fault[] = [
+      (response) => response.socket?.resetAndDestroy(),
+      ...[404, 408, 429, 500, 502, 503, 503, 503].map(status),
+      (response, body) => {
+        response.writeHead(200, { 'content-length': body.length });
+        response.write(body.subarray(0, 20), () => response.socket?.end());
+      },
+      ...[1, 2, 3, 4, 5, 6, 7].map(
+        (length): Fault =>
+          (response, body) =>
+            response.end(body.subarray(0, length)),
+      ),
+    ];
+    const { flags } = await serve(release('1.2.3'), faults);
+    const result = await (await machineWithClient()).boot(flags);
+    expect(result).toMatchObject({ failed: false, console: '', calls: expect.stringMatching(started) });
+    expect(result.calls).toContain('sleep 1\nsleep 2\nsleep 4\nsleep 8\nsleep 15\nsleep 15\n');
+    expect(faults).toEqual([]);
+  });
+
+  test('gives up after the stated time, and writes the cause to the console', async () => {
+    const { flags } = await serve(release('1.2.3'), Array(1000).fill(status(503)));
+    expect(await (await machineWithClient()).boot([...flags, '--retry-for', '1s'])).toMatchObject({
+      failed: true,
+      console: expect.stringMatching(/503.*\nslipway: cannot download the agent.*gave up after 1s\n$/s),
+    });
+  });
+
+  test('gives up early on a permanent error, and needs no console', async () => {
+    const { flags, requests } = await serve(release('1.2.3'), Array(1000).fill(status(403)));
+    const machine = await machineWithClient();
+    rmSync(machine.at('console'));
+    const { failed, stderr } = await machine.boot(
+      flags.map((flag) => flag.replace(/^http.*/, '$&?sig=SECRET')),
+    );
+    expect(stderr).not.toContain('SECRET');
+    expect({ failed, attempts: requests.length }).toEqual({ failed: true, attempts: 6 });
+    expect(stderr).toMatch(/403.*\nslipway: cannot download the agent.*permanent\n$/);
+    expect(existsSync(machine.at('console'))).toBe(false);
+  });
+});
+
+describe('--install', () => {
+  test('finishes an interrupted dpkg', async () => {
+    const machine = await newMachine();
+    machine.program('dpkg');
+    machine.program(
+      'apt-get',
+      `grep -q '^dpkg.*--configure' "$HOME/calls" || { echo 'E: dpkg was interrupted'; exit 100; }`,
+    );
+    expect(await machine.boot(['--install', 'nginx'])).toMatchObject({ failed: false });
+  });
+
+  /** Shell code that fails with the message until the script has slept ten times. */
+  const failAtFirst = (message: string) =>
+    `[ "$(grep -c ^sleep "$HOME/calls")" -ge 10 ] || { echo '${message}'; exit 100; }`;
+
+  test.each([
+    ['dnf', failAtFirst('Error: metadata already locked by 7')],
+    ['apt-get', failAtFirst('E: Could not get lock /var/lib/dpkg/lock-frontend')],
+    [
+      'apt-get',
+      `case $* in *update) echo 'W: Failed to fetch: Temporary failure resolving'; exit ;; esac
+      ${failAtFirst('E: Unable to locate package nginx')}`,
+    ],
+  ])('outlasts a passing error of %s (%#)', async (manager, code) => {
+    const machine = await newMachine();
+    machine.program(manager, code);
+    const result = await machine.boot(['--install', 'nginx']);
+    expect(result).toMatchObject({ failed: false, calls: expect.stringMatching(started) });
+  });
+
+  test('fails at once without a package manager', async () => {
+    expect(await (await newMachine()).boot(['--install', 'nginx'])).toMatchObject({
+      failed: true,
+      calls: '',
+      console: 'slipway: cannot install nginx: this machine has neither apt-get nor dnf\n',
+    });
+  });
+});
+
+test("SSH keys are added once, after the cloud's, even if a later step fails", async () => {
+  const machine = await newMachine();
+  const key = `ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAI${'A'.repeat(43)} it's $(id) \`id\` \\n %s`;
+  writeFileSync(machine.at('key.pub'), key);
+  const flags = ['--ssh-authorized-key', machine.at('key.pub'), '--install', 'nginx'];
+  const file = machine.at('.ssh/authorized_keys');
+  expect(await machine.boot(flags)).toMatchObject({ failed: true });
+  expect(statSync(file).mode & 0o777).toBe(0o600);
+  writeFileSync(file, 'ssh-rsa cloud');
+  await machine.boot(flags);
+  await machine.boot(flags);
+  expect(readFileSync(file, 'utf8')).toBe(`ssh-rsa cloud\n${key}\n`);
+});
+
+test('a file that cannot be written is reported on the console', async () => {
+  const machine = await newMachine();
+  writeFileSync(machine.at('etc'), '');
+  expect(await machine.boot([])).toMatchObject({
+    failed: true,
+    calls: '',
+    console: expect.stringMatching(/File exists\nslipway: cannot write \S+provisioning.jwt\n$/),
+  });
+});

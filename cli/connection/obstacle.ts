@@ -1,0 +1,35 @@
+// Warns if the provisioner cannot start runs, for the commands that depend on one.
+
+import type {
+  GetStatusResponse,
+  ProvisionerServiceService,
+} from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
+import { obstacleOf } from '../../shared/grpc/obstacle.js';
+import { printable } from '../../shared/telemetry/printable.js';
+import { CommandError } from '../command-error.js';
+import type { Terminal } from '../terminal.js';
+import type { Connection } from './connect.js';
+
+/** Returns a warning for a request that has succeeded but needs a run. A failed status call gives none. */
+export async function obstacleWarning(
+  status: Promise<GetStatusResponse>,
+  forUpdates = false,
+): Promise<string | undefined> {
+  try {
+    const obstacle = obstacleOf(await status, forUpdates);
+    return obstacle && `no node is configured while ${printable(obstacle.message)}`;
+  } catch (error) {
+    if (error instanceof CommandError) return undefined;
+    throw error;
+  }
+}
+
+/** Prints the {@link obstacleWarning}, if there is one. */
+export async function warnAboutObstacle(
+  { client, call }: Connection<ProvisionerServiceService>,
+  terminal: Pick<Terminal, 'err'>,
+  forUpdates = false,
+): Promise<void> {
+  const warning = await obstacleWarning(call(client.getStatus, {}), forUpdates);
+  if (warning !== undefined) terminal.err(`warning: ${warning}\n`);
+}

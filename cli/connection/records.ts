@@ -1,0 +1,71 @@
+// Reads node records page by page, and their totals.
+
+import { ignoredFilter, ignoredOrder } from '../../client/ignored-filter.js';
+import { pageSize } from '../../client/pages.js';
+import type {
+  FleetServiceService,
+  GetFleetTotalsResponse,
+  ListNodeRecordsRequest,
+  NodeFilter,
+  NodeRecord,
+} from '../../shared/gen/slipway/provisioner/v1/fleet.js';
+import { CommandError } from '../command-error.js';
+import type { Connection } from './connect.js';
+
+export type FleetConnection = Connection<FleetServiceService>;
+
+/** The default is by identity. */
+export type Sorting = Pick<ListNodeRecordsRequest, 'order' | 'descending'>;
+
+/** Yields the matching records, at most `limit` in all. */
+export async function* recordPages(
+  { client, call }: FleetConnection,
+  filter: NodeFilter,
+  limit = Number.POSITIVE_INFINITY,
+  sorting: Sorting = {},
+): AsyncGenerator<readonly NodeRecord[]> {
+  let pageToken = '';
+  for (let left = limit; left > 0; ) {
+    const page = await call(client.listNodeRecords, {
+      ...sorting,
+      filter,
+      pageSize: Math.min(pageSize, left),
+      pageToken,
+    });
+    const problem = ignoredOrder(sorting, page);
+    if (problem !== undefined) throw new CommandError(problem);
+    yield checked(filter, page).records;
+    left -= page.records.length;
+    pageToken = page.nextPageToken;
+    if (pageToken === '') return;
+  }
+}
+
+/** Returns the matching records, at most `limit`. */
+export async function allRecords(
+  connection: FleetConnection,
+  filter: NodeFilter,
+  limit?: number,
+  sorting?: Sorting,
+): Promise<NodeRecord[]> {
+  const records: NodeRecord[] = [];
+  for await (const page of recordPages(connection, filter, limit, sorting)) records.push(...page);
+  return records;
+}
+
+/** Counts the matching records. */
+export async function fleetTotals(
+  { client, call }: FleetConnection,
+  filter: NodeFilter,
+): Promise<GetFleetTotalsResponse> {
+  return checked(filter, await call(client.getFleetTotals, { filter }));
+}
+
+function checked<T extends Pick<GetFleetTotalsResponse, 'expiryFiltered'>>(
+  filter: NodeFilter,
+  response: T,
+): T {
+  const problem = ignoredFilter(filter, response);
+  if (problem !== undefined) throw new CommandError(problem);
+  return response;
+}

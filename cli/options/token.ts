@@ -1,0 +1,74 @@
+// Parses and validates the options of the commands that create or name a provisioning token.
+
+import { InvalidArgumentError } from 'commander';
+import { DurationError, durationMs } from '../../shared/config/durations.js';
+import { messageOf } from '../../shared/errors.js';
+import { namePatternProblem } from '../../shared/model/name-pattern.js';
+import { ephemeralLimits, readProvisioningToken } from '../../shared/trust/provisioning-token.js';
+import { parseSigningKey, type SigningKey } from '../../shared/trust/signing-key.js';
+import { TrustError } from '../../shared/trust/trust-error.js';
+import { UsageError } from '../command-error.js';
+import { readText } from '../files/read.js';
+import type { Terminal } from '../terminal.js';
+
+/** Whole seconds, or undefined for a token that never expires. */
+export type Validity = { readonly seconds: number | undefined };
+
+/** Applies the services' rules for claims, which `--identity` and `--extensions` can break. */
+export function assertReadable(token: string): void {
+  try {
+    readProvisioningToken(token);
+  } catch (error) {
+    if (!(error instanceof TrustError)) throw error;
+    throw new UsageError(`the services would reject this token: ${error.message}`);
+  }
+}
+
+/** Parses a repeated `--identity`. */
+export function addPattern(pattern: string, before: readonly string[] = []): string[] {
+  const problem = namePatternProblem(pattern);
+  if (problem !== undefined) throw new InvalidArgumentError(`Expected a glob, but ${problem}.`);
+  return [...before, pattern.toLowerCase()];
+}
+
+/** @throws UsageError if the file is unreadable or not a key */
+export async function readSigningKey(path: string, terminal: Terminal): Promise<SigningKey> {
+  const text = await readText(path, 'the signing key', terminal);
+  try {
+    return parseSigningKey(text);
+  } catch (error) {
+    throw new UsageError(`${path} is not a valid signing key: ${messageOf(error)}`);
+  }
+}
+
+/** Parses `--validity`. */
+export function parseValidity(text: string): Validity {
+  if (text === 'never') return { seconds: undefined };
+  try {
+    const seconds = Math.floor(durationMs(text) / 1000);
+    if (seconds < 1) throw new InvalidArgumentError('Expected at least one second.');
+    return { seconds };
+  } catch (error) {
+    if (error instanceof DurationError) throw new InvalidArgumentError(`${error.message}.`);
+    throw error;
+  }
+}
+
+/** Parses `--ephemeral`, and returns whole seconds. */
+export function parseEphemeral(text: string): number {
+  const { seconds = Number.POSITIVE_INFINITY } = parseValidity(text);
+  if (seconds < ephemeralLimits.minSeconds || seconds > ephemeralLimits.maxSeconds)
+    throw new InvalidArgumentError('Expected a duration from 1m to 365d.');
+  return seconds;
+}
+
+/** @throws UsageError if the file is not a provisioning token */
+export async function readTokenFingerprint(file: string, terminal: Terminal): Promise<string> {
+  const text = await readText(file, 'the token', terminal);
+  try {
+    return readProvisioningToken(text).fingerprint;
+  } catch (error) {
+    if (!(error instanceof TrustError)) throw error;
+    throw new UsageError(`${file} is not a provisioning token: ${error.message}; nothing was changed`);
+  }
+}

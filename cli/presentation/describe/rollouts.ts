@@ -1,0 +1,50 @@
+// Names the rolling operations, and the states and totals of rollouts.
+
+import {
+  type Rollout,
+  type RolloutNode,
+  RolloutOperation,
+  RolloutResult,
+  RolloutState,
+} from '../../../shared/gen/slipway/provisioner/v1/rollouts.js';
+import { enumName } from '../text/enum-name.js';
+
+/** By command. `done` completes "N nodes were ...". */
+export const operations = {
+  provision: { wire: RolloutOperation.PROVISION, done: 'provisioned', needsRuns: true },
+  reprovision: { wire: RolloutOperation.REPROVISION, done: 'reprovisioned', needsRuns: true },
+  restart: { wire: RolloutOperation.RESTART, done: 'restarted', needsRuns: false },
+  shutdown: { wire: RolloutOperation.SHUTDOWN, done: 'shut down', needsRuns: false },
+  update: { wire: RolloutOperation.UPDATE, done: 'updated', needsRuns: true },
+} as const;
+
+export type OperationName = keyof typeof operations;
+
+export function operationOf({ operation }: Rollout): string {
+  return enumName(RolloutOperation, operation).toLowerCase();
+}
+
+export function stateOf({ state }: Rollout): string {
+  return enumName(RolloutState, state).toLowerCase();
+}
+
+/** Returns, for example, `failed`. An absent node is unfinished in the API. */
+export function resultOf({ result, reason }: RolloutNode): string {
+  return reason === 'ABSENT' ? 'absent' : enumName(RolloutResult, result).toLowerCase();
+}
+
+/** Returns, for example, `3 restarted, 1 failed, 6 untouched`. */
+export function totalsOf(rollout: Rollout): string {
+  const { succeeded, failed, skipped, unfinished, untouched, absent = 0 } = rollout;
+  const done = Object.values(operations).find(({ wire }) => wire === rollout.operation)?.done ?? 'succeeded';
+  const open = rollout.nodes - succeeded - failed - skipped - unfinished - untouched;
+  const others = Object.entries({
+    failed,
+    skipped,
+    absent,
+    unfinished: unfinished - absent,
+    'in progress': open,
+    untouched,
+  }).filter(([, nodes]) => nodes > 0);
+  return [`${succeeded} ${done}`, ...others.map(([word, nodes]) => `${nodes} ${word}`)].join(', ');
+}

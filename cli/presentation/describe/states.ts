@@ -1,0 +1,20 @@
+// Names and styles host states.
+
+import { HostState } from '../../../shared/gen/slipway/provisioner/v1/host.js';
+import { enumName } from '../text/enum-name.js';
+import type { Style, StyledText } from '../text/style.js';
+
+/** Returns the lower-case name, such as `backing off`. */
+export function stateName(state: HostState): string {
+  return enumName(HostState, state).toLowerCase().replaceAll('_', ' ');
+}
+
+const styles: Partial<Record<HostState, Style>> = {
+  [HostState.RUNNING]: 'busy',
+  [HostState.BACKING_OFF]: 'bad',
+};
+
+/** @param detail appended to the name, such as the queue position or step */
+export function styledState(state: HostState, detail = ''): StyledText {
+  return { text: `${stateName(state)}${detail === '' ? '' : ` ${detail}`}`, style: styles[state] };
+}

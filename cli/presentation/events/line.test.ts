@@ -1,0 +1,275 @@
+import { describe, expect, test } from 'vitest';
+import {
+  BindingChange,
+  Event,
+  EventType,
+  Gap,
+  GapReason,
+  OperatorAction,
+  QueueCause,
+  ReleaseCause,
+} from '../../../shared/gen/slipway/provisioner/v1/events.js';
+import { HostState, Outcome, Step, UpdateState } from '../../../shared/gen/slipway/provisioner/v1/host.js';
+import { toDuration } from '../../../shared/grpc/time.js';
+import { sampleProblem } from '../../../test/support/provisioning-events.js';
+import { fromNoon, plainView } from '../../../test/support/views.js';
+import { formatPosition, parsePosition } from '../../options/log-position.js';
+import { enumNames } from '../text/enum-name.js';
+import { eventLine, gapLine } from './line.js';
+
+type Details = NonNullable<Parameters<typeof Event.create>[0]>['details'];
+
+const seconds = (count: number) => toDuration(count * 1000);
+
+const events: readonly (readonly [keyof typeof EventType, Details, string])[] = [
+  [
+    'HOST_QUEUED',
+    { $case: 'hostQueued', value: { cause: QueueCause.NEW_BOOT, address: '10.0.0.7:1' } },
+    'new boot, at 10.0.0.7:1',
+  ],
+  [
+    'HOST_DROPPED',
+    { $case: 'hostDropped', value: { count: 12n, examples: ['a', 'b'] } },
+    '12 hosts dropped because the queue was full: a, b',
+  ],
+  [
+    'HOST_RELEASED',
+    { $case: 'hostReleased', value: { cause: ReleaseCause.GONE, message: 'the lease expired' } },
+    'the lease expired',
+  ],
+  [
+    'RUN_STARTED',
+    { $case: 'runStarted', value: { address: '10.0.0.7:1', failuresInARow: 2 } },
+    'at 10.0.0.7:1, after 2 failures in a row',
+  ],
+  [
+    'STEP_COMPLETED',
+    { $case: 'stepCompleted', value: { step: Step.HELPER, tries: 2, duration: seconds(1.5) } },
+    'HELPER in 1.5 s, 2 attempts',
+  ],
+  [
+    'STEP_FAILED',
+    {
+      $case: 'stepFailed',
+      value: {
+        step: Step.CONFIGURE,
+        attempt: 1,
+        code: 'UNAVAILABLE',
+        reason: 'STOPPING',
+        message: 'refused',
+        willRetry: true,
+        duration: seconds(2),
+      },
+    },
+    'CONFIGURE, attempt 1 after 2 s: UNAVAILABLE STOPPING: refused; will retry',
+  ],
+  [
+    'RUN_FINISHED',
+    {
+      $case: 'runFinished',
+      value: {
+        outcome: Outcome.FAILED,
+        reason: 'UNREACHABLE',
+        message: 'refused',
+        duration: seconds(2),
+        nextState: HostState.BACKING_OFF,
+        nextStateUntil: fromNoon(240),
+        failuresInARow: 3,
+      },
+    },
+    'FAILED UNREACHABLE in 2 s, 3 failures in a row: refused; then backing off until 12:04:00',
+  ],
+  [
+    'NODE_CONFIRMED',
+    { $case: 'nodeConfirmed', value: { onItsOwnWord: true, after: seconds(3) } },
+    'confirmed 3 s after its run, self-reported',
+  ],
+  [
+    'CONFIRMATION_MISSED',
+    { $case: 'confirmationMissed', value: { timeout: seconds(120) } },
+    'no confirmation within 2 min',
+  ],
+  [
+    'PROVISION_LOOP',
+    { $case: 'provisionLoop', value: { times: 3, within: seconds(3600), until: fromNoon(60) } },
+    'returned to provisioning mode 3 times within 1 h; backing off until 12:01:00',
+  ],
+  [
+    'NODE_CONFLICT',
+    { $case: 'nodeConflict', value: { address: 'a:1', newcomerAddress: 'b:1' } },
+    'identity conflict: kept a:1, rejected b:1',
+  ],
+  ['PAUSED', { $case: 'paused', value: { by: 'eve', message: 'switch' } }, 'by eve: switch'],
+  ['RESUMED', { $case: 'resumed', value: { by: '', message: '' } }, ''],
+  [
+    'PROBLEM_STARTED',
+    { $case: 'problemStarted', value: { ...sampleProblem, members: [] } },
+    'CRITICAL STORE_UNWRITABLE: no space',
+  ],
+  [
+    'PROBLEM_ENDED',
+    { $case: 'problemEnded', value: { ...sampleProblem, members: [] } },
+    'STORE_UNWRITABLE: data_dir',
+  ],
+  ['LEADER_WON', { $case: 'leaderWon', value: {} }, 'this provisioner is now the leader'],
+  [
+    'LEADER_LOST',
+    { $case: 'leaderLost', value: { message: 'expired' } },
+    'this provisioner is no longer the leader: expired',
+  ],
+  [
+    'BREAKER_OPENED',
+    { $case: 'breakerOpened', value: { failures: 20, reason: 'HELPER_EXIT', message: 'exit code 3' } },
+    'runs are suspended because the helper failed 20 times in a row: HELPER_EXIT: exit code 3',
+  ],
+  [
+    'BREAKER_CLOSED',
+    { $case: 'breakerClosed', value: { after: seconds(90) } },
+    'the helper recovered after 1 min 30 s',
+  ],
+  [
+    'ACTIVATION_FAILED',
+    {
+      $case: 'activationFailed',
+      value: { message: 'hooks.check failed\nno nginx', failuresInARow: 2, nextAttemptAt: fromNoon(60) },
+    },
+    'rolled back, 2 failures in a row: hooks.check failed | no nginx; next attempt at 12:01:00',
+  ],
+  [
+    'OPERATOR_COMMAND',
+    { $case: 'operatorCommand', value: { action: OperatorAction.REPROVISION, by: 'eve', unsettled: true } },
+    'reprovision by eve; the result is unknown',
+  ],
+  [
+    'UPDATE_STARTED',
+    { $case: 'updateStarted', value: { renewal: true, credentials: ['TLS_CERTIFICATE'], cause: 'MISSING' } },
+    'renewal of the TLS certificate: MISSING',
+  ],
+  [
+    'NODE_RECONFIRMED',
+    { $case: 'nodeReconfirmed', value: { address: 'a:1', configurationDigest: 'ab' } },
+    'the record now follows the run that the node reports, at a:1',
+  ],
+  [
+    'NODE_RECONFIRMED',
+    { $case: 'nodeReconfirmed', value: { address: '10.0.0.7:7430' } },
+    'back with its confirmed configuration, at 10.0.0.7:7430',
+  ],
+  [
+    'WEBHOOK_SKIPPED',
+    { $case: 'webhookSkipped', value: { by: 'eve', webhook: 'cmdb', eventId: 'e1' } },
+    'event e1 of webhook cmdb skipped by eve',
+  ],
+  [
+    'BINDING_CHANGED',
+    {
+      $case: 'bindingChanged',
+      value: { change: BindingChange.APPROVED, nodeKey: 'SHA256:b', previousNodeKey: 'SHA256:a', by: 'eve' },
+    },
+    'approved by eve: SHA256:b, was SHA256:a',
+  ],
+  [
+    'BINDING_CHANGED',
+    { $case: 'bindingChanged', value: { change: BindingChange.FORGOTTEN, previousNodeKey: 'SHA256:a' } },
+    'forgotten after silence: was SHA256:a',
+  ],
+  [
+    'ROLLOUT_COMMAND',
+    {
+      $case: 'rolloutCommand',
+      value: { action: 'STOP', by: 'eve', rollout: 'r1', operation: 'UPDATE', nodes: 3 },
+    },
+    'stop by eve: update of 3 nodes, rollout r1',
+  ],
+  ['STORE_EXPORTED', { $case: 'storeExported', value: { by: 'ops-2' } }, 'by ops-2'],
+  ['ENROLMENT_OPENED', { $case: 'enrolmentOpened', value: { by: 'eve' } }, 'by eve'],
+  [
+    'OPERATOR_REVOKED',
+    { $case: 'operatorRevoked', value: { by: 'ops-1', holder: 'ops-2', keyHash: 'ab' } },
+    'ops-2 revoked by ops-1: ab',
+  ],
+  ['UPDATE_STARTED', { $case: 'updateStarted', value: { by: 'eve', force: true } }, 'update --force by eve'],
+  [
+    'UPDATE_FINISHED',
+    {
+      $case: 'updateFinished',
+      value: { state: UpdateState.FAILED, reason: 'HELPER_EXIT', message: 'code 3' },
+    },
+    'update failed: HELPER_EXIT: code 3',
+  ],
+  ['UPDATE_CONFIRMED', { $case: 'updateConfirmed', value: { renewal: true } }, 'renewal confirmed'],
+  [
+    'UPDATE_FAILED',
+    { $case: 'updateFailed', value: { reason: 'ACTIVATION_FAILED', message: 'bad\u001b' } },
+    'update failed: ACTIVATION_FAILED: bad\\u{1b}',
+  ],
+];
+
+describe('an event line', () => {
+  test.each(events)('%s', (name, details, expected) => {
+    const event = Event.create({ type: EventType[name], identity: 'n1', time: fromNoon(0.25), details });
+    const before = `12:00:00.250  ${name.padEnd(19)}  n1                        `;
+    expect(eventLine(event, plainView)).toBe(`${before}${expected}`.trimEnd());
+  });
+
+  test('is tested for every event type', () => {
+    expect(new Set(events.map(([name]) => name))).toEqual(new Set(enumNames(EventType)));
+  });
+
+  test('shows the number of an unknown type', () => {
+    expect(eventLine(Event.create({ type: 99 as EventType, time: fromNoon(0) }), plainView)).toContain('99');
+  });
+
+  test('is truncated and coloured on a terminal', () => {
+    const [, , , , , [name, details] = []] = events;
+    const event = Event.create({
+      type: EventType[name ?? 'PAUSED'],
+      identity: 'n1',
+      time: fromNoon(0),
+      details,
+    });
+    expect(eventLine(event, { ...plainView, columns: 90, colour: true })).toBe(
+      '12:00:00.000  \u001b[33mSTEP_FAILED        \u001b[0m  n1                        CONFIGURE, attempt 1 after 2…',
+    );
+  });
+
+  test('stays on one line and escapes control sequences', () => {
+    const value = { step: Step.HELPER, attempt: 1, message: 'a\n\u001b[2Jb' };
+    const event = Event.create({ type: EventType.STEP_FAILED, details: { $case: 'stepFailed', value } });
+    expect(eventLine(event, plainView)).toContain('a | \\u{1b}[2Jb');
+  });
+});
+
+describe('a gap line', () => {
+  test.each([
+    [
+      { first: 12n, last: 40n, reason: GapReason.RETENTION },
+      'events 12 to 40 are missing: removed by the retention limits',
+    ],
+    [
+      { first: 7n, last: 7n, reason: GapReason.WRITE_FAILED },
+      'event 7 is missing: the provisioner could not write',
+    ],
+    [
+      { logId: 'old', first: 9n, last: 0n, reason: GapReason.LOG_REPLACED },
+      'the events of log old from 9 on are missing: the event log was replaced',
+    ],
+  ])('shows the range and the reason (%#)', (gap, expected) => {
+    expect(gapLine(Gap.create(gap), plainView)).toContain(expected);
+  });
+});
+
+describe('the log position parser', () => {
+  const logId = '0192f0c0-0000-4000-8000-000000000001';
+
+  test('reads what formatPosition writes', () => {
+    expect(parsePosition(formatPosition({ logId, sequence: 42n }))).toEqual({ logId, sequence: 42n });
+  });
+
+  test.each(['', '42', `${logId}:`, `${logId}:-1`, `${logId}:9223372036854775808`, `x${logId}:1`])(
+    'rejects %j',
+    (text) => {
+      expect(() => parsePosition(text)).toThrow('Expected LOG_ID:SEQUENCE');
+    },
+  );
+});

@@ -1,0 +1,99 @@
+// Formats an event as one line (time, type, identity, details), and a gap as a notice.
+
+import {
+  type Event,
+  EventType,
+  type Gap,
+  GapReason,
+} from '../../../shared/gen/slipway/provisioner/v1/events.js';
+import { Outcome } from '../../../shared/gen/slipway/provisioner/v1/host.js';
+import { isWithdrawn } from '../../../shared/model/withdrawn-update.js';
+import { printable } from '../../../shared/telemetry/printable.js';
+import { enumName } from '../text/enum-name.js';
+import { colourise, type Style } from '../text/style.js';
+import { formatClock } from '../text/time.js';
+import type { View } from '../text/view.js';
+import { truncate } from '../text/wrap.js';
+import { describeEvent } from './details.js';
+
+/** Column widths are fixed, because lines are printed as they arrive. */
+const typeWidth = 'CONFIRMATION_MISSED'.length;
+const identityWidth = 24;
+
+export function eventLine(event: Event, view: View): string {
+  const time = event.time === undefined ? '' : formatClock(event.time, view, true);
+  const type = enumName(EventType, event.type).padEnd(typeWidth);
+  const identity = printable(event.identity).padEnd(identityWidth);
+  const before = `${time}  ${type}  ${identity}  `;
+  const details = describeEvent(event, view);
+  const width = view.columns === undefined ? details.length : Math.max(view.columns - before.length, 20);
+  return `${time}  ${colourise({ text: type, style: eventStyle(event) }, view)}  ${identity}  ${truncate(details, width)}`.trimEnd();
+}
+
+export function gapLine(gap: Gap, view: View): string {
+  return colourise({ text: `-- ${describeGap(gap)} --`, style: 'bad' }, view);
+}
+
+/** Says which events are missing, and why. */
+export function describeGap({ first, last, reason, logId }: Gap): string {
+  const which =
+    last === 0n
+      ? `the events of log ${printable(logId)} from ${first} on are missing`
+      : first === last
+        ? `event ${first} is missing`
+        : `events ${first} to ${last} are missing`;
+  const why = gapReasons[reason] ?? enumName(GapReason, reason);
+  return `${which}: ${why}`;
+}
+
+const gapReasons: Readonly<Record<GapReason, string>> = {
+  [GapReason.UNSPECIFIED]: 'no reason was given',
+  [GapReason.RETENTION]: 'removed by the retention limits',
+  [GapReason.WRITE_FAILED]: 'the provisioner could not write to the log, or a cluster member went down',
+  [GapReason.LOG_REPLACED]: 'the event log was replaced',
+  [GapReason.UNRECOGNIZED]: 'the reason is unknown to this version',
+};
+
+/** Returns the style of the event's type. */
+export function eventStyle({ type, details }: Event): Style | undefined {
+  switch (type) {
+    case EventType.NODE_CONFIRMED:
+    case EventType.NODE_RECONFIRMED:
+    case EventType.UPDATE_CONFIRMED:
+    case EventType.BREAKER_CLOSED:
+    case EventType.PROBLEM_ENDED:
+      return 'good';
+    case EventType.HOST_DROPPED:
+    case EventType.CONFIRMATION_MISSED:
+    case EventType.ACTIVATION_FAILED:
+    case EventType.UPDATE_FAILED:
+    case EventType.PROVISION_LOOP:
+    case EventType.NODE_CONFLICT:
+    case EventType.BREAKER_OPENED:
+    case EventType.PROBLEM_STARTED:
+    case EventType.LEADER_LOST:
+      return 'bad';
+    case EventType.STEP_FAILED:
+    case EventType.OPERATOR_COMMAND:
+    case EventType.ROLLOUT_COMMAND:
+    case EventType.STORE_EXPORTED:
+    case EventType.WEBHOOK_SKIPPED:
+    case EventType.ENROLMENT_OPENED:
+    case EventType.OPERATOR_REVOKED:
+    case EventType.PAUSED:
+    case EventType.RESUMED:
+      return 'busy';
+    case EventType.UPDATE_FINISHED:
+      return details?.$case === 'updateFinished' &&
+        details.value.reason !== '' &&
+        !isWithdrawn(details.value.reason)
+        ? 'bad'
+        : undefined;
+    case EventType.RUN_FINISHED: {
+      const outcome = details?.$case === 'runFinished' ? details.value.outcome : Outcome.UNSPECIFIED;
+      return outcome === Outcome.FAILED || outcome === Outcome.UPGRADE_FAILED ? 'bad' : undefined;
+    }
+    default:
+      return undefined;
+  }
+}

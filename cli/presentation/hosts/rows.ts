@@ -1,0 +1,64 @@
+// Formats the table of `slipway hosts`.
+
+import { HostState, Step } from '../../../shared/gen/slipway/provisioner/v1/host.js';
+import { Confirmation, type Host } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
+import { printable } from '../../../shared/telemetry/printable.js';
+import { describeRunMessage, styledOutcome } from '../describe/outcomes.js';
+import { styledState } from '../describe/states.js';
+import { enumName } from '../text/enum-name.js';
+import { type StyledText, withText } from '../text/style.js';
+import { type Column, table } from '../text/table.js';
+import { formatDistance } from '../text/time.js';
+import type { View } from '../text/view.js';
+
+const columns: readonly Column[] = [
+  { title: 'IDENTITY', noTruncate: true },
+  { title: 'STATE', noTruncate: true },
+  { title: 'SINCE', alignRight: true },
+  { title: 'LEFT', alignRight: true },
+  { title: 'FAILED', alignRight: true },
+  { title: 'LAST RUN' },
+  { title: 'ADDRESS', optional: true },
+  { title: 'MESSAGE', optional: true },
+];
+
+/** @param rows results of {@link hostRow} */
+export function hostLines(rows: readonly (readonly StyledText[])[], view: View): string[] {
+  return table(columns, rows, view);
+}
+
+/** Converts a host to table cells, which take less memory than the message while all pages are collected. */
+export function hostRow(host: Host, view: View): StyledText[] {
+  return [
+    printable(host.identity),
+    styledState(host.state, positionOrStep(host)),
+    formatDistance(host.stateSince, view),
+    formatDistance(host.stateUntil, view),
+    host.failuresInARow === 0 ? '' : String(host.failuresInARow),
+    styledLastResult(host),
+    printable(host.address),
+    {
+      text: describeRunMessage({ outcome: host.lastOutcome, message: host.lastMessage }),
+      style: 'quiet',
+    },
+  ];
+}
+
+/** Shows the failure reason instead of the outcome if there is one, as it is more specific. */
+function styledLastResult({ lastOutcome, lastReason, lastConfirmation }: Host): StyledText {
+  if (lastConfirmation === Confirmation.ACTIVATION_FAILED) return { text: 'ACTIVATION_FAILED', style: 'bad' };
+  const styled = styledOutcome({ outcome: lastOutcome, reason: lastReason });
+  return lastReason === '' ? styled : withText(styled, printable(lastReason));
+}
+
+/** Returns the queue position of a queued host, the step of a running host, or an empty string. */
+export function positionOrStep({ state, queuePlace, step }: Host): string {
+  switch (state) {
+    case HostState.QUEUED:
+      return queuePlace > 0 ? `#${queuePlace}` : '';
+    case HostState.RUNNING:
+      return enumName(Step, step);
+    default:
+      return '';
+  }
+}

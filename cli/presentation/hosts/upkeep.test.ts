@@ -1,0 +1,88 @@
+import { expect, test } from 'vitest';
+import { CredentialKind } from '../../../shared/gen/slipway/node/v1/installation.js';
+import { NodeCondition, NodeState } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
+import { HostState, UpdateState } from '../../../shared/gen/slipway/provisioner/v1/host.js';
+import { GetHostResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
+import { fromNoon, plainView } from '../../../test/support/views.js';
+import { nodeDetails } from '../../ui/views/node.js';
+import { hostDetails } from './details.js';
+import { whyLines } from './why.js';
+
+const response = GetHostResponse.create({
+  host: { identity: 'n1', state: HostState.RELEASED },
+  binding: { nodeKey: 'SHA256:abc' },
+  record: {
+    identity: 'n1',
+    state: NodeState.CONFIRMED,
+    stateSince: fromNoon(-7_200),
+    profile: 'web',
+    revision: '0123456789abcdef',
+    credentialExpiresAt: fromNoon(-60),
+    lastSeenAt: fromNoon(-30),
+    update: { state: UpdateState.FAILED, since: fromNoon(-600), reason: 'ACTIVATION_FAILED', by: 'ops' },
+    renewal: { state: UpdateState.CONFIRMED, since: fromNoon(-3_600) },
+  },
+  problems: [
+    { summary: 'has credentials that expired 1m ago', advice: 'Check the agent' },
+    { summary: 'had an update fail', message: 'hook failed\n\u001b[2Jbad port', advice: 'Fix it' },
+  ],
+});
+
+const facts = `profile      web, revision 0123456789abcdef
+credentials  expired 1 min ago, at 11:59:00
+last seen    30 s ago, at 11:59:30
+update       failed 10 min ago, at 11:50:00, ACTIVATION_FAILED, requested by ops
+renewal      confirmed 1 h ago, at 11:00:00`;
+
+test('why leads with the problems, and escapes their messages', () => {
+  expect(whyLines(response, plainView).join('\n')).toBe(`n1 has credentials that expired 1m ago:
+  What to do: Check the agent.
+
+It also had an update fail:
+  hook failed
+  \\u{1b}[2Jbad port
+  What to do: Fix it.
+
+n1 has been confirmed since 10:00:00.
+Node key: SHA256:abc.
+
+${facts}`);
+});
+
+test('host and the dashboard show the same facts', () => {
+  expect(hostDetails(response, plainView).join('\n')).toContain(facts);
+  const page = nodeDetails(
+    { response, record: response.record, advice: '', events: [], delivery: undefined },
+    plainView,
+  );
+  expect(page.waits[0]?.heading).toBe('n1 has credentials that expired 1m ago.');
+  expect(
+    [page.facts, page.configuration, page.credentials].map((card) => card.map(({ name }) => name)),
+  ).toEqual([['last seen'], ['profile', 'revision', 'update'], ['expiry', 'renewal']]);
+});
+
+test('says that nothing renews the credentials of a node that is not enrolled', () => {
+  expect(whyLines({ ...response, binding: undefined }, plainView).join('\n')).toMatch(
+    /nothing renews them.*slipway reprovision n1 does/,
+  );
+});
+
+test('shows the condition and each credential below the headline, and escapes their text', () => {
+  const credentials = [{ kind: CredentialKind.TLS_CERTIFICATE, expiresAt: fromNoon(60), issuer: 'CA\u001b' }];
+  const installation = {
+    condition: NodeCondition.MODIFIED,
+    message: '\u001b',
+    modifiedPaths: ['/a\u001b'],
+    credentials,
+  };
+  const edited = GetHostResponse.create({
+    ...response,
+    problems: [],
+    record: { ...response.record, installation },
+  });
+  const text = whyLines(edited, plainView).join('\n');
+  expect(text).toMatch(
+    /^n1 has been confirmed.*modified locally.*n1 --force.*\/a.*TLS certificate: expires in 1 min.*issuer CA/s,
+  );
+  expect(text).not.toContain('\u001b');
+});

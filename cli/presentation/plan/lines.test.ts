@@ -1,0 +1,164 @@
+import { expect, test } from 'vitest';
+import { RunningClone } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
+import {
+  NodePlan,
+  PlanEffects,
+  PlanNodesResponse,
+  PlanResult,
+} from '../../../shared/gen/slipway/provisioner/v1/plan.js';
+import { plainView } from '../../../test/support/views.js';
+import { planView } from '../../ui/views/plan.js';
+import { planLines } from './lines.js';
+
+const { CHANGED, UNCHANGED, FAILED, UNKNOWN } = PlanResult;
+
+function render(nodes: Partial<NodePlan>[], { full = false, updatesEnabled = true } = {}): string {
+  const named = nodes.map((node, index) => NodePlan.create({ identity: `n${index}`, ...node }));
+  const plan = PlanNodesResponse.create({ nodes: named, revision: 'abc', updatesEnabled });
+  return planLines(plan, { full, selection: ['--match', 'n*'] }, plainView).join('\n');
+}
+
+test('groups nodes by their changes and messages, and ends with the command', () => {
+  const web = { result: CHANGED, changed: ['/etc/a'], profile: 'web' };
+  const failed = { result: FAILED, reason: 'HELPER_EXIT', message: 'exit 1\nno \u001b[2Jroute' };
+  const unknown = { result: UNKNOWN, reason: 'PLAN_TIMEOUT', message: 'late' };
+  const moved = { result: CHANGED, added: ['/etc/b\n'], removed: ['/etc/a'] };
+  expect(render([unknown, moved, web, web, failed, { result: UNCHANGED }])).toMatchInlineSnapshot(`
+    "2 nodes would change (profile web):
+      changed  /etc/a
+        n2, n3
+
+    1 node would change:
+      added    /etc/b\\u{a}
+      removed  /etc/a
+        n1
+
+    1 node would fail:
+      HELPER_EXIT: exit 1 | no \\u{1b}[2Jroute
+        n4
+
+    1 node unknown:
+      PLAN_TIMEOUT: late
+      Pass a longer --timeout.
+        n0
+
+    Planned 6 nodes at revision abc: 3 would change, 1 would fail, 1 unknown, 1 unchanged.
+    To apply the changes and bring the unknown nodes up to date, run: slipway update --match 'n*'"
+  `);
+});
+
+test('shortens long lists unless they are wanted in full', () => {
+  const paths = Array.from({ length: 25 }, (_, n) => `/f${n}`);
+  const nodes = [
+    ...Array.from({ length: 11 }, () => ({ result: CHANGED, added: paths })),
+    ...paths.map((path) => ({ result: CHANGED, removed: [path] })),
+  ];
+  expect(render(nodes).match(/\d+ more \w+/g)).toEqual(['5 more paths', '1 more node', '16 more groups']);
+  expect(render(nodes, { full: true })).toMatch(/added +\/f24\n.*n10\n.*n35\n/s);
+});
+
+test('says that nothing would change only if no node is unknown', () => {
+  expect(render([{ result: UNCHANGED }])).toBe(
+    'Planned 1 node at revision abc: 1 unchanged.\nNothing would change.',
+  );
+  expect(render([{ result: UNCHANGED }, { result: UNKNOWN }])).toContain('No change is known');
+});
+
+test('suggests reprovisioning if the site cannot update nodes', () => {
+  expect(render([{ result: CHANGED }], { updatesEnabled: false })).toMatch(
+    /slipway reprovision --match 'n\*'$/,
+  );
+});
+
+test('lists local edits and clones, also in the dashboard, and counts modified nodes apart', () => {
+  const edited = { result: UNCHANGED, modifiedPaths: ['/a\n'], modifiedCount: 3 };
+  const nodes = [edited, { result: UNCHANGED, clone: RunningClone.create() }];
+  expect(render(nodes)).toMatch(
+    /^1 node modified locally:\n {2}edited +\/a\\u\{a\}\n.*2 more files.*ID --force\n +n0\n.*running clone.*n1\n.*1 modified locally, 1 unchanged.\nNothing would change without --force/s,
+  );
+  expect(render([{ ...edited, result: CHANGED }])).toContain('overwrites these local edits');
+  const plan = { ...PlanNodesResponse.create({ nodes }), revisionChanged: false };
+  expect(planView('', plan, new Date(), plainView)).toMatchObject({
+    selected: 0,
+    groups: [
+      { result: { text: 'Modified locally' }, paths: { length: 2 } },
+      { result: { text: 'Running clone' } },
+    ],
+  });
+});
+
+test.each([FAILED, UNKNOWN, PlanResult.REFUSED, PlanResult.DEFERRED])(
+  'does not suggest reprovisioning a selection with a node of result %s',
+  (result) => {
+    expect(render([{ result: CHANGED }, { result }], { updatesEnabled: false })).not.toContain(
+      'slipway reprovision',
+    );
+  },
+);
+
+test('lists effects, lost profiles, refused paths and moves, also in the dashboard', () => {
+  const effects = PlanEffects.create({
+    deleted: ['a'],
+    restored: ['b'],
+    leftInPlace: ['c'],
+    services: ['nginx'],
+    nodeHooks: true,
+    rulesKnown: true,
+  });
+  const nodes = [
+    { result: CHANGED, removed: ['a', 'b', 'c'], effects },
+    { result: CHANGED, removed: ['a'], effects: PlanEffects.create({ undetermined: ['a'] }) },
+    { result: FAILED, reason: 'PROFILE_LOST', message: 'it had web' },
+    { result: FAILED, reason: 'PATH_NOT_ALLOWED', message: '1 path', refusedPaths: ['/d'] },
+    { result: UNCHANGED, profile: 'db', previousProfile: 'web' },
+  ];
+  expect(render(nodes)).toMatchInlineSnapshot(`
+    "1 node would change:
+      removed        a
+      restored       b
+      left in place  c
+      Runs the hooks of: the node, nginx.
+        n0
+
+    1 node would change:
+      dropped  a
+      The agent has not reported whether a dropped file is removed, restored or left in place.
+      It is not known which hooks run, or whether the agent allows the paths.
+        n1
+
+    1 node without a profile:
+      PROFILE_LOST: it had web
+      Updates leave the node alone. Correct the profile's match or the data file. To pass the node to the helper, see slipway plan --allow-removal.
+        n2
+
+    1 node would fail:
+      PATH_NOT_ALLOWED: 1 path
+      refused  /d
+      Correct the path, or add its directory to allowed_paths in the node's agent.yaml and restart the agent. For a managed node, add it to a service's paths in the profile.
+        n3
+
+    1 node unchanged (profile db):
+      Moves from profile web to profile db.
+        n4
+
+    Planned 5 nodes at revision abc: 2 would change, 1 without a profile, 1 would fail, 1 unchanged.
+    To apply the changes, run: slipway update --match 'n*'"
+  `);
+  const plan = { ...PlanNodesResponse.create({ nodes }), revisionChanged: false };
+  expect(planView('', plan, new Date(), plainView)).toMatchObject({
+    selected: 2,
+    groups: [
+      { paths: ['Removed', 'Restored', 'Left in place'].map((text) => ({ change: { text } })) },
+      { messages: { length: 2 } },
+      { result: { text: 'Without a profile' } },
+      { paths: [{ path: '/d' }] },
+      { messages: ['Moves from profile web to profile db.'] },
+    ],
+  });
+});
+
+test('warns instead of suggesting a command if a node moves to a helper without dry runs', () => {
+  const text = render([{ result: CHANGED }, { result: UNKNOWN, previousProfile: 'web' }]);
+  expect(text).toContain('1 node can lose all files and certificates');
+  expect(text).not.toContain('slipway update');
+});

@@ -1,0 +1,6 @@
+// Punctuates text for use as a sentence.
+
+/** Adds a full stop unless the text already ends with punctuation. */
+export function sentence(text: string): string {
+  return /[.!?:]$/.test(text) ? text : `${text}.`;
+}

@@ -1,0 +1,225 @@
+// Starts the rollout of `slipway provision`, `reprovision`, `restart`, `shutdown` or `update`: flags, selection and
+// confirmation.
+
+import { type Command, InvalidArgumentError, Option } from 'commander';
+import { durationMs } from '../../shared/config/durations.js';
+import {
+  FleetServiceService,
+  type NodeRecord,
+  NodeState,
+} from '../../shared/gen/slipway/provisioner/v1/fleet.js';
+import type { ProvisionerServiceService } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
+import { Rollout, RolloutServiceService } from '../../shared/gen/slipway/provisioner/v1/rollouts.js';
+import { toDuration } from '../../shared/grpc/time.js';
+import { parseIdentity } from '../../shared/model/identity.js';
+import { printable } from '../../shared/telemetry/printable.js';
+import { count } from '../../shared/text.js';
+import { CommandError, exitCodes, UsageError } from '../command-error.js';
+import { confirm } from '../confirm.js';
+import type { Connection } from '../connection/connect.js';
+import { warnAboutObstacle } from '../connection/obstacle.js';
+import type { ConnectionOptions } from '../connection/options.js';
+import { allRecords } from '../connection/records.js';
+import { addFilterOptions, type FilterOptions, filterOf, hasFilter } from '../options/node-filter.js';
+import { parseTimeout, wholeNumberParser } from '../options/parsers.js';
+import { type OperationName, operations } from '../presentation/describe/rollouts.js';
+import { RecordTable, totalsLine } from '../presentation/fleet/lines.js';
+import { jsonDocument } from '../presentation/json/print.js';
+import type { View } from '../presentation/text/view.js';
+import type { Terminal } from '../terminal.js';
+import { type BatchSize, nodesAtOnce, parseBatchSize } from './batch-size.js';
+import { checkEnd, follow, interruptOf, printDetached, textOutput, withRollouts } from './follow.js';
+import { selectUpdates } from './select-updates.js';
+
+type Provisioner = Connection<ProvisionerServiceService>;
+
+export interface RolloutFlags extends ConnectionOptions, FilterOptions {
+  readonly all?: true;
+  readonly from?: string;
+  readonly batch?: BatchSize;
+  readonly maxFailures?: number;
+  /** Milliseconds. */
+  readonly wait?: number;
+  readonly yes?: true;
+  readonly dryRun?: true;
+  readonly detach?: true;
+  readonly json?: true;
+  readonly address?: string;
+  readonly force?: true;
+  readonly allowRemoval?: true;
+}
+
+export interface Invocation {
+  readonly name: OperationName;
+  readonly identity: string | undefined;
+  readonly flags: RolloutFlags;
+  /** The whole command line, to print the command that continues the rollout. */
+  readonly args: readonly string[];
+}
+
+const defaults = { batch: 10, maxFailures: 1, wait: '10m' } as const;
+/** The rows that precede the question. A dry run lists all. */
+const previewRows = 20;
+
+export function addRolloutOptions(command: Command): Command {
+  return addFilterOptions(command)
+    .optionsGroup('Rolling operation:')
+    .addOption(
+      new Option('--all', 'select every node').conflicts([
+        'state',
+        'reason',
+        'match',
+        'label',
+        'expiresWithin',
+      ]),
+    )
+    .option(
+      '--from <ID>',
+      'leave out the nodes that sort before ID, to continue an earlier command',
+      parseFrom,
+    )
+    .option(
+      '--batch <N>',
+      `nodes that change at once, or a share of the selection such as 5% (default: ${defaults.batch})`,
+      parseBatchSize,
+    )
+    .option(
+      '--max-failures <N>',
+      `begin no further node once N nodes have failed (default: ${defaults.maxFailures})`,
+      wholeNumberParser(0, 1_000_000),
+    )
+    .option(
+      '--wait <DURATION>',
+      `count a node as failed if it takes longer, or as absent if it has not checked in (default: ${defaults.wait})`,
+      parseTimeout,
+    )
+    .option('-y, --yes', 'do not ask for confirmation')
+    .option('--dry-run', 'list the selected nodes and change nothing')
+    .option('--detach', "print the rollout's ID and return at once")
+    .optionsGroup('Options:');
+}
+
+/** Returns true if the flags ask for more than one request without waiting. */
+export function hasRolloutFlags(flags: RolloutFlags): boolean {
+  const { all, from, batch, maxFailures, wait, dryRun, detach } = flags;
+  return (
+    hasFilter(flags) ||
+    [all, from, batch, maxFailures, wait, dryRun, detach].some((value) => value !== undefined)
+  );
+}
+
+/** @throws CommandError, or SilentExitError if a node failed or the rollout stopped early */
+export async function runRollout(invocation: Invocation, terminal: Terminal): Promise<void> {
+  const { name, identity, flags } = invocation;
+  if (identity === undefined && !hasFilter(flags) && flags.all === undefined) {
+    throw new UsageError(
+      `${name} needs a node: pass its ID, a filter (--state, --reason, --match, --label or --expires-within), or --all`,
+    );
+  }
+  if (identity !== undefined && flags.all) throw new UsageError('pass either an ID or --all, not both');
+  if (flags.address !== undefined)
+    throw new UsageError('--address applies only to one ID without filters or rolling options');
+  await withRollouts(flags, terminal, (provisioner) => selectAndRoll(invocation, provisioner, terminal));
+}
+
+async function selectAndRoll(
+  invocation: Invocation,
+  provisioner: Provisioner,
+  terminal: Terminal,
+): Promise<void> {
+  const { name, identity, flags, args } = invocation;
+  const { from = '', force = false, allowRemoval, json } = flags;
+  const { client, call } = provisioner;
+  const filter = filterOf(flags, identity === undefined ? [] : [identity]);
+  const found = await allRecords({ ...provisioner, client: FleetServiceService }, filter);
+  const inRange = found.filter((record) => record.identity >= from);
+  const matching = inRange.filter((record) => record.reason !== 'NODE_RETIRED');
+  const retired = inRange.length - matching.length;
+  if (retired > 0) terminal.err(`Left out ${count(retired, 'retired node')}.\n`);
+  if (matching.length === 0) {
+    const advice = identity === undefined ? '' : '; an ID is the full name that "slipway fleet" shows';
+    throw new CommandError(`no nodes match${advice}`, { exitCode: exitCodes.notFound });
+  }
+  const isOneUpdate = name === 'update' && identity !== undefined && !hasFilter(flags);
+  const { selected, revision, fingerprints, ...extra } =
+    name === 'update'
+      ? await selectUpdates(provisioner, { filter, matching, isOneUpdate, force, allowRemoval }, terminal)
+      : { selected: matching, revision: '', fingerprints: [] };
+  const identities = selected.map((record) => record.identity);
+  const { write, view } = textOutput(terminal, (json ?? flags.detach) === true);
+  const printUnstarted = () => {
+    const document = { operation: name, dryRun: flags.dryRun ?? false, results: [], untouched: identities };
+    if (json) terminal.out(jsonDocument({ ...document, stopped: '', continueCommand: '', ...extra }));
+  };
+  if (selected.length === 0) {
+    const hasEdits = 'leftOut' in extra && extra.leftOut.modified > 0;
+    const other = 'leftOut' in extra && extra.leftOut.profileLost + extra.leftOut.refused > 0 ? 'other ' : '';
+    write(hasEdits ? 'No node would change without --force.\n' : `No ${other}node needs an update.\n`);
+    return printUnstarted();
+  }
+  if (!isOneUpdate || flags.dryRun)
+    write(selectionText(selected, flags.dryRun ? selected.length : previewRows, view));
+  const batchSize = nodesAtOnce(flags.batch ?? { nodes: defaults.batch }, selected.length);
+  const pace = selected.length > batchSize ? `, ${batchSize} at a time` : '';
+  const plan = `${name === 'shutdown' ? 'shut down' : name} ${count(selected.length, 'node')}`;
+  if (flags.dryRun) {
+    write(`Dry run: the command would ${plan}${pace}.\n`);
+    if (operations[name].needsRuns) await warnAboutObstacle(provisioner, terminal, name === 'update');
+    return printUnstarted();
+  }
+  if (flags.yes === undefined && !isOneUpdate) {
+    // Name the site, because the current context may not be the intended one.
+    const { site } = await call(client.getStatus, {});
+    await confirm(`${plan} at site ${printable(site)}${pace}`, terminal);
+  }
+
+  const interrupt = interruptOf(terminal);
+  const request = {
+    operation: operations[name].wire,
+    identities,
+    batchSize,
+    maxFailures: flags.maxFailures ?? defaults.maxFailures,
+    wait: toDuration(flags.wait ?? durationMs(defaults.wait)),
+    force,
+    revision,
+    fingerprints,
+    allowRemoval,
+    // An update by ID or with --force uses the node's current facts, even if the plan had older ones.
+    followFacts: isOneUpdate || force,
+  };
+  const { rollout = Rollout.create() } = await call(RolloutServiceService.startRollout, request).catch(
+    warnIfUnanswered,
+  );
+  if (flags.detach && !interrupt.aborted) return printDetached(rollout, json, terminal);
+  write(`Started rollout ${rollout.id}. It continues if this terminal is closed; Ctrl-C stops it.\n`);
+  const report = await follow(call, rollout, { json, interrupt, args, extra }, terminal);
+  checkEnd(report.rollout);
+  const refused = report.results.find(({ result, reason }) => result === 'SKIPPED' && reason !== 'UNCHANGED');
+  if (isOneUpdate && refused) throw new CommandError(refused.message);
+}
+
+/** A rollout whose reply was lost runs unobserved, and repeating the command would act on each node twice. */
+export function warnIfUnanswered(error: unknown): never {
+  if (!(error instanceof CommandError) || error.exitCode !== exitCodes.unreachable) throw error;
+  const advice = 'The rollout may have started. Before you retry, run: slipway rollout list';
+  throw new CommandError(`${error.message}\n${advice}`, { exitCode: error.exitCode });
+}
+
+function selectionText(selected: readonly NodeRecord[], maxRows: number, view: View): string {
+  const states = Object.values(NodeState).map((state) => ({
+    state,
+    count: selected.filter((record) => record.state === state).length,
+  }));
+  const lines = [
+    ...new RecordTable(view).lines(selected.slice(0, maxRows)),
+    ...(selected.length > maxRows ? [`${selected.length - maxRows} more; --dry-run lists all`] : []),
+    `Selected ${totalsLine({ total: selected.length, states }, view)}`,
+  ];
+  return `${lines.join('\n')}\n`;
+}
+
+function parseFrom(text: string): string {
+  const identity = parseIdentity(text);
+  if (identity === undefined) throw new InvalidArgumentError("Expected a node's identity.");
+  return identity;
+}

@@ -1,0 +1,52 @@
+// Creates a site's node CA and SSH host CA.
+
+import { generateKeyPairSync, randomBytes } from 'node:crypto';
+import { existsSync } from 'node:fs';
+import { mkdir } from 'node:fs/promises';
+import { join } from 'node:path';
+import { issueCertificate } from '../../../shared/trust/issue-certificate.js';
+import { CommandError } from '../../command-error.js';
+import { writeAtomically } from '../../files/write.js';
+import { lifetimeDays, validity } from './lifetimes.js';
+
+/** The name of each file, by its key under `certificates` in the provisioner's settings. */
+export const authorityFiles = {
+  ca_cert: 'node-ca.pem',
+  ca_key: 'node-ca-key.pem',
+  ssh_ca_key: 'ssh-ca-key.pem',
+} as const;
+
+/**
+ * Writes the {@link authorityFiles} to a directory. An existing CA is always kept.
+ *
+ * @returns the paths of the files that were written
+ * @throws CommandError if the node CA has only one of its two files, or a file cannot be written
+ */
+export async function createAuthorities(directory: string, now: Date): Promise<string[]> {
+  const pathOf = (key: keyof typeof authorityFiles) => join(directory, authorityFiles[key]);
+  const [certificate, key, sshKey] = [pathOf('ca_cert'), pathOf('ca_key'), pathOf('ssh_ca_key')];
+  if (existsSync(certificate) !== existsSync(key)) {
+    throw new CommandError(`only one of ${certificate} and ${key} exists; restore the other from a backup`);
+  }
+  const written: string[] = [];
+  const write = async (path: string, text: string) => {
+    await writeAtomically({ path, text, isPrivate: path !== certificate }, false);
+    written.push(path);
+  };
+  await mkdir(directory, { recursive: true });
+  if (!existsSync(key)) {
+    const { certificatePem, keyPem } = await issueCertificate({
+      commonName: `Slipway node CA ${randomBytes(4).toString('hex')}`,
+      ...validity(now, lifetimeDays.authority),
+      ca: true,
+    });
+    await write(key, keyPem);
+    await write(certificate, certificatePem);
+  }
+  if (!existsSync(sshKey))
+    await write(
+      sshKey,
+      generateKeyPairSync('ed25519').privateKey.export({ format: 'pem', type: 'pkcs8' }).toString(),
+    );
+  return written;
+}

@@ -1,0 +1,183 @@
+// Creates or renews a development CA and its certificates. Validates all existing files before writing any.
+
+import { randomBytes, X509Certificate } from 'node:crypto';
+import { mkdir } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { tryParseCertificate } from '../../../shared/tls/certificate-chain.js';
+import { keySha256 } from '../../../shared/trust/ca-pin.js';
+import {
+  type IssuedCertificate,
+  issueCertificate,
+  type NewCertificate,
+} from '../../../shared/trust/issue-certificate.js';
+import { CommandError } from '../../command-error.js';
+import { copyOwner, writeAtomically } from '../../files/write.js';
+import { isSite } from '../files.js';
+import { parseHost } from '../hosts.js';
+import { issuedDirectory } from '../layout.js';
+import { inspectAuthority, inspectCertificate, namesOf, pathsOf, readIfExists } from './inspect.js';
+import { lifetimeDays, validity } from './lifetimes.js';
+
+export interface DevelopmentOptions {
+  readonly directory: string;
+  /** Certificate validity, capped at the expiry of the CA. Defaults to that of a site. */
+  readonly days?: number;
+  /** Host names and IP addresses of the services, in addition to localhost and their certificates' current names. */
+  readonly hosts: readonly string[];
+  /** Names of additional certificates with the operator role. */
+  readonly operators?: readonly string[];
+  /** Renews existing certificates. The CA is always kept. */
+  readonly force: boolean;
+  readonly now: Date;
+}
+
+export interface DevelopmentFile {
+  /** Base name of the files `NAME.pem` and `NAME-key.pem`. */
+  readonly name: string;
+  readonly state: 'new' | 'renewed' | 'kept';
+  readonly certificatePem: string;
+}
+
+export interface DevelopmentCertificates {
+  readonly directory: string;
+  readonly authority: DevelopmentFile;
+  readonly members: readonly DevelopmentFile[];
+}
+
+/** The certificates to issue. Services get server and client usage; the others are clients only. */
+export const members = [
+  { name: 'discovery', isService: true },
+  { name: 'provisioner', isService: true },
+  { name: 'operator', isService: false },
+  { name: 'viewer', isService: false },
+] as const;
+
+interface Member {
+  readonly name: string;
+  readonly isService: boolean;
+  /** Defaults to the name. */
+  readonly role?: string;
+}
+
+/** Returns the paths of all certificates and keys that {@link makeDevelopmentCertificates} writes. */
+export function certificateFiles(directory: string): string[] {
+  const names = ['ca', ...members.map(({ name }) => name)];
+  return names.flatMap((name) => Object.values(pathsOf(directory, name)));
+}
+
+/** @throws CommandError with one line per problem, before any file is written */
+export async function makeDevelopmentCertificates(
+  options: DevelopmentOptions,
+): Promise<DevelopmentCertificates> {
+  const { directory, force } = options;
+  const authority = await inspectAuthority(directory, options.now);
+  const operators = [...new Set(options.operators)].map((name) => ({
+    name,
+    isService: false,
+    role: 'operator',
+  }));
+  const inspected = await Promise.all(
+    [...members, ...operators].map(async (member) => ({
+      member,
+      names: await namesOf(directory, member.name),
+      existing: await inspectCertificate(directory, member.name, {
+        authority: authority.certificatePem,
+        hosts: member.isService ? options.hosts : [],
+        now: options.now,
+      }),
+    })),
+  );
+  const missing = inspected.filter(({ existing }) => force || existing.kind === 'MISSING');
+  const problems = [
+    // The CA key is only required if a certificate must be issued.
+    ...(authority.problem !== undefined && missing.length > 0 ? [authority.problem] : []),
+    ...inspected.flatMap(({ existing }) =>
+      existing.kind === 'UNUSABLE' && !force ? [existing.problem] : [],
+    ),
+  ];
+  if (problems.length > 0) throw new CommandError(problems.join('\nslipway: '));
+
+  await mkdir(directory, { recursive: true });
+  const issuer =
+    authority.certificatePem === undefined ? await createSiteAuthority(options) : authority.issuer;
+  const isInSite = isSite(join(directory, '..'));
+  const results: DevelopmentFile[] = [];
+  for (const { member, names, existing } of inspected) {
+    if (existing.kind === 'VALID' && !force) {
+      results.push({ name: member.name, state: 'kept', certificatePem: existing.certificatePem });
+    } else if (issuer !== undefined) {
+      const hosts = [...names, ...options.hosts];
+      const issued = await issueCertificate(
+        certificateRequest(member, issuer, { ...options, hosts }),
+        issuer,
+      );
+      const replaced =
+        isInSite && !member.isService && (await readIfExists(pathsOf(directory, member.name).certificate));
+      if (replaced && tryParseCertificate(replaced))
+        await recordCertificate(directory, member.name, replaced);
+      await writePair(directory, member.name, issued, true);
+      const state = existing.kind === 'MISSING' ? 'new' : 'renewed';
+      results.push({ name: member.name, state, certificatePem: issued.certificatePem });
+    }
+  }
+  const certificatePem = authority.certificatePem ?? issuer?.certificatePem ?? '';
+  const state = authority.certificatePem === undefined ? 'new' : 'kept';
+  return { directory, authority: { name: 'ca', state, certificatePem }, members: results };
+}
+
+/** Keeps a client's certificate, so that it can be revoked by name. Returns the copy's path. */
+export async function recordCertificate(directory: string, name: string, pem: string): Promise<string> {
+  const path = join(
+    directory,
+    issuedDirectory,
+    `${name}.${keySha256(new X509Certificate(pem)).slice(0, 16)}.pem`,
+  );
+  if (await mkdir(dirname(path), { recursive: true })) copyOwner(directory, dirname(path));
+  await writeAtomically({ path, text: pem, isPrivate: false }, true);
+  return path;
+}
+
+/** Writes ca.pem and ca-key.pem. @throws CommandError if either exists */
+export async function createSiteAuthority({
+  directory,
+  now,
+}: Pick<DevelopmentOptions, 'directory' | 'now'>): Promise<IssuedCertificate> {
+  const issued = await issueCertificate({
+    // A unique name keeps clients that look up issuers by name from confusing two of these CAs.
+    commonName: `Slipway site CA ${randomBytes(4).toString('hex')}`,
+    ...validity(now, lifetimeDays.authority),
+    ca: true,
+  });
+  await writePair(directory, 'ca', issued, false);
+  return issued;
+}
+
+function certificateRequest(
+  { name, isService, role = name }: Member,
+  issuer: IssuedCertificate,
+  { hosts, days = isService ? lifetimeDays.service : lifetimeDays.client, now }: DevelopmentOptions,
+): NewCertificate {
+  const wanted = {
+    commonName: name,
+    ...validity(now, days, new X509Certificate(issuer.certificatePem)),
+    uris: [`slipway:role:${role}`],
+  };
+  if (!isService) return { ...wanted, usages: ['clientAuth'] };
+  const all = ['localhost', name, '127.0.0.1', '::1', ...hosts].map(parseHost);
+  const ofKind = (kind: 'DNS' | 'IP') => [
+    ...new Set(all.flatMap((host) => (host?.kind === kind ? [host.name] : []))),
+  ];
+  return { ...wanted, dns: ofKind('DNS'), ips: ofKind('IP'), usages: ['serverAuth', 'clientAuth'] };
+}
+
+/** Writes the key first, so that a service that watches the certificate finds the matching key. */
+async function writePair(
+  directory: string,
+  name: string,
+  { certificatePem, keyPem }: IssuedCertificate,
+  force: boolean,
+): Promise<void> {
+  const { certificate, key } = pathsOf(directory, name);
+  await writeAtomically({ path: key, text: keyPem, isPrivate: true }, force);
+  await writeAtomically({ path: certificate, text: certificatePem, isPrivate: false }, force);
+}

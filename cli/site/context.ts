@@ -1,0 +1,88 @@
+// Saves the operator's context for a new site.
+
+import { basename, join } from 'node:path';
+import { type Context, Contexts, type Environment, isContextName } from '../../client/contexts.js';
+import { SettingsError } from '../../client/settings-error.js';
+import { formatHostPort } from '../../shared/net/addresses.js';
+import { CommandError } from '../command-error.js';
+import { saveContext } from '../connection/context-store.js';
+import { layoutOf, siteFile } from './files.js';
+import { ports, type SiteNetwork, siteNetwork, sitePaths } from './layout.js';
+import { readPublishedPorts } from './runtime/compose.js';
+import { readSettings } from './settings.js';
+
+export type SiteContext = Required<Omit<Context, 'insecure'>>;
+
+export type SavedContext =
+  | { readonly kind: 'saved'; readonly name: string; readonly isCurrent: boolean }
+  | { readonly kind: 'failed'; readonly why: string };
+
+/** @param directory the site's absolute path */
+export function operatorContext(directory: string, { localHost }: SiteNetwork): SiteContext {
+  const file = (name: string) => siteFile(directory, join(sitePaths.certificates, name));
+  return {
+    provisioner: formatHostPort(localHost, ports.provisioner),
+    discovery: formatHostPort(localHost, ports.discovery),
+    tls_cert: file('operator.pem'),
+    tls_key: file('operator-key.pem'),
+    tls_ca: file('ca.pem'),
+  };
+}
+
+/**
+ * Saves the context under `wanted` or the directory's name, with a number appended if another site has that name.
+ * A failure is returned, because the site is usable without a context.
+ */
+export async function saveSiteContext(
+  context: SiteContext,
+  { directory, wanted, env }: { directory: string; wanted: string | undefined; env: Environment },
+): Promise<SavedContext> {
+  try {
+    const contexts = Contexts.required(env);
+    const taken = contexts.names();
+    const base = wanted ?? defaultName(directory);
+    let name = base;
+    for (let number = 2; taken.includes(name) && !isSameIdentity(contexts, name, context); number++)
+      name = `${base.slice(0, 56)}-${number}`;
+    return {
+      kind: 'saved',
+      name,
+      isCurrent: await saveContext(contexts, name, context, taken.includes(name)),
+    };
+  } catch (error) {
+    const isExpected = error instanceof SettingsError || error instanceof CommandError;
+    if (isExpected || (error instanceof Error && 'syscall' in error))
+      return { kind: 'failed', why: error.message };
+    throw error;
+  }
+}
+
+function defaultName(directory: string): string {
+  const name = basename(directory)
+    .replace(/[^\w.-]+/g, '-')
+    .replace(/^[_.-]+/, '')
+    .slice(0, 64);
+  return isContextName(name) ? name : 'site';
+}
+
+function isSameIdentity(contexts: Contexts, name: string, { tls_cert }: SiteContext): boolean {
+  try {
+    return contexts.read(name).tls_cert === tls_cert;
+  } catch (error) {
+    if (error instanceof SettingsError) return false;
+    throw error;
+  }
+}
+
+/** Returns the operator's context with the addresses at which the site listens on this host. */
+export function contextOf(site: string): SiteContext {
+  const address = (service: 'discovery' | 'provisioner') => {
+    const listen =
+      layoutOf(site) === 'compose'
+        ? readPublishedPorts(site)[service]
+        : readSettings(site, service).get('listen');
+    return String(listen ?? ports[service]).replace(/^((0\.0\.0\.0|\[::\])?:)?(?=\d+$)/, '127.0.0.1:');
+  };
+  const files = operatorContext(site, siteNetwork({ kind: 'IP', name: '127.0.0.1' }));
+  return { ...files, provisioner: address('provisioner'), discovery: address('discovery') };
+}

@@ -1,0 +1,249 @@
+// Creates the credentials and configuration files of a site.
+
+import { randomBytes, X509Certificate } from 'node:crypto';
+import { existsSync, lstatSync, mkdirSync, statSync } from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
+import { readConfigFile } from '../../../shared/config/config-file.js';
+import { maxFileBytes, readTextFileAsync } from '../../../shared/files/text-file.js';
+import { formatHostPort } from '../../../shared/net/addresses.js';
+import { pinOf } from '../../../shared/trust/ca-pin.js';
+import { formatStatements } from '../../../shared/trust/ca-statement.js';
+import { mintProvisioningToken } from '../../../shared/trust/mint-provisioning-token.js';
+import { rawPublicKey } from '../../../shared/trust/raw-keys.js';
+import { emptyRevocationList } from '../../../shared/trust/revoked-tokens.js';
+import { Secret } from '../../../shared/trust/secret.js';
+import { parseSigningKey, type SigningKey } from '../../../shared/trust/signing-key.js';
+import { CommandError } from '../../command-error.js';
+import { copyOwner, writeAtomically } from '../../files/write.js';
+import { authorityFiles, createAuthorities } from '../certs/authorities.js';
+import { certificateFiles, makeDevelopmentCertificates } from '../certs/development.js';
+import { lifetimeDays } from '../certs/lifetimes.js';
+import {
+  composeFile,
+  isSite,
+  layoutOf,
+  mountedFiles,
+  mounts,
+  placeOf,
+  type SiteLayout,
+  siteFile,
+} from '../files.js';
+import type { Host } from '../hosts.js';
+import { newKeyPair } from '../key-pair.js';
+import { caStatementsFile, ports, profilesFile, siteNetwork, sitePaths, systemDirectory } from '../layout.js';
+import { composeYaml, readPublishedPorts } from '../runtime/compose.js';
+import type { Runtime } from '../runtime/runtime.js';
+import { unitFiles } from '../runtime/systemd.js';
+import { type Program, SettingsFile } from '../settings-file.js';
+import { keepEdits } from './keep-edits.js';
+import {
+  agentYaml,
+  discoveryYaml,
+  helperScript,
+  type KeptSettings,
+  profilesYaml,
+  provisionerYaml,
+  userData,
+} from './templates.js';
+
+export interface SiteOptions {
+  readonly directory: string;
+  readonly host: Host;
+  /** Replaces existing files, except the CAs, the signing key, the secret, the profiles and the revocation list. */
+  readonly force: boolean;
+  readonly runtime: Runtime;
+  readonly now: Date;
+}
+
+/**
+ * Writes a site. Existing CAs, the signing key and the secret are reused, because deployed nodes depend on them.
+ *
+ * @returns the paths of the copies of replaced files
+ * @throws CommandError before anything is written, if a file is in the way or an existing key is unusable
+ */
+export async function createSite({ directory, host, force, runtime, now }: SiteOptions): Promise<string[]> {
+  const layout = runtime === 'compose' ? 'compose' : 'flat';
+  const path = (name: keyof typeof sitePaths) => siteFile(directory, sitePaths[name], layout);
+  refuseConflicts(directory, layout, force);
+  const seed = (await readIfExists(path('signingKey'))) ?? newKeyPair().seed.reveal();
+  const signingKey = parseSiteKey(seed, path('signingKey'));
+  const secrets = (await readIfExists(path('secret'))) ?? `${randomBytes(32).toString('base64url')}\n`;
+  const secret = newestSecret(secrets, path('secret'));
+
+  if (layout === 'compose') {
+    // An invalid compose file must fail before anything is written.
+    readPublishedPorts(directory);
+    for (const mount of mounts) mkdirSync(join(directory, mount), { recursive: true });
+  }
+  for (const file of await createAuthorities(dirname(path('provisioner')), now))
+    copyOwner(path('signingKey'), file);
+  const { authority } = await makeDevelopmentCertificates({
+    directory: path('certificates'),
+
+    hosts: [host.name],
+    force,
+    now,
+  });
+  const nowSeconds = Math.floor(now.getTime() / 1000);
+  const token = await mintProvisioningToken(
+    {
+      secret,
+      ...pinOf(new X509Certificate(authority.certificatePem)),
+      expiresAt: nowSeconds + lifetimeDays.token * 86_400,
+    },
+    signingKey,
+    nowSeconds,
+  );
+
+  const network = siteNetwork(host);
+  const keptIfPresent = [
+    { path: path('signingKey'), text: seed, isPrivate: true },
+    { path: path('secret'), text: secrets, isPrivate: true },
+    { path: path('digestKey'), text: `${randomBytes(32).toString('hex')}\n`, isPrivate: true },
+    { path: path('revokedTokens'), text: emptyRevocationList, isPrivate: false },
+    { path: siteFile(directory, profilesFile), text: profilesYaml, isPrivate: false },
+    { path: siteFile(directory, caStatementsFile), text: formatStatements([]), isPrivate: false },
+  ].filter((file) => !existsSync(file.path));
+  const settings = (program: Program, text: string) => ({
+    path: path(program),
+    text: layout === 'flat' ? text : forContainer(program, text),
+    isPrivate: false,
+  });
+  const helperDirectory = layout === 'flat' ? resolve(directory) : join(systemDirectory, 'provisioner');
+  const files = [
+    ...keptIfPresent,
+    { path: path('publicKey'), text: rawPublicKey(signingKey.key).toString('hex'), isPrivate: false },
+    { path: path('token'), text: token, isPrivate: true },
+    { path: path('userData'), text: userData(network, token), isPrivate: true },
+    settings('discovery', discoveryYaml(network)),
+    settings(
+      'provisioner',
+      provisionerYaml(network, helperDirectory, keptSettings(path('provisioner'), runtime)),
+    ),
+    settings('agent', agentYaml(network)),
+    { path: path('helper'), text: helperScript, isPrivate: false, isProgram: true },
+  ];
+  if (layout === 'compose') {
+    const at = (port: number) => formatHostPort(network.listenHost, port);
+    const published = {
+      reports: at(ports.reports),
+      discovery: at(ports.discovery),
+      provisioner: at(ports.provisioner),
+    };
+    files.push({
+      path: join(directory, composeFile),
+      text: composeYaml(directory, published),
+      isPrivate: false,
+    });
+  }
+  const copies = keepEdits(directory, [...files, ...(runtime === 'systemd' ? unitFiles() : [])], now);
+  for (const file of files) await writeAtomically(file, force);
+  for (const name of ['digestKey', 'token'] as const) copyOwner(path('signingKey'), path(name));
+  return copies;
+}
+
+function forContainer(program: Program, text: string): string {
+  const file = new SettingsFile(program, text, systemDirectory, 'flat');
+  file.moveReferences('compose', (name) => placeOf(name, 'compose'));
+  file.useContainer();
+  return String(file);
+}
+
+function refuseConflicts(directory: string, layout: SiteLayout, force: boolean): void {
+  if (layoutOf(directory) !== layout && isSite(directory))
+    throw new CommandError(
+      `${directory} has a site that ${layout === 'flat' ? 'runs' : 'does not run'} in containers. Nothing was changed. To move it with its data, use "slipway backup", and "slipway restore" with --compose or --systemd.`,
+    );
+  if (
+    layout === 'compose' &&
+    isSite(directory) &&
+    !statSync(join(directory, composeFile), { throwIfNoEntry: false })?.size
+  )
+    throw new CommandError(
+      `${join(directory, composeFile)} is missing or empty, and only that file names the site's data volume. Restore it from a backup. Nothing was changed.`,
+    );
+  if (layout === 'compose' && !isSite(directory)) refuseUnmounted(directory);
+  const { certificates, ...others } = sitePaths;
+  const existing = [
+    ...Object.values(others).map((name) => siteFile(directory, name, layout)),
+    ...(layout === 'compose' ? [join(directory, composeFile)] : []),
+    ...certificateFiles(join(directory, certificates)),
+  ].filter((path) => lstatSync(path, { throwIfNoEntry: false }) !== undefined);
+  const folder = existing.find((path) => lstatSync(path).isDirectory());
+  if (folder !== undefined) {
+    throw new CommandError(`cannot write ${folder}: it is a directory. Move it away. Nothing was changed.`);
+  }
+  if (force || existing.length === 0) return;
+  const subject =
+    existing.length === 1
+      ? 'already exists'
+      : `and ${existing.length - 1} more of the site's files already exist`;
+  throw new CommandError(
+    `${existing[0]} ${subject}. Nothing was changed. To renew certificates or add a host name, use "slipway certs renew". ` +
+      'Otherwise choose another directory, or pass --force to replace the settings and the helper, keeping a copy of each.',
+  );
+}
+
+/** A flat site would adopt these files, so a compose site must not silently create others beside them. */
+function refuseUnmounted(directory: string): void {
+  const names = [
+    ...Object.values(sitePaths),
+    ...Object.values(authorityFiles),
+    ...Object.values(mountedFiles).flat(),
+    profilesFile,
+  ];
+  const moves = [...new Set(names)]
+    .filter((name) => placeOf(name, 'compose') !== name && existsSync(join(directory, name)))
+    .map((name) => `${name} to ${placeOf(name, 'compose')}`);
+  if (moves.length > 0)
+    throw new CommandError(
+      `${directory} has files that the containers would not see. Nothing was changed. To use them, move ${moves.join(', ')}.`,
+    );
+}
+
+/** An existing site keeps these settings: a change could lock its nodes out, or give their names away. */
+function keptSettings(path: string, runtime: Runtime): KeptSettings {
+  const fresh = { nodeKeys: 'optional', dataDir: runtime === 'manual' ? 'data' : undefined };
+  try {
+    if (!existsSync(path)) return fresh;
+    const {
+      node_keys: mode = 'off',
+      data_dir: dataDir,
+      cluster,
+    } = readConfigFile({
+      path,
+      namedBy: undefined,
+    }).settings;
+    return {
+      cluster,
+      nodeKeys: mode === 'off' || mode === false ? 'off' : mode === 'required' ? mode : 'optional',
+      dataDir: dataDir === 'data' ? fresh.dataDir : typeof dataDir === 'string' ? dataDir : undefined,
+    };
+  } catch {
+    return fresh;
+  }
+}
+
+async function readIfExists(path: string): Promise<string | undefined> {
+  return existsSync(path) ? readTextFileAsync(path, maxFileBytes.credential, { secret: true }) : undefined;
+}
+
+function parseSiteKey(text: string, path: string): SigningKey {
+  let cause: unknown;
+  try {
+    const signingKey = parseSigningKey(text);
+    if (signingKey.key.asymmetricKeyType === 'ed25519') return signingKey;
+  } catch (error) {
+    cause = error;
+  }
+  throw new CommandError(`${path} is not an ed25519 key. Restore it from a backup.`, {
+    cause,
+  });
+}
+
+/** During a rotation the file has one secret per line, newest first. */
+function newestSecret(text: string, path: string): Secret {
+  const [first = ''] = text.trim().split('\n');
+  if (first === '') throw new CommandError(`${path} is empty. Restore it from a backup.`);
+  return new Secret(first.trim());
+}

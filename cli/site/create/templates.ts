@@ -1,0 +1,212 @@
+// Contents of the configuration files, starter helper and cloud-init user data that `slipway init` writes.
+
+import { join } from 'node:path';
+import { formatHostPort } from '../../../shared/net/addresses.js';
+import { quoteWord } from '../../../shared/process/shell-words.js';
+import { authorityFiles } from '../certs/authorities.js';
+import { caStatementsFile, ports, profilesFile, type SiteNetwork, sitePaths } from '../layout.js';
+
+/** Returns discovery.yaml. */
+export function discoveryYaml(network: SiteNetwork): string {
+  return `# Discovery tracks the nodes that are waiting to be provisioned.
+# Relative paths are resolved from this file's directory.
+
+listen_nodes: ${address(network.listenHost, ports.reports)}
+listen: ${address(network.listenHost, ports.discovery)}
+${commonSettings('discovery', network)}`;
+}
+
+/** The provisioner's settings that `--force` keeps. */
+export interface KeptSettings {
+  readonly nodeKeys: string;
+  /** Undefined for the default directory. */
+  readonly dataDir: string | undefined;
+  /** Without it, a member would start with an empty store of its own. */
+  readonly cluster?: unknown;
+}
+
+/**
+ * Returns provisioner.yaml.
+ *
+ * @param directory the absolute path of the helper's directory
+ */
+export function provisionerYaml(
+  network: SiteNetwork,
+  directory: string,
+  { nodeKeys, dataDir, cluster }: KeptSettings,
+): string {
+  const database = cluster ? `cluster: ${JSON.stringify(cluster)}\n` : '';
+  const data =
+    dataDir === undefined ? '' : `data_dir: ${dataDir === 'data' ? dataDir : yamlValue(dataDir)}\n`;
+  return `# The provisioner gives each new node its profile, or else the helper's reply.
+# Relative paths are resolved from this file's directory.
+
+listen: ${address(network.listenHost, ports.provisioner)}
+${commonSettings('provisioner', network)}
+discovery: ${address(network.localHost, ports.discovery)}
+${data}${database}# Long enough for slow activation hooks and for a reboot.
+confirm_timeout: 10m
+
+profiles: ${profilesFile}
+# Runs for nodes that match no profile.
+# This is a command line, so the path is absolute. Update it if you move the directory.
+helper: ${yamlValue(quoteWord(join(directory, sitePaths.helper)))}
+
+# The CAs that sign the nodes' TLS and SSH host certificates. "slipway ca show" prints what clients need.
+certificates:
+  ca_cert: ${authorityFiles.ca_cert}
+  ca_key: ${authorityFiles.ca_key}
+  ssh_ca_key: ${authorityFiles.ssh_ca_key}
+  require_server_auth: true
+
+features:
+  # Give each node its own key and a signed server token.
+  ed25519: true
+  # Let profiles and the helper deliver files.
+  files: true
+jwt_signing_key: ${sitePaths.signingKey}
+token_file: ${sitePaths.secret}
+# Keeps a copy of the store from revealing short secrets in delivered files.
+digest_key_file: ${sitePaths.digestKey}
+# Binds each name to the key of the first machine that enrols with it: off, optional or required.
+# "optional" also serves older agents, which have no key. Set "required" once every agent has one.
+node_keys: ${nodeKeys}
+# A node that was absent from a rollout receives the update if it returns within this time. 0s turns this off.
+update_catch_up: 30d
+# Nodes keep the original of each file that Slipway replaces, and restore it when their profile drops the file.
+keep_originals: true
+# Further credentials whose coming expiry is reported.
+expiry_files: [${sitePaths.token}, ${sitePaths.certificates}/operator.pem, ${sitePaths.certificates}/viewer.pem]
+# With features.pki, a node may request only its own name. List patterns here to allow more.
+cert_allowed_names: []
+`;
+}
+
+/** Returns agent.yaml for an unprivileged agent on the site's own machine. */
+export function agentYaml(network: SiteNetwork): string {
+  // The provisioner dials the source address of the agent's reports, which is 127.0.0.1 for all of 127.0.0.0/8.
+  const source = network.listenHost === '::1' ? '::1' : '127.0.0.1';
+  const listen = network.isLoopback
+    ? `# Used only without call_home.\nlisten: ${address(source, ports.agent)}\n`
+    : '';
+  return `# An agent for trying the site on this machine. It needs no root and writes only below this directory.
+# For other machines, run "slipway user-data", which takes the discovery address from this file.
+
+discovery: ${yamlValue(network.reportAddress)}
+jwt_file: ${sitePaths.token}
+# Hold a stream to discovery instead of listening, and keep it for operator commands.
+call_home: true
+call_home_keep_open: true
+${listen}config_dir: node
+state_dir: agent-state
+`;
+}
+
+/** Returns cloud-init user data that configures and starts the agent. It contains the token. */
+export function userData(network: SiteNetwork, token: string): string {
+  return `#cloud-config
+# User data for nodes. Keep it private: it contains the site's unlimited provisioning token.
+# "slipway user-data" prints user data with a limited token, and can install the agent.
+#
+# The image must contain the slipway-agent package. Build it with "npm run package" in a Slipway checkout, and
+# install it when you build the image: apt-get install ./slipway-agent_*.deb
+
+write_files:
+  - path: /etc/slipway/provisioning.jwt
+    permissions: "0600"
+    content: ${token}
+  - path: /etc/slipway/agent.yaml
+    permissions: "0644"
+    content: |
+      discovery: ${yamlValue(network.reportAddress)}
+      jwt_file: /etc/slipway/provisioning.jwt
+      # The node needs only outbound connections. Its stream stays open for operator commands.
+      call_home: true
+      call_home_keep_open: true
+      # To let the helper configure a service, allow its directory and add hooks. For example:
+      # allowed_paths: [/etc/nginx/conf.d]
+      # hooks:
+      #   activate: nginx -t && systemctl reload-or-restart nginx
+      #   check: curl -fsS http://localhost/
+      #   rollback: systemctl reload-or-restart nginx
+
+runcmd:
+  - [systemctl, enable, --now, --no-block, slipway-agent.service]
+`;
+}
+
+/** The starter profiles. The domain .invalid is reserved, so they match no real machine. */
+export const profilesYaml = `# Profiles decide what each node receives. The first match wins, and a node without one goes to ${sitePaths.helper}.
+# Changes apply without a restart. Try them with: slipway profiles render web-1.example.invalid
+# See docs/guides/write-profiles.md in the Slipway package.
+
+profiles:
+  # These examples match no real machine. Replace example.invalid with your domain.
+  - name: web
+    match: { identity: "web-*.example.invalid" }
+    # An absolute path must be within the paths of one of the agent's services, or its allowed_paths.
+    certificate: { directory: /etc/nginx/tls }
+    files:
+      - path: /etc/nginx/conf.d/site.conf
+        content: |
+          server {
+            listen 443 ssl;
+            ssl_certificate /etc/nginx/tls/cert.pem;
+            ssl_certificate_key /etc/nginx/tls/key.pem;
+            return 200 "This is {{ identity }}.";
+          }
+  - name: db
+    match: { identity: "db-*.example.invalid" }
+    # A relative path is resolved from the agent's config_dir.
+    files: [{ path: role, content: "database\\n" }]
+  # To refuse all other nodes instead of running the helper:
+  # - { name: others, match: { identity: "*" }, refuse: not in the inventory }
+`;
+
+/** The starter helper. */
+export const helperScript = String.raw`#!/bin/sh
+# The provisioner runs this helper for each node that matches no profile. It reads one line of JSON (identity,
+# inventory and token claims) from standard input and prints a JSON reply. Any language works.
+# See docs/guides/write-a-helper.md in the Slipway package.
+set -eu
+
+# The identity is the first field and never contains a quote. Use a JSON parser to read other fields.
+read -r input || true
+identity=${'$'}{input#*'"identity":"'}
+identity=${'$'}{identity%%'"'*}
+
+# A relative path is resolved from the agent's config_dir. An absolute path must be within its allowed_paths.
+printf '{
+  "files": [
+    { "path": "hello.txt", "mode": "0644", "content": "%s was provisioned by Slipway.\\n" }
+  ]
+}\n' "$identity"
+`;
+
+function commonSettings(service: 'discovery' | 'provisioner', network: SiteNetwork): string {
+  return `monitor_host: ${yamlValue(network.listenHost)}
+
+tls:
+  cert: ${sitePaths.certificates}/${service}.pem
+  key: ${sitePaths.certificates}/${service}-key.pem
+  ca: ${sitePaths.certificates}/ca.pem
+jwt_verify_cert: ${sitePaths.publicKey}
+revoked_tokens: ${sitePaths.revokedTokens}
+# Changes the CAs that nodes trust. "slipway ca rotate" and "slipway certs renew" write it.
+ca_statements: ${caStatementsFile}
+
+# Networks from which nodes are accepted. An empty list accepts every address except loopback.
+node_networks: ${yamlValue(network.nodeNetworks)}
+# A short interval makes retries quick. Use the default, 1m, for a large fleet.
+interval: 10s
+`;
+}
+
+function address(host: string, port: number): string {
+  return yamlValue(formatHostPort(host, port));
+}
+
+/** JSON is valid YAML, and it quotes IPv6 addresses and unusual paths safely. */
+function yamlValue(value: string | readonly string[]): string {
+  return JSON.stringify(value);
+}

@@ -1,0 +1,118 @@
+// Checks that the site that a restore replaces has stopped, lists its files, and keeps its revocations and operators.
+
+import { once } from 'node:events';
+import { existsSync, lstatSync, writeFileSync } from 'node:fs';
+import { connect } from 'node:net';
+import { join } from 'node:path';
+import { pendingRestoreFolder } from '../../../services/provisioner/config.js';
+import { withOldStores } from '../../../services/provisioner/store/snapshot/replace-data-dir.js';
+import type { Entries } from '../../../services/provisioner/store/snapshot/revocations.js';
+import { ConfigError } from '../../../shared/config-error.js';
+import { ignoreErrors } from '../../../shared/errors.js';
+import { readTextFile } from '../../../shared/files/text-file.js';
+import { parseHostPort } from '../../../shared/net/addresses.js';
+import { defaultPorts, tryNormaliseAddress } from '../../../shared/net/typed-address.js';
+import { compileRoles, defaultRolePatterns } from '../../../shared/tls/roles.js';
+import { maxRevocationListBytes, parseRevocationEntry } from '../../../shared/trust/revoked-tokens.js';
+import { CommandError } from '../../command-error.js';
+import type { Terminal } from '../../terminal.js';
+import { isWithin, listSite } from '../backup/site-contents.js';
+import { storeOf } from '../backup/site-store.js';
+import { rotationsDirectory } from '../ca/rotation.js';
+import { recordCertificate } from '../certs/development.js';
+import { contextOf } from '../context.js';
+import { isSite, layoutOf, placeOf, siteFile } from '../files.js';
+import { sitePaths } from '../layout.js';
+import { holdersOf } from '../operators.js';
+import { readSettings } from '../settings.js';
+
+/** Returns the revocations in the site's data_dir, if it is on this host. @throws if the provisioner is running */
+export async function inspectReplacedSite(site: string, terminal: Terminal): Promise<Entries | undefined> {
+  try {
+    const store = storeOf(site, terminal);
+    if (layoutOf(site) === 'flat' && store.url === undefined)
+      return await withOldStores(store, async (found) => found);
+  } catch (error) {
+    // Damaged settings are a reason to restore.
+    if (!(error instanceof ConfigError)) throw error;
+    if (layoutOf(site) === 'flat') return undefined;
+  }
+  const address = tryNormaliseAddress(
+    ignoreErrors(() => contextOf(site).provisioner) ?? '127.0.0.1',
+    defaultPorts.provisioner,
+  );
+  if (typeof address !== 'string') return undefined;
+  const socket = connect({ ...parseHostPort(address), signal: AbortSignal.timeout(3_000) });
+  const isListening = await once(socket, 'connect').then(
+    () => true,
+    () => false,
+  );
+  socket.destroy();
+  if (isListening)
+    throw new CommandError(
+      `a provisioner is running at ${address}; stop the site first. Nothing was changed.`,
+    );
+  return undefined;
+}
+
+/** Adds the entries of the site's lists of revoked tokens to those of the staged site, with their comments. */
+export function keepRevokedTokens(site: string, staged: string): void {
+  const listsOf = (directory: string) =>
+    (['discovery', 'provisioner'] as const)
+      .flatMap((service) => readSettings(directory, service).get('revoked_tokens') ?? [])
+      .map((path) =>
+        isWithin(site, path) && !isWithin(staged, path) ? join(directory, path.slice(site.length)) : path,
+      )
+      .concat(siteFile(directory, sitePaths.revokedTokens))
+      .filter(existsSync);
+  const entriesOf = (path: string) =>
+    readTextFile(path, maxRevocationListBytes)
+      .split(/[\r\n]+/)
+      .map((line) => [parseRevocationEntry(line.replace(/#.*/, '').trim()), line] as const);
+  const revoked = new Map(listsOf(site).flatMap(entriesOf));
+  for (const path of listsOf(staged).filter((each) => isWithin(staged, each))) {
+    const listed = new Map(entriesOf(path));
+    const added = [...revoked].flatMap(([entry, line]) =>
+      entry === undefined || listed.has(entry) ? [] : line,
+    );
+    if (added.length > 0)
+      writeFileSync(path, [readTextFile(path, maxRevocationListBytes).trimEnd(), ...added, ''].join('\n'));
+  }
+}
+
+/** Keeps the certificates that were issued after the backup, which stay valid and must remain revocable by name. */
+export async function keepOperators(
+  site: string,
+  staged: string,
+  warn: (text: string) => void,
+): Promise<void> {
+  const rolesOf = compileRoles(defaultRolePatterns);
+  const known = new Set(holdersOf({ directory: staged, rolesOf }, () => {}).map(({ keyHash }) => keyHash));
+  for (const { name, role, keyHash, certificate, intermediates } of holdersOf(
+    { directory: site, rolesOf },
+    warn,
+  )) {
+    if (role === 'service' || known.has(keyHash)) continue;
+    const fileName = name.replace(/[^\w.-]/g, '_');
+    await recordCertificate(
+      join(staged, sitePaths.certificates),
+      fileName,
+      [certificate, ...intermediates].join(''),
+    );
+  }
+}
+
+/** Returns the entries to move aside, relative to the site. A linked directory is moved as a link, without its files. */
+export async function replacedEntries(site: string): Promise<string[]> {
+  const names = [
+    placeOf(pendingRestoreFolder, layoutOf(site)),
+    // An empty directory in it would count as a damaged rotation.
+    rotationsDirectory(''),
+    ...(isSite(site) ? (await listSite(site)).files : []),
+  ];
+  const entries = names.map((name) => {
+    const [top = name] = name.split('/');
+    return lstatSync(join(site, top), { throwIfNoEntry: false })?.isSymbolicLink() ? top : name;
+  });
+  return [...new Set(entries)];
+}

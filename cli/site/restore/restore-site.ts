@@ -1,0 +1,160 @@
+// Unpacks a backup into a site's directory and loads its store. A failure puts everything back.
+
+import { randomBytes } from 'node:crypto';
+import { chmodSync, existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { parseDocument } from 'yaml';
+import { pendingRestoreFolder } from '../../../services/provisioner/config.js';
+import { readUrlFile } from '../../../services/provisioner/settings/cluster.js';
+import { readSnapshot } from '../../../services/provisioner/store/snapshot/format.js';
+import {
+  loadPendingRestore,
+  pendingFiles,
+  type Restored,
+  type RestoreRequest,
+} from '../../../services/provisioner/store/snapshot/restore.js';
+import { maxFileBytes, readTextFile } from '../../../shared/files/text-file.js';
+import { printable } from '../../../shared/telemetry/printable.js';
+import { CommandError, UsageError } from '../../command-error.js';
+import type { Terminal } from '../../terminal.js';
+import { archivePaths, readArchive } from '../backup/archive.js';
+import { stagingPrefix } from '../backup/site-contents.js';
+import { storeOf } from '../backup/site-store.js';
+import { isSite, layoutOf, placeOf, replacedDirectory, siteFile } from '../files.js';
+import { sitePaths } from '../layout.js';
+import { adoptVolume } from '../runtime/compose.js';
+import type { Runtime } from '../runtime/runtime.js';
+import { FileSwap } from './file-swap.js';
+import { keepNewerCas, type NewerCas } from './newer-cas.js';
+import { relocateSite } from './relocate.js';
+import { inspectReplacedSite, keepOperators, keepRevokedTokens, replacedEntries } from './replaced-site.js';
+
+export interface RestoreOptions {
+  readonly systemd?: true;
+  readonly compose?: true;
+  readonly force?: true;
+  readonly clusterUrlFile?: string;
+  /** False for `--no-cluster`. */
+  readonly cluster: boolean;
+}
+
+export interface RestoredSite {
+  readonly runtime: Runtime;
+  readonly newerCas: NewerCas;
+  /** Undefined if the provisioner has yet to load it. */
+  readonly store: string | undefined;
+  /** The places of the replaced files and the replaced store. */
+  readonly kept: readonly string[];
+}
+
+/** @param site an absolute path */
+export async function restoreSite(
+  file: string,
+  site: string,
+  options: RestoreOptions,
+  terminal: Terminal,
+): Promise<RestoredSite> {
+  const variable = ['SLIPWAY_CLUSTER_URL', 'SLIPWAY_CLUSTER_URL_FILE'].find((name) => terminal.env[name]);
+  if (variable !== undefined && choosesStore(options))
+    throw new UsageError(`${variable} would override the chosen store; unset it`);
+  const id = `${terminal.now().toISOString().replace(/\D/g, '').slice(0, 14)}_${randomBytes(3).toString('hex')}`;
+
+  const revocations = isSite(site) ? await inspectReplacedSite(site, terminal) : undefined;
+  const oldFiles = await replacedEntries(site);
+  const aside = join(site, replacedDirectory, id);
+  const [creation, swap] = [new FileSwap(site, aside), new FileSwap(site, aside)];
+  creation.makeDirectory(site, 0o755);
+  // Renames need the site's own file system.
+  const staging = mkdtempSync(join(site, stagingPrefix));
+  const staged = join(staging, archivePaths.site);
+  let runtime: Runtime;
+  let newerCas: NewerCas;
+  let loaded: Restored | undefined;
+  try {
+    runtime = await stageFiles(file, staging, site, options, terminal);
+    newerCas = await keepNewerCas(site, staged, terminal.now());
+    await keepOperators(site, staged, terminal.err);
+    const pending = stageStore(staging, { id, force: options.force === true, revocations });
+    if (existsSync(siteFile(site, sitePaths.certificates)) || isSite(site)) swap.adoptOwners(staged);
+    for (const name of oldFiles) swap.remove(name);
+    // The store comes first, so that a crash cannot leave a site that starts without it.
+    swap.makeDirectory(join(site, pending, '..'), 0o755);
+    await swap.install(staged, pending);
+    await swap.install(staged);
+    if (runtime === 'compose') await readSnapshot(join(site, pending, pendingFiles.snapshot));
+    else loaded = await loadPendingRestore(join(site, pending), storeOf(site, terminal));
+  } catch (error) {
+    swap.undo();
+    rmSync(staging, { recursive: true });
+    creation.undo();
+    throw error;
+  }
+  rmSync(staging, { recursive: true });
+  if (loaded !== undefined) rmSync(join(site, pendingRestoreFolder), { recursive: true });
+  return {
+    runtime,
+    newerCas,
+    store: loaded?.store,
+    kept: [aside].filter(existsSync).concat(loaded?.replaced ?? []),
+  };
+}
+
+/** Unpacks the archive, and adapts its site to the new place. */
+async function stageFiles(
+  file: string,
+  staging: string,
+  site: string,
+  options: RestoreOptions,
+  terminal: Terminal,
+): Promise<Runtime> {
+  const { directory: from, directories, files } = await readArchive(file, staging);
+  for (const { path, mode } of directories) {
+    mkdirSync(join(staging, path), { recursive: true });
+    chmodSync(join(staging, path), mode | 0o700);
+  }
+  for (const { path, mode } of files) chmodSync(join(staging, path), mode);
+  const staged = join(staging, archivePaths.site);
+  if (!isSite(staged)) throw new CommandError(`cannot use ${file}: it has no ${sitePaths.provisioner}`);
+  const wasCompose = layoutOf(staged) === 'compose';
+  const runtime = options.systemd
+    ? 'systemd'
+    : options.compose || wasCompose || layoutOf(site) === 'compose'
+      ? 'compose'
+      : 'manual';
+  for (const name of await relocateSite(staged, { from, to: site, runtime }))
+    terminal.err(
+      `warning: no container sees ${printable(name)}; move it to provisioner/ if the helper or a profile reads it\n`,
+    );
+  // The replaced site's volume has its retirements, and a copy in another directory must not share the original's.
+  if (runtime === 'compose') adoptVolume(staged, site, wasCompose && from === site);
+  if (choosesStore(options)) setDatabase(staged, options.clusterUrlFile);
+  keepRevokedTokens(site, staged);
+  return runtime;
+}
+
+/** Returns the folder of the pending restore, relative to the site. */
+function stageStore(staging: string, request: RestoreRequest): string {
+  const staged = join(staging, archivePaths.site);
+  const name = placeOf(pendingRestoreFolder, layoutOf(staged));
+  mkdirSync(join(staged, name), { mode: 0o700 });
+  renameSync(join(staging, archivePaths.store), join(staged, name, pendingFiles.snapshot));
+  writeFileSync(join(staged, name, pendingFiles.request), JSON.stringify(request), { mode: 0o600 });
+  return name;
+}
+
+function choosesStore({ cluster, clusterUrlFile }: RestoreOptions): boolean {
+  return !cluster || clusterUrlFile !== undefined;
+}
+
+/** @param urlFile undefined for a single provisioner */
+function setDatabase(staged: string, urlFile: string | undefined): void {
+  const [path, copy] = [siteFile(staged, sitePaths.provisioner), 'cluster.url'];
+  const document = parseDocument(readTextFile(path, maxFileBytes.configuration));
+  if (urlFile === undefined) document.delete('cluster');
+  else {
+    rmSync(siteFile(staged, copy), { force: true });
+    writeFileSync(siteFile(staged, copy), `${readUrlFile(urlFile)}\n`, { mode: 0o600 });
+    document.set('cluster', { ...document.toJS().cluster, url: undefined, url_file: copy });
+  }
+  writeFileSync(path, String(document));
+}
