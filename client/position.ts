@@ -2,8 +2,8 @@
 
 import { resolve } from 'node:path';
 import { expandHome } from '../shared/files/home.js';
+import { replaceFile } from '../shared/files/replace-file.js';
 import { readTextFileAsync } from '../shared/files/text-file.js';
-import { writeAndRename } from '../shared/files/write-and-rename.js';
 import { SettingsError } from './settings-error.js';
 
 /** A cursor that points just after one event. */
@@ -46,7 +46,10 @@ export function positionFile(path: string): PositionStore {
     },
     async save({ logId, sequence }) {
       try {
-        await writeAndRename(file, `${JSON.stringify({ log_id: logId, sequence })}\n`);
+        await replaceFile(file, `${JSON.stringify({ log_id: logId, sequence })}\n`, {
+          mode: 0o666,
+          isDurable: false,
+        });
       } catch (error) {
         throw failure('write', error);
       }

@@ -1,11 +1,12 @@
-// Writes files atomically and guards against overwriting them by accident.
+// Writes a command's files. It keeps the metadata of a replaced file, and guards against overwriting one by accident.
 
 import { randomUUID } from 'node:crypto';
 import { chownSync, constants, type Stats, statSync } from 'node:fs';
-import { type FileHandle, lstat, open, readlink, realpath, rename, rm, stat } from 'node:fs/promises';
+import { type FileHandle, lstat, open, readlink, realpath, rm, stat } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import { errorCode, messageOf } from '../../shared/errors.js';
 import { copyMetadata } from '../../shared/files/metadata.js';
+import { withStagedFile } from '../../shared/files/replace-file.js';
 import { CommandError, UsageError } from '../command-error.js';
 
 export interface NewFile {
@@ -61,25 +62,21 @@ async function findTarget(path: string, links = 0): Promise<{ path: string; old:
 }
 
 async function replace(file: NewFile, old: Stats | undefined): Promise<void> {
-  const temporary = `${file.path}.${randomUUID()}`;
   const mode = modeOf(file, old);
-  const handle = await open(temporary, 'wx', 0o600);
-  try {
-    const isCopy = old !== undefined && old.nlink === 1 && (await makeAlike(file.path, old, handle));
-    if (isCopy || old === undefined) await handle.chmod(mode);
-    // This also shows that there is room for the content before an existing file is changed.
-    await handle.writeFile(file.text);
-    await handle.sync();
-    if (old !== undefined && !isCopy) return await overwrite(file, old, mode);
-    await rename(temporary, file.path).catch((error: unknown) => {
+  await withStagedFile(file.path, { mode: 0o600, suffix: randomUUID() }, async (staged, commit) => {
+    const isCopy = old !== undefined && old.nlink === 1 && (await makeAlike(file.path, old, staged));
+    if (isCopy || old === undefined) await staged.chmod(mode);
+    await staged.writeFile(file.text);
+    if (old !== undefined && !isCopy) {
+      // This shows that there is room for the content before the existing file is changed.
+      await staged.sync();
+      return overwrite(file, old, mode);
+    }
+    await commit().catch((error: unknown) => {
       if (old === undefined || errorCode(error) !== 'EBUSY') throw error;
       return overwrite(file, old, mode);
     });
-  } finally {
-    await handle.close();
-    // A cleanup error must not hide the result of the write.
-    await rm(temporary, { force: true }).catch(() => {});
-  }
+  });
 }
 
 function modeOf({ isPrivate, isProgram }: NewFile, old: Stats | undefined): number {

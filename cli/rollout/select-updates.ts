@@ -1,6 +1,6 @@
 // Selects the nodes of `slipway update`, by a plan.
 
-import { kindOfPart } from '../../services/provisioner/model/delivery.js';
+import { kindOfPart } from '../../services/provisioner/offline/codes.js';
 import {
   NodeCondition,
   type NodeFilter,

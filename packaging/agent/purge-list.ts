@@ -3,13 +3,13 @@
 import { existsSync, lstatSync, readFileSync, realpathSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import { z } from 'zod';
-import { stateEntries } from '../../services/agent/control/state-entries.js';
-import { isWithin } from '../../services/agent/platform/paths.js';
+import { stateEntries } from '../../services/agent/offline/state.js';
 import { manifestPath, settingsFile } from '../../shared/agent/state/layout.js';
 import { decodeManifest } from '../../shared/agent/state/manifest.js';
 import { readConfigFile } from '../../shared/config/config-file.js';
 import { expandHome } from '../../shared/files/home.js';
 import { maxFileBytes, readTextFile } from '../../shared/files/text-file.js';
+import { isWithin } from '../../shared/model/file-rules.js';
 import { readProvisioningToken } from '../../shared/trust/provisioning-token.js';
 
 const defaults = { jwt_file: '/etc/slipway/provisioning.jwt', state_dir: '/var/lib/slipway-agent' };

@@ -25,11 +25,11 @@ import type { DeepReadonly } from '../../shared/config/freeze.js';
 import { type ConfigSource, type Loaded, loadConfig } from '../../shared/config/load.js';
 import { rule } from '../../shared/config/rule.js';
 import { rolePatterns } from '../../shared/config/tls-settings.js';
+import { isWithin } from '../../shared/model/file-rules.js';
 import { parseIdentity } from '../../shared/model/identity.js';
 import { AddressError } from '../../shared/net/addresses.js';
 import { proxyVariableFor } from '../../shared/net/proxy-variables.js';
 import { defaultPorts } from '../../shared/net/typed-address.js';
-import { isWithin } from './platform/paths.js';
 
 /** Accepts IPv4 and IPv6 connections. */
 export const defaultListen = '[::]:7430';

@@ -9,7 +9,6 @@ import { runService } from '../../shared/process/run-service.js';
 import { StartError } from '../../shared/process/start-error.js';
 import { printable } from '../../shared/telemetry/printable.js';
 import { createApp } from './app.js';
-import { checkAgent } from './check.js';
 import { type AgentConfig, loadAgentConfig } from './config.js';
 import { resetCommand, statusCommand } from './control/commands.js';
 import { forgetCommand } from './control/forget.js';
@@ -17,6 +16,7 @@ import { recoverCommand } from './control/recover.js';
 import { restartIfUnproven } from './managed/start-guard.js';
 import { trialVariable } from './managed/trial.js';
 import { Versions } from './managed/versions.js';
+import { checkAgent } from './offline/check.js';
 
 const usage = `Usage: slipway agent [COMMAND] [--config FILE]
 

@@ -13,7 +13,6 @@ import {
   openSync,
   readFileSync,
   readlinkSync,
-  renameSync,
   rmSync,
   type Stats,
   writeFileSync,
@@ -137,14 +136,6 @@ export function withRegularFile<T>(path: string, action: (descriptor: number, st
       return action(descriptor, stats);
     },
   );
-}
-
-/** Replaces a private file of the agent atomically and durably. */
-export function replaceFile(path: string, content: string): void {
-  rmSync(`${path}.new`, { force: true });
-  createFile(`${path}.new`, content, { mode: 0o600 });
-  renameSync(`${path}.new`, path);
-  syncDirectory(dirname(path));
 }
 
 /**

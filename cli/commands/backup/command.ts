@@ -12,10 +12,11 @@ import {
 } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import type { Command } from 'commander';
-import { syncFolder } from '../../../services/provisioner/store/local/replace-file.js';
-import { readSnapshot } from '../../../services/provisioner/store/snapshot/format.js';
+import { readSnapshot } from '../../../services/provisioner/offline/restore.js';
 import { errorCode } from '../../../shared/errors.js';
 import { expandHome } from '../../../shared/files/home.js';
+import { syncFolder } from '../../../shared/files/replace-file.js';
+import { isWithin } from '../../../shared/model/file-rules.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { productVersion } from '../../../shared/telemetry/version.js';
 import { count } from '../../../shared/text.js';
@@ -30,7 +31,7 @@ import {
   writeArchive,
 } from '../../site/backup/archive.js';
 import { readStore } from '../../site/backup/read-store.js';
-import { isWithin, listOutside, listSite, stagingPrefix } from '../../site/backup/site-contents.js';
+import { listOutside, listSite, stagingPrefix } from '../../site/backup/site-contents.js';
 import { layoutOf, mounts } from '../../site/files.js';
 import { findSite, siteOption } from '../../site/find.js';
 import type { Terminal } from '../../terminal.js';
@@ -66,9 +67,9 @@ async function checkDestination(name: string, site: string, { force }: Options):
     throw refuse('name a regular file');
   if (!existsSync(dirname(path))) throw refuse('its directory does not exist');
   const file = join(realpathSync(dirname(path)), basename(path));
-  if (layoutOf(site) === 'compose' && mounts.some((mount) => isWithin(realpathSync(join(root, mount)), file)))
+  if (layoutOf(site) === 'compose' && mounts.some((mount) => isWithin(file, realpathSync(join(root, mount)))))
     throw refuse('a container mounts that directory, and the backup has every key. Choose another one.');
-  if (isWithin(root, file) && existsSync(file) && !(await isArchive(file)))
+  if (isWithin(file, root) && existsSync(file) && !(await isArchive(file)))
     throw refuse('it is a file of the site');
   if (!force) await assertNoneExist([file]);
   return file;

@@ -5,12 +5,12 @@ import { dirname, join } from 'node:path';
 import { type Command, Option } from 'commander';
 import { SettingsError } from '../../../client/settings-error.js';
 import { loadCertificateSettings } from '../../../services/provisioner/config.js';
+import type { CertificateSettings } from '../../../services/provisioner/offline/authorities.js';
 import {
   parseSshAuthority,
   sshPublicKeyOf,
-} from '../../../services/provisioner/credentials/certificates/ssh-authority.js';
-import { VaultSigner } from '../../../services/provisioner/credentials/certificates/vault-signer.js';
-import type { CertificateSettings } from '../../../services/provisioner/model/certificate-settings.js';
+  VaultSigner,
+} from '../../../services/provisioner/offline/authorities.js';
 import { ignoreErrors, messageOf } from '../../../shared/errors.js';
 import { maxFileBytes, readTextFile } from '../../../shared/files/text-file.js';
 import { isSelfSigned, parseCertificates } from '../../../shared/tls/certificate-chain.js';

@@ -4,7 +4,7 @@ import type { X509Certificate } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { Command } from 'commander';
-import { parsePrivateKey } from '../../../services/provisioner/credentials/certificates/local-signer.js';
+import { parsePrivateKey } from '../../../services/provisioner/offline/authorities.js';
 import { messageOf } from '../../../shared/errors.js';
 import { buildCertificatePath, parseCertificates } from '../../../shared/tls/certificate-chain.js';
 import { keySha256 } from '../../../shared/trust/ca-pin.js';

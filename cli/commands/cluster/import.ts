@@ -56,7 +56,7 @@ async function runImport(options: ImportOptions, terminal: Terminal): Promise<vo
       "no database is configured: set cluster.url in the provisioner's file and pass --config, or set SLIPWAY_CLUSTER_URL",
     );
   }
-  const { importDataDir } = await import('../../../services/provisioner/store/import-data-dir.js');
+  const { importDataDir } = await import('../../../services/provisioner/offline/restore.js');
   const write = (line: string) => terminal.err(`warning: ${(JSON.parse(line) as { msg: string }).msg}\n`);
   const log = loggerTo({ write }, { service: 'provisioner', site, level: 'warn' });
   const dataDir = resolve(options.dataDir ?? configured);

@@ -6,7 +6,7 @@ import { chmod, rm } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 import { contextNameRule, isContextName } from '../../../client/contexts.js';
 import { type Peer, parseAddresses } from '../../../client/settings.js';
-import { parsePrivateKey } from '../../../services/provisioner/credentials/certificates/local-signer.js';
+import { parsePrivateKey } from '../../../services/provisioner/offline/authorities.js';
 import { ignoreErrors, messageOf } from '../../../shared/errors.js';
 import { expandHome } from '../../../shared/files/home.js';
 import { maxFileBytes, readTextFile } from '../../../shared/files/text-file.js';

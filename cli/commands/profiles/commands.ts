@@ -1,14 +1,14 @@
 // The `slipway profiles` commands.
 
 import type { Command } from 'commander';
-import { ProfileFiles } from '../../../services/provisioner/configuration/profiles/files.js';
 import {
+  evaluateProfiles,
   type LoadedProfiles,
   type LoadOptions,
   loadProfiles,
-} from '../../../services/provisioner/configuration/profiles/load.js';
-import { evaluateProfiles } from '../../../services/provisioner/configuration/profiles/profile-set.js';
-import { ProfileError } from '../../../services/provisioner/model/profile.js';
+  ProfileError,
+  ProfileFiles,
+} from '../../../services/provisioner/offline/profiles.js';
 import { ConfigError } from '../../../shared/config-error.js';
 import { expandHome } from '../../../shared/files/home.js';
 import { printable } from '../../../shared/telemetry/printable.js';

@@ -4,9 +4,8 @@ import { stat } from 'node:fs/promises';
 import { type Command, Option } from 'commander';
 import { pageSize, pagesOf } from '../../../client/pages.js';
 import { SettingsError } from '../../../client/settings-error.js';
-import { ProfileFiles } from '../../../services/provisioner/configuration/profiles/files.js';
-import { loadProfiles } from '../../../services/provisioner/configuration/profiles/load.js';
-import type { ProfileSet } from '../../../services/provisioner/configuration/profiles/profile-set.js';
+import type { ProfileSet } from '../../../services/provisioner/offline/profiles.js';
+import { loadProfiles, ProfileFiles } from '../../../services/provisioner/offline/profiles.js';
 import { ConfigError } from '../../../shared/config-error.js';
 import { expandHome } from '../../../shared/files/home.js';
 import {

@@ -2,10 +2,7 @@
 
 import { hash } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
-import type {
-  ProfileInput,
-  ProfileSet,
-} from '../../../services/provisioner/configuration/profiles/profile-set.js';
+import type { ProfileInput, ProfileSet } from '../../../services/provisioner/offline/profiles.js';
 import { formatDuration } from '../../../shared/config/durations.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { count } from '../../../shared/text.js';

@@ -3,7 +3,7 @@
 import { spawnSync } from 'node:child_process';
 import { realpathSync } from 'node:fs';
 import { basename, dirname, join, relative } from 'node:path';
-import { ProfileFiles, readBounded } from '../../../services/provisioner/configuration/profiles/files.js';
+import { ProfileFiles, readBounded } from '../../../services/provisioner/offline/profiles.js';
 import { errorCode, messageOf } from '../../../shared/errors.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { quote } from '../../../shared/text.js';

@@ -1,7 +1,7 @@
 // Formats the result of `slipway profiles render`.
 
 import { isUtf8 } from 'node:buffer';
-import type { Evaluation } from '../../../services/provisioner/configuration/profiles/profile-set.js';
+import type { Evaluation } from '../../../services/provisioner/offline/profiles.js';
 import { isMap } from '../../../shared/config/freeze.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { count } from '../../../shared/text.js';

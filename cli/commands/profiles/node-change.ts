@@ -7,11 +7,11 @@ import { formatPatch, OMIT_HEADERS, structuredPatch } from 'diff';
 import { LRUCache } from 'lru-cache';
 import {
   evaluateProfiles,
+  ProfileError,
   type ProfileInput,
   type ProfileSet,
   RenderError,
-} from '../../../services/provisioner/configuration/profiles/profile-set.js';
-import { ProfileError } from '../../../services/provisioner/model/profile.js';
+} from '../../../services/provisioner/offline/profiles.js';
 import { isMap } from '../../../shared/config/freeze.js';
 import type { NodeDirectory } from '../../../shared/model/node-files.js';
 import { count } from '../../../shared/text.js';

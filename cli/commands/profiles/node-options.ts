@@ -1,11 +1,7 @@
 // The flags that describe a node to the profiles: its facts, labels, token extensions and TPM.
 
 import type { Command } from 'commander';
-import {
-  type ProfileInput,
-  readJson,
-} from '../../../services/provisioner/configuration/profiles/profile-set.js';
-import { ProfileError } from '../../../services/provisioner/model/profile.js';
+import { ProfileError, type ProfileInput, readJson } from '../../../services/provisioner/offline/profiles.js';
 import { isMap } from '../../../shared/config/freeze.js';
 import { type Identity, parseIdentity } from '../../../shared/model/identity.js';
 import { printable } from '../../../shared/telemetry/printable.js';

@@ -1,6 +1,6 @@
 // Names, styles and describes run outcomes.
 
-import type { CancelCause } from '../../../services/provisioner/model/outcome.js';
+import type { CancelCause } from '../../../services/provisioner/offline/codes.js';
 import { Outcome } from '../../../shared/gen/slipway/provisioner/v1/host.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { enumName } from '../text/enum-name.js';

@@ -1,11 +1,11 @@
 // Describes each failure reason in a few words. Run "npm run docs" after a change, to update the manual.
 
-import type { RecordReason } from '../../../services/provisioner/model/node-record.js';
 import type {
   FailureReason,
+  RecordReason,
   RefusalReason,
   UpgradeFailureReason,
-} from '../../../services/provisioner/model/outcome.js';
+} from '../../../services/provisioner/offline/codes.js';
 
 export const reasonMeanings: Readonly<Record<FailureReason | UpgradeFailureReason | RefusalReason, string>> =
   {

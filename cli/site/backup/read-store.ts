@@ -5,22 +5,15 @@ import { appendFile, writeFile } from 'node:fs/promises';
 import { status } from '@grpc/grpc-js';
 import { SettingsError } from '../../../client/settings-error.js';
 import { pendingRestoreFolder } from '../../../services/provisioner/config.js';
+import type { SnapshotSink } from '../../../services/provisioner/offline/export.js';
 import {
-  hasKeyedJournal,
-  openKeyedJournal,
-} from '../../../services/provisioner/store/local/keyed-journal.js';
-import {
-  hasEmbeddedLog,
-  LogInUseError,
-  openExistingStore,
-} from '../../../services/provisioner/store/local/open.js';
-import { PauseFile } from '../../../services/provisioner/store/local/pause-file.js';
-import { openRecordJournal } from '../../../services/provisioner/store/local/record-journal.js';
-import { Database } from '../../../services/provisioner/store/postgres/database.js';
-import { exportDatabase, exportEmbedded } from '../../../services/provisioner/store/snapshot/export.js';
-import type { SnapshotSink } from '../../../services/provisioner/store/snapshot/format.js';
+  exportFromDatabase,
+  exportFromDataDir,
+  hasStore,
+} from '../../../services/provisioner/offline/export.js';
 import { messageOf } from '../../../shared/errors.js';
 import { RpcError } from '../../../shared/grpc/errors.js';
+import { isWithin } from '../../../shared/model/file-rules.js';
 import { CommandError, exitCodes } from '../../command-error.js';
 import { withProvisioner } from '../../connection/connect.js';
 import { toCommandError } from '../../connection/failure.js';
@@ -30,7 +23,6 @@ import { contextOf } from '../context.js';
 import { layoutOf, siteFile } from '../files.js';
 import { readSettings } from '../settings.js';
 import { exportStore } from './export-store.js';
-import { isWithin } from './site-contents.js';
 import { storeOf } from './site-store.js';
 
 export interface StoreSource {
@@ -104,33 +96,19 @@ function fromProvisioner(
 async function directly(site: string, terminal: Terminal, sink: SnapshotSink): Promise<StoreSource> {
   const store = storeOf(site, terminal);
   const { url, dataDir } = store;
-  if (url !== undefined) {
-    const database = await Database.create(url, store.site);
-    await exportDatabase(database, sink).finally(() => database.close());
-    return { from: `PostgreSQL at ${database.address}`, leftOut: [] };
-  }
+  if (url !== undefined)
+    return { from: `PostgreSQL at ${await exportFromDatabase(url, store.site, sink)}`, leftOut: [] };
   if (layoutOf(site) === 'compose') throw new Error('it is on a volume. Run "docker compose up -d" first.');
   const isAbsent =
-    isWithin(site, dataDir) && ![dataDir, siteFile(site, pendingRestoreFolder)].some(existsSync);
-  if (!isAbsent && !hasEmbeddedLog(dataDir) && !hasKeyedJournal(dataDir))
+    isWithin(dataDir, site) && ![dataDir, siteFile(site, pendingRestoreFolder)].some(existsSync);
+  if (!isAbsent && !hasStore(dataDir))
     throw new Error(`${dataDir} has no store that this user can read. Start the provisioner first.`);
-  const leftOut: string[] = [];
-  // The journals are only appended to or replaced, so they can be read without the log's lock.
-  const log = await openExistingStore(store).catch((error: unknown) => {
-    const why = error instanceof LogInUseError ? 'the running provisioner has locked them' : messageOf(error);
-    leftOut.push(
-      isAbsent
-        ? `THE STORE: ${dataDir} does not exist, as in a site that has never run`
-        : `the events: ${why}`,
-    );
-    return undefined;
-  });
-  try {
-    const records = await openRecordJournal(dataDir, store.log);
-    const keyed = await openKeyedJournal(dataDir, store.log);
-    await exportEmbedded({ log, records, keyed, pause: new PauseFile(dataDir) }, sink);
-    return { from: dataDir, leftOut, isAbsent };
-  } finally {
-    await log?.close();
-  }
+  const { whyNoEvents } = await exportFromDataDir(store, sink);
+  if (isAbsent)
+    return {
+      from: dataDir,
+      leftOut: [`THE STORE: ${dataDir} does not exist, as in a site that has never run`],
+      isAbsent,
+    };
+  return { from: dataDir, leftOut: whyNoEvents === undefined ? [] : [`the events: ${whyNoEvents}`] };
 }

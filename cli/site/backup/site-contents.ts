@@ -1,12 +1,12 @@
 // Decides which files of a site's directory a backup holds, and describes those that it lacks.
 
 import { existsSync, lstatSync, readdirSync, readlinkSync, realpathSync, statSync } from 'node:fs';
-import { basename, dirname, join, relative } from 'node:path';
+import { basename, dirname, join, relative, resolve } from 'node:path';
 import { pendingRestoreFolder } from '../../../services/provisioner/config.js';
-import { ProfileFiles, readBounded } from '../../../services/provisioner/configuration/profiles/files.js';
-import { loadProfiles } from '../../../services/provisioner/configuration/profiles/load.js';
-import { storeFiles } from '../../../services/provisioner/store/snapshot/replace-data-dir.js';
+import { loadProfiles, ProfileFiles, readBounded } from '../../../services/provisioner/offline/profiles.js';
+import { storeFiles } from '../../../services/provisioner/offline/restore.js';
 import { ignoreErrors } from '../../../shared/errors.js';
+import { isWithin } from '../../../shared/model/file-rules.js';
 import { splitWords } from '../../../shared/process/shell-words.js';
 import { authorityFiles } from '../certs/authorities.js';
 import { certificateFiles } from '../certs/development.js';
@@ -23,10 +23,6 @@ export interface SiteContents {
   readonly files: string[];
   readonly directories: string[];
   readonly leftOut: string[];
-}
-
-export function isWithin(directory: string, path: string): boolean {
-  return relative(directory, path).split('/')[0] !== '..';
 }
 
 /** A site cannot be restored without these, so a link in place of one is followed. */
@@ -66,7 +62,7 @@ export async function listSite(site: string): Promise<SiteContents> {
     if (!stats.isSymbolicLink()) return 'not a regular file';
     const target = ignoreErrors(() => statSync(path));
     if (target?.isDirectory() && standard.includes(path)) return undefined;
-    if (target?.isFile() && (standard.includes(path) || isWithin(realpathSync(site), realpathSync(path))))
+    if (target?.isFile() && (standard.includes(path) || isWithin(realpathSync(path), realpathSync(site))))
       return (await isArchive(path)) ? 'an earlier backup' : undefined;
     return `a symbolic link, and its target ${readlinkSync(path)}`;
   };
@@ -101,11 +97,11 @@ export function isIncidental(name: string): boolean {
 export async function listOutside(site: string): Promise<string[]> {
   const found = new Set<string>();
   const onHost = (path: string) =>
-    layoutOf(site) === 'compose' && isWithin(systemDirectory, path)
+    layoutOf(site) === 'compose' && isWithin(resolve(path), systemDirectory)
       ? join(site, relative(systemDirectory, path))
       : path;
   const check = (path: string, user: string) => {
-    if (path.startsWith('/') && !isWithin(site, onHost(path)))
+    if (path.startsWith('/') && !isWithin(resolve(onHost(path)), site))
       found.add(`${path}: outside the site, named by ${user}`);
   };
   const provisioner = readSettings(site, 'provisioner');

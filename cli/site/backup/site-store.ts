@@ -1,7 +1,7 @@
 // Locates a site's store from its settings.
 
 import { loadStorageConfig } from '../../../services/provisioner/config.js';
-import type { RestoreTarget } from '../../../services/provisioner/store/snapshot/restore.js';
+import type { RestoreTarget } from '../../../services/provisioner/offline/restore.js';
 import { systemClock } from '../../../shared/async/clock.js';
 import { loggerTo } from '../../../shared/telemetry/logger.js';
 import type { Terminal } from '../../terminal.js';

@@ -4,11 +4,11 @@ import { createPublicKey, hash, type X509Certificate } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { mkdir, mkdtemp, rename, rm } from 'node:fs/promises';
 import { basename, join } from 'node:path';
-import { parsePrivateKey } from '../../../services/provisioner/credentials/certificates/local-signer.js';
 import {
+  parsePrivateKey,
   parseSshAuthority,
   sshPublicKeyOf,
-} from '../../../services/provisioner/credentials/certificates/ssh-authority.js';
+} from '../../../services/provisioner/offline/authorities.js';
 import { messageOf } from '../../../shared/errors.js';
 import { maxFileBytes, readTextFile } from '../../../shared/files/text-file.js';
 import type { Authority } from '../../../shared/gen/slipway/provisioner/v1/authorities.js';

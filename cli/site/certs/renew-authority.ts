@@ -1,7 +1,7 @@
 // Renews a CA under its existing key, so that pins and issued certificates stay valid.
 
 import { createPrivateKey, X509Certificate } from 'node:crypto';
-import { parsePrivateKey } from '../../../services/provisioner/credentials/certificates/local-signer.js';
+import { parsePrivateKey } from '../../../services/provisioner/offline/authorities.js';
 import { isSelfSigned, parseCertificates } from '../../../shared/tls/certificate-chain.js';
 import { keySha256 } from '../../../shared/trust/ca-pin.js';
 import {

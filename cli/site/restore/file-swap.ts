@@ -12,7 +12,7 @@ import {
   statSync,
 } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { syncFolder } from '../../../services/provisioner/store/local/replace-file.js';
+import { syncFolder } from '../../../shared/files/replace-file.js';
 import { copyOwner } from '../../files/write.js';
 
 export class FileSwap {

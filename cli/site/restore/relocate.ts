@@ -2,8 +2,7 @@
 
 import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
-import { ProfileFiles, readBounded } from '../../../services/provisioner/configuration/profiles/files.js';
-import { loadProfiles } from '../../../services/provisioner/configuration/profiles/load.js';
+import { loadProfiles, ProfileFiles, readBounded } from '../../../services/provisioner/offline/profiles.js';
 import { maxFileBytes, readTextFile } from '../../../shared/files/text-file.js';
 import { quoteWord, splitWords } from '../../../shared/process/shell-words.js';
 import { CommandError } from '../../command-error.js';

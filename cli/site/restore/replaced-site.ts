@@ -5,18 +5,19 @@ import { existsSync, lstatSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { pendingRestoreFolder } from '../../../services/provisioner/config.js';
-import { withOldStores } from '../../../services/provisioner/store/snapshot/replace-data-dir.js';
-import type { Entries } from '../../../services/provisioner/store/snapshot/revocations.js';
+import type { Entries } from '../../../services/provisioner/offline/restore.js';
+import { withOldStores } from '../../../services/provisioner/offline/restore.js';
 import { ConfigError } from '../../../shared/config-error.js';
 import { ignoreErrors } from '../../../shared/errors.js';
 import { readTextFile } from '../../../shared/files/text-file.js';
+import { isWithin } from '../../../shared/model/file-rules.js';
 import { parseHostPort } from '../../../shared/net/addresses.js';
 import { defaultPorts, tryNormaliseAddress } from '../../../shared/net/typed-address.js';
 import { compileRoles, defaultRolePatterns } from '../../../shared/tls/roles.js';
 import { maxRevocationListBytes, parseRevocationEntry } from '../../../shared/trust/revoked-tokens.js';
 import { CommandError } from '../../command-error.js';
 import type { Terminal } from '../../terminal.js';
-import { isWithin, listSite } from '../backup/site-contents.js';
+import { listSite } from '../backup/site-contents.js';
 import { storeOf } from '../backup/site-store.js';
 import { rotationsDirectory } from '../ca/rotation.js';
 import { recordCertificate } from '../certs/development.js';
@@ -61,7 +62,7 @@ export function keepRevokedTokens(site: string, staged: string): void {
     (['discovery', 'provisioner'] as const)
       .flatMap((service) => readSettings(directory, service).get('revoked_tokens') ?? [])
       .map((path) =>
-        isWithin(site, path) && !isWithin(staged, path) ? join(directory, path.slice(site.length)) : path,
+        isWithin(path, site) && !isWithin(path, staged) ? join(directory, path.slice(site.length)) : path,
       )
       .concat(siteFile(directory, sitePaths.revokedTokens))
       .filter(existsSync);
@@ -70,7 +71,7 @@ export function keepRevokedTokens(site: string, staged: string): void {
       .split(/[\r\n]+/)
       .map((line) => [parseRevocationEntry(line.replace(/#.*/, '').trim()), line] as const);
   const revoked = new Map(listsOf(site).flatMap(entriesOf));
-  for (const path of listsOf(staged).filter((each) => isWithin(staged, each))) {
+  for (const path of listsOf(staged).filter((each) => isWithin(each, staged))) {
     const listed = new Map(entriesOf(path));
     const added = [...revoked].flatMap(([entry, line]) =>
       entry === undefined || listed.has(entry) ? [] : line,

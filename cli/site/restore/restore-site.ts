@@ -5,14 +5,14 @@ import { chmodSync, existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, writ
 import { join } from 'node:path';
 import { parseDocument } from 'yaml';
 import { pendingRestoreFolder } from '../../../services/provisioner/config.js';
-import { readUrlFile } from '../../../services/provisioner/settings/cluster.js';
-import { readSnapshot } from '../../../services/provisioner/store/snapshot/format.js';
 import {
   loadPendingRestore,
   pendingFiles,
   type Restored,
   type RestoreRequest,
-} from '../../../services/provisioner/store/snapshot/restore.js';
+  readSnapshot,
+  readUrlFile,
+} from '../../../services/provisioner/offline/restore.js';
 import { maxFileBytes, readTextFile } from '../../../shared/files/text-file.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { CommandError, UsageError } from '../../command-error.js';

@@ -23,7 +23,8 @@ import {
 import { join, relative, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { ignoreErrors } from '../../../shared/errors.js';
-import { replaceFile, syncDirectory } from '../../../shared/files/safe-fs.js';
+import { replaceFileSync } from '../../../shared/files/replace-file.js';
+import { syncDirectory } from '../../../shared/files/safe-fs.js';
 import { readOrEmpty } from '../../../shared/files/text-file.js';
 import { tryParseJson } from '../../../shared/json.js';
 
@@ -106,7 +107,7 @@ export class Versions {
     if (!existsSync(this.#path('next'))) return false;
     this.#setLink('previous', this.selected);
     this.clearStarts();
-    replaceFile(this.#path('unproven'), '');
+    replaceFileSync(this.#path('unproven'), '');
     renameSync(this.#path('next'), this.link);
     syncDirectory(this.directory);
     return true;
@@ -123,7 +124,7 @@ export class Versions {
     if (existsSync(this.#path('previous'))) renameSync(this.#path('previous'), this.link);
     else rmSync(this.link);
     for (const name of ['starts', 'unproven']) rmSync(this.#path(name), { force: true });
-    replaceFile(this.#path('abandoned'), version);
+    replaceFileSync(this.#path('abandoned'), version);
   }
 
   /** True if this process is a downloaded version that has never been stable. */

@@ -31,10 +31,11 @@ import {
   withPinnedParent,
   withRegularFile,
 } from '../../../shared/files/safe-fs.js';
+import { isWithin } from '../../../shared/model/file-rules.js';
 import { defaultDirectoryMode, defaultFileMode } from '../../../shared/model/node-files.js';
 import type { Journal, Original, Transaction } from './journal.js';
 import { readOriginal } from './originals.js';
-import { isWithin, lstatIfExists, missingDirectories } from './paths.js';
+import { lstatIfExists, missingDirectories } from './paths.js';
 import type { Targets } from './targets.js';
 
 /** Returns the function that receives the reasons why a file lost some of its metadata. */

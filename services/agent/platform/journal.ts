@@ -5,7 +5,7 @@ import { dirname, join } from 'node:path';
 import { z } from 'zod';
 import { type ManagedServices, storedSettingsSchema } from '../../../shared/agent/state/managed-settings.js';
 import { errorCode, messageOf } from '../../../shared/errors.js';
-import { replaceFile } from '../../../shared/files/safe-fs.js';
+import { replaceFileSync } from '../../../shared/files/replace-file.js';
 import { StartError } from '../../../shared/process/start-error.js';
 
 /** A file as it was before Slipway first replaced it. */
@@ -121,5 +121,5 @@ function ancestors(path: string): string[] {
 
 /** Replaces the journal atomically and durably. */
 export function writeJournal(stateDir: string, journal: Journal): void {
-  replaceFile(journalPath(stateDir), `${JSON.stringify({ format: 1, ...journal }, null, 1)}\n`);
+  replaceFileSync(journalPath(stateDir), `${JSON.stringify({ format: 1, ...journal }, null, 1)}\n`);
 }

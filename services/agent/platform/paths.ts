@@ -1,11 +1,9 @@
-// Resolves and compares paths on the real file system, including paths that do not exist yet.
+// Resolves paths on the real file system, including paths that do not exist yet.
 
 import { accessSync, constants, lstatSync, readlinkSync, type Stats, statSync } from 'node:fs';
 import { dirname, isAbsolute, join } from 'node:path';
 import { errorCode, messageOf } from '../../../shared/errors.js';
 import { assertWritableFolder } from '../../../shared/files/writable.js';
-
-export { isWithin } from '../../../shared/model/file-rules.js';
 
 /** The kernel's limit. */
 const maxLinks = 40;

@@ -3,11 +3,13 @@
 import { readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { messageOf } from '../../../shared/errors.js';
-import { replaceFile, withRegularFile } from '../../../shared/files/safe-fs.js';
+import { replaceFileSync } from '../../../shared/files/replace-file.js';
+import { withRegularFile } from '../../../shared/files/safe-fs.js';
 import { readOrEmpty } from '../../../shared/files/text-file.js';
+import { isWithin } from '../../../shared/model/file-rules.js';
 import { lastBytes } from './hook-output.js';
 import { readJournal } from './journal.js';
-import { isWithin, lstatIfExists } from './paths.js';
+import { lstatIfExists } from './paths.js';
 import { resolvableDirectories } from './write-policy.js';
 
 interface Settings {
@@ -43,7 +45,7 @@ export function withholdOutput(
     const isPrivate = (each: string) => mayRead(settings, service, each) || quotesFile(failure, each);
     if (!failure.includes('PRIVATE KEY-----') && ![...installed, ...attempted].some(isPrivate))
       return undefined;
-    replaceFile(
+    replaceFileSync(
       path,
       lastBytes(`${readOrEmpty(path)}${new Date(now).toISOString()} ${failure}\n`, maxLogBytes),
     );

@@ -6,7 +6,8 @@
 
 import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { replaceFile, syncDirectory } from '../../../shared/files/safe-fs.js';
+import { replaceFileSync } from '../../../shared/files/replace-file.js';
+import { syncDirectory } from '../../../shared/files/safe-fs.js';
 import { readOrEmpty } from '../../../shared/files/text-file.js';
 
 /** The state of hooks.activate, as read by an agent process that did not start the hook. */
@@ -35,7 +36,7 @@ export class ProgressFile {
 
   /** Creates the file, or resets it if the hook has not started. It never ceases to exist in between. */
   begin(): void {
-    replaceFile(this.path, `${kernelBootId()}\n`);
+    replaceFileSync(this.path, `${kernelBootId()}\n`);
   }
 
   remove(): void {

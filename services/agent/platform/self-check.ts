@@ -9,8 +9,9 @@ import type { ManifestFile } from '../../../shared/agent/state/node-state.js';
 import { enablesProvisioning, parseSettings } from '../../../shared/agent/state/settings.js';
 import { errorCode, messageOf } from '../../../shared/errors.js';
 import { decodeText } from '../../../shared/files/text-file.js';
+import { isWithin } from '../../../shared/model/file-rules.js';
 import type { Identity } from '../../../shared/model/identity.js';
-import { canonicalPath, isWithin } from './paths.js';
+import { canonicalPath } from './paths.js';
 
 export interface SelfCheckOptions {
   readonly identity: Identity;

@@ -1,7 +1,7 @@
 // A service from the agent's settings: hooks that run only if a file below its paths changes.
 
+import { isWithin } from '../../../shared/model/file-rules.js';
 import { Hooks, type HooksOptions } from './hooks.js';
-import { isWithin } from './paths.js';
 import { ProgressFile } from './progress-file.js';
 import { resolvableDirectories } from './write-policy.js';
 

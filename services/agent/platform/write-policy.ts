@@ -1,6 +1,7 @@
 // Decides which paths a configuration may write to.
 
-import { canonicalPath, isWithin } from './paths.js';
+import { isWithin } from '../../../shared/model/file-rules.js';
+import { canonicalPath } from './paths.js';
 
 export interface Directories {
   readonly config_dir: string;

@@ -4,7 +4,7 @@ import { X509Certificate } from 'node:crypto';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { errorCode, messageOf } from '../../errors.js';
-import { replaceFile } from '../../files/safe-fs.js';
+import { replaceFileSync } from '../../files/replace-file.js';
 import { maxFileBytes, readTextFile } from '../../files/text-file.js';
 import { StartError } from '../../process/start-error.js';
 
@@ -46,7 +46,7 @@ export function readStatedTrust(stateDir: string): StatedTrust | undefined {
 
 /** Replaces the file durably. @throws file system errors */
 export function writeStatedTrust(stateDir: string, { number, cas, history }: StatedTrust): void {
-  replaceFile(
+  replaceFileSync(
     join(stateDir, fileName),
     `${JSON.stringify({ format: 1, number, cas: cas.map(String), history })}\n`,
   );

@@ -4,7 +4,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { findImportProblems } from './rules.js';
 
-const paths = ['cli', 'services', 'shared']
+const paths = ['cli', 'client', 'packaging', 'services', 'shared']
   .flatMap((root) => readdirSync(root, { recursive: true, encoding: 'utf8' }).map((name) => join(root, name)))
   .filter((path) => /\.tsx?$/.test(path))
   .sort();

@@ -57,7 +57,13 @@ describe('boundaries', () => {
     ['services/s/a/x.ts', '../../../shared/x'],
     ['services/s/x.test.ts', '../../test/support/x'],
     ['shared/x.test.ts', '../test/support/x'],
-    ['cli/x.ts', '../services/s/x'],
+    ['cli/x.ts', '../services/s/config'],
+    ['cli/x.ts', '../services/s/program'],
+    ['cli/x.ts', '../services/s/offline/x'],
+    ['cli/x.ts', '../client/x'],
+    ['cli/commands/a/x.ts', './y'],
+    ['cli/commands/a/x.ts', '../../site/x'],
+    ['cli/command-table.ts', './commands/a/x'],
   ])('allows %s to import %s', (path, module) => {
     expect(problemsIn({ [path]: importing(module) })).toEqual([]);
   });
@@ -69,7 +75,26 @@ describe('boundaries', () => {
     ['services/s/x.test.ts', '../../test/e2e/x'],
     ['services/s/x.test.ts', '../s2/x'],
     ['shared/a/x.ts', '../../services/s/x'],
+    ['services/s/x.ts', '../s2/offline/x'],
+    ['cli/x.ts', '../services/s/x'],
+    ['cli/x.ts', '../services/s/store/config'],
+    ['cli/x.test.ts', '../services/s/x'],
+    ['cli/x.ts', '../test/support/x'],
+    ['packaging/x.ts', '../services/s/x'],
+    ['client/x.ts', '../cli/x'],
+    ['client/x.ts', '../services/s/config'],
   ])('forbids %s to import %s', (path, module) => {
     expect(problemsIn({ [path]: importing(module) })).toEqual([expect.stringContaining('may import only')]);
+  });
+
+  it.each([
+    ['cli/commands/ca/x.ts', '../certs/x'],
+    ['cli/commands/cab/x.ts', '../ca/x'],
+    ['cli/site/x.ts', '../commands/a/x'],
+    ['cli/confirm.ts', './commands/a/x'],
+  ])('forbids %s to import the command %s', (path, module) => {
+    expect(problemsIn({ [path]: importing(module) })).toEqual([
+      expect.stringContaining('belongs to a command'),
+    ]);
   });
 });

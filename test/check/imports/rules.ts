@@ -16,7 +16,7 @@ interface Import {
 export function findImportProblems(sources: ReadonlyMap<string, string>): string[] {
   const imports = [...sources].flatMap(([path, text]) => parseImports(path, text));
   return [
-    ...imports.flatMap(checkBoundary),
+    ...imports.flatMap((each) => checkBoundary(each) ?? checkServiceEntry(each) ?? checkCommand(each) ?? []),
     ...findFolderCycles(imports.filter(({ from }) => !isTest(from))),
   ];
 }
@@ -32,13 +32,39 @@ function parseImports(from: string, text: string): Import[] {
   }));
 }
 
-/** A service or the client imports only itself and shared/, and shared/ only itself. Their tests may also use test/support/. */
-function checkBoundary({ from, to }: Import): string[] {
-  const owner = /^(?:services\/[^/]+|client|shared)\//.exec(from)?.[0];
-  if (owner === undefined) return [];
-  const allowed = [...new Set([owner, 'shared/']), ...(isTest(from) ? ['test/support/'] : [])];
-  if (allowed.some((folder) => to.startsWith(folder))) return [];
-  return [`${from} imports ${to}, but may import only from ${allowed.join(', ')}`];
+/** The folders that each top-level folder may import, besides itself and shared/. Each service counts as one. */
+const dependencies: Readonly<Record<string, readonly string[]>> = {
+  'cli/': ['client/', 'services/'],
+  'packaging/': ['cli/', 'services/'],
+};
+
+/** Keeps each top-level folder to its {@link dependencies}. Tests may also use test/support/. */
+function checkBoundary({ from, to }: Import): string | undefined {
+  const owner = /^(?:services\/)?[^/]+\//.exec(from)?.[0] ?? '';
+  const allowed = [...new Set([owner, 'shared/']), ...(dependencies[owner] ?? [])];
+  if (isTest(from)) allowed.push('test/support/');
+  if (allowed.some((folder) => to.startsWith(folder))) return undefined;
+  return `${from} imports ${to}, but may import only from ${allowed.join(', ')}`;
+}
+
+/** The parts of a service that code outside it may import. */
+const serviceEntries = ['config.ts', 'program.ts', 'offline/'];
+
+function checkServiceEntry({ from, to }: Import): string | undefined {
+  const service = /^services\/[^/]+\//.exec(to)?.[0];
+  if (service === undefined || from.startsWith(service)) return undefined;
+  if (serviceEntries.some((entry) => to.startsWith(service + entry))) return undefined;
+  return `${from} imports ${to}, but may import only ${serviceEntries.join(', ')} of a service`;
+}
+
+/** The files that load the commands. */
+const dispatchers = ['cli/main.ts', 'cli/slipway.ts', 'cli/command-table.ts'];
+
+/** A command's folder is private, so neither another command nor a library may import it. */
+function checkCommand({ from, to }: Import): string | undefined {
+  const command = /^cli\/commands\/[^/]+\/?/.exec(to)?.[0];
+  if (command === undefined || from.startsWith(command) || dispatchers.includes(from)) return undefined;
+  return `${from} imports ${to}, which belongs to a command; move the shared code out of cli/commands/`;
 }
 
 /** For each file or folder, the siblings that it imports, each with one import as an example. */

@@ -5,7 +5,7 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { z } from 'zod';
 import type { Clock, Timer } from '../../../../shared/async/clock.js';
-import { writeAndRename } from '../../../../shared/files/write-and-rename.js';
+import { replaceFile } from '../../../../shared/files/replace-file.js';
 import type { EventLogReader } from '../../model/log-reader.js';
 
 /** A lower bound on how far a log has been written. */
@@ -63,6 +63,9 @@ export class HighWaterMarkWriter {
 
   async #write(): Promise<void> {
     const { logId, last } = this.#log;
-    await writeAndRename(this.#path, `${JSON.stringify({ log_id: logId, last })}\n`);
+    await replaceFile(this.#path, `${JSON.stringify({ log_id: logId, last })}\n`, {
+      mode: 0o666,
+      isDurable: false,
+    });
   }
 }

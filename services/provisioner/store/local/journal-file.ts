@@ -1,11 +1,11 @@
 // An append-only file that can be rewritten atomically. Each line is a CRC-32 in hex, a space and a JSON entry.
 
 import { createReadStream } from 'node:fs';
-import { type FileHandle, open, rename, rm } from 'node:fs/promises';
+import { type FileHandle, open } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { crc32 } from 'node:zlib';
 import { errorCode } from '../../../../shared/errors.js';
-import { syncFolder } from './replace-file.js';
+import { syncFolder, withStagedFile } from '../../../../shared/files/replace-file.js';
 
 const checksumLength = 8;
 /** Lines are serialised in chunks, so that a large write does not block the event loop. */
@@ -60,21 +60,14 @@ export class JournalFile<Entry> {
 
   /** Creates or replaces the file. A crash or a failure leaves either the old content or the new one. */
   async rewrite(entries: readonly Entry[]): Promise<void> {
-    const staged = `${this.path}.new`;
-    const file = await open(staged, 'w', 0o600);
-    try {
+    await withStagedFile(this.path, { mode: 0o600 }, async (file, commit) => {
       const bytes = await writeLines(file, 0, entries);
-      await rename(staged, this.path);
+      await commit();
       this.bytes = bytes;
       this.lines = entries.length;
       // Until the folder is synced, a crash can undo the rename, and any later append with it.
       this.needsRewrite = true;
-    } catch (error) {
-      await rm(staged, { force: true });
-      throw error;
-    } finally {
-      await file.close();
-    }
+    });
     await syncFolder(dirname(this.path));
     this.needsRewrite = false;
   }

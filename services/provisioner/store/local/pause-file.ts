@@ -4,9 +4,9 @@
 import { readFile, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { errorCode, messageOf } from '../../../../shared/errors.js';
+import { replaceFile, syncFolder } from '../../../../shared/files/replace-file.js';
 import { StartError } from '../../../../shared/process/start-error.js';
 import type { PauseRecord, PauseStore } from '../pause-store.js';
-import { replaceFile, syncFolder } from './replace-file.js';
 
 const fileName = 'paused.json';
 
@@ -37,7 +37,7 @@ export class PauseFile implements PauseStore {
   }
 
   async save(record: PauseRecord): Promise<void> {
-    await replaceFile(this.#path, `${JSON.stringify(record)}\n`);
+    await replaceFile(this.#path, `${JSON.stringify(record)}\n`, { mode: 0o644, createsFolder: true });
   }
 
   async clear(): Promise<void> {

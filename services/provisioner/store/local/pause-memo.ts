@@ -4,8 +4,8 @@ import { readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { z } from 'zod';
+import { replaceFile } from '../../../../shared/files/replace-file.js';
 import type { PauseRecord } from '../pause-store.js';
-import { replaceFile } from './replace-file.js';
 
 export interface SeenPause {
   readonly record: PauseRecord;
@@ -48,6 +48,10 @@ export class PauseMemo {
     if (isDeepStrictEqual(seen, this.#seen)) return;
     this.#seen = seen;
     const text = seen && `${JSON.stringify({ site: this.#site, log_id: seen.logId, pause: seen.record })}\n`;
-    await (text === undefined ? rm(this.#path) : replaceFile(this.#path, text)).catch(() => {});
+    const writing =
+      text === undefined
+        ? rm(this.#path)
+        : replaceFile(this.#path, text, { mode: 0o644, createsFolder: true });
+    await writing.catch(() => {});
   }
 }

@@ -4,11 +4,11 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { errorCode, messageOf } from '../../../../shared/errors.js';
+import { replaceFile } from '../../../../shared/files/replace-file.js';
 import { StartError } from '../../../../shared/process/start-error.js';
 import type { WebhookCursor } from '../../model/webhook.js';
 import { StoreError } from '../log-store.js';
 import type { ClaimedCursor, WebhookStore } from '../webhook-store.js';
-import { replaceFile } from './replace-file.js';
 
 const count = z.int().min(0);
 const cursorSchema = z.object({
@@ -72,9 +72,11 @@ export class WebhookFile implements WebhookStore {
     const write = async () => {
       this.#queued = undefined;
       const content = JSON.stringify({ format: 1, cursors: Object.fromEntries(cursors) });
-      await replaceFile(this.#path, `${content}\n`).catch((cause: unknown) => {
-        throw new StoreError(`cannot write ${this.#path}: ${messageOf(cause)}`, { cause });
-      });
+      await replaceFile(this.#path, `${content}\n`, { mode: 0o644, createsFolder: true }).catch(
+        (cause: unknown) => {
+          throw new StoreError(`cannot write ${this.#path}: ${messageOf(cause)}`, { cause });
+        },
+      );
     };
     this.#queued ??= this.#writing.then(write, write);
     this.#writing = this.#queued;

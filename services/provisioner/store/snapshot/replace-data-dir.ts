@@ -3,6 +3,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { chown, mkdir, readdir, rename, rm, rmdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
+import { replaceFile, syncFolder } from '../../../../shared/files/replace-file.js';
 import { StartError } from '../../../../shared/process/start-error.js';
 import { allPartitions } from '../../model/partition.js';
 import { createKeyedJournal, salvageKeyedJournal } from '../local/keyed-journal.js';
@@ -12,7 +13,6 @@ import { LogInUseError, type OpenOptions, openExistingStore } from '../local/ope
 import { format } from '../local/origin.js';
 import { PauseFile } from '../local/pause-file.js';
 import { createRecordJournal, openRecordJournal } from '../local/record-journal.js';
-import { replaceFile, syncFolder } from '../local/replace-file.js';
 import type { ImportSource } from '../postgres/import.js';
 import { toLogRecord } from '../record.js';
 import { type Entries, revocationsIn } from './revocations.js';
@@ -75,7 +75,7 @@ export async function buildStores(
     await createRecordJournal(folder, source.records);
     await createLog(join(folder, 'events'), site, source.log);
     if (source.pause !== undefined) await new PauseFile(folder).save(source.pause);
-    await replaceFile(join(folder, restoreMarker), id);
+    await replaceFile(join(folder, restoreMarker), id, { mode: 0o644 });
     // Root may restore for a provisioner that runs as the owner of data_dir.
     const { uid, gid } = await stat(dataDir);
     if (process.geteuid?.() === 0)

@@ -1,20 +1,20 @@
 // Checks a configuration the way the agent does at start, without changing anything.
 
 import { existsSync, statSync } from 'node:fs';
-import { readStatedTrust } from '../../shared/agent/site-ca/stated-trust.js';
-import type { ConfigSource } from '../../shared/config/load.js';
-import { ConfigError } from '../../shared/config-error.js';
-import type { Identity } from '../../shared/model/identity.js';
-import { findProcessProblems } from '../../shared/process/preflight.js';
-import { StartError } from '../../shared/process/start-error.js';
-import { type AgentConfig, defaultListen, loadAgentConfig } from './config.js';
-import { readNodeKey, readState } from './control/state-dir.js';
-import { type Credentials, readCredentials } from './credentials.js';
-import { defaultIdentity, readMachineNames } from './identity.js';
-import { readCustomFacts } from './platform/custom-facts.js';
-import { readJournal } from './platform/journal.js';
-import { findDirectoryProblem } from './platform/paths.js';
-import { WritePolicy } from './platform/write-policy.js';
+import { readStatedTrust } from '../../../shared/agent/site-ca/stated-trust.js';
+import type { ConfigSource } from '../../../shared/config/load.js';
+import { ConfigError } from '../../../shared/config-error.js';
+import type { Identity } from '../../../shared/model/identity.js';
+import { findProcessProblems } from '../../../shared/process/preflight.js';
+import { StartError } from '../../../shared/process/start-error.js';
+import { type AgentConfig, defaultListen, loadAgentConfig } from '../config.js';
+import { readNodeKey, readState } from '../control/state-dir.js';
+import { type Credentials, readCredentials } from '../credentials.js';
+import { defaultIdentity, readMachineNames } from '../identity.js';
+import { readCustomFacts } from '../platform/custom-facts.js';
+import { readJournal } from '../platform/journal.js';
+import { findDirectoryProblem } from '../platform/paths.js';
+import { WritePolicy } from '../platform/write-policy.js';
 
 /** @throws ConfigError */
 export async function checkAgent(source: ConfigSource, warn: (warning: string) => void): Promise<void> {

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { toTestHelperResponse } from '../../../services/provisioner/api/convert-dry-run.js';
-import { helperReply } from '../../../test/support/fakes/fake-helper.js';
-import { plainView } from '../../../test/support/views.js';
-import { helperLines } from './lines.js';
+import { helperLines } from '../../cli/commands/helper/lines.js';
+import { toTestHelperResponse } from '../../services/provisioner/api/convert-dry-run.js';
+import { helperReply } from '../support/fakes/fake-helper.js';
+import { plainView } from '../support/views.js';
 
 test('lists files without their content', () => {
   const reply = helperReply({

@@ -1,0 +1,44 @@
+// Validates a configuration, and the files that it names, with the service's own startup code.
+
+import { systemClock } from '../../../shared/async/clock.js';
+import type { ConfigSource } from '../../../shared/config/load.js';
+import { ConfigError, type Problem } from '../../../shared/config-error.js';
+import { finishCheck, warningsTo } from '../../../shared/process/config-check.js';
+import { loadProvisionerConfig } from '../config.js';
+import { findCommandProblem } from '../configuration/helper/command.js';
+import { ProfileFiles } from '../configuration/profiles/files.js';
+import { loadProfiles } from '../configuration/profiles/load.js';
+import { type SiteFeatures, siteFeatures } from '../configuration/profiles/warnings.js';
+import { tracingEndpoint } from '../monitoring/tracing/open-tracer.js';
+import { openTrust } from '../startup/trust.js';
+import { findDataDirProblem } from '../store/local/data-dir.js';
+
+/** @throws ConfigError listing every problem */
+export async function checkProvisioner(source: ConfigSource, warn: (warning: string) => void): Promise<void> {
+  const { config, warnings } = loadProvisionerConfig(source);
+  for (const warning of warnings) warn(warning);
+  const log = warningsTo('provisioner', warn);
+  const message = findDataDirProblem(config.data_dir, { isEmbedded: config.member === undefined });
+  const problems = message === undefined ? [] : [{ path: 'data_dir', message }];
+  if (config.profiles !== undefined)
+    problems.push(...(await checkProfiles(config.profiles, siteFeatures(config), warn)));
+  const opening = openTrust(config, { clock: systemClock, log, strict: true });
+  await finishCheck('provisioner', opening, config, problems, warn);
+  tracingEndpoint(source.env, log);
+  const problem = config.helper && (await findCommandProblem(config.helper, source.env.PATH));
+  if (problem !== undefined) warn(`${problem}; runs will fail until it can be started`);
+}
+
+async function checkProfiles(
+  path: string,
+  features: SiteFeatures,
+  warn: (warning: string) => void,
+): Promise<Problem[]> {
+  try {
+    for (const warning of (await loadProfiles(new ProfileFiles(path), features)).warnings) warn(warning);
+    return [];
+  } catch (error) {
+    if (!(error instanceof ConfigError)) throw error;
+    return error.problems.map(({ message }) => ({ path: 'profiles', message }));
+  }
+}

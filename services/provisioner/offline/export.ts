@@ -1,0 +1,52 @@
+// Exports a store without the provisioner's API.
+
+import { messageOf } from '../../../shared/errors.js';
+import { hasKeyedJournal, openKeyedJournal } from '../store/local/keyed-journal.js';
+import { hasEmbeddedLog, LogInUseError, openExistingStore } from '../store/local/open.js';
+import { PauseFile } from '../store/local/pause-file.js';
+import { openRecordJournal } from '../store/local/record-journal.js';
+import { Database } from '../store/postgres/database.js';
+import { exportDatabase, exportEmbedded } from '../store/snapshot/export.js';
+import type { SnapshotSink } from '../store/snapshot/format.js';
+import type { RestoreTarget } from '../store/snapshot/restore.js';
+
+export type { SnapshotSink };
+
+/** Exports a site's schema, and returns the address of its server. */
+export async function exportFromDatabase(
+  url: NonNullable<RestoreTarget['url']>,
+  site: string,
+  sink: SnapshotSink,
+): Promise<string> {
+  const database = await Database.create(url, site);
+  await exportDatabase(database, sink).finally(() => database.close());
+  return database.address;
+}
+
+/** Returns true if the directory has a store that this user can read. */
+export function hasStore(dataDir: string): boolean {
+  return hasEmbeddedLog(dataDir) || hasKeyedJournal(dataDir);
+}
+
+/** Exports data_dir. If the event log cannot be opened, it exports the rest and returns the cause. */
+export async function exportFromDataDir(
+  store: RestoreTarget,
+  sink: SnapshotSink,
+): Promise<{ readonly whyNoEvents: string | undefined }> {
+  const { dataDir } = store;
+  let whyNoEvents: string | undefined;
+  const log = await openExistingStore(store).catch((error: unknown) => {
+    whyNoEvents =
+      error instanceof LogInUseError ? 'the running provisioner has locked them' : messageOf(error);
+    return undefined;
+  });
+  try {
+    // The journals are only appended to or replaced, so they can be read without the log's lock.
+    const records = await openRecordJournal(dataDir, store.log);
+    const keyed = await openKeyedJournal(dataDir, store.log);
+    await exportEmbedded({ log, records, keyed, pause: new PauseFile(dataDir) }, sink);
+    return { whyNoEvents };
+  } finally {
+    await log?.close();
+  }
+}
