@@ -2,7 +2,7 @@
 
 import { join } from 'node:path';
 import { writeAtomically } from '../files/write.js';
-import { authorityFiles, createAuthorities } from '../site/certs/authorities.js';
+import { authoritySettings, createAuthorities } from '../site/certs/authorities.js';
 
 /** A simulated node's role depends on the last digit of its number. */
 const profiles = `profiles:
@@ -34,8 +34,7 @@ export async function writeProfiles(directory: string): Promise<Record<string, u
   const path = join(directory, 'profiles.yaml');
   await writeAtomically({ path, text: profiles, isPrivate: false }, true);
   await writeWebTemplate(directory, 'TLSv1.2 TLSv1.3');
-  const certificates = Object.entries(authorityFiles).map(([key, name]) => [key, join(directory, name)]);
-  return { profiles: path, certificates: Object.fromEntries(certificates) };
+  return { profiles: path, certificates: authoritySettings(directory) };
 }
 
 /** Changes one file of the profile `web`. */

@@ -1,13 +1,14 @@
 // Saves the operator's context for a new site.
 
-import { basename, join } from 'node:path';
+import { basename } from 'node:path';
 import { type Context, Contexts, type Environment, isContextName } from '../../client/contexts.js';
 import { SettingsError } from '../../client/settings-error.js';
 import { formatHostPort } from '../../shared/net/addresses.js';
 import { CommandError } from '../command-error.js';
 import { saveContext } from '../connection/context-store.js';
-import { layoutOf, siteFile } from './files.js';
-import { ports, type SiteNetwork, siteNetwork, sitePaths } from './layout.js';
+import { sitePaths } from './file-table.js';
+import { layoutOf, siteFile } from './layout.js';
+import { ports, type SiteNetwork, siteNetwork } from './network.js';
 import { readPublishedPorts } from './runtime/compose.js';
 import { readSettings } from './settings.js';
 
@@ -19,13 +20,12 @@ export type SavedContext =
 
 /** @param directory the site's absolute path */
 export function operatorContext(directory: string, { localHost }: SiteNetwork): SiteContext {
-  const file = (name: string) => siteFile(directory, join(sitePaths.certificates, name));
   return {
     provisioner: formatHostPort(localHost, ports.provisioner),
     discovery: formatHostPort(localHost, ports.discovery),
-    tls_cert: file('operator.pem'),
-    tls_key: file('operator-key.pem'),
-    tls_ca: file('ca.pem'),
+    tls_cert: siteFile(directory, sitePaths.operatorCert),
+    tls_key: siteFile(directory, sitePaths.operatorKey),
+    tls_ca: siteFile(directory, sitePaths.siteCa),
   };
 }
 

@@ -10,8 +10,8 @@ import { maxFileBytes, readTextFile } from '../../shared/files/text-file.js';
 import { printable } from '../../shared/telemetry/printable.js';
 import { UsageError } from '../command-error.js';
 import type { Terminal } from '../terminal.js';
-import { isSite, layoutOf, siteFile } from './files.js';
-import { sitePaths, systemDirectory } from './layout.js';
+import { sitePaths } from './file-table.js';
+import { isSite, layoutOf, siteFile, systemDirectory } from './layout.js';
 
 export interface SiteChoice {
   readonly site?: string;

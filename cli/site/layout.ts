@@ -1,74 +1,48 @@
-// File names and network addresses of a site created by `slipway init`.
+// Locates a site's files. A compose site sorts them into one directory for each mount, so that a container sees only
+// its own keys. Mounts of single files would not show a file that was replaced.
 
-import { isIPv6 } from 'node:net';
-import { formatHostPort, parseIp } from '../../shared/net/addresses.js';
-import type { Host } from './hosts.js';
+import { existsSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import { siteDirectories, siteFiles, sitePaths } from './file-table.js';
 
-/** Paths relative to the site directory. */
-export const sitePaths = {
-  certificates: 'certs',
-  signingKey: 'site.seed',
-  publicKey: 'site.public',
-  secret: 'provisioning.secret',
-  digestKey: 'digest.key',
-  token: 'provisioning.jwt',
-  revokedTokens: 'revoked-tokens.txt',
-  discovery: 'discovery.yaml',
-  provisioner: 'provisioner.yaml',
-  agent: 'agent.yaml',
-  helper: 'helper.sh',
-  userData: 'cloud-init.yaml',
-} as const;
+export type SiteLayout = 'flat' | 'compose';
 
-/** Never replaced, so unlike the {@link sitePaths} it may exist before `init` runs. */
-export const profilesFile = 'profiles.yaml';
+/** The directories of a compose site. Both containers mount `public`. */
+export const mounts = ['public', 'discovery', 'provisioner'] as const;
 
-/** Like the profiles, it is never replaced. */
-export const caStatementsFile = 'ca-statements.json';
+/** A directory that has no site yet counts as flat. */
+export function layoutOf(directory: string): SiteLayout {
+  const has = (name: string) => existsSync(join(directory, name));
+  return mounts.every(has) && !has(sitePaths.provisioner) ? 'compose' : 'flat';
+}
 
-/** The directory in certs/ with the public certificates of colleagues, and those whose key was replaced. */
-export const issuedDirectory = 'operators';
+/**
+ * Returns a file's path relative to the site. A file that is not in the table belongs to the provisioner, unless it is in
+ * one of the {@link siteDirectories}.
+ *
+ * @param name the file's path in a flat site, such as `certs/ca.pem`
+ */
+export function placeOf(name: string, layout: SiteLayout): string {
+  if (layout === 'flat') return name;
+  const reader = siteFiles.find(({ path }) => path === name)?.reader;
+  if (reader === 'host') return name;
+  if (reader !== undefined) return join(reader === 'both' ? 'public' : reader, basename(name));
+  const isUnmounted = Object.values(siteDirectories).some((directory) => directory === name.split('/')[0]);
+  return isUnmounted ? name : join('provisioner', name);
+}
 
-/** The directory from which the systemd units read their settings. */
+/** Returns the path of a site's file. @param name as for {@link placeOf} */
+export function siteFile(directory: string, name: string, layout: SiteLayout = layoutOf(directory)): string {
+  return join(directory, placeOf(name, layout));
+}
+
+/** Returns true if the directory has a provisioner's settings, in either layout. */
+export function isSite(directory: string): boolean {
+  return existsSync(siteFile(directory, sitePaths.provisioner));
+}
+
+/** The directory from which the systemd units and the containers read their settings. */
 export const systemDirectory = '/etc/slipway';
 
-/** The default ports of the services. */
-export const ports = { reports: 7410, discovery: 7412, provisioner: 7420, agent: 7430 } as const;
-
-export interface SiteNetwork {
-  /** True if the site serves only this machine. */
-  readonly isLoopback: boolean;
-  /** The `host:port` to which nodes send their reports. */
-  readonly reportAddress: string;
-  /** The IP address on which the services listen. */
-  readonly listenHost: string;
-  /** The IP address at which clients on this machine reach the services. */
-  readonly localHost: string;
-  /** The `node_networks` setting. An empty list admits every address except loopback. */
-  readonly nodeNetworks: readonly string[];
-}
-
-const loopbackNetworks = ['127.0.0.0/8', '::1/128'];
-
-/** Derives the site's addresses from the host at which nodes reach it. */
-export function siteNetwork({ kind, name }: Host): SiteNetwork {
-  const reportAddress = formatHostPort(name, ports.reports);
-  if (parseIp(name)?.range() === 'loopback' || /(^|\.)localhost$/.test(name)) {
-    const localHost = kind === 'IP' ? name : '127.0.0.1';
-    return {
-      isLoopback: true,
-      reportAddress,
-      listenHost: localHost,
-      localHost,
-      nodeNetworks: loopbackNetworks,
-    };
-  }
-  return {
-    isLoopback: false,
-    reportAddress,
-    listenHost: isIPv6(name) ? '::' : '0.0.0.0',
-    localHost: '127.0.0.1',
-    // Many distributions resolve the machine's own name to a loopback address, so a local agent reports from one.
-    nodeNetworks: kind === 'DNS' ? ['0.0.0.0/0', '::/0', ...loopbackNetworks] : [],
-  };
-}
+/** The prefix of the commands' temporary directories. */
+export const stagingPrefix = '.slipway-staging-';

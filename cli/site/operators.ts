@@ -15,10 +15,11 @@ import { keySha256 } from '../../shared/trust/ca-pin.js';
 import { UsageError } from '../command-error.js';
 import { type ConnectionOptions, type Peer, resolveTarget } from '../connection/options.js';
 import type { Terminal } from '../terminal.js';
+import { issuedDirectory } from './certs/development.js';
 import { pathsOf } from './certs/inspect.js';
-import { layoutOf, siteFile } from './files.js';
+import { siteDirectories, sitePaths } from './file-table.js';
 import { findSite, type SiteChoice } from './find.js';
-import { issuedDirectory, sitePaths } from './layout.js';
+import { layoutOf, siteFile } from './layout.js';
 
 export interface Holder {
   readonly name: string;
@@ -54,7 +55,7 @@ export function openSite(directory: string): OperatorSite {
       setting &&
       (layoutOf(directory) === 'flat' ? resolve(dirname(path), setting) : siteFile(directory, name));
     const revoked = locate(settings.revoked_tokens, sitePaths.revokedTokens) ?? [];
-    return { ...settings, revoked, ca: locate(settings.tls.ca, 'certs/ca.pem') };
+    return { ...settings, revoked, ca: locate(settings.tls.ca, sitePaths.siteCa) };
   };
   const [provisioner, discovery] = [read('provisioner'), read('discovery')];
   const rolesOf = ignoreErrors(() => compileRoles({ ...defaultRolePatterns, ...provisioner.tls.roles }));
@@ -62,7 +63,7 @@ export function openSite(directory: string): OperatorSite {
     throw new UsageError(`tls.roles is invalid in ${directory}; run "slipway config check"`);
   return {
     directory,
-    caFile: provisioner.ca ?? siteFile(directory, 'certs/ca.pem'),
+    caFile: provisioner.ca ?? siteFile(directory, sitePaths.siteCa),
     rolesOf,
     revocationFiles: [...new Set([provisioner.revoked, discovery.revoked].flat())],
   };
@@ -105,7 +106,7 @@ export function holdersOf(
   { directory, rolesOf }: Pick<OperatorSite, 'directory' | 'rolesOf'>,
   warn: (text: string) => void,
 ): Holder[] {
-  const certs = join(directory, sitePaths.certificates);
+  const certs = join(directory, siteDirectories.certificates);
   const standard = ['ca', 'discovery', 'provisioner', 'operator', 'viewer'].map(
     (name) => pathsOf(certs, name).certificate,
   );

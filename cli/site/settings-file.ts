@@ -8,8 +8,9 @@ import { provisionerSchema } from '../../services/provisioner/config.js';
 import { path } from '../../shared/config/fields.js';
 import { resolvePaths } from '../../shared/config/paths.js';
 import { CommandError } from '../command-error.js';
-import { placeOf, type SiteLayout } from './files.js';
-import { ports, sitePaths } from './layout.js';
+import { sitePaths } from './file-table.js';
+import { placeOf, type SiteLayout } from './layout.js';
+import { ports } from './network.js';
 
 const schemas = {
   discovery: discoverySchema,

@@ -8,8 +8,8 @@ import { readConfigFile } from '../../shared/config/config-file.js';
 import { resolvePaths } from '../../shared/config/paths.js';
 import { ConfigError } from '../../shared/config-error.js';
 import { UsageError } from '../command-error.js';
-import { siteFile } from './files.js';
-import { sitePaths } from './layout.js';
+import { sitePaths } from './file-table.js';
+import { siteFile } from './layout.js';
 
 const schemas = { discovery: discoverySchema, provisioner: provisionerSchema, agent: agentSchema };
 

@@ -17,16 +17,11 @@ import { gunzipSync, gzipSync } from 'node:zlib';
 import { create, extract } from 'tar';
 import { expect, test, vi } from 'vitest';
 import { readArchive } from '../../cli/site/backup/archive.js';
-import {
-  type CaKind,
-  caKinds,
-  readRotations,
-  rotationSteps,
-  saveRotation,
-} from '../../cli/site/ca/rotation.js';
+import { readRotations, rotationSteps, saveRotation } from '../../cli/site/ca/rotation.js';
 import { createRotation, currentCa, missingWrites } from '../../cli/site/ca/rotation-files.js';
 import { reissueSiteCredentials } from '../../cli/site/certs/renew.js';
-import { siteFile } from '../../cli/site/files.js';
+import { type CaKind, caKinds } from '../../cli/site/file-table.js';
+import { siteFile } from '../../cli/site/layout.js';
 import { describeBackups, siteToBackUp, storesOf } from '../support/backup-suite.js';
 import { newCa } from '../support/ca-statements.js';
 import { snapshot } from '../support/directory-snapshot.js';

@@ -8,7 +8,8 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { freePorts } from '../../cli/demo/launch/ports.js';
-import { authorityFiles, createAuthorities } from '../../cli/site/certs/authorities.js';
+import { createAuthorities } from '../../cli/site/certs/authorities.js';
+import { sitePaths } from '../../cli/site/file-table.js';
 import {
   type OpenOptions,
   openCertificates,
@@ -61,7 +62,7 @@ test('keeps existing CAs, reloads changed files, and keeps the last good CA mean
   expect(await createAuthorities(site, new Date())).toHaveLength(3);
   expect(await createAuthorities(site, new Date())).toEqual([]);
   await createAuthorities(next, new Date(Date.now() - 86_400_000));
-  const { ca_cert, ca_key } = authorityFiles;
+  const { nodeCa: ca_cert, nodeCaKey: ca_key } = sitePaths;
   const { states, issue } = await open({ ca_cert: join(site, ca_cert), ca_key: join(site, ca_key) });
   const expiresAt = states()[0]?.expiresAt ?? 0;
   copyFileSync(join(next, ca_key), join(site, ca_key));

@@ -4,7 +4,7 @@ import { appendFileSync, cpSync, mkdirSync, readFileSync, writeFileSync } from '
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { freePorts } from '../../cli/demo/launch/ports.js';
-import { siteFile } from '../../cli/site/files.js';
+import { siteFile } from '../../cli/site/layout.js';
 import { loadProvisionerConfig } from '../../services/provisioner/config.js';
 import { allPartitions } from '../../services/provisioner/model/partition.js';
 import { openStores, type Stores } from '../../services/provisioner/startup/open-stores.js';

@@ -31,9 +31,9 @@ import {
   writeArchive,
 } from '../../site/backup/archive.js';
 import { readStore } from '../../site/backup/read-store.js';
-import { listOutside, listSite, stagingPrefix } from '../../site/backup/site-contents.js';
-import { layoutOf, mounts } from '../../site/files.js';
+import { listOutside, listSite } from '../../site/backup/site-contents.js';
 import { findSite, siteOption } from '../../site/find.js';
+import { layoutOf, mounts, stagingPrefix } from '../../site/layout.js';
 import type { Terminal } from '../../terminal.js';
 
 interface Options extends ConnectionOptions {

@@ -10,8 +10,9 @@ import {
 import { matchesGlob } from '../../../shared/model/name-pattern.js';
 import { isSelfSigned, parseCertificates } from '../../../shared/tls/certificate-chain.js';
 import { type CaStatement, keysOf } from '../../../shared/trust/ca-statement.js';
-import { type CaKind, nameCas, type Step } from '../../site/ca/rotation.js';
+import { nameCas, type Step } from '../../site/ca/rotation.js';
 import type { StoredCa } from '../../site/ca/rotation-files.js';
+import type { CaKind } from '../../site/file-table.js';
 import { caStatus, isRejected, statementReasons } from './status.js';
 
 export interface SiteState {

@@ -8,7 +8,6 @@ import { parseCertificates } from '../../../shared/tls/certificate-chain.js';
 import { keysOf } from '../../../shared/trust/ca-statement.js';
 import { newCa, statement } from '../../../test/support/ca-statements.js';
 import { slipway, testFolder } from '../../../test/support/fakes/fake-terminal.js';
-import { caKinds } from '../../site/ca/rotation.js';
 import {
   assertReplaceable,
   casOf,
@@ -17,7 +16,8 @@ import {
   missingWrites,
   statementsOf,
 } from '../../site/ca/rotation-files.js';
-import { siteFile } from '../../site/files.js';
+import { caKinds } from '../../site/file-table.js';
+import { siteFile } from '../../site/layout.js';
 import { nextStep, type SiteState } from './next-step.js';
 import { checklist } from './rotation-notes.js';
 

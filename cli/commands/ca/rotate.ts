@@ -16,15 +16,7 @@ import { allRecords } from '../../connection/records.js';
 import { writeAtomically } from '../../files/write.js';
 import { filterOf } from '../../options/node-filter.js';
 import { viewOf } from '../../presentation/text/view.js';
-import {
-  type CaKind,
-  caKinds,
-  nameCas,
-  type Rotation,
-  readRotations,
-  type Step,
-  saveRotation,
-} from '../../site/ca/rotation.js';
+import { nameCas, type Rotation, readRotations, type Step, saveRotation } from '../../site/ca/rotation.js';
 import {
   assertReplaceable,
   cannotRotate,
@@ -35,6 +27,7 @@ import {
   statementsOf,
 } from '../../site/ca/rotation-files.js';
 import { reissueSiteCredentials } from '../../site/certs/renew.js';
+import { type CaKind, caKinds } from '../../site/file-table.js';
 import { findSite, type SiteChoice, siteOption } from '../../site/find.js';
 import type { Terminal } from '../../terminal.js';
 import { approveCas, fetchCas } from './loaded.js';

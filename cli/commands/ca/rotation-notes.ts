@@ -6,10 +6,11 @@ import { printable } from '../../../shared/telemetry/printable.js';
 import { table } from '../../presentation/text/table.js';
 import { formatTime } from '../../presentation/text/time.js';
 import type { View } from '../../presentation/text/view.js';
-import type { CaKind, Rotation, Step } from '../../site/ca/rotation.js';
-import { caFiles, casOf } from '../../site/ca/rotation-files.js';
-import { siteFile } from '../../site/files.js';
-import { caStatementsFile, sitePaths } from '../../site/layout.js';
+import type { Rotation, Step } from '../../site/ca/rotation.js';
+import { casOf } from '../../site/ca/rotation-files.js';
+import type { CaKind, Service } from '../../site/file-table.js';
+import { filesOfCa, sitePaths } from '../../site/file-table.js';
+import { siteFile } from '../../site/layout.js';
 import { holdersOf, openSite } from '../../site/operators.js';
 import { readSettings } from '../../site/settings.js';
 import type { LaggingNode } from './next-step.js';
@@ -64,11 +65,11 @@ function colleaguesOfOldCa(site: string, rotation: Rotation): string[] {
 
 /** Lists the files that services on other machines need. The site CA's key is never among them. */
 export function filesToCopy(site: string, cas: readonly CaKind[]): string[] {
-  const ofSite = (service: string) => [
-    'certs/ca.pem',
-    caStatementsFile,
-    `certs/${service}.pem`,
-    `certs/${service}-key.pem`,
+  const ofSite = (service: Service) => [
+    sitePaths.siteCa,
+    sitePaths.caStatements,
+    sitePaths[`${service}Cert`],
+    sitePaths[`${service}Key`],
   ];
   const lines = (service: string, names: string[]) => [
     `Copy these files to each ${service} that does not read them from here:`,
@@ -77,7 +78,7 @@ export function filesToCopy(site: string, cas: readonly CaKind[]): string[] {
   return [
     ...lines(
       'provisioner',
-      cas.flatMap((kind) => (kind === 'site' ? ofSite('provisioner') : Object.values(caFiles[kind]))),
+      cas.flatMap((kind) => (kind === 'site' ? ofSite('provisioner') : Object.values(filesOfCa(kind)))),
     ),
     ...(cas.includes('site') ? lines('discovery service', ofSite('discovery')) : []),
   ];

@@ -8,9 +8,9 @@ import { keySha256 } from '../../../shared/trust/ca-pin.js';
 import { type CaStatement, maxStatementsBytes, parseStatements } from '../../../shared/trust/ca-statement.js';
 import { UsageError } from '../../command-error.js';
 import { readText } from '../../files/read.js';
-import { siteFile } from '../../site/files.js';
+import { sitePaths } from '../../site/file-table.js';
 import { findSite, type SiteChoice, siteOption } from '../../site/find.js';
-import { caStatementsFile } from '../../site/layout.js';
+import { siteFile } from '../../site/layout.js';
 import type { Terminal } from '../../terminal.js';
 
 export interface StatementsChoice extends SiteChoice {
@@ -19,14 +19,14 @@ export interface StatementsChoice extends SiteChoice {
 
 export function addStatementsOptions(command: Command): Command {
   return command
-    .option('--statements <FILE>', `the statements file (default: the site's ${caStatementsFile})`)
+    .option('--statements <FILE>', `the statements file (default: the site's ${sitePaths.caStatements})`)
     .addOption(siteOption());
 }
 
 /** @throws UsageError if no file is named and there is no site */
 export function statementsPath({ statements, ...choice }: StatementsChoice, terminal: Terminal): string {
   return statements === undefined
-    ? siteFile(findSite(choice, terminal), caStatementsFile)
+    ? siteFile(findSite(choice, terminal), sitePaths.caStatements)
     : expandHome(statements, terminal.env);
 }
 

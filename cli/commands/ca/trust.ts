@@ -21,7 +21,7 @@ import { readText } from '../../files/read.js';
 import { writeAtomically } from '../../files/write.js';
 import { wholeNumberParser } from '../../options/parsers.js';
 import { pathsOf } from '../../site/certs/inspect.js';
-import { sitePaths } from '../../site/layout.js';
+import { siteDirectories } from '../../site/file-table.js';
 import type { Terminal } from '../../terminal.js';
 import {
   addStatementsOptions,
@@ -111,7 +111,7 @@ function checkServices({ cas, signer }: CaStatement, isFirst: boolean, chains: M
 
 /** Returns no entries unless the directory is a site that `init` created. */
 async function readServiceChains(site: string, cas: readonly X509Certificate[], terminal: Terminal) {
-  const pathOf = (name: string) => pathsOf(join(site, sitePaths.certificates), name).certificate;
+  const pathOf = (name: string) => pathsOf(join(site, siteDirectories.certificates), name).certificate;
   const chains = new Map<string, string[]>();
   for (const path of ['discovery', 'provisioner'].map(pathOf).filter(existsSync)) {
     const [leaf, ...issuers] = await readCertificates([path, pathOf('ca')].filter(existsSync), terminal);

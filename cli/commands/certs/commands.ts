@@ -2,8 +2,9 @@
 
 import { X509Certificate } from 'node:crypto';
 import { type Command, InvalidArgumentError } from 'commander';
-import { certificateFiles, makeDevelopmentCertificates } from '../../site/certs/development.js';
+import { makeDevelopmentCertificates } from '../../site/certs/development.js';
 import { dayMs, periodOf } from '../../site/certs/lifetimes.js';
+import { siteDirectories, siteFiles } from '../../site/file-table.js';
 import { collectHost } from '../../site/hosts.js';
 import type { Terminal } from '../../terminal.js';
 import { defineRenew } from './renew-command.js';
@@ -84,7 +85,7 @@ function validateOperator(name: string): string {
     throw new InvalidArgumentError(
       'Expected up to 64 lower-case letters, digits and . _ -, not ending in -key.',
     );
-  if (certificateFiles('.').includes(`${name}.pem`))
+  if (siteFiles.some(({ path }) => path === `${siteDirectories.certificates}/${name}.pem`))
     throw new InvalidArgumentError('One of the standard certificates has that name.');
   return name;
 }

@@ -9,10 +9,10 @@ import { exitCodes, SilentExitError, UsageError } from '../../command-error.js';
 import { pathsOf } from '../../site/certs/inspect.js';
 import type { Renewal } from '../../site/certs/lifetimes.js';
 import { type RenewOptions, renewCredentials } from '../../site/certs/renew.js';
-import { isSite } from '../../site/files.js';
+import { siteDirectories } from '../../site/file-table.js';
 import { findSite, type SiteChoice, siteOption } from '../../site/find.js';
 import { collectHost } from '../../site/hosts.js';
-import { sitePaths, systemDirectory } from '../../site/layout.js';
+import { isSite, systemDirectory } from '../../site/layout.js';
 import type { Terminal } from '../../terminal.js';
 
 export function defineRenew(certs: Command, terminal: Terminal): void {
@@ -55,11 +55,11 @@ function locate(choice: SiteChoice, terminal: Terminal): Pick<RenewOptions, 'dir
     const parent = dirname(named);
     return {
       directory: named,
-      site: isSite(parent) && named === join(parent, sitePaths.certificates) ? parent : undefined,
+      site: isSite(parent) && named === join(parent, siteDirectories.certificates) ? parent : undefined,
     };
   }
   const site = findSite(choice, terminal);
-  return { directory: join(site, sitePaths.certificates), site };
+  return { directory: join(site, siteDirectories.certificates), site };
 }
 
 function lineOf({ path, state, until = Infinity, note }: Renewal): string {

@@ -9,9 +9,10 @@ import { UsageError } from '../../command-error.js';
 import { lifetimeDays } from '../../site/certs/lifetimes.js';
 import { operatorContext, type SavedContext, type SiteContext, saveSiteContext } from '../../site/context.js';
 import { createSite } from '../../site/create/create-site.js';
-import { isSite, layoutOf, siteFile } from '../../site/files.js';
+import { sitePaths } from '../../site/file-table.js';
 import { type Host, parseHost } from '../../site/hosts.js';
-import { profilesFile, type SiteNetwork, siteNetwork, sitePaths } from '../../site/layout.js';
+import { isSite, layoutOf, siteFile } from '../../site/layout.js';
+import { type SiteNetwork, siteNetwork } from '../../site/network.js';
 import { installRuntime, type Runtime } from '../../site/runtime/runtime.js';
 import { assertSystemdSite } from '../../site/runtime/systemd.js';
 import type { Terminal } from '../../terminal.js';
@@ -148,7 +149,7 @@ ${connection}
   slipway events
   slipway why IDENTITY
 
-Edit ${path(profilesFile)} to choose what nodes receive. A node that matches no profile goes to ${sitePaths.helper}.
+Edit ${path(sitePaths.profiles)} to choose what nodes receive. A node that matches no profile goes to ${sitePaths.helper}.
 ${otherMachines}
 `;
 }

@@ -26,9 +26,10 @@ import { recordCertificate } from '../../site/certs/development.js';
 import { matchesKey } from '../../site/certs/inspect.js';
 import { newestOf, validity } from '../../site/certs/lifetimes.js';
 import { contextOf } from '../../site/context.js';
-import { layoutOf, mounts, siteFile } from '../../site/files.js';
+import { siteDirectories, sitePaths } from '../../site/file-table.js';
 import { findSite, type SiteChoice } from '../../site/find.js';
-import { ports, sitePaths } from '../../site/layout.js';
+import { layoutOf, mounts, siteFile } from '../../site/layout.js';
+import { ports } from '../../site/network.js';
 import { certificatesIn, holdersOf, type OperatorSite, openSite } from '../../site/operators.js';
 import { readReportAddress } from '../../site/settings.js';
 import type { Terminal } from '../../terminal.js';
@@ -75,7 +76,7 @@ export async function addOperator(name: string, options: AddOptions, terminal: T
     key,
   };
   // The record comes first, so that no usable certificate escapes a revocation by name.
-  const record = await recordCertificate(join(site.directory, sitePaths.certificates), name, cert);
+  const record = await recordCertificate(join(site.directory, siteDirectories.certificates), name, cert);
   try {
     if (replaces) await chmod(output, 0o600);
     await writeAtomically({ path: output, text: jsonDocument(access), isPrivate: true }, replaces);
@@ -125,7 +126,7 @@ async function readIssuer(
   keyFile: string | undefined,
   terminal: Terminal,
 ): Promise<IssuedCertificate> {
-  const path = keyFile ?? siteFile(directory, 'certs/ca-key.pem');
+  const path = keyFile ?? siteFile(directory, sitePaths.siteCaKey);
   if (keyFile === undefined && !existsSync(path))
     throw new CommandError(
       `cannot sign: ${path} is missing. If the site CA's key is offline, pass --key FILE.`,

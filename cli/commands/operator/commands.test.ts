@@ -11,7 +11,7 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { slipway, testFolder } from '../../../test/support/fakes/fake-terminal.js';
 import { freePorts } from '../../demo/launch/ports.js';
-import { mounts, siteFile } from '../../site/files.js';
+import { mounts, siteFile } from '../../site/layout.js';
 
 /** Creates a site whose services are not running. */
 async function newSite() {

@@ -24,9 +24,9 @@ import {
   readSigningKey,
   type Validity,
 } from '../../options/token.js';
-import { siteFile } from '../../site/files.js';
+import { sitePaths } from '../../site/file-table.js';
 import { findSite, type SiteChoice, siteOption } from '../../site/find.js';
-import { sitePaths, systemDirectory } from '../../site/layout.js';
+import { siteFile, systemDirectory } from '../../site/layout.js';
 import type { Terminal } from '../../terminal.js';
 import { agentPackagesOf, type PackageOptions } from './agent-packages.js';
 import { agentSettings } from './agent-settings.js';

@@ -4,8 +4,8 @@ import type { Environment } from '../../../client/contexts.js';
 import { loadProvisionerConfig } from '../../../services/provisioner/config.js';
 import type { Secret } from '../../../shared/trust/secret.js';
 import { UsageError } from '../../command-error.js';
-import { siteFile } from '../../site/files.js';
-import { sitePaths } from '../../site/layout.js';
+import { sitePaths } from '../../site/file-table.js';
+import { siteFile } from '../../site/layout.js';
 
 /**
  * Returns the newest provisioning secret, and the paths of the services' CA and the provisioner's certificate.
@@ -28,7 +28,7 @@ export function readSite(
   if (secret === undefined) throw new UsageError(`${file} has no provisioning secret. Set token_file there.`);
   return {
     secret,
-    ca: config.tls.ca ?? siteFile(directory, 'certs/ca.pem'),
+    ca: config.tls.ca ?? siteFile(directory, sitePaths.siteCa),
     cert: config.tls.cert,
   };
 }

@@ -20,7 +20,7 @@ import { toCommandError } from '../../connection/failure.js';
 import type { ConnectionOptions } from '../../connection/options.js';
 import type { Terminal } from '../../terminal.js';
 import { contextOf } from '../context.js';
-import { layoutOf, siteFile } from '../files.js';
+import { layoutOf, siteFile } from '../layout.js';
 import { readSettings } from '../settings.js';
 import { exportStore } from './export-store.js';
 import { storeOf } from './site-store.js';

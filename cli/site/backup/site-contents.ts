@@ -8,15 +8,10 @@ import { storeFiles } from '../../../services/provisioner/offline/restore.js';
 import { ignoreErrors } from '../../../shared/errors.js';
 import { isWithin } from '../../../shared/model/file-rules.js';
 import { splitWords } from '../../../shared/process/shell-words.js';
-import { authorityFiles } from '../certs/authorities.js';
-import { certificateFiles } from '../certs/development.js';
-import { composeFile, layoutOf, mounts, replacedDirectory, siteFile } from '../files.js';
-import { caStatementsFile, profilesFile, sitePaths, systemDirectory } from '../layout.js';
+import { siteDirectories, siteFiles, sitePaths } from '../file-table.js';
+import { layoutOf, siteFile, stagingPrefix, systemDirectory } from '../layout.js';
 import { readSettings } from '../settings.js';
 import { isArchive } from './archive.js';
-
-/** The prefix of the commands' temporary directories. */
-export const stagingPrefix = '.slipway-staging-';
 
 /** Paths are relative to the site. */
 export interface SiteContents {
@@ -25,31 +20,16 @@ export interface SiteContents {
   readonly leftOut: string[];
 }
 
-/** A site cannot be restored without these, so a link in place of one is followed. */
-function standardPaths(site: string): string[] {
-  const names = [
-    ...Object.values(sitePaths),
-    ...Object.values(authorityFiles),
-    profilesFile,
-    caStatementsFile,
-    composeFile,
-  ];
-  return [
-    ...names.map((name) => siteFile(site, name)),
-    ...certificateFiles(join(site, sitePaths.certificates)),
-    ...(layoutOf(site) === 'compose' ? mounts.map((mount) => join(site, mount)) : []),
-  ];
-}
-
 /** A link counts as its target if that is a file of the site, or if `slipway init` creates an entry with its name. */
 export async function listSite(site: string): Promise<SiteContents> {
   const contents: SiteContents = { files: [], directories: [], leftOut: [] };
   const [agent, dataDir] = [readSettings(site, 'agent'), readSettings(site, 'provisioner').get('data_dir')];
-  const standard = standardPaths(site);
+  // A site cannot be restored without these, so a link in place of one is followed.
+  const standard = siteFiles.map(({ path }) => siteFile(site, path)).flatMap((path) => [path, dirname(path)]);
   const excluded = new Map([
     [agent.get('state_dir'), 'the state of the agent on this machine'],
     [agent.get('config_dir'), 'the files of the agent on this machine'],
-    [join(site, replacedDirectory), 'copies of replaced files'],
+    [join(site, siteDirectories.replaced), 'copies of replaced files'],
     [siteFile(site, pendingRestoreFolder), 'the store of an earlier backup'],
   ]);
   const whyExcluded = async (path: string) => {
@@ -123,7 +103,7 @@ export async function listOutside(site: string): Promise<string[]> {
       found.add('possibly more files of the profiles, which cannot be loaded'),
     );
   }
-  if (!existsSync(siteFile(site, 'certs/ca-key.pem')))
+  if (!existsSync(siteFile(site, sitePaths.siteCaKey)))
     found.add("certs/ca-key.pem: the site CA's key is not in the site");
   return [...found, "the services' environment variables, and files that the helper reads outside the site"];
 }

@@ -5,8 +5,8 @@ import type { RestoreTarget } from '../../../services/provisioner/offline/restor
 import { systemClock } from '../../../shared/async/clock.js';
 import { loggerTo } from '../../../shared/telemetry/logger.js';
 import type { Terminal } from '../../terminal.js';
-import { siteFile } from '../files.js';
-import { sitePaths } from '../layout.js';
+import { sitePaths } from '../file-table.js';
+import { siteFile } from '../layout.js';
 
 /** Locates the store as the provisioner would. In a compose site, `dataDir` is the container's. @throws ConfigError */
 export function storeOf(directory: string, { env, err }: Pick<Terminal, 'env' | 'err'>): RestoreTarget {

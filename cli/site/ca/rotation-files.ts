@@ -23,18 +23,12 @@ import {
 } from '../../../shared/trust/ca-statement.js';
 import { CommandError } from '../../command-error.js';
 import { type NewFile, writeAtomically } from '../../files/write.js';
-import { authorityFiles, createAuthorities } from '../certs/authorities.js';
+import { createAuthorities } from '../certs/authorities.js';
 import { createSiteAuthority } from '../certs/development.js';
-import { siteFile } from '../files.js';
-import { caStatementsFile } from '../layout.js';
-import { type CaKind, nameCas, type Rotation, rotationsDirectory, saveRotation } from './rotation.js';
-
-/** The paths in a flat site. */
-export const caFiles: Readonly<Record<CaKind, { readonly key: string; readonly bundle?: string }>> = {
-  site: { bundle: 'certs/ca.pem', key: 'certs/ca-key.pem' },
-  node: { bundle: authorityFiles.ca_cert, key: authorityFiles.ca_key },
-  ssh: { key: authorityFiles.ssh_ca_key },
-};
+import type { CaKind } from '../file-table.js';
+import { filesOfCa, sitePaths } from '../file-table.js';
+import { siteFile } from '../layout.js';
+import { nameCas, type Rotation, rotationsDirectory, saveRotation } from './rotation.js';
 
 export interface StoredCa {
   readonly keyText: string;
@@ -70,7 +64,7 @@ export function sshKeysOf(rotation: Rotation | undefined): string[] {
 
 /** @throws CommandError */
 export function statementsOf(site: string): CaStatement[] {
-  const path = siteFile(site, caStatementsFile);
+  const path = siteFile(site, sitePaths.caStatements);
   return existsSync(path) ? parseFile('site', path, parseStatements) : [];
 }
 
@@ -112,7 +106,7 @@ export async function createRotation(
     await createAuthorities(join(draft, 'new'), now);
     await createSiteAuthority({ directory: join(draft, 'new'), now });
     await mkdir(join(draft, 'old'));
-    for (const name of cas.flatMap((kind) => Object.values(caFiles[kind]))) {
+    for (const name of cas.flatMap((kind) => Object.values(filesOfCa(kind)))) {
       const text = readTextFile(siteFile(site, name), maxFileBytes.tls);
       await writeAtomically({ path: join(draft, 'old', basename(name)), text, isPrivate: true }, false);
     }
@@ -137,7 +131,7 @@ export function missingWrites(site: string, rotation: Rotation): NewFile[] {
     const [current, [old, next], { key, bundle }] = [
       currentCa(site, kind),
       casOf(rotation, kind),
-      caFiles[kind],
+      filesOfCa(kind),
     ];
     if (current.signer !== old.signer && current.signer !== next.signer)
       throw new CommandError(
@@ -157,7 +151,7 @@ export function missingWrites(site: string, rotation: Rotation): NewFile[] {
     if (kind !== 'site') continue;
     const earlier = statementsOf(site);
     const cas = changed(earlier.at(-1)?.cas ?? old.own);
-    if (cas) write(caStatementsFile, withStatement(earlier, cas, [old, next]));
+    if (cas) write(sitePaths.caStatements, withStatement(earlier, cas, [old, next]));
   }
   return writes;
 }
@@ -182,7 +176,7 @@ function withStatement(earlier: CaStatement[], cas: X509Certificate[], signers: 
 }
 
 function readCa(kind: CaKind, pathOf: (name: string) => string): StoredCa {
-  const files = caFiles[kind];
+  const files = filesOfCa(kind);
   const bundle = files.bundle ? parseFile(kind, pathOf(files.bundle), parseCertificates) : [];
   return parseFile(kind, pathOf(files.key), (keyText) => {
     if (files.bundle === undefined)

@@ -7,10 +7,7 @@ import { messageOf } from '../../../shared/errors.js';
 import { maxFileBytes, readTextFile } from '../../../shared/files/text-file.js';
 import { UsageError } from '../../command-error.js';
 import { writeAtomically } from '../../files/write.js';
-import { sitePaths } from '../layout.js';
-
-export const caKinds = ['site', 'node', 'ssh'] as const;
-export type CaKind = (typeof caKinds)[number];
+import { type CaKind, caKinds, siteDirectories } from '../file-table.js';
 
 export const rotationSteps = ['add', 'switch', 'drop', 'finish'] as const;
 
@@ -35,7 +32,7 @@ export function nameCas(kinds: readonly CaKind[]): string {
 }
 
 export function rotationsDirectory(site: string): string {
-  return join(site, sitePaths.certificates, 'rotations');
+  return join(site, siteDirectories.rotations);
 }
 
 /** Returns the site's rotations, oldest first. Only the last can be unfinished. @throws UsageError */

@@ -7,24 +7,17 @@ import { join } from 'node:path';
 import { issueCertificate } from '../../../shared/trust/issue-certificate.js';
 import { CommandError } from '../../command-error.js';
 import { writeAtomically } from '../../files/write.js';
+import { sitePaths } from '../file-table.js';
 import { lifetimeDays, validity } from './lifetimes.js';
 
-/** The name of each file, by its key under `certificates` in the provisioner's settings. */
-export const authorityFiles = {
-  ca_cert: 'node-ca.pem',
-  ca_key: 'node-ca-key.pem',
-  ssh_ca_key: 'ssh-ca-key.pem',
-} as const;
-
 /**
- * Writes the {@link authorityFiles} to a directory. An existing CA is always kept.
+ * Writes both CAs to a directory. An existing CA is always kept.
  *
  * @returns the paths of the files that were written
  * @throws CommandError if the node CA has only one of its two files, or a file cannot be written
  */
 export async function createAuthorities(directory: string, now: Date): Promise<string[]> {
-  const pathOf = (key: keyof typeof authorityFiles) => join(directory, authorityFiles[key]);
-  const [certificate, key, sshKey] = [pathOf('ca_cert'), pathOf('ca_key'), pathOf('ssh_ca_key')];
+  const { ca_cert: certificate, ca_key: key, ssh_ca_key: sshKey } = authoritySettings(directory);
   if (existsSync(certificate) !== existsSync(key)) {
     throw new CommandError(`only one of ${certificate} and ${key} exists; restore the other from a backup`);
   }
@@ -49,4 +42,13 @@ export async function createAuthorities(directory: string, now: Date): Promise<s
       generateKeyPairSync('ed25519').privateKey.export({ format: 'pem', type: 'pkcs8' }).toString(),
     );
   return written;
+}
+
+/** Returns the provisioner's `certificates` settings for the CAs in a directory. */
+export function authoritySettings(directory: string): Record<'ca_cert' | 'ca_key' | 'ssh_ca_key', string> {
+  return {
+    ca_cert: join(directory, sitePaths.nodeCa),
+    ca_key: join(directory, sitePaths.nodeCaKey),
+    ssh_ca_key: join(directory, sitePaths.sshCaKey),
+  };
 }

@@ -12,9 +12,8 @@ import {
 } from '../../../shared/trust/issue-certificate.js';
 import { CommandError } from '../../command-error.js';
 import { copyOwner, writeAtomically } from '../../files/write.js';
-import { isSite } from '../files.js';
 import { parseHost } from '../hosts.js';
-import { issuedDirectory } from '../layout.js';
+import { isSite } from '../layout.js';
 import { inspectAuthority, inspectCertificate, namesOf, pathsOf, readIfExists } from './inspect.js';
 import { lifetimeDays, validity } from './lifetimes.js';
 
@@ -57,12 +56,6 @@ interface Member {
   readonly isService: boolean;
   /** Defaults to the name. */
   readonly role?: string;
-}
-
-/** Returns the paths of all certificates and keys that {@link makeDevelopmentCertificates} writes. */
-export function certificateFiles(directory: string): string[] {
-  const names = ['ca', ...members.map(({ name }) => name)];
-  return names.flatMap((name) => Object.values(pathsOf(directory, name)));
 }
 
 /** @throws CommandError with one line per problem, before any file is written */
@@ -181,3 +174,6 @@ async function writePair(
   await writeAtomically({ path: key, text: keyPem, isPrivate: true }, force);
   await writeAtomically({ path: certificate, text: certificatePem, isPrivate: false }, force);
 }
+
+/** The directory in certs/ with the public certificates of colleagues, and those whose key was replaced. */
+export const issuedDirectory = 'operators';

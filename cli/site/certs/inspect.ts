@@ -6,9 +6,9 @@ import { errorCode } from '../../../shared/errors.js';
 import { maxFileBytes, readTextFileAsync } from '../../../shared/files/text-file.js';
 import { pemCertificates, tryParseCertificate } from '../../../shared/tls/certificate-chain.js';
 import type { IssuedCertificate } from '../../../shared/trust/issue-certificate.js';
-import { layoutOf, siteFile } from '../files.js';
+import { siteDirectories } from '../file-table.js';
 import { parseHost } from '../hosts.js';
-import { sitePaths } from '../layout.js';
+import { layoutOf, siteFile } from '../layout.js';
 import { newestOf } from './lifetimes.js';
 
 /** The CA in a folder. All fields are undefined if there is none. */
@@ -111,9 +111,10 @@ export async function namesOf(directory: string, name: string): Promise<string[]
 /** Returns the paths of a certificate and its key. A compose site keeps some of its certs/ in the mounts. */
 export function pathsOf(directory: string, name: string): { certificate: string; key: string } {
   const site = resolve(directory, '..');
-  const isSplit = resolve(directory) === join(site, sitePaths.certificates) && layoutOf(site) === 'compose';
+  const isSplit =
+    resolve(directory) === join(site, siteDirectories.certificates) && layoutOf(site) === 'compose';
   const path = (file: string) =>
-    isSplit ? siteFile(site, join(sitePaths.certificates, file)) : join(directory, file);
+    isSplit ? siteFile(site, join(siteDirectories.certificates, file)) : join(directory, file);
   return { certificate: path(`${name}.pem`), key: path(`${name}-key.pem`) };
 }
 

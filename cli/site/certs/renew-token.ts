@@ -7,8 +7,8 @@ import { decodeToken } from '../../../shared/trust/compact-token.js';
 import { newKsuid } from '../../../shared/trust/ksuid.js';
 import { parseSigningKey, signToken } from '../../../shared/trust/signing-key.js';
 import { writeAtomically } from '../../files/write.js';
-import { siteFile } from '../files.js';
-import { sitePaths } from '../layout.js';
+import { sitePaths } from '../file-table.js';
+import { siteFile } from '../layout.js';
 import { readIfExists } from './inspect.js';
 import { isDue, type Renewal } from './lifetimes.js';
 

@@ -7,7 +7,7 @@ import { describe, expect, test } from 'vitest';
 import { pinOf } from '../../../shared/trust/ca-pin.js';
 import { parseStatements } from '../../../shared/trust/ca-statement.js';
 import { slipway, testFolder } from '../../../test/support/fakes/fake-terminal.js';
-import { siteFile } from '../files.js';
+import { siteFile } from '../layout.js';
 
 const inYear = (year: number) => new Date(Date.now() + year * 365 * 86_400_000);
 const members = ['discovery', 'provisioner', 'operator', 'viewer'];

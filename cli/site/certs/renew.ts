@@ -10,8 +10,8 @@ import { parseCertificates } from '../../../shared/tls/certificate-chain.js';
 import { keySha256 } from '../../../shared/trust/ca-pin.js';
 import { type IssuedCertificate, renewCertificate } from '../../../shared/trust/issue-certificate.js';
 import { writeAtomically } from '../../files/write.js';
-import { siteFile } from '../files.js';
-import { caStatementsFile, sitePaths } from '../layout.js';
+import { siteDirectories, sitePaths } from '../file-table.js';
+import { siteFile } from '../layout.js';
 import { makeDevelopmentCertificates, members } from './development.js';
 import { coversHost, inspectAuthority, isIssuedBy, pathsOf, readIfExists } from './inspect.js';
 import { dayMs, isDue, lifetimeDays, periodOf, type Renewal, validity } from './lifetimes.js';
@@ -47,7 +47,7 @@ export async function renewCredentials(options: RenewOptions): Promise<Renewal[]
   }
   if (site === undefined) return results;
 
-  const statements = siteFile(site, caStatementsFile);
+  const statements = siteFile(site, sitePaths.caStatements);
   await attempt(statements, async () =>
     issuer && (await needsStatement(directory, issuer)) ? announceRenewal(statements, issuer) : undefined,
   );
@@ -66,7 +66,7 @@ export async function renewCredentials(options: RenewOptions): Promise<Renewal[]
 
 /** Issues new keys, certificates and a token under the CA that matches certs/ca-key.pem. @throws CommandError */
 export async function reissueSiteCredentials(site: string, now: Date): Promise<void> {
-  const directory = join(site, sitePaths.certificates);
+  const directory = join(site, siteDirectories.certificates);
   const { authority } = await makeDevelopmentCertificates({ directory, hosts: [], force: true, now });
   await renewToken(site, new X509Certificate(authority.certificatePem), now);
 }

@@ -14,23 +14,16 @@ import { emptyRevocationList } from '../../../shared/trust/revoked-tokens.js';
 import { Secret } from '../../../shared/trust/secret.js';
 import { parseSigningKey, type SigningKey } from '../../../shared/trust/signing-key.js';
 import { CommandError } from '../../command-error.js';
+import type { NewFile } from '../../files/write.js';
 import { copyOwner, writeAtomically } from '../../files/write.js';
-import { authorityFiles, createAuthorities } from '../certs/authorities.js';
-import { certificateFiles, makeDevelopmentCertificates } from '../certs/development.js';
+import { createAuthorities } from '../certs/authorities.js';
+import { makeDevelopmentCertificates } from '../certs/development.js';
 import { lifetimeDays } from '../certs/lifetimes.js';
-import {
-  composeFile,
-  isSite,
-  layoutOf,
-  mountedFiles,
-  mounts,
-  placeOf,
-  type SiteLayout,
-  siteFile,
-} from '../files.js';
+import { siteDirectories, siteFiles, sitePaths } from '../file-table.js';
 import type { Host } from '../hosts.js';
 import { newKeyPair } from '../key-pair.js';
-import { caStatementsFile, ports, profilesFile, siteNetwork, sitePaths, systemDirectory } from '../layout.js';
+import { isSite, layoutOf, mounts, placeOf, type SiteLayout, siteFile, systemDirectory } from '../layout.js';
+import { ports, siteNetwork } from '../network.js';
 import { composeYaml, readPublishedPorts } from '../runtime/compose.js';
 import type { Runtime } from '../runtime/runtime.js';
 import { unitFiles } from '../runtime/systemd.js';
@@ -78,8 +71,7 @@ export async function createSite({ directory, host, force, runtime, now }: SiteO
   for (const file of await createAuthorities(dirname(path('provisioner')), now))
     copyOwner(path('signingKey'), file);
   const { authority } = await makeDevelopmentCertificates({
-    directory: path('certificates'),
-
+    directory: join(directory, siteDirectories.certificates),
     hosts: [host.name],
     force,
     now,
@@ -96,32 +88,34 @@ export async function createSite({ directory, host, force, runtime, now }: SiteO
   );
 
   const network = siteNetwork(host);
-  const keptIfPresent = [
-    { path: path('signingKey'), text: seed, isPrivate: true },
-    { path: path('secret'), text: secrets, isPrivate: true },
-    { path: path('digestKey'), text: `${randomBytes(32).toString('hex')}\n`, isPrivate: true },
-    { path: path('revokedTokens'), text: emptyRevocationList, isPrivate: false },
-    { path: siteFile(directory, profilesFile), text: profilesYaml, isPrivate: false },
-    { path: siteFile(directory, caStatementsFile), text: formatStatements([]), isPrivate: false },
-  ].filter((file) => !existsSync(file.path));
-  const settings = (program: Program, text: string) => ({
-    path: path(program),
-    text: layout === 'flat' ? text : forContainer(program, text),
-    isPrivate: false,
+  const file = (name: keyof typeof sitePaths, text: string): NewFile => ({
+    path: path(name),
+    text,
+    isPrivate: siteFiles.some((each) => each.path === sitePaths[name] && each.isSecret),
   });
+  const keptIfPresent = [
+    file('signingKey', seed),
+    file('secret', secrets),
+    file('digestKey', `${randomBytes(32).toString('hex')}\n`),
+    file('revokedTokens', emptyRevocationList),
+    file('profiles', profilesYaml),
+    file('caStatements', formatStatements([])),
+  ].filter((each) => !existsSync(each.path));
+  const settings = (program: Program, text: string) =>
+    file(program, layout === 'flat' ? text : forContainer(program, text));
   const helperDirectory = layout === 'flat' ? resolve(directory) : join(systemDirectory, 'provisioner');
   const files = [
     ...keptIfPresent,
-    { path: path('publicKey'), text: rawPublicKey(signingKey.key).toString('hex'), isPrivate: false },
-    { path: path('token'), text: token, isPrivate: true },
-    { path: path('userData'), text: userData(network, token), isPrivate: true },
+    file('publicKey', rawPublicKey(signingKey.key).toString('hex')),
+    file('token', token),
+    file('userData', userData(network, token)),
     settings('discovery', discoveryYaml(network)),
     settings(
       'provisioner',
       provisionerYaml(network, helperDirectory, keptSettings(path('provisioner'), runtime)),
     ),
     settings('agent', agentYaml(network)),
-    { path: path('helper'), text: helperScript, isPrivate: false, isProgram: true },
+    { ...file('helper', helperScript), isProgram: true },
   ];
   if (layout === 'compose') {
     const at = (port: number) => formatHostPort(network.listenHost, port);
@@ -130,14 +124,10 @@ export async function createSite({ directory, host, force, runtime, now }: SiteO
       discovery: at(ports.discovery),
       provisioner: at(ports.provisioner),
     };
-    files.push({
-      path: join(directory, composeFile),
-      text: composeYaml(directory, published),
-      isPrivate: false,
-    });
+    files.push(file('compose', composeYaml(directory, published)));
   }
   const copies = keepEdits(directory, [...files, ...(runtime === 'systemd' ? unitFiles() : [])], now);
-  for (const file of files) await writeAtomically(file, force);
+  for (const each of files) await writeAtomically(each, force);
   for (const name of ['digestKey', 'token'] as const) copyOwner(path('signingKey'), path(name));
   return copies;
 }
@@ -157,18 +147,16 @@ function refuseConflicts(directory: string, layout: SiteLayout, force: boolean):
   if (
     layout === 'compose' &&
     isSite(directory) &&
-    !statSync(join(directory, composeFile), { throwIfNoEntry: false })?.size
+    !statSync(join(directory, sitePaths.compose), { throwIfNoEntry: false })?.size
   )
     throw new CommandError(
-      `${join(directory, composeFile)} is missing or empty, and only that file names the site's data volume. Restore it from a backup. Nothing was changed.`,
+      `${join(directory, sitePaths.compose)} is missing or empty, and only that file names the site's data volume. Restore it from a backup. Nothing was changed.`,
     );
   if (layout === 'compose' && !isSite(directory)) refuseUnmounted(directory);
-  const { certificates, ...others } = sitePaths;
-  const existing = [
-    ...Object.values(others).map((name) => siteFile(directory, name, layout)),
-    ...(layout === 'compose' ? [join(directory, composeFile)] : []),
-    ...certificateFiles(join(directory, certificates)),
-  ].filter((path) => lstatSync(path, { throwIfNoEntry: false }) !== undefined);
+  const existing = siteFiles
+    .filter(({ path, isAdopted }) => !isAdopted && (layout === 'compose' || path !== sitePaths.compose))
+    .map(({ path }) => siteFile(directory, path, layout))
+    .filter((path) => lstatSync(path, { throwIfNoEntry: false }) !== undefined);
   const folder = existing.find((path) => lstatSync(path).isDirectory());
   if (folder !== undefined) {
     throw new CommandError(`cannot write ${folder}: it is a directory. Move it away. Nothing was changed.`);
@@ -186,13 +174,7 @@ function refuseConflicts(directory: string, layout: SiteLayout, force: boolean):
 
 /** A flat site would adopt these files, so a compose site must not silently create others beside them. */
 function refuseUnmounted(directory: string): void {
-  const names = [
-    ...Object.values(sitePaths),
-    ...Object.values(authorityFiles),
-    ...Object.values(mountedFiles).flat(),
-    profilesFile,
-  ];
-  const moves = [...new Set(names)]
+  const moves = Object.values(sitePaths)
     .filter((name) => placeOf(name, 'compose') !== name && existsSync(join(directory, name)))
     .map((name) => `${name} to ${placeOf(name, 'compose')}`);
   if (moves.length > 0)

@@ -5,7 +5,7 @@ import { basename, join } from 'node:path';
 import { ignoreErrors } from '../../../shared/errors.js';
 import { decodeToken } from '../../../shared/trust/compact-token.js';
 import type { NewFile } from '../../files/write.js';
-import { replacedDirectory } from '../files.js';
+import { siteDirectories } from '../file-table.js';
 
 /** Returns the paths of the copies, which are in a new private directory of the site. */
 export function keepEdits(site: string, files: readonly NewFile[], now: Date): string[] {
@@ -13,8 +13,8 @@ export function keepEdits(site: string, files: readonly NewFile[], now: Date): s
     ({ path, text }) => existsSync(path) && comparable(readFileSync(path, 'utf8')) !== comparable(text),
   );
   if (edited.length === 0) return [];
-  mkdirSync(join(site, replacedDirectory), { recursive: true });
-  const directory = mkdtempSync(join(site, replacedDirectory, `${now.toISOString().slice(0, 10)}-`));
+  mkdirSync(join(site, siteDirectories.replaced), { recursive: true });
+  const directory = mkdtempSync(join(site, siteDirectories.replaced, `${now.toISOString().slice(0, 10)}-`));
   return edited.map(({ path }) => {
     const copy = join(directory, basename(path));
     copyFileSync(path, copy);

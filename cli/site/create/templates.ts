@@ -3,8 +3,8 @@
 import { join } from 'node:path';
 import { formatHostPort } from '../../../shared/net/addresses.js';
 import { quoteWord } from '../../../shared/process/shell-words.js';
-import { authorityFiles } from '../certs/authorities.js';
-import { caStatementsFile, ports, profilesFile, type SiteNetwork, sitePaths } from '../layout.js';
+import { sitePaths } from '../file-table.js';
+import { ports, type SiteNetwork } from '../network.js';
 
 /** Returns discovery.yaml. */
 export function discoveryYaml(network: SiteNetwork): string {
@@ -47,16 +47,16 @@ discovery: ${address(network.localHost, ports.discovery)}
 ${data}${database}# Long enough for slow activation hooks and for a reboot.
 confirm_timeout: 10m
 
-profiles: ${profilesFile}
+profiles: ${sitePaths.profiles}
 # Runs for nodes that match no profile.
 # This is a command line, so the path is absolute. Update it if you move the directory.
 helper: ${yamlValue(quoteWord(join(directory, sitePaths.helper)))}
 
 # The CAs that sign the nodes' TLS and SSH host certificates. "slipway ca show" prints what clients need.
 certificates:
-  ca_cert: ${authorityFiles.ca_cert}
-  ca_key: ${authorityFiles.ca_key}
-  ssh_ca_key: ${authorityFiles.ssh_ca_key}
+  ca_cert: ${sitePaths.nodeCa}
+  ca_key: ${sitePaths.nodeCaKey}
+  ssh_ca_key: ${sitePaths.sshCaKey}
   require_server_auth: true
 
 features:
@@ -76,7 +76,7 @@ update_catch_up: 30d
 # Nodes keep the original of each file that Slipway replaces, and restore it when their profile drops the file.
 keep_originals: true
 # Further credentials whose coming expiry is reported.
-expiry_files: [${sitePaths.token}, ${sitePaths.certificates}/operator.pem, ${sitePaths.certificates}/viewer.pem]
+expiry_files: [${sitePaths.token}, ${sitePaths.operatorCert}, ${sitePaths.viewerCert}]
 # With features.pki, a node may request only its own name. List patterns here to allow more.
 cert_allowed_names: []
 `;
@@ -187,13 +187,13 @@ function commonSettings(service: 'discovery' | 'provisioner', network: SiteNetwo
   return `monitor_host: ${yamlValue(network.listenHost)}
 
 tls:
-  cert: ${sitePaths.certificates}/${service}.pem
-  key: ${sitePaths.certificates}/${service}-key.pem
-  ca: ${sitePaths.certificates}/ca.pem
+  cert: ${sitePaths[`${service}Cert`]}
+  key: ${sitePaths[`${service}Key`]}
+  ca: ${sitePaths.siteCa}
 jwt_verify_cert: ${sitePaths.publicKey}
 revoked_tokens: ${sitePaths.revokedTokens}
 # Changes the CAs that nodes trust. "slipway ca rotate" and "slipway certs renew" write it.
-ca_statements: ${caStatementsFile}
+ca_statements: ${sitePaths.caStatements}
 
 # Networks from which nodes are accepted. An empty list accepts every address except loopback.
 node_networks: ${yamlValue(network.nodeNetworks)}

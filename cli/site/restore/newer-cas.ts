@@ -5,22 +5,13 @@ import { copyFileSync, existsSync, mkdirSync, readdirSync, rmSync, statSync, wri
 import { basename, join } from 'node:path';
 import { ignoreErrors } from '../../../shared/errors.js';
 import { maxFileBytes, readTextFile } from '../../../shared/files/text-file.js';
-import { parseCertificates } from '../../../shared/tls/certificate-chain.js';
-import { keysOf, parseStatements, wouldAccept } from '../../../shared/trust/ca-statement.js';
-import { decodeToken } from '../../../shared/trust/compact-token.js';
-import {
-  type CaKind,
-  caKinds,
-  type Rotation,
-  readRotations,
-  rotationSteps,
-  rotationsDirectory,
-} from '../ca/rotation.js';
-import { caFiles, statementsOf } from '../ca/rotation-files.js';
-import { members } from '../certs/development.js';
+import { keysOf, wouldAccept } from '../../../shared/trust/ca-statement.js';
+import { type Rotation, readRotations, rotationSteps, rotationsDirectory } from '../ca/rotation.js';
+import { statementsOf } from '../ca/rotation-files.js';
 import { reissueSiteCredentials } from '../certs/renew.js';
-import { layoutOf, placeOf, siteFile } from '../files.js';
-import { caStatementsFile, sitePaths } from '../layout.js';
+import type { SiteFile } from '../file-table.js';
+import { type CaKind, caKinds, filesOfCa, siteFiles, sitePaths } from '../file-table.js';
+import { layoutOf, placeOf, siteFile } from '../layout.js';
 import { certificatesIn } from '../operators.js';
 
 export interface NewerCas {
@@ -31,48 +22,39 @@ export interface NewerCas {
   readonly reverted: readonly string[];
 }
 
-/** A switch of the site CA reissues these files. */
-const issuedFiles = [
-  sitePaths.token,
-  sitePaths.userData,
-  ...members.flatMap(({ name }) => [`certs/${name}.pem`, `certs/${name}-key.pem`]),
-];
-
-/** No rotation changes these, so two copies of a site share at least one. */
-const otherKeys = [sitePaths.signingKey, sitePaths.secret, sitePaths.digestKey];
-
 /** Copies the newer CAs into the staged site. Damaged files do not prevent the restore. */
 export async function keepNewerCas(site: string, staged: string, now: Date): Promise<NewerCas> {
-  const keys = [...otherKeys, ...caKinds.map((kind) => caFiles[kind].key)].filter((name) =>
-    isUsable(siteFile(site, name)),
-  );
-  const isShared = (name: string) => textOf(siteFile(site, name)) === textOf(siteFile(staged, name));
+  const caKeys = caKinds.map((kind) => filesOfCa(kind).key);
+  const keys = siteFiles
+    .filter(({ path, restore }) => restore === 'fixed-key' || caKeys.includes(path))
+    .filter((file) => isUsable(siteFile(site, file.path), file));
+  const isShared = ({ path }: SiteFile) => textOf(siteFile(site, path)) === textOf(siteFile(staged, path));
   const rotated = keys.some(isShared) ? (ignoreErrors(() => rotatedSince(site, staged)) ?? []) : [];
   const kinds = caKinds.filter(
     (kind) =>
       rotated.includes(kind) || (kind === 'site' && ignoreErrors(() => hasLaterStatement(site, staged))),
   );
   if (rotated.length > 0) copyTree(rotationsDirectory(site), rotationsDirectory(staged));
-  const names = kinds.flatMap((kind) => [
-    ...Object.values(caFiles[kind]),
-    ...(kind === 'site' ? [caStatementsFile, ...issuedFiles] : []),
-  ]);
-  let stale: string[] = [];
-  for (const name of names) {
-    const [from, to] = [siteFile(site, name), siteFile(staged, name)];
-    if (isUsable(from)) copyTree(from, to);
-    else if (existsSync(to) && !ignoreErrors(() => recoverFromRotation(staged, name, rotated)))
-      stale.push(name);
+  const newer = siteFiles.filter(({ restore }) =>
+    restore === 'issued' ? kinds.includes('site') : kinds.some((kind) => restore === `${kind}-ca`),
+  );
+  let stale: SiteFile[] = [];
+  for (const file of newer) {
+    const from = siteFile(site, file.path);
+    const to = siteFile(staged, file.path);
+    if (isUsable(from, file)) copyTree(from, to);
+    else if (existsSync(to) && !ignoreErrors(() => recoverFromRotation(staged, file, rotated)))
+      stale.push(file);
   }
-  if (stale.some((name) => issuedFiles.includes(name))) {
+  if (stale.some(({ restore }) => restore === 'issued')) {
     const isReissued = await reissueSiteCredentials(staged, now).then(
       () => true,
       () => false,
     );
-    if (isReissued) stale = stale.filter((name) => !issuedFiles.includes(name));
+    if (isReissued) stale = stale.filter(({ restore }) => restore !== 'issued');
   }
-  const reverted = keys.filter((name) => !isShared(name)).map((name) => placeOf(name, layoutOf(site)));
-  return { kinds, stale: stale.map((name) => placeOf(name, layoutOf(staged))), reverted };
+  const reverted = keys.filter((file) => !isShared(file)).map(({ path }) => placeOf(path, layoutOf(site)));
+  return { kinds, stale: stale.map(({ path }) => placeOf(path, layoutOf(staged))), reverted };
 }
 
 function rotatedSince(site: string, staged: string): CaKind[] {
@@ -84,18 +66,19 @@ function rotatedSince(site: string, staged: string): CaKind[] {
 }
 
 /** Rewrites a CA's key or certificates as its last rotation left them. Returns false if that is not possible. */
-function recoverFromRotation(staged: string, name: string, rotated: readonly CaKind[]): boolean {
+function recoverFromRotation(staged: string, file: SiteFile, rotated: readonly CaKind[]): boolean {
+  const name = file.path;
   // If the rotation preceded the backup, the backup's copy is the newer one.
-  const kind = rotated.find((each) => Object.values(caFiles[each]).includes(name));
+  const kind = rotated.find((each) => Object.values(filesOfCa(each)).includes(name));
   const rotation = kind && readRotations(staged).findLast(({ cas }) => cas.includes(kind));
   if (!kind || !rotation) return false;
   const { step, directory } = rotation;
   const signing = step === 'add' ? ['old'] : ['new'];
   const trusted = step === 'add' || step === 'switch' ? ['old', 'new'] : ['new'];
-  const paths = (name === caFiles[kind].key ? signing : trusted).map((folder) =>
+  const paths = (name === filesOfCa(kind).key ? signing : trusted).map((folder) =>
     join(directory, folder, basename(name)),
   );
-  if (!paths.every(isUsable)) return false;
+  if (!paths.every((path) => isUsable(path, file))) return false;
   writeFileSync(siteFile(staged, name), paths.map((path) => `${textOf(path)}\n`).join(''));
   return true;
 }
@@ -103,19 +86,13 @@ function recoverFromRotation(staged: string, name: string, rotated: readonly CaK
 /** Covers a renewal of the site CA, and a replacement with `slipway ca trust`. */
 function hasLaterStatement(site: string, staged: string): boolean {
   return wouldAccept(statementsOf(site), {
-    trustedCas: keysOf(certificatesIn(siteFile(staged, 'certs/ca.pem'))),
+    trustedCas: keysOf(certificatesIn(siteFile(staged, sitePaths.siteCa))),
     caStatement: statementsOf(staged).at(-1)?.number ?? 0,
   });
 }
 
-function isUsable(path: string): boolean {
-  const parse = (text: string): unknown => {
-    if (path.endsWith('-key.pem')) return /-----END [A-Z ]*PRIVATE KEY-----/.test(text);
-    if (path.endsWith('.pem')) return parseCertificates(text).length;
-    if (path.endsWith('.json')) return parseStatements(text);
-    return path.endsWith('.jwt') ? decodeToken(text) : text;
-  };
-  return Boolean(ignoreErrors(() => parse(textOf(path))));
+function isUsable(path: string, { validate }: SiteFile): boolean {
+  return ignoreErrors(() => validate(textOf(path))) ?? false;
 }
 
 /** Returns an empty string if the file cannot be read. */

@@ -15,7 +15,7 @@ import { loadDiscoveryConfig } from '../../../services/discovery/config.js';
 import { loadProvisionerConfig } from '../../../services/provisioner/config.js';
 import { snapshot } from '../../../test/support/directory-snapshot.js';
 import { slipway, testFolder } from '../../../test/support/fakes/fake-terminal.js';
-import { siteFile } from '../files.js';
+import { siteFile } from '../layout.js';
 import { adoptVolume } from '../runtime/compose.js';
 import { relocateSite } from './relocate.js';
 

@@ -6,9 +6,9 @@ import { loadProfiles, ProfileFiles, readBounded } from '../../../services/provi
 import { maxFileBytes, readTextFile } from '../../../shared/files/text-file.js';
 import { quoteWord, splitWords } from '../../../shared/process/shell-words.js';
 import { CommandError } from '../../command-error.js';
-import { authorityFiles } from '../certs/authorities.js';
-import { composeFile, layoutOf, mountedFiles, mounts, placeOf, type SiteLayout, siteFile } from '../files.js';
-import { ports, profilesFile, sitePaths, systemDirectory } from '../layout.js';
+import { siteFiles, sitePaths } from '../file-table.js';
+import { layoutOf, mounts, placeOf, type SiteLayout, siteFile, systemDirectory } from '../layout.js';
+import { ports } from '../network.js';
 import { composeYaml, type PublishedPorts, readPublishedPorts } from '../runtime/compose.js';
 import type { Runtime } from '../runtime/runtime.js';
 import { type Program, SettingsFile } from '../settings-file.js';
@@ -24,8 +24,6 @@ type Settings = Partial<Record<Program, SettingsFile>>;
 
 /** Maps a file's old path in the site to its new one. */
 type Place = (file: string) => string;
-
-const standardFiles = Object.values(mountedFiles).flat();
 
 /**
  * Moves the files in `staging` to the runtime's layout, and rewrites the settings that depend on the site's place.
@@ -65,12 +63,12 @@ export async function relocateSite(staging: string, { from, to, runtime }: Reloc
   if (after === 'compose') {
     for (const mount of mounts) mkdirSync(join(staging, mount), { recursive: true });
     // A flat site's own compose file would mount the wrong directories.
-    moveFiles(staging, files, (file) => (file === composeFile ? `${file}.old` : file));
-    writeFileSync(join(staging, composeFile), composeYaml(staging, listenAddresses(settings)));
+    moveFiles(staging, files, (file) => (file === sitePaths.compose ? `${file}.old` : file));
+    writeFileSync(join(staging, sitePaths.compose), composeYaml(staging, listenAddresses(settings)));
     for (const each of Object.values(settings)) each.useContainer();
   } else if (before === 'compose') {
     useHost(settings, readPublishedPorts(staging));
-    moveFiles(staging, files, (file) => (file === composeFile ? `${file}.old` : file));
+    moveFiles(staging, files, (file) => (file === sitePaths.compose ? `${file}.old` : file));
     for (const mount of mounts.map((name) => join(staging, name)))
       if (listFiles(mount).length === 0) rmSync(mount, { recursive: true });
   }
@@ -83,13 +81,13 @@ export async function relocateSite(staging: string, { from, to, runtime }: Reloc
 
 function flatPlace(file: string): string {
   const [top, ...rest] = file.split('/');
-  const standard = standardFiles.find((name) => placeOf(name, 'compose') === file);
+  const standard = Object.values(sitePaths).find((name) => placeOf(name, 'compose') === file);
   return standard ?? (mounts.some((mount) => mount === top) ? rest.join('/') : file);
 }
 
 /** A file goes to the services that use it. Any other file may hold a key, and stays outside the mounts. */
 async function composePlace(staging: string, oldRoot: string, settings: Settings): Promise<Place> {
-  const used = new Set<string>([...Object.values(sitePaths), ...Object.values(authorityFiles), profilesFile]);
+  const used = new Set<string>();
   const command = settings.provisioner?.document.get('helper');
   if (typeof command === 'string') for (const word of splitWords(command)) used.add(relative(oldRoot, word));
   const profiles = settings.provisioner?.references.find(({ setting }) => setting[0] === 'profiles');
@@ -102,7 +100,8 @@ async function composePlace(staging: string, oldRoot: string, settings: Settings
     await loadProfiles(files).catch(() => {});
   }
   return (file) => {
-    if (standardFiles.includes(file)) return placeOf(file, 'compose');
+    if (siteFiles.some(({ path, reader }) => path === file && reader !== 'host'))
+      return placeOf(file, 'compose');
     const [user, other] = (['discovery', 'provisioner'] as const).filter((name) =>
       settings[name]?.references.some((each) => each.file === file),
     );

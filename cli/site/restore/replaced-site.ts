@@ -22,8 +22,8 @@ import { storeOf } from '../backup/site-store.js';
 import { rotationsDirectory } from '../ca/rotation.js';
 import { recordCertificate } from '../certs/development.js';
 import { contextOf } from '../context.js';
-import { isSite, layoutOf, placeOf, siteFile } from '../files.js';
-import { sitePaths } from '../layout.js';
+import { siteDirectories, sitePaths } from '../file-table.js';
+import { isSite, layoutOf, placeOf, siteFile } from '../layout.js';
 import { holdersOf } from '../operators.js';
 import { readSettings } from '../settings.js';
 
@@ -96,7 +96,7 @@ export async function keepOperators(
     if (role === 'service' || known.has(keyHash)) continue;
     const fileName = name.replace(/[^\w.-]/g, '_');
     await recordCertificate(
-      join(staged, sitePaths.certificates),
+      join(staged, siteDirectories.certificates),
       fileName,
       [certificate, ...intermediates].join(''),
     );

@@ -18,10 +18,9 @@ import { printable } from '../../../shared/telemetry/printable.js';
 import { CommandError, UsageError } from '../../command-error.js';
 import type { Terminal } from '../../terminal.js';
 import { archivePaths, readArchive } from '../backup/archive.js';
-import { stagingPrefix } from '../backup/site-contents.js';
 import { storeOf } from '../backup/site-store.js';
-import { isSite, layoutOf, placeOf, replacedDirectory, siteFile } from '../files.js';
-import { sitePaths } from '../layout.js';
+import { siteDirectories, sitePaths } from '../file-table.js';
+import { isSite, layoutOf, placeOf, siteFile, stagingPrefix } from '../layout.js';
 import { adoptVolume } from '../runtime/compose.js';
 import type { Runtime } from '../runtime/runtime.js';
 import { FileSwap } from './file-swap.js';
@@ -61,7 +60,7 @@ export async function restoreSite(
 
   const revocations = isSite(site) ? await inspectReplacedSite(site, terminal) : undefined;
   const oldFiles = await replacedEntries(site);
-  const aside = join(site, replacedDirectory, id);
+  const aside = join(site, siteDirectories.replaced, id);
   const [creation, swap] = [new FileSwap(site, aside), new FileSwap(site, aside)];
   creation.makeDirectory(site, 0o755);
   // Renames need the site's own file system.
@@ -75,7 +74,7 @@ export async function restoreSite(
     newerCas = await keepNewerCas(site, staged, terminal.now());
     await keepOperators(site, staged, terminal.err);
     const pending = stageStore(staging, { id, force: options.force === true, revocations });
-    if (existsSync(siteFile(site, sitePaths.certificates)) || isSite(site)) swap.adoptOwners(staged);
+    if (existsSync(siteFile(site, siteDirectories.certificates)) || isSite(site)) swap.adoptOwners(staged);
     for (const name of oldFiles) swap.remove(name);
     // The store comes first, so that a crash cannot leave a site that starts without it.
     swap.makeDirectory(join(site, pending, '..'), 0o755);

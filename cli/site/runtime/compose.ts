@@ -9,16 +9,16 @@ import { maxFileBytes, readTextFile } from '../../../shared/files/text-file.js';
 import { CommandError } from '../../command-error.js';
 import { projectRoot } from '../../files/project-root.js';
 import { writeAtomically } from '../../files/write.js';
-import { composeFile, mounts } from '../files.js';
-import { ports, systemDirectory } from '../layout.js';
+import type { Service } from '../file-table.js';
+import { sitePaths } from '../file-table.js';
+import { mounts, systemDirectory } from '../layout.js';
+import { ports } from '../network.js';
 
 /** The host's `address:port` for each listener. */
 export type PublishedPorts = Readonly<Record<'reports' | 'discovery' | 'provisioner', string>>;
 
 /** The user IDs for a site that root creates. The images' own ID, 1000, usually belongs to a person on the host. */
 const serviceUsers = { discovery: 7410, provisioner: 7420 } as const;
-
-type Service = keyof typeof serviceUsers;
 
 /** Returns the compose file for the site in this directory. It keeps the volume that an existing file names. */
 export function composeYaml(directory: string, published: PublishedPorts): string {
@@ -104,7 +104,7 @@ export async function installCompose(directory: string): Promise<void> {
   }
   if (JSON.stringify(document) !== before)
     await writeAtomically(
-      { path: join(directory, composeFile), text: String(document), isPrivate: false },
+      { path: join(directory, sitePaths.compose), text: String(document), isPrivate: false },
       true,
     );
 }
@@ -119,7 +119,7 @@ export function adoptVolume(staging: string, directory: string, isOwnBackup = fa
   const document = readCompose(staging);
   if (!document?.hasIn(['volumes', 'data'])) return;
   document.setIn(['volumes', 'data'], volumeOf(directory));
-  writeFileSync(join(staging, composeFile), String(document));
+  writeFileSync(join(staging, sitePaths.compose), String(document));
 }
 
 /** Returns the definition of the site's data volume, or a new one if it has no compose file. */
@@ -127,7 +127,7 @@ function volumeOf(directory: string): object {
   const document = readCompose(directory);
   if (document?.contents === null)
     throw new CommandError(
-      `${join(directory, composeFile)} is empty. Restore it, or delete it to use a new data volume, which lacks the retirements and revocations since the backup.`,
+      `${join(directory, sitePaths.compose)} is empty. Restore it, or delete it to use a new data volume, which lacks the retirements and revocations since the backup.`,
     );
   return document
     ? (document.toJS()?.volumes?.data ?? {})
@@ -136,7 +136,7 @@ function volumeOf(directory: string): object {
 
 /** @throws CommandError if the file is invalid */
 function readCompose(directory: string): ReturnType<typeof parseDocument> | undefined {
-  const path = join(directory, composeFile);
+  const path = join(directory, sitePaths.compose);
   if (!existsSync(path)) return undefined;
   try {
     const document = parseDocument(readTextFile(path, maxFileBytes.configuration), { merge: true });

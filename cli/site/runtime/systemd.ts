@@ -10,22 +10,22 @@ import { maxFileBytes, readTextFile } from '../../../shared/files/text-file.js';
 import { CommandError, UsageError } from '../../command-error.js';
 import { projectRoot } from '../../files/project-root.js';
 import { type NewFile, writeAtomically } from '../../files/write.js';
-import { authorityFiles } from '../certs/authorities.js';
-import { sitePaths, systemDirectory } from '../layout.js';
+import { siteDirectories, sitePaths } from '../file-table.js';
+import { systemDirectory } from '../layout.js';
 import { readSettings } from '../settings.js';
 import { SettingsFile } from '../settings-file.js';
 
 /** The private files of each service, by the name of its unit and user. */
 const privateFiles = {
-  'slipway-discovery': [`${sitePaths.certificates}/discovery-key.pem`],
+  'slipway-discovery': [`${siteDirectories.certificates}/discovery-key.pem`],
   'slipway-provisioner': [
-    `${sitePaths.certificates}/provisioner-key.pem`,
+    `${siteDirectories.certificates}/provisioner-key.pem`,
     sitePaths.signingKey,
     sitePaths.secret,
     sitePaths.token,
     sitePaths.digestKey,
-    authorityFiles.ca_key,
-    authorityFiles.ssh_ca_key,
+    sitePaths.nodeCaKey,
+    sitePaths.sshCaKey,
   ],
 };
 
@@ -55,7 +55,8 @@ export function assertSystemdSite(directory: string): void {
  */
 export async function startUnderSystemd(): Promise<void> {
   // The services must be able to enter the directories, whatever root's umask is.
-  for (const directory of ['.', sitePaths.certificates]) chmodSync(join(systemDirectory, directory), 0o755);
+  for (const directory of ['.', siteDirectories.certificates])
+    chmodSync(join(systemDirectory, directory), 0o755);
   for (const [name, files] of Object.entries(privateFiles)) {
     await run('id', name).catch(() => run('useradd', '--system', '--shell', '/usr/sbin/nologin', name));
     const present = [...files, ...namedFiles(name)].filter((file) => existsSync(join(systemDirectory, file)));
@@ -78,7 +79,7 @@ async function secretsDirectories(): Promise<string[]> {
   const directory = resolve(dirname(path), file?.settings.secrets_dir ?? '/');
   const isOwn =
     directory.startsWith(`${systemDirectory}/`) &&
-    directory !== join(systemDirectory, sitePaths.certificates);
+    directory !== join(systemDirectory, siteDirectories.certificates);
   return isOwn ? [directory] : [];
 }
 

@@ -6,7 +6,7 @@ import { get } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
-import { profilesFile } from '../../../cli/site/layout.js';
+import { sitePaths } from '../../../cli/site/file-table.js';
 import type { BenchOptions } from '../options.js';
 import { UsageMeter } from '../process/usage.js';
 import { alternate } from '../sides/alternate.js';
@@ -80,7 +80,7 @@ async function runSide(directory: string, options: BenchOptions, checkout?: stri
   meter.simulators.push(...simulators.map(({ process }) => process.pid));
   const provision = await meter.untilAtRest('confirmed_total', {}, warmUp.nodes + nodes);
 
-  const profiles = site.path(profilesFile);
+  const profiles = site.path(sitePaths.profiles);
   writeFileSync(profiles, readFileSync(profiles, 'utf8').replace('This is', 'This is now'));
   const selection = ['--match', 'web-new-*'];
   const isLoaded = async () => (await site.slipway('plan', ...selection)).includes('site.conf');

@@ -5,7 +5,7 @@ import { appendFileSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
-import { profilesFile } from '../../../cli/site/layout.js';
+import { sitePaths } from '../../../cli/site/file-table.js';
 import type { BenchOptions } from '../options.js';
 import { lowerPriority } from '../process/priority.js';
 import { type Usage, UsageMeter } from '../process/usage.js';
@@ -42,7 +42,7 @@ async function runSide(
   // Long enough that no node asks for a renewal while the others of its group are still in their runs.
   const lifetimeMs = Math.max(120_000, 200 * renewals);
   const profile = `{ name: brief, match: { identity: "brief-*" }, certificate: { directory: /tls, lifetime: ${lifetimeMs}ms } }`;
-  appendFileSync(site.path(profilesFile), `  - ${profile}\n`);
+  appendFileSync(site.path(sitePaths.profiles), `  - ${profile}\n`);
   site.setPace(paceMs);
   site.set('discovery', { max_keep_open_streams: streams });
   for (const service of services) await site.start(service);

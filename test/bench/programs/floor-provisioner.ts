@@ -15,7 +15,7 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Client, credentials, Metadata, type MethodDefinition } from '@grpc/grpc-js';
-import { sitePaths } from '../../../cli/site/layout.js';
+import { sitePaths } from '../../../cli/site/file-table.js';
 import { instanceChannelOptions } from '../../../services/provisioner/transport/sightings/instance-channel.js';
 import { Tunnels } from '../../../services/provisioner/transport/tunnels.js';
 import { systemClock } from '../../../shared/async/clock.js';

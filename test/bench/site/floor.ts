@@ -3,7 +3,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { MethodDefinition } from '@grpc/grpc-js';
-import { sitePaths } from '../../../cli/site/layout.js';
+import { siteDirectories } from '../../../cli/site/file-table.js';
 import { useGroups } from '../../../shared/tls/groups.js';
 import type { Site } from './site.js';
 
@@ -43,6 +43,7 @@ export function startFloor(service: string): FloorPlan & Record<'ca' | 'cert' | 
   const plan: FloorPlan = JSON.parse(process.argv[2] ?? '');
   process.stdin.resume().on('end', () => process.exit());
   useGroups(plan.groups);
-  const read = (name: string) => readFileSync(join(plan.directory, sitePaths.certificates, `${name}.pem`));
+  const read = (name: string) =>
+    readFileSync(join(plan.directory, siteDirectories.certificates, `${name}.pem`));
   return { ...plan, ca: read('ca'), cert: read(service), key: read(`${service}-key`) };
 }

@@ -16,7 +16,7 @@ import {
 } from '../../../cli/demo/launch/service-process.js';
 import { until } from '../../../cli/demo/launch/until.js';
 import { projectRoot } from '../../../cli/files/project-root.js';
-import { sitePaths } from '../../../cli/site/layout.js';
+import { siteDirectories, sitePaths } from '../../../cli/site/file-table.js';
 import type { Components } from '../process/usage.js';
 import { roundTimeoutMs } from '../sides/side.js';
 
@@ -103,9 +103,9 @@ export class Site implements AsyncDisposable {
     const env = {
       ...process.env,
       SLIPWAY_PROVISIONER: local(this.ports.provisioner),
-      SLIPWAY_TLS_CERT: this.path(sitePaths.certificates, 'operator.pem'),
-      SLIPWAY_TLS_KEY: this.path(sitePaths.certificates, 'operator-key.pem'),
-      SLIPWAY_TLS_CA: this.path(sitePaths.certificates, 'ca.pem'),
+      SLIPWAY_TLS_CERT: this.path(siteDirectories.certificates, 'operator.pem'),
+      SLIPWAY_TLS_KEY: this.path(siteDirectories.certificates, 'operator-key.pem'),
+      SLIPWAY_TLS_CA: this.path(siteDirectories.certificates, 'ca.pem'),
     };
     const command = [join(this.#checkout, 'dist/cli/main.js'), ...args];
     return (await promisify(execFile)(process.execPath, command, { env, maxBuffer: 1 << 28 })).stdout;

@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { connect, createServer } from 'node:tls';
 import { expect, onTestFinished, test } from 'vitest';
-import { authorityFiles, createAuthorities } from '../../../cli/site/certs/authorities.js';
+import { authoritySettings, createAuthorities } from '../../../cli/site/certs/authorities.js';
 import { snapshot } from '../../support/directory-snapshot.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { Site, slipway } from './site.js';
@@ -19,9 +19,9 @@ test('a node is refused, then gets certificates that clients accept and that a r
   const authorities = temporaryDirectory();
   await createAuthorities(authorities, new Date());
   const env = Object.fromEntries(
-    Object.entries(authorityFiles).map(([key, name]) => [
+    Object.entries(authoritySettings(authorities)).map(([key, path]) => [
       `SLIPWAY_CERTIFICATES_${key.toUpperCase()}`,
-      join(authorities, name),
+      path,
     ]),
   );
   const site = await Site.start(env);

@@ -11,7 +11,7 @@ import {
 } from 'node:fs';
 import { join, relative } from 'node:path';
 import { expect, test } from 'vitest';
-import { authorityFiles, createAuthorities } from '../../../cli/site/certs/authorities.js';
+import { authoritySettings, createAuthorities } from '../../../cli/site/certs/authorities.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { Site } from './site.js';
 
@@ -32,9 +32,9 @@ test("neither a forgotten disk nor a renamed clone keeps the original's credenti
   await createAuthorities(authorities, new Date());
   const site = await Site.start(
     Object.fromEntries(
-      Object.entries(authorityFiles).map(([key, name]) => [
+      Object.entries(authoritySettings(authorities)).map(([key, path]) => [
         `SLIPWAY_CERTIFICATES_${key.toUpperCase()}`,
-        join(authorities, name),
+        path,
       ]),
     ),
   );

@@ -4,8 +4,7 @@ import { createPrivateKey, generateKeyPairSync, type KeyObject } from 'node:cryp
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Trust } from '../../../cli/demo/launch/trust.js';
-import { authorityFiles } from '../../../cli/site/certs/authorities.js';
-import { sitePaths } from '../../../cli/site/layout.js';
+import { sitePaths } from '../../../cli/site/file-table.js';
 import {
   mintProvisioningToken,
   type NewProvisioningToken,
@@ -174,7 +173,7 @@ export class CanarySecrets {
 
   /** Adds the keys of the site's CAs and its digest key as canaries. */
   addSite(directory: string): void {
-    for (const name of [authorityFiles.ca_key, authorityFiles.ssh_ca_key])
+    for (const name of [sitePaths.nodeCaKey, sitePaths.sshCaKey])
       this.#addKey(`the key in ${name}`, createPrivateKey(readFileSync(join(directory, name))));
     this.#add('the digest key', this.#read(join(directory, sitePaths.digestKey)));
   }

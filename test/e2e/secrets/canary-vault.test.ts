@@ -4,7 +4,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { authorityFiles } from '../../../cli/site/certs/authorities.js';
+import { sitePaths } from '../../../cli/site/file-table.js';
 import { operate } from '../../support/e2e/fleet-command.js';
 import { listenAnywhere } from '../../support/e2e/listen.js';
 import { prepareStack } from '../../support/e2e/workspace.js';
@@ -25,7 +25,7 @@ test("Vault's token is not leaked if Vault fails, rejects a request, or the toke
   const url = `http://127.0.0.1:${await listenAnywhere(vault, '127.0.0.1')}`;
   const certificates = {
     vault: { url, role: 'nodes', token_file: tokenFile },
-    ssh_ca_key: authorityFiles.ssh_ca_key,
+    ssh_ca_key: sitePaths.sshCaKey,
   };
   const stack = await prepareStack({
     nodes: 1,

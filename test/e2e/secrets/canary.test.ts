@@ -12,7 +12,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { freePorts } from '../../../cli/demo/launch/ports.js';
 import type { Stack } from '../../../cli/demo/launch/stack.js';
 import { until } from '../../../cli/demo/launch/until.js';
-import { authorityFiles } from '../../../cli/site/certs/authorities.js';
+import { sitePaths } from '../../../cli/site/file-table.js';
 import { callUnary } from '../../../shared/grpc/client/call.js';
 import { quoteWord } from '../../../shared/process/shell-words.js';
 import { certificateSha256 } from '../../../shared/trust/report-envelope.js';
@@ -61,7 +61,7 @@ async function breakFiles(
   ];
   const { jwt_signing_key: key, jwt_signing_token: token } = issuer.paths;
   const tls = trust.tlsPaths('provisioner');
-  const caKey = join(stack.directory, authorityFiles.ca_key);
+  const caKey = join(stack.directory, sitePaths.nodeCaKey);
   const good = new Map(
     [key, token, trust.verificationKey, tls.cert, tls.key, caKey].map((path) => [
       path,

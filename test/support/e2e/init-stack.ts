@@ -8,7 +8,8 @@ import type { StackOptions } from '../../../cli/demo/launch/configuration.js';
 import { Stack } from '../../../cli/demo/launch/stack.js';
 import { createAuthorities } from '../../../cli/site/certs/authorities.js';
 import { discoveryYaml, helperScript, provisionerYaml } from '../../../cli/site/create/templates.js';
-import { caStatementsFile, profilesFile, siteNetwork, sitePaths } from '../../../cli/site/layout.js';
+import { sitePaths } from '../../../cli/site/file-table.js';
+import { siteNetwork } from '../../../cli/site/network.js';
 import { formatStatements } from '../../../shared/trust/ca-statement.js';
 
 const routeFlags = {
@@ -64,8 +65,8 @@ export async function prepareInitStack(options: InitStackOptions): Promise<Stack
   writeFileSync(join(directory, sitePaths.helper), helperScript, { mode: 0o755 });
   writeFileSync(join(directory, sitePaths.digestKey), randomBytes(32).toString('hex'), { mode: 0o600 });
   writeFileSync(join(directory, sitePaths.revokedTokens), '');
-  writeFileSync(join(directory, caStatementsFile), formatStatements([]));
-  writeFileSync(join(directory, profilesFile), stringify({ profiles }), { mode: 0o600 });
+  writeFileSync(join(directory, sitePaths.caStatements), formatStatements([]));
+  writeFileSync(join(directory, sitePaths.profiles), stringify({ profiles }), { mode: 0o600 });
 
   const network = siteNetwork({ kind: 'IP', name: '127.0.0.1' });
   const kept = { nodeKeys: 'optional', dataDir: undefined };

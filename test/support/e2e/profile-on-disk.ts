@@ -4,7 +4,7 @@ import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Stack } from '../../../cli/demo/launch/stack.js';
-import { authorityFiles } from '../../../cli/site/certs/authorities.js';
+import { sitePaths } from '../../../cli/site/file-table.js';
 import { filesOfNodes, type NodeFiles } from './node-files.js';
 
 /**
@@ -14,7 +14,7 @@ import { filesOfNodes, type NodeFiles } from './node-files.js';
  * @throws Error if a file is missing
  */
 export function profileProblems(stack: Stack, nodes: readonly NodeFiles[] = filesOfNodes(stack)): string[] {
-  const authority = new X509Certificate(readFileSync(join(stack.directory, authorityFiles.ca_cert)));
+  const authority = new X509Certificate(readFileSync(join(stack.directory, sitePaths.nodeCa)));
   return nodes.flatMap((node) => {
     const { identity } = node;
     const read = (path: string) => node.read(`helper-files/etc/${path}`);

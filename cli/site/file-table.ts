@@ -1,0 +1,119 @@
+// Lists the files that Slipway creates in a site. Mounts, owners, .gitignore, backups and restores follow this table.
+
+import { parseCertificates } from '../../shared/tls/certificate-chain.js';
+import { parseStatements } from '../../shared/trust/ca-statement.js';
+import { decodeToken } from '../../shared/trust/compact-token.js';
+
+export const services = ['discovery', 'provisioner'] as const;
+export type Service = (typeof services)[number];
+
+export const caKinds = ['site', 'node', 'ssh'] as const;
+export type CaKind = (typeof caKinds)[number];
+
+/** The version of a file that a restore over an existing site leaves. */
+type RestoreRule =
+  /** The backup's. */
+  | 'backup'
+  /** The backup's, with a warning if the site's differs. No rotation changes it, so it also identifies the site. */
+  | 'fixed-key'
+  /** The site's, if that CA has changed since the backup. */
+  | `${CaKind}-ca`
+  /** Like `site-ca`, but a damaged file is issued again. */
+  | 'issued'
+  /** The backup's, with the site's revocations, or its Compose project and volume. */
+  | 'merged'
+  /** The site's, if it has one. */
+  | 'kept';
+
+export interface SiteFile {
+  /** Relative to a flat site. */
+  readonly path: string;
+  /** The service that may read it. With `host`, only commands do, and no container mounts it. */
+  readonly reader: Service | 'both' | 'host';
+  readonly isSecret: boolean;
+  /** Returns false, or throws, if the text is damaged. */
+  readonly validate: (text: string) => boolean;
+  readonly restore: RestoreRule;
+  /** True if `init` uses an existing file, instead of asking for `--force`. */
+  readonly isAdopted?: true;
+}
+
+const isText = (text: string) => text !== '';
+const isKey = (text: string) => /-----END [A-Z ]*PRIVATE KEY-----/.test(text);
+const isCertificate = (text: string) => parseCertificates(text).length > 0;
+const isStatements = (text: string) => Array.isArray(parseStatements(text));
+const isToken = (text: string) => decodeToken(text) !== undefined;
+
+const table = {
+  discovery: file('discovery.yaml', 'discovery', 'public', isText, 'backup'),
+  provisioner: file('provisioner.yaml', 'provisioner', 'public', isText, 'backup'),
+  agent: file('agent.yaml', 'host', 'public', isText, 'backup'),
+  helper: file('helper.sh', 'provisioner', 'public', isText, 'backup'),
+  profiles: adopted(file('profiles.yaml', 'provisioner', 'public', isText, 'backup')),
+  gitignore: adopted(file('.gitignore', 'host', 'public', isText, 'kept')),
+  compose: file('docker-compose.yml', 'host', 'public', isText, 'merged'),
+  composeEnv: adopted(file('.env', 'host', 'secret', isText, 'merged')),
+
+  signingKey: file('site.seed', 'provisioner', 'secret', isText, 'fixed-key'),
+  publicKey: file('site.public', 'both', 'public', isText, 'backup'),
+  secret: file('provisioning.secret', 'provisioner', 'secret', isText, 'fixed-key'),
+  digestKey: file('digest.key', 'provisioner', 'secret', isText, 'fixed-key'),
+  revokedTokens: file('revoked-tokens.txt', 'both', 'public', isText, 'merged'),
+
+  siteCa: file('certs/ca.pem', 'both', 'public', isCertificate, 'site-ca'),
+  siteCaKey: file('certs/ca-key.pem', 'host', 'secret', isKey, 'site-ca'),
+  caStatements: adopted(file('ca-statements.json', 'both', 'public', isStatements, 'site-ca')),
+  nodeCa: adopted(file('node-ca.pem', 'provisioner', 'public', isCertificate, 'node-ca')),
+  nodeCaKey: adopted(file('node-ca-key.pem', 'provisioner', 'secret', isKey, 'node-ca')),
+  sshCaKey: adopted(file('ssh-ca-key.pem', 'provisioner', 'secret', isKey, 'ssh-ca')),
+
+  token: file('provisioning.jwt', 'provisioner', 'secret', isToken, 'issued'),
+  userData: file('cloud-init.yaml', 'host', 'secret', isText, 'issued'),
+  discoveryCert: file('certs/discovery.pem', 'discovery', 'public', isCertificate, 'issued'),
+  discoveryKey: file('certs/discovery-key.pem', 'discovery', 'secret', isKey, 'issued'),
+  provisionerCert: file('certs/provisioner.pem', 'provisioner', 'public', isCertificate, 'issued'),
+  provisionerKey: file('certs/provisioner-key.pem', 'provisioner', 'secret', isKey, 'issued'),
+  operatorCert: file('certs/operator.pem', 'both', 'public', isCertificate, 'issued'),
+  operatorKey: file('certs/operator-key.pem', 'host', 'secret', isKey, 'issued'),
+  viewerCert: file('certs/viewer.pem', 'both', 'public', isCertificate, 'issued'),
+  viewerKey: file('certs/viewer-key.pem', 'host', 'secret', isKey, 'issued'),
+};
+
+export const siteFiles: readonly SiteFile[] = Object.values(table);
+
+/** The path of each file, by its name in the table. */
+export const sitePaths = Object.fromEntries(
+  Object.entries(table).map(([name, { path }]) => [name, path]),
+) as Readonly<Record<keyof typeof table, string>>;
+
+/** The directories in which commands create further files. No container mounts them. */
+export const siteDirectories = {
+  certificates: 'certs',
+  /** The progress of each CA rotation, with copies of its old and new keys. */
+  rotations: 'certs/rotations',
+  /** The copies of files that a command has replaced. */
+  replaced: 'replaced',
+} as const;
+
+/** Returns the paths of a CA's certificates, if it has any, and of its key. */
+export function filesOfCa(kind: CaKind): { readonly bundle?: string; readonly key: string } {
+  const own = siteFiles.filter(({ restore }) => restore === `${kind}-ca`);
+  const bundle = own.find(({ validate }) => validate === isCertificate);
+  const key = own.find(({ validate }) => validate === isKey);
+  if (key === undefined) throw new Error(`the table has no key for the ${kind} CA`);
+  return bundle === undefined ? { key: key.path } : { bundle: bundle.path, key: key.path };
+}
+
+function file(
+  path: string,
+  reader: SiteFile['reader'],
+  secrecy: 'secret' | 'public',
+  validate: SiteFile['validate'],
+  restore: RestoreRule,
+): SiteFile {
+  return { path, reader, isSecret: secrecy === 'secret', validate, restore };
+}
+
+function adopted(entry: SiteFile): SiteFile {
+  return { ...entry, isAdopted: true };
+}
