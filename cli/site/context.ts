@@ -6,10 +6,10 @@ import { SettingsError } from '../../client/settings-error.js';
 import { formatHostPort } from '../../shared/net/addresses.js';
 import { CommandError } from '../command-error.js';
 import { saveContext } from '../connection/context-store.js';
+import { readPublishedPorts } from './compose-file.js';
 import { sitePaths } from './file-table.js';
 import { layoutOf, siteFile } from './layout.js';
 import { ports, type SiteNetwork, siteNetwork } from './network.js';
-import { readPublishedPorts } from './runtime/compose.js';
 import { readSettings } from './settings.js';
 
 export type SiteContext = Required<Omit<Context, 'insecure'>>;

@@ -23,7 +23,7 @@ export type Program = keyof typeof schemas;
 export class SettingsFile {
   readonly document: Document;
   /** The settings that name a file inside the site, with its path relative to the site. */
-  readonly references: { readonly setting: readonly string[]; readonly file: string }[] = [];
+  readonly #references: { readonly setting: readonly string[]; readonly file: string }[] = [];
   readonly #program: Program;
 
   /**
@@ -41,7 +41,7 @@ export class SettingsFile {
         for (const [key, inner] of Object.entries(value ?? {})) visit(inner, [...setting, key]);
       if (typeof value !== 'string' || !isAbsolute(value) || setting[0] === 'helper') return;
       const file = relative(root, value);
-      if (file.split('/')[0] !== '..') this.references.push({ setting, file });
+      if (file.split('/')[0] !== '..') this.#references.push({ setting, file });
     };
     const folder = join(root, this.#folderIn(layout));
     visit(resolvePaths(this.document.toJS(), schemas[program], { folder, env: {}, warn: () => {} }), []);
@@ -49,7 +49,7 @@ export class SettingsFile {
 
   /** Points each reference at its file's new path, which `place` returns relative to the site. */
   moveReferences(layout: SiteLayout, place: (file: string) => string): void {
-    for (const { setting, file } of this.references) {
+    for (const { setting, file } of this.#references) {
       const node = this.document.getIn(setting, true);
       if (isScalar(node)) node.value = relative(this.#folderIn(layout), place(file)) || '.';
     }

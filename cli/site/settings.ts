@@ -1,15 +1,17 @@
 // Reads the settings of a site that may be damaged or incomplete.
 
-import { join } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 import { agentSchema } from '../../services/agent/config.js';
 import { discoverySchema } from '../../services/discovery/config.js';
 import { provisionerSchema } from '../../services/provisioner/config.js';
 import { readConfigFile } from '../../shared/config/config-file.js';
+import { secretsIn } from '../../shared/config/exposed-secrets.js';
 import { resolvePaths } from '../../shared/config/paths.js';
 import { ConfigError } from '../../shared/config-error.js';
 import { UsageError } from '../command-error.js';
+import type { Service } from './file-table.js';
 import { sitePaths } from './file-table.js';
-import { siteFile } from './layout.js';
+import { layoutOf, siteFile } from './layout.js';
 
 const schemas = { discovery: discoverySchema, provisioner: provisionerSchema, agent: agentSchema };
 
@@ -19,16 +21,47 @@ export function readSettings(site: string, program: keyof typeof schemas): Reado
     typeof value === 'object'
       ? Object.entries(value ?? {}).flatMap(([name, inner]) => flatten(inner, [...names, name]))
       : [[names.join('.'), String(value)]];
+  const context = {
+    folder: resolve(siteFile(site, sitePaths[program]), '..'),
+    env: process.env,
+    warn: () => {},
+  };
+  return new Map(flatten(resolvePaths(rawSettings(site, program), schemas[program], context), []));
+}
+
+/**
+ * Returns the absolute paths in a service's settings, each with its setting.
+ *
+ * @param root the site's directory as the service sees it
+ */
+export function readSettingPaths(
+  site: string,
+  service: Service,
+  root: string,
+): { setting: string; path: string }[] {
+  const found: { setting: string; path: string }[] = [];
+  resolvePaths(rawSettings(site, service), schemas[service], {
+    folder: dirname(siteFile(root, sitePaths[service], layoutOf(site))),
+    env: process.env,
+    warn: () => {},
+    mapPath: (path, setting) => {
+      found.push({ setting, path });
+      return path;
+    },
+  });
+  return found;
+}
+
+/** Returns true if the settings file itself contains a secret, such as a database password. */
+export function hasInlineSecret(site: string, service: Service): boolean {
+  return secretsIn(rawSettings(site, service), schemas[service]).length > 0;
+}
+
+function rawSettings(site: string, program: keyof typeof schemas): object {
   try {
-    const { settings, folder } = readConfigFile({
-      path: siteFile(site, sitePaths[program]),
-      namedBy: undefined,
-    });
-    return new Map(
-      flatten(resolvePaths(settings, schemas[program], { folder, env: process.env, warn: () => {} }), []),
-    );
+    return readConfigFile({ path: siteFile(site, sitePaths[program]), namedBy: undefined }).settings;
   } catch (error) {
-    if (error instanceof ConfigError) return new Map();
+    if (error instanceof ConfigError) return {};
     throw error;
   }
 }

@@ -13,7 +13,7 @@ export function exposedSecretWarnings(
   ignoredKeys: readonly string[],
 ): string[] {
   const passwords = ignoredKeys.filter((key) => key.endsWith('password') && settings[key]);
-  const names = new Set([...secretsIn(settings, schema, ''), ...passwords]);
+  const names = new Set([...secretsIn(settings, schema), ...passwords]);
   const stats = names.size === 0 ? undefined : statSync(source, { throwIfNoEntry: false });
   if (!stats?.isFile() || (stats.mode & 0o004) === 0) return [];
   return [
@@ -22,7 +22,8 @@ export function exposedSecretWarnings(
   ];
 }
 
-function secretsIn(value: unknown, field: z.core.$ZodType, path: string): string[] {
+/** Returns the dotted names of the settings that have a secret as their value. */
+export function secretsIn(value: unknown, field: z.core.$ZodType, path = ''): string[] {
   const schema = coreOf(field);
   if (schema instanceof z.ZodArray)
     return [value].flat().flatMap((item) => secretsIn(item, schema.element, path));

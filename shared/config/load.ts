@@ -19,6 +19,8 @@ export interface ConfigSource {
   /** The file given on the command line. Defaults to SLIPWAY_CONFIG, then /etc/slipway/SERVICE.yaml. */
   readonly file: string | undefined;
   readonly env: NodeJS.ProcessEnv;
+  /** Set if a container's settings are read on its host. Returns the host's path for a path in the container. */
+  readonly hostPathOf?: ((path: string) => string) | undefined;
 }
 
 export interface LoadOptions<S extends z.ZodObject> {
@@ -58,6 +60,7 @@ export function loadConfig<S extends z.ZodObject>(
     folder: file.folder,
     env: source.env,
     warn: (warning) => valueWarnings.push(warning),
+    mapPath: source.hostPathOf,
   });
   const parsed = schema.safeParse(resolved, { error: defaultIssueMessage });
   const problems = [

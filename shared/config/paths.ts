@@ -2,7 +2,7 @@
 // settings in their zod metadata.
 
 import { existsSync } from 'node:fs';
-import { resolve } from 'node:path';
+import { isAbsolute, resolve } from 'node:path';
 import { z } from 'zod';
 import { expandHome } from '../files/home.js';
 import { isMap } from './freeze.js';
@@ -16,6 +16,8 @@ export interface PathContext {
   readonly folder: string;
   readonly env: NodeJS.ProcessEnv;
   readonly warn: (warning: string) => void;
+  /** Receives each absolute path with its setting, and returns the path to use. */
+  readonly mapPath?: ((path: string, setting: string) => string) | undefined;
 }
 
 /**
@@ -46,7 +48,8 @@ export function resolvePaths(
   const resolveIn = core instanceof z.ZodString ? core.meta()?.resolveIn : undefined;
   if (typeof resolveIn !== 'function' || typeof value !== 'string' || value === '') return value;
   const warn = (warning: string) => context.warn(`${setting}: ${warning}`);
-  return (resolveIn as ResolveIn)(context.folder, expandTilde(value, context, warn), warn);
+  const resolved = (resolveIn as ResolveIn)(context.folder, expandTilde(value, context, warn), warn);
+  return context.mapPath && isAbsolute(resolved) ? context.mapPath(resolved, setting) : resolved;
 }
 
 function expandTilde(value: string, { folder, env }: PathContext, warn: (warning: string) => void): string {

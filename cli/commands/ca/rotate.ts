@@ -188,7 +188,7 @@ async function takeStep(call: Call, before: Rotation, step: Step): Promise<void>
   print(call, [`${steps[step].done} ${nameCas(cas)}.`]);
   if (step === 'finish')
     return print(call, [
-      `Remove the old CAs from outside clients, and take a backup. The old keys are in ${rotation.directory}/old.`,
+      `Remove the old CAs from outside clients, and take a backup. The old keys are in ${rotation.directory}/old, and copies of the new ones in ${rotation.directory}/new.`,
     ]);
   if (step === 'add') print(call, ['Run "slipway backup" now, because earlier backups lack the new keys.']);
   print(call, [...filesToCopy(site, cas), ...checklist(site, rotation, stepAfter[step])]);

@@ -1,7 +1,16 @@
-// Runs a service's configuration check, loading only that service's code.
+// Finds a service's configuration, validates it, and checks that the service's user can read the files that it names.
 
+import { existsSync } from 'node:fs';
+import { dirname, resolve } from 'node:path';
 import type { ConfigSource } from '../../../shared/config/load.js';
+import { chooseFile } from '../../../shared/config/load.js';
+import { withVariableOrigins } from '../../../shared/config/origin.js';
 import type { Problem } from '../../../shared/config-error.js';
+import { ConfigError } from '../../../shared/config-error.js';
+import { ignoreErrors } from '../../../shared/errors.js';
+import { sitePaths } from '../../site/file-table.js';
+import { siteAt } from '../../site/find.js';
+import { enclosingSite, hostPathOf, layoutOf, siteFile } from '../../site/layout.js';
 
 /** Services that have a configuration file. The mock node only has flags. */
 export const checkedServices = ['discovery', 'provisioner', 'agent'] as const;
@@ -13,13 +22,58 @@ export interface CheckResult {
   readonly warnings: readonly string[];
   /** The error as the service would print it. Empty if there are no problems. */
   readonly message: string;
+  /** The file, if it was found in the working directory's site. */
+  readonly found: string | undefined;
 }
 
-/**
- * @param warn receives each warning that the service would log at startup
- * @throws ConfigError listing every problem
- */
-export async function checkService(
+/** The service starts even if it cannot read the files of these settings. */
+const optionalSettings = ['helper', 'expiry_files'];
+
+/** @param file defaults to SLIPWAY_CONFIG, then to the site in the working directory, then to /etc/slipway */
+export async function checkConfiguration(
+  service: CheckedService,
+  file: string | undefined,
+  env: NodeJS.ProcessEnv,
+): Promise<CheckResult> {
+  const isNamed = chooseFile({ file, env }, service).namedBy !== undefined;
+  const found = isNamed ? undefined : fileOfSiteHere(service);
+  let source: ConfigSource = { file: found ?? file, env };
+  const path = resolve(chooseFile(source, service).path);
+  const site = enclosingSite(dirname(path));
+  const warnings: string[] = [];
+  const problems: Problem[] = [];
+  if (service !== 'agent' && site !== undefined && path === siteFile(site, sitePaths[service])) {
+    if (layoutOf(site) === 'compose') source = { ...source, hostPathOf: (each) => hostPathOf(site, each) };
+    const { findUnreadable } = await import('../../site/access/check.js');
+    for (const { setting, message } of await findUnreadable(site, service)) {
+      if (optionalSettings.includes(setting)) warnings.push(message);
+      else problems.push({ path: setting, message });
+    }
+  }
+  const errors = problems.length > 0 ? [new ConfigError(`the files of ${service}`, problems)] : [];
+  try {
+    await withVariableOrigins(env, () => checkService(service, source, (warning) => warnings.push(warning)));
+  } catch (error) {
+    if (!(error instanceof ConfigError)) throw error;
+    errors.unshift(error);
+  }
+  return {
+    problems: errors.flatMap((error) => error.problems),
+    warnings,
+    message: errors.map((error) => error.message).join('\n'),
+    found,
+  };
+}
+
+function fileOfSiteHere(service: CheckedService): string | undefined {
+  const site = ignoreErrors(() => siteAt('.'));
+  if (site === undefined) return undefined;
+  const path = siteFile(site, sitePaths[service]);
+  return existsSync(path) ? path : undefined;
+}
+
+/** Loads only this service's code. @throws ConfigError listing every problem */
+async function checkService(
   service: CheckedService,
   source: ConfigSource,
   warn: (warning: string) => void,

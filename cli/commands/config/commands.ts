@@ -1,13 +1,11 @@
 // The `slipway config check` command.
 
 import { Argument, type Command } from 'commander';
-import { withVariableOrigins } from '../../../shared/config/origin.js';
-import { ConfigError } from '../../../shared/config-error.js';
 import { exitCodes, SilentExitError } from '../../command-error.js';
 import { jsonDocument } from '../../presentation/json/print.js';
 import { viewOf } from '../../presentation/text/view.js';
 import type { Terminal } from '../../terminal.js';
-import { type CheckedService, type CheckResult, checkedServices, checkService } from './check.js';
+import { type CheckedService, checkConfiguration, checkedServices } from './check.js';
 import { formatCheckResult } from './lines.js';
 
 export function defineConfig(config: Command, terminal: Terminal): void {
@@ -15,7 +13,10 @@ export function defineConfig(config: Command, terminal: Terminal): void {
     .command('check')
     .description("Validate a service's configuration and the files that it names")
     .addArgument(new Argument('<SERVICE>', 'discovery, provisioner or agent').choices([...checkedServices]))
-    .argument('[FILE]', 'configuration file (default: SLIPWAY_CONFIG, or /etc/slipway/SERVICE.yaml)')
+    .argument(
+      '[FILE]',
+      'configuration file (default: SLIPWAY_CONFIG, that of the site in this directory, or /etc/slipway/SERVICE.yaml)',
+    )
     .option('--json', 'print JSON')
     .addHelpText(
       'after',
@@ -33,7 +34,7 @@ async function check(
   json: boolean,
   terminal: Terminal,
 ): Promise<void> {
-  const checked = await runCheck(service, file, terminal);
+  const checked = await checkConfiguration(service, file, terminal.env);
   if (json) {
     const { problems, warnings } = checked;
     terminal.out(jsonDocument({ ok: problems.length === 0, problems, warnings }));
@@ -43,22 +44,4 @@ async function check(
     terminal.err(errors.map((line) => `${line}\n`).join(''));
   }
   if (checked.problems.length > 0) throw new SilentExitError(exitCodes.usage);
-}
-
-async function runCheck(
-  service: CheckedService,
-  file: string | undefined,
-  terminal: Terminal,
-): Promise<CheckResult> {
-  const warnings: string[] = [];
-  try {
-    const source = { file, env: terminal.env };
-    await withVariableOrigins(terminal.env, () =>
-      checkService(service, source, (warning) => warnings.push(warning)),
-    );
-    return { problems: [], warnings, message: '' };
-  } catch (error) {
-    if (!(error instanceof ConfigError)) throw error;
-    return { problems: error.problems, warnings, message: error.message };
-  }
 }

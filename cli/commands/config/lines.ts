@@ -13,7 +13,7 @@ export interface CheckOutput {
 /** Returns the lines for standard output (`results`) and standard error (`errors`). */
 export function formatCheckResult(
   service: string,
-  { problems, warnings, message }: CheckResult,
+  { problems, warnings, message, found }: CheckResult,
   view: View,
 ): CheckOutput {
   const warned = warnings.map((text) =>
@@ -22,8 +22,9 @@ export function formatCheckResult(
   if (problems.length > 0) {
     return { results: [], errors: [...warned, ...message.split('\n').map(printable)] };
   }
+  const origin = found === undefined ? '' : ` (${printable(found)})`;
   return {
-    results: [colourise({ text: `ok: the ${service} configuration is valid`, style: 'good' }, view)],
+    results: [colourise({ text: `ok: the ${service} configuration is valid${origin}`, style: 'good' }, view)],
     errors: warned,
   };
 }

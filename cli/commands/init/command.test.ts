@@ -220,6 +220,7 @@ describe('slipway init --force', () => {
     const after = snapshot(site.directory);
     const unchanged = Object.keys(after).filter((name) => after[name] === before[name]);
     expect(unchanged.toSorted()).toEqual([
+      '.gitignore',
       'ca-statements.json',
       'certs/ca-key.pem',
       'certs/ca.pem',

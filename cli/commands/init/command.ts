@@ -5,6 +5,7 @@ import { type Command, InvalidArgumentError, Option } from 'commander';
 import { contextNameRule, isContextName } from '../../../client/contexts.js';
 import { parseIp } from '../../../shared/net/addresses.js';
 import { quoteWord } from '../../../shared/process/shell-words.js';
+import { printable } from '../../../shared/telemetry/printable.js';
 import { UsageError } from '../../command-error.js';
 import { lifetimeDays } from '../../site/certs/lifetimes.js';
 import { operatorContext, type SavedContext, type SiteContext, saveSiteContext } from '../../site/context.js';
@@ -13,7 +14,7 @@ import { sitePaths } from '../../site/file-table.js';
 import { type Host, parseHost } from '../../site/hosts.js';
 import { isSite, layoutOf, siteFile } from '../../site/layout.js';
 import { type SiteNetwork, siteNetwork } from '../../site/network.js';
-import { installRuntime, type Runtime } from '../../site/runtime/runtime.js';
+import { installSite, type Runtime } from '../../site/runtime/runtime.js';
 import { assertSystemdSite } from '../../site/runtime/systemd.js';
 import type { Terminal } from '../../terminal.js';
 
@@ -68,8 +69,10 @@ export function defineInit(init: Command, terminal: Terminal): void {
         runtime,
         now: terminal.now(),
       });
-      await installRuntime(directory, runtime);
-      const [site, network] = [resolve(directory), siteNetwork(host)];
+      const site = resolve(directory);
+      for (const warning of await installSite(site, runtime))
+        terminal.err(`warning: ${printable(warning)}\n`);
+      const network = siteNetwork(host);
       const context = operatorContext(site, network);
       const saved =
         wanted === false

@@ -7,7 +7,6 @@ import {
   type LoadOptions,
   loadProfiles,
   ProfileError,
-  ProfileFiles,
 } from '../../../services/provisioner/offline/profiles.js';
 import { ConfigError } from '../../../shared/config-error.js';
 import { expandHome } from '../../../shared/files/home.js';
@@ -15,12 +14,13 @@ import { printable } from '../../../shared/telemetry/printable.js';
 import { count } from '../../../shared/text.js';
 import { CommandError, exitCodes, SilentExitError } from '../../command-error.js';
 import { jsonDocument } from '../../presentation/json/print.js';
+import { defaultProfilesFile, findUnreadableProfileFiles, profileFilesAt } from '../../site/profiles.js';
 import type { Terminal } from '../../terminal.js';
 import { defineDiff } from './diff-command.js';
 import { renderedDocument, renderedLines } from './lines.js';
 import { addNodeOptions, identityOf, type NodeOptions, readNodeValues } from './node-options.js';
 
-const defaultFile = 'profiles.yaml';
+const fileHelp = 'profiles file (default: profiles.yaml, or that of the site in this directory)';
 
 interface CheckOptions {
   readonly strict?: true;
@@ -29,7 +29,7 @@ interface CheckOptions {
 }
 
 interface RenderOptions extends NodeOptions {
-  readonly profiles: string;
+  readonly profiles?: string;
   readonly json?: true;
 }
 
@@ -37,17 +37,19 @@ export function defineProfiles(profiles: Command, terminal: Terminal): void {
   profiles
     .command('check')
     .description('Validate a profiles file with its data and templates')
-    .argument('[FILE]', 'profiles file', defaultFile)
+    .argument('[FILE]', fileHelp)
     .option('--strict', 'also fail if there are warnings')
     .option('--no-secrets', 'do not read the secrets (default if secrets_dir is missing or empty)')
     .option('--json', 'print JSON')
     .addHelpText('after', '\nExit codes: 0 valid, 2 invalid.')
-    .action((file: string, options: CheckOptions) => check(file, options, terminal));
+    .action(async (file: string | undefined, options: CheckOptions) =>
+      check(file ?? (await defaultProfilesFile()), options, terminal),
+    );
   const render = profiles
     .command('render')
     .description('Show what the profiles give a node')
     .argument('<NAME>', "the node's identity")
-    .option('--profiles <FILE>', 'profiles file', defaultFile);
+    .option('--profiles <FILE>', fileHelp);
   addNodeOptions(render)
     .option('--json', 'print JSON')
     .addHelpText(
@@ -55,12 +57,12 @@ export function defineProfiles(profiles: Command, terminal: Terminal): void {
       '\nExit codes: 0 rendered, 1 the profile fails for this node, 2 invalid, 3 no profile matches.',
     )
     .action((name: string, options: RenderOptions) => renderNode(name, options, terminal));
-  defineDiff(profiles.command('diff'), defaultFile, terminal);
+  defineDiff(profiles.command('diff'), fileHelp, terminal);
 }
 
 /** Returns the error instead of throwing it. */
 function load(file: string, { env }: Terminal, options: LoadOptions): Promise<LoadedProfiles | ConfigError> {
-  return loadProfiles(new ProfileFiles(expandHome(file, env)), undefined, options).catch((error: unknown) => {
+  return loadProfiles(profileFilesAt(expandHome(file, env)), undefined, options).catch((error: unknown) => {
     if (error instanceof ConfigError) return error;
     throw error;
   });
@@ -78,7 +80,10 @@ async function check(file: string, options: CheckOptions, terminal: Terminal): P
     terminal.out(jsonDocument({ ok: false, problems: loaded.problems, warnings: [] }));
     throw new SilentExitError(exitCodes.usage);
   }
-  const { set, warnings } = loaded;
+  const { set } = loaded;
+  const warnings = [...loaded.warnings];
+  for (const { isInSecretsDir, message } of await findUnreadableProfileFiles(expandHome(file, terminal.env)))
+    if (options.secrets || !isInSecretsDir) warnings.push(message);
   const ok = !options.strict || warnings.length === 0;
   const [profiles, rows] = [set.profiles.length, set.data?.rows.size ?? 0];
   const unreadSecrets = [...set.secrets].flatMap(([name, value]) => (value ? [] : name));
@@ -110,7 +115,7 @@ async function check(file: string, options: CheckOptions, terminal: Terminal): P
 async function renderNode(name: string, options: RenderOptions, terminal: Terminal): Promise<void> {
   const identity = identityOf(name);
   const values = await readNodeValues(options, terminal);
-  const loaded = await load(options.profiles, terminal, { secrets: 'MASK' });
+  const loaded = await load(options.profiles ?? (await defaultProfilesFile()), terminal, { secrets: 'MASK' });
   if (loaded instanceof ConfigError) throw reportInvalid(loaded, terminal);
   try {
     const evaluation = evaluateProfiles(loaded.set, { identity, ...values });

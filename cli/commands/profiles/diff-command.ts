@@ -5,7 +5,7 @@ import { type Command, Option } from 'commander';
 import { pageSize, pagesOf } from '../../../client/pages.js';
 import { SettingsError } from '../../../client/settings-error.js';
 import type { ProfileSet } from '../../../services/provisioner/offline/profiles.js';
-import { loadProfiles, ProfileFiles } from '../../../services/provisioner/offline/profiles.js';
+import { loadProfiles, type ProfileFiles } from '../../../services/provisioner/offline/profiles.js';
 import { ConfigError } from '../../../shared/config-error.js';
 import { expandHome } from '../../../shared/files/home.js';
 import {
@@ -20,6 +20,7 @@ import { withFleet } from '../../connection/connect.js';
 import { addConnectionOptions, type ConnectionOptions, flagOf } from '../../connection/options.js';
 import { addFilterOptions, type FilterOptions, filterOf } from '../../options/node-filter.js';
 import { jsonDocument } from '../../presentation/json/print.js';
+import { defaultProfilesFile, profileFilesAt } from '../../site/profiles.js';
 import type { Terminal } from '../../terminal.js';
 import { compareNodes, type DiffInput, type DiffReport, reportText } from './diff-report.js';
 import { filesAtRevision } from './git-revision.js';
@@ -36,11 +37,11 @@ type Sets = readonly [old: ProfileSet, next: ProfileSet];
 const fleetFlags = ['state', 'reason', 'expiresWithin', 'provisioner', 'context'] as const;
 const nodeFlags = ['fact', 'facts', 'labels', 'extension', 'extensions', 'tpm', 'tpmCertified'] as const;
 
-export function defineDiff(command: Command, defaultFile: string, terminal: Terminal): void {
+export function defineDiff(command: Command, fileHelp: string, terminal: Terminal): void {
   command
     .description("Show how an edit of the profiles changes each node's files")
     .argument('<OLD>', 'profiles file, or a git revision of NEW')
-    .argument('[NEW]', 'profiles file', defaultFile)
+    .argument('[NEW]', fileHelp)
     .option('--json', 'print JSON');
   addFilterOptions(command)
     .optionsGroup('Without a service (--label then sets a label):')
@@ -52,7 +53,9 @@ export function defineDiff(command: Command, defaultFile: string, terminal: Term
     );
   addConnectionOptions(addNodeOptions(command), 'provisioner')
     .addHelpText('after', '\nExit codes: 0 with or without differences, 1 a limit is exceeded, 2 invalid.')
-    .action((old: string, file: string, options: Options) => diff(old, file, options, terminal));
+    .action(async (old: string, file: string | undefined, options: Options) =>
+      diff(old, file ?? (await defaultProfilesFile()), options, terminal),
+    );
 }
 
 async function diff(old: string, file: string, options: Options, terminal: Terminal): Promise<void> {
@@ -72,14 +75,14 @@ async function diff(old: string, file: string, options: Options, terminal: Termi
 
 async function loadSets(old: string, file: string, terminal: Terminal): Promise<Sets> {
   const load = (files: ProfileFiles) => loadProfiles(files, undefined, { secrets: 'MASK' });
-  const next = await load(new ProfileFiles(file)).catch((cause: unknown) => {
+  const next = await load(profileFilesAt(file)).catch((cause: unknown) => {
     if (!(cause instanceof ConfigError)) throw cause;
     throw new UsageError(`cannot load the profiles file NEW: ${cause.message}`, { cause });
   });
   const path = expandHome(old, terminal.env);
   // A branch can have the name of a directory.
   const isFile = (await stat(path).catch(() => undefined))?.isDirectory() === false;
-  const files = isFile ? new ProfileFiles(path) : filesAtRevision(old, file, terminal);
+  const files = isFile ? profileFilesAt(path) : filesAtRevision(old, file, terminal);
   const { set } = await load(files).catch((cause: unknown) => {
     if (!(cause instanceof ConfigError)) throw cause;
     throw new UsageError(`cannot load OLD (${old}): ${cause.message}`, { cause });

@@ -16,7 +16,7 @@ import { sitePaths } from '../../site/file-table.js';
 import { siteFile } from '../../site/layout.js';
 import type { NewerCas } from '../../site/restore/newer-cas.js';
 import { type RestoredSite, type RestoreOptions, restoreSite } from '../../site/restore/restore-site.js';
-import { installRuntime } from '../../site/runtime/runtime.js';
+import { installSite } from '../../site/runtime/runtime.js';
 import { assertSystemdSite } from '../../site/runtime/systemd.js';
 import { readSettings } from '../../site/settings.js';
 import type { Terminal } from '../../terminal.js';
@@ -61,7 +61,8 @@ export function defineRestore(restore: Command, terminal: Terminal): void {
         wanted: undefined,
         env: terminal.env,
       });
-      await installRuntime(site, restored.runtime);
+      for (const warning of await installSite(site, restored.runtime, restored.readers))
+        terminal.err(`warning: ${printable(warning)}\n`);
       terminal.out(nextSteps(site, manifest, restored, context));
     });
 }

@@ -19,6 +19,7 @@ import { errorCode, messageOf } from '../../../shared/errors.js';
 import { tryParseJson } from '../../../shared/json.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { CommandError } from '../../command-error.js';
+import { services } from '../file-table.js';
 
 export const archivePaths = { manifest: 'slipway-backup.json', store: 'store.jsonl', site: 'site' } as const;
 
@@ -34,6 +35,8 @@ const entrySchema = z.object({
     error: ({ input }) => `${input} is outside the site`,
   }),
   mode: z.int().min(0).max(0o777),
+  /** The services that could read it. Missing if that was unknown, and in backups from before 0.5.0. */
+  readers: z.array(z.enum(services)).readonly().optional(),
 });
 const manifestSchema = z.object({
   format: z.literal(format, 'it needs a later release of Slipway'),
@@ -61,18 +64,18 @@ export function assertWithinLimits(files: readonly { readonly path: string; read
 export async function writeArchive(
   file: string,
   staging: string,
-  paths: readonly string[],
+  entries: readonly Pick<Manifest['files'][number], 'path' | 'readers'>[],
   about: Omit<Manifest, 'format' | 'files'>,
 ): Promise<void> {
   const files: Manifest['files'] = [];
-  for (const path of paths) {
+  for (const { path, readers } of entries) {
     const [hash, { size, mode }] = [createHash('sha256'), statSync(join(staging, path))];
     for await (const chunk of createReadStream(join(staging, path))) hash.update(chunk);
-    files.push({ path, mode: mode & 0o777, size, sha256: hash.digest('hex') });
+    files.push({ path, mode: mode & 0o777, readers, size, sha256: hash.digest('hex') });
   }
   writeFileSync(join(staging, archivePaths.manifest), JSON.stringify({ format, ...about, files }, null, 1));
   await pipeline(
-    create({ cwd: staging, strict: true }, [archivePaths.manifest, ...paths]),
+    create({ cwd: staging, strict: true }, [archivePaths.manifest, ...files.map(({ path }) => path)]),
     createGzip(),
     createWriteStream(file, { flags: 'wx', mode: 0o600, flush: true }),
   );

@@ -1,16 +1,15 @@
 // Decides which files of a site's directory a backup holds, and describes those that it lacks.
 
 import { existsSync, lstatSync, readdirSync, readlinkSync, realpathSync, statSync } from 'node:fs';
-import { basename, dirname, join, relative, resolve } from 'node:path';
+import { basename, dirname, join, relative } from 'node:path';
 import { pendingRestoreFolder } from '../../../services/provisioner/config.js';
-import { loadProfiles, ProfileFiles, readBounded } from '../../../services/provisioner/offline/profiles.js';
 import { storeFiles } from '../../../services/provisioner/offline/restore.js';
 import { ignoreErrors } from '../../../shared/errors.js';
 import { isWithin } from '../../../shared/model/file-rules.js';
-import { splitWords } from '../../../shared/process/shell-words.js';
-import { siteDirectories, siteFiles, sitePaths } from '../file-table.js';
-import { layoutOf, siteFile, stagingPrefix, systemDirectory } from '../layout.js';
+import { services, siteDirectories, siteFiles } from '../file-table.js';
+import { siteFile, stagingPrefix } from '../layout.js';
 import { readSettings } from '../settings.js';
+import { type UsedFiles, usedFiles } from '../used-files.js';
 import { isArchive } from './archive.js';
 
 /** Paths are relative to the site. */
@@ -20,12 +19,16 @@ export interface SiteContents {
   readonly leftOut: string[];
 }
 
-/** A link counts as its target if that is a file of the site, or if `slipway init` creates an entry with its name. */
+/**
+ * A link counts as its target if that is a file of the site or a directory of the site that a service uses, or if
+ * `slipway init` creates an entry with its name.
+ */
 export async function listSite(site: string): Promise<SiteContents> {
   const contents: SiteContents = { files: [], directories: [], leftOut: [] };
   const [agent, dataDir] = [readSettings(site, 'agent'), readSettings(site, 'provisioner').get('data_dir')];
   // A site cannot be restored without these, so a link in place of one is followed.
   const standard = siteFiles.map(({ path }) => siteFile(site, path)).flatMap((path) => [path, dirname(path)]);
+  const used = await Promise.all(services.map((service) => usedFiles(site, service)));
   const excluded = new Map([
     [agent.get('state_dir'), 'the state of the agent on this machine'],
     [agent.get('config_dir'), 'the files of the agent on this machine'],
@@ -33,7 +36,10 @@ export async function listSite(site: string): Promise<SiteContents> {
     [siteFile(site, pendingRestoreFolder), 'the store of an earlier backup'],
   ]);
   const whyExcluded = async (path: string) => {
-    const [name, stats] = [basename(path), lstatSync(path)];
+    const name = basename(path);
+    const stats = lstatSync(path, { throwIfNoEntry: false });
+    if (stats === undefined)
+      return name.includes('\ufffd') ? 'its name is not UTF-8; rename it' : 'deleted during the backup';
     if (excluded.has(path)) return excluded.get(path);
     if (name === '.git') return 'version history';
     if (stats.isDirectory())
@@ -41,7 +47,8 @@ export async function listSite(site: string): Promise<SiteContents> {
     if (stats.isFile()) return (await isArchive(path)) ? 'an earlier backup' : undefined;
     if (!stats.isSymbolicLink()) return 'not a regular file';
     const target = ignoreErrors(() => statSync(path));
-    if (target?.isDirectory() && standard.includes(path)) return undefined;
+    if (target?.isDirectory() && (standard.includes(path) || isUsedDirectoryLink(site, path, used)))
+      return undefined;
     if (target?.isFile() && (standard.includes(path) || isWithin(realpathSync(path), realpathSync(site))))
       return (await isArchive(path)) ? 'an earlier backup' : undefined;
     return `a symbolic link, and its target ${readlinkSync(path)}`;
@@ -65,7 +72,15 @@ export async function listSite(site: string): Promise<SiteContents> {
     }
   };
   await visit(site);
+  contents.leftOut.push(...listOutside(site, used));
   return contents;
+}
+
+/** Returns true if a service reads through this link, and it leads to a directory of the site other than its parents. */
+function isUsedDirectoryLink(site: string, link: string, used: readonly UsedFiles[]): boolean {
+  const target = realpathSync(link);
+  if (!isWithin(target, realpathSync(site)) || isWithin(realpathSync(dirname(link)), target)) return false;
+  return used.some(({ files }) => files.some(({ path }) => isWithin(path, link)));
 }
 
 /** Returns true for the directory entries that a mount point or an interrupted command leaves. */
@@ -74,36 +89,17 @@ export function isIncidental(name: string): boolean {
 }
 
 /** Describes the site's dependencies outside its directory. */
-export async function listOutside(site: string): Promise<string[]> {
+function listOutside(site: string, used: readonly UsedFiles[]): string[] {
   const found = new Set<string>();
-  const onHost = (path: string) =>
-    layoutOf(site) === 'compose' && isWithin(resolve(path), systemDirectory)
-      ? join(site, relative(systemDirectory, path))
-      : path;
-  const check = (path: string, user: string) => {
-    if (path.startsWith('/') && !isWithin(resolve(onHost(path)), site))
-      found.add(`${path}: outside the site, named by ${user}`);
-  };
-  const provisioner = readSettings(site, 'provisioner');
-  for (const [name, value] of [...readSettings(site, 'discovery'), ...provisioner]) {
+  for (const name of readSettings(site, 'provisioner').keys()) {
     if (name.startsWith('certificates.vault')) found.add('Vault, which holds the key of the node CA');
-    if (name === 'helper') for (const word of splitWords(value)) check(word, name);
-    else if (name === 'cluster.url' || name === 'cluster.url_file')
+    if (name === 'cluster.url' || name === 'cluster.url_file')
       found.add("the database's roles, and its TLS and password files if they are outside the site");
-    // A secret may start with a slash too.
-    if (name !== 'data_dir' && (name.endsWith('file') || existsSync(value))) check(value, name);
   }
-  const profiles = provisioner.get('profiles');
-  if (profiles !== undefined) {
-    const files = new ProfileFiles(profiles, (path, limit) => {
-      check(path, 'profiles');
-      return readBounded(onHost(path), limit);
-    });
-    await loadProfiles(files).catch(() =>
-      found.add('possibly more files of the profiles, which cannot be loaded'),
-    );
+  for (const { files, isComplete } of used) {
+    for (const { path, setting } of files)
+      if (!isWithin(path, site)) found.add(`${path}: outside the site, named by ${setting}`);
+    if (!isComplete) found.add('possibly more files of the profiles, which cannot be loaded');
   }
-  if (!existsSync(siteFile(site, sitePaths.siteCaKey)))
-    found.add("certs/ca-key.pem: the site CA's key is not in the site");
   return [...found, "the services' environment variables, and files that the helper reads outside the site"];
 }

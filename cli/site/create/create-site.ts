@@ -19,12 +19,14 @@ import { copyOwner, writeAtomically } from '../../files/write.js';
 import { createAuthorities } from '../certs/authorities.js';
 import { makeDevelopmentCertificates } from '../certs/development.js';
 import { lifetimeDays } from '../certs/lifetimes.js';
+import { readPublishedPorts } from '../compose-file.js';
 import { siteDirectories, siteFiles, sitePaths } from '../file-table.js';
 import type { Host } from '../hosts.js';
 import { newKeyPair } from '../key-pair.js';
 import { isSite, layoutOf, mounts, placeOf, type SiteLayout, siteFile, systemDirectory } from '../layout.js';
 import { ports, siteNetwork } from '../network.js';
-import { composeYaml, readPublishedPorts } from '../runtime/compose.js';
+import { composeYaml } from '../runtime/compose.js';
+import { createProject } from '../runtime/compose-project.js';
 import type { Runtime } from '../runtime/runtime.js';
 import { unitFiles } from '../runtime/systemd.js';
 import { type Program, SettingsFile } from '../settings-file.js';
@@ -66,7 +68,9 @@ export async function createSite({ directory, host, force, runtime, now }: SiteO
   if (layout === 'compose') {
     // An invalid compose file must fail before anything is written.
     readPublishedPorts(directory);
+    const isNew = !isSite(directory);
     for (const mount of mounts) mkdirSync(join(directory, mount), { recursive: true });
+    if (isNew) await createProject(directory);
   }
   for (const file of await createAuthorities(dirname(path('provisioner')), now))
     copyOwner(path('signingKey'), file);

@@ -16,7 +16,7 @@ import { loadProvisionerConfig } from '../../../services/provisioner/config.js';
 import { snapshot } from '../../../test/support/directory-snapshot.js';
 import { slipway, testFolder } from '../../../test/support/fakes/fake-terminal.js';
 import { siteFile } from '../layout.js';
-import { adoptVolume } from '../runtime/compose.js';
+import { adoptProject } from '../runtime/compose-project.js';
 import { relocateSite } from './relocate.js';
 
 const provisionerOf = (site: string) =>
@@ -97,9 +97,9 @@ test('a copy of a compose site gets the volume of the site that it replaces, or 
   cpSync(original, copy, { recursive: true });
   const volumeOf = (site: string) =>
     parse(readFileSync(join(site, 'docker-compose.yml'), 'utf8')).volumes.data.name;
-  adoptVolume(copy, testFolder());
+  await adoptProject(copy, testFolder());
   expect(volumeOf(copy)).not.toBe(volumeOf(original));
-  adoptVolume(copy, original);
+  await adoptProject(copy, original);
   expect(volumeOf(copy)).toBe(volumeOf(original));
 });
 
@@ -133,7 +133,7 @@ test.each(['', 'x: ['])("only a site's own backup replaces the damaged compose f
   await slipway(['init', staged, '--host', '127.0.0.1', '--compose']);
   writeFileSync(join(site, 'docker-compose.yml'), text);
   const before = snapshot(staged);
-  adoptVolume(staged, site, true);
-  expect(() => adoptVolume(staged, site)).toThrow('data volume');
+  await adoptProject(staged, site, true);
+  await expect(adoptProject(staged, site)).rejects.toThrow('data volume');
   expect(snapshot(staged)).toEqual(before);
 });

@@ -1,17 +1,28 @@
 // Adapts a copy of a site to another directory, layout or runtime.
 
-import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
-import { dirname, join, relative } from 'node:path';
-import { loadProfiles, ProfileFiles, readBounded } from '../../../services/provisioner/offline/profiles.js';
+import { appendFileSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join, relative } from 'node:path';
 import { maxFileBytes, readTextFile } from '../../../shared/files/text-file.js';
+import { isWithin } from '../../../shared/model/file-rules.js';
 import { quoteWord, splitWords } from '../../../shared/process/shell-words.js';
-import { CommandError } from '../../command-error.js';
-import { siteFiles, sitePaths } from '../file-table.js';
-import { layoutOf, mounts, placeOf, type SiteLayout, siteFile, systemDirectory } from '../layout.js';
+import { type PublishedPorts, readPublishedPorts } from '../compose-file.js';
+import { type Service, services, siteFiles, sitePaths } from '../file-table.js';
+import {
+  isSiteSecret,
+  layoutOf,
+  mounts,
+  placeOf,
+  type SiteLayout,
+  siteFile,
+  systemDirectory,
+} from '../layout.js';
 import { ports } from '../network.js';
-import { composeYaml, type PublishedPorts, readPublishedPorts } from '../runtime/compose.js';
+import { composeYaml } from '../runtime/compose.js';
 import type { Runtime } from '../runtime/runtime.js';
 import { type Program, SettingsFile } from '../settings-file.js';
+import { usedFiles } from '../used-files.js';
+import { listFiles, moveFiles, type Place, setAside } from './move-files.js';
+import { moveProfiles } from './profile-paths.js';
 
 export interface Relocation {
   /** The site's old and new absolute paths. */
@@ -22,19 +33,25 @@ export interface Relocation {
 
 type Settings = Partial<Record<Program, SettingsFile>>;
 
-/** Maps a file's old path in the site to its new one. */
-type Place = (file: string) => string;
+interface Relocated {
+  readonly place: Place;
+  /** The user's files that a move into containers has left outside the mounts. */
+  readonly unmounted: readonly string[];
+}
+
+/** In a flat site, files with these names are the user's own. */
+const composeFiles = [sitePaths.compose, sitePaths.composeEnv];
 
 /**
  * Moves the files in `staging` to the runtime's layout, and rewrites the settings that depend on the site's place.
  *
- * @returns the user's files that a move into containers has left outside the mounts
  * @throws CommandError if a settings file is invalid, or two files would get the same path
  */
-export async function relocateSite(staging: string, { from, to, runtime }: Relocation): Promise<string[]> {
+export async function relocateSite(staging: string, { from, to, runtime }: Relocation): Promise<Relocated> {
   const before = layoutOf(staging);
   const after: SiteLayout = runtime === 'compose' ? 'compose' : 'flat';
-  if (before === after && (after === 'compose' || (from === to && runtime === 'manual'))) return [];
+  if (before === after && (after === 'compose' || (from === to && runtime === 'manual')))
+    return { place: (file) => file, unmounted: [] };
   const oldRoot = before === 'compose' ? systemDirectory : from;
   const settings: Settings = {};
   for (const program of ['discovery', 'provisioner', 'agent'] as const) {
@@ -47,36 +64,45 @@ export async function relocateSite(staging: string, { from, to, runtime }: Reloc
         before,
       );
   }
+  if (before === 'compose') prepareFlatLayout(staging, settings);
   const files = listFiles(staging);
   const place: Place =
-    before === after
-      ? (file) => file
-      : after === 'flat'
-        ? flatPlace
-        : await composePlace(staging, oldRoot, settings);
+    before === after ? (file) => file : after === 'flat' ? flatPlace : await composePlace(staging, oldRoot);
   for (const each of Object.values(settings)) each.moveReferences(after, place);
-  moveHelper(settings, oldRoot, (file) => join(after === 'compose' ? systemDirectory : to, place(file)));
+  const newRoot = after === 'compose' ? systemDirectory : to;
+  const newPathOf = (path: string) =>
+    isWithin(path, oldRoot) ? join(newRoot, place(relative(oldRoot, path))) : path;
+  moveHelper(settings, newPathOf);
+  moveProfiles(staging, oldRoot, newPathOf);
   if (runtime === 'manual') settings.provisioner?.document.set('data_dir', 'data');
   else settings.provisioner?.document.delete('data_dir');
+  if (after === 'compose') for (const mount of mounts) mkdirSync(join(staging, mount), { recursive: true });
   moveFiles(staging, files, place);
 
   if (after === 'compose') {
-    for (const mount of mounts) mkdirSync(join(staging, mount), { recursive: true });
     // A flat site's own compose file would mount the wrong directories.
-    moveFiles(staging, files, (file) => (file === sitePaths.compose ? `${file}.old` : file));
+    setAside(staging, sitePaths.compose);
     writeFileSync(join(staging, sitePaths.compose), composeYaml(staging, listenAddresses(settings)));
     for (const each of Object.values(settings)) each.useContainer();
   } else if (before === 'compose') {
-    useHost(settings, readPublishedPorts(staging));
-    moveFiles(staging, files, (file) => (file === sitePaths.compose ? `${file}.old` : file));
     for (const mount of mounts.map((name) => join(staging, name)))
       if (listFiles(mount).length === 0) rmSync(mount, { recursive: true });
   }
   for (const [program, each] of Object.entries(settings))
     writeFileSync(siteFile(staging, sitePaths[program as Program], after), String(each));
-  return after === 'compose'
-    ? files.filter((file) => place(file) === file && placeOf(file, after) !== file)
-    : [];
+  const isUnmounted = (file: string) =>
+    place(file) === file && (placeOf(file, after) !== file || file === sitePaths.composeEnv);
+  return { place, unmounted: after === 'compose' ? files.filter(isUnmounted) : [] };
+}
+
+/** Takes over the compose file's addresses, and makes room at the top of the site for the files of the mounts. */
+function prepareFlatLayout(staging: string, settings: Settings): void {
+  useHost(settings, readPublishedPorts(staging));
+  for (const name of composeFiles) setAside(staging, name);
+  for (const path of mounts.map((mount) => join(staging, mount, sitePaths.gitignore)).filter(existsSync)) {
+    appendFileSync(join(staging, sitePaths.gitignore), `\n${readFileSync(path, 'utf8')}`);
+    rmSync(path);
+  }
 }
 
 function flatPlace(file: string): string {
@@ -86,36 +112,34 @@ function flatPlace(file: string): string {
 }
 
 /** A file goes to the services that use it. Any other file may hold a key, and stays outside the mounts. */
-async function composePlace(staging: string, oldRoot: string, settings: Settings): Promise<Place> {
-  const used = new Set<string>();
-  const command = settings.provisioner?.document.get('helper');
-  if (typeof command === 'string') for (const word of splitWords(command)) used.add(relative(oldRoot, word));
-  const profiles = settings.provisioner?.references.find(({ setting }) => setting[0] === 'profiles');
-  if (profiles !== undefined) {
-    const files = new ProfileFiles(join(staging, profiles.file), (path, limit) => {
-      used.add(relative(staging, path));
-      return readBounded(path, limit);
-    });
-    // The provisioner reports invalid profiles when it starts.
-    await loadProfiles(files).catch(() => {});
+async function composePlace(staging: string, oldRoot: string): Promise<Place> {
+  const mountOf = new Map<string, Service | 'public'>();
+  const secretsDirectories: string[] = [];
+  for (const service of services) {
+    const { files, secretsDirectory } = await usedFiles(staging, service, oldRoot);
+    if (secretsDirectory !== undefined) secretsDirectories.push(secretsDirectory);
+    for (const { path, setting } of files) {
+      const file = relative(staging, path);
+      // Only a setting can bring a file such as the site CA's key into a container.
+      const isIndirect = setting === 'profiles' || setting === 'helper';
+      if (isIndirect && isSiteSecret(staging, path)) continue;
+      mountOf.set(file, (mountOf.get(file) ?? service) === service ? service : 'public');
+    }
   }
   return (file) => {
     if (siteFiles.some(({ path, reader }) => path === file && reader !== 'host'))
       return placeOf(file, 'compose');
-    const [user, other] = (['discovery', 'provisioner'] as const).filter((name) =>
-      settings[name]?.references.some((each) => each.file === file),
-    );
-    if (user !== undefined) return join(other === undefined ? user : 'public', file);
-    return used.has(file) ? placeOf(file, 'compose') : file;
+    const path = join(staging, file);
+    const isProfileSecret =
+      secretsDirectories.some((each) => isWithin(path, each)) && !isSiteSecret(staging, path);
+    return join(mountOf.get(file) ?? (isProfileSecret ? 'provisioner' : '.'), file);
   };
 }
 
-function moveHelper({ provisioner }: Settings, oldRoot: string, place: Place): void {
+function moveHelper({ provisioner }: Settings, newPathOf: (path: string) => string): void {
   const command = provisioner?.document.get('helper');
   if (typeof command !== 'string') return;
-  const words = splitWords(command).map((word) =>
-    word.startsWith(`${oldRoot}/`) ? place(relative(oldRoot, word)) : word,
-  );
+  const words = splitWords(command).map(newPathOf);
   provisioner?.document.set('helper', words.map(quoteWord).join(' '));
 }
 
@@ -137,21 +161,4 @@ function useHost({ discovery, provisioner }: Settings, published: PublishedPorts
   provisioner?.document.set('listen', published.provisioner);
   provisioner?.document.set('discovery', published.discovery.replace(/^0\.0\.0\.0:/, '127.0.0.1:'));
   for (const each of [discovery, provisioner]) each?.document.set('monitor_host', '127.0.0.1');
-}
-
-function listFiles(directory: string): string[] {
-  return readdirSync(directory, { recursive: true, withFileTypes: true })
-    .filter((entry) => entry.isFile())
-    .map(({ parentPath, name }) => relative(directory, join(parentPath, name)));
-}
-
-function moveFiles(staging: string, files: readonly string[], place: Place): void {
-  for (const [file, moved] of files.map((each) => [each, place(each)] as const)) {
-    if (moved === file) continue;
-    const target = join(staging, moved);
-    if (existsSync(target))
-      throw new CommandError(`cannot move ${file} to ${moved}: the site has another file there`);
-    mkdirSync(dirname(target), { recursive: true });
-    renameSync(join(staging, file), target);
-  }
 }

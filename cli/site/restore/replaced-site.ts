@@ -1,9 +1,9 @@
 // Checks that the site that a restore replaces has stopped, lists its files, and keeps its revocations and operators.
 
 import { once } from 'node:events';
-import { existsSync, lstatSync, writeFileSync } from 'node:fs';
+import { copyFileSync, existsSync, lstatSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { pendingRestoreFolder } from '../../../services/provisioner/config.js';
 import type { Entries } from '../../../services/provisioner/offline/restore.js';
 import { withOldStores } from '../../../services/provisioner/offline/restore.js';
@@ -19,10 +19,9 @@ import { CommandError } from '../../command-error.js';
 import type { Terminal } from '../../terminal.js';
 import { listSite } from '../backup/site-contents.js';
 import { storeOf } from '../backup/site-store.js';
-import { rotationsDirectory } from '../ca/rotation.js';
 import { recordCertificate } from '../certs/development.js';
 import { contextOf } from '../context.js';
-import { siteDirectories, sitePaths } from '../file-table.js';
+import { services, siteDirectories, siteFiles, sitePaths } from '../file-table.js';
 import { isSite, layoutOf, placeOf, siteFile } from '../layout.js';
 import { holdersOf } from '../operators.js';
 import { readSettings } from '../settings.js';
@@ -59,7 +58,7 @@ export async function inspectReplacedSite(site: string, terminal: Terminal): Pro
 /** Adds the entries of the site's lists of revoked tokens to those of the staged site, with their comments. */
 export function keepRevokedTokens(site: string, staged: string): void {
   const listsOf = (directory: string) =>
-    (['discovery', 'provisioner'] as const)
+    services
       .flatMap((service) => readSettings(directory, service).get('revoked_tokens') ?? [])
       .map((path) =>
         isWithin(path, site) && !isWithin(path, staged) ? join(directory, path.slice(site.length)) : path,
@@ -78,6 +77,17 @@ export function keepRevokedTokens(site: string, staged: string): void {
     );
     if (added.length > 0)
       writeFileSync(path, [readTextFile(path, maxRevocationListBytes).trimEnd(), ...added, ''].join('\n'));
+  }
+}
+
+/** Copies the files whose restore rule is `kept` into the staged site, from the top and from provisioner/. */
+export function keepOwnFiles(site: string, staged: string): void {
+  const names = siteFiles.filter(({ restore }) => restore === 'kept').map(({ path }) => path);
+  for (const name of names.flatMap((each) => [each, join('provisioner', each)])) {
+    const to = join(staged, name);
+    if (!ignoreErrors(() => statSync(join(site, name)).isFile()) || !existsSync(dirname(to))) continue;
+    rmSync(to, { force: true });
+    copyFileSync(join(site, name), to);
   }
 }
 
@@ -108,12 +118,14 @@ export async function replacedEntries(site: string): Promise<string[]> {
   const names = [
     placeOf(pendingRestoreFolder, layoutOf(site)),
     // An empty directory in it would count as a damaged rotation.
-    rotationsDirectory(''),
+    siteDirectories.rotations,
     ...(isSite(site) ? (await listSite(site)).files : []),
   ];
-  const entries = names.map((name) => {
-    const [top = name] = name.split('/');
-    return lstatSync(join(site, top), { throwIfNoEntry: false })?.isSymbolicLink() ? top : name;
-  });
-  return [...new Set(entries)];
+  return [...new Set(names.map((name) => outermostLink(site, name) ?? name))];
+}
+
+function outermostLink(site: string, name: string): string | undefined {
+  if (name === '.') return undefined;
+  const isLink = ignoreErrors(() => lstatSync(join(site, name)).isSymbolicLink());
+  return outermostLink(site, dirname(name)) ?? (isLink ? name : undefined);
 }

@@ -2,7 +2,7 @@
 
 import { randomBytes } from 'node:crypto';
 import { chmodSync, existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, relative } from 'node:path';
 import { parseDocument } from 'yaml';
 import { pendingRestoreFolder } from '../../../services/provisioner/config.js';
 import {
@@ -17,16 +17,23 @@ import { maxFileBytes, readTextFile } from '../../../shared/files/text-file.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { CommandError, UsageError } from '../../command-error.js';
 import type { Terminal } from '../../terminal.js';
+import type { Readers } from '../access/grant.js';
 import { archivePaths, readArchive } from '../backup/archive.js';
 import { storeOf } from '../backup/site-store.js';
-import { siteDirectories, sitePaths } from '../file-table.js';
+import { type Service, services, siteDirectories, sitePaths } from '../file-table.js';
 import { isSite, layoutOf, placeOf, siteFile, stagingPrefix } from '../layout.js';
-import { adoptVolume } from '../runtime/compose.js';
+import { adoptProject } from '../runtime/compose-project.js';
 import type { Runtime } from '../runtime/runtime.js';
 import { FileSwap } from './file-swap.js';
 import { keepNewerCas, type NewerCas } from './newer-cas.js';
 import { relocateSite } from './relocate.js';
-import { inspectReplacedSite, keepOperators, keepRevokedTokens, replacedEntries } from './replaced-site.js';
+import {
+  inspectReplacedSite,
+  keepOperators,
+  keepOwnFiles,
+  keepRevokedTokens,
+  replacedEntries,
+} from './replaced-site.js';
 
 export interface RestoreOptions {
   readonly systemd?: true;
@@ -39,12 +46,16 @@ export interface RestoreOptions {
 
 export interface RestoredSite {
   readonly runtime: Runtime;
+  /** The access that the services had in the original, by the files' new paths. */
+  readonly readers: Readers;
   readonly newerCas: NewerCas;
   /** Undefined if the provisioner has yet to load it. */
   readonly store: string | undefined;
   /** The places of the replaced files and the replaced store. */
   readonly kept: readonly string[];
 }
+
+type StagedFiles = Pick<RestoredSite, 'runtime' | 'readers'>;
 
 /** @param site an absolute path */
 export async function restoreSite(
@@ -66,11 +77,11 @@ export async function restoreSite(
   // Renames need the site's own file system.
   const staging = mkdtempSync(join(site, stagingPrefix));
   const staged = join(staging, archivePaths.site);
-  let runtime: Runtime;
+  let files: StagedFiles;
   let newerCas: NewerCas;
   let loaded: Restored | undefined;
   try {
-    runtime = await stageFiles(file, staging, site, options, terminal);
+    files = await stageFiles(file, staging, site, options, terminal);
     newerCas = await keepNewerCas(site, staged, terminal.now());
     await keepOperators(site, staged, terminal.err);
     const pending = stageStore(staging, { id, force: options.force === true, revocations });
@@ -80,7 +91,7 @@ export async function restoreSite(
     swap.makeDirectory(join(site, pending, '..'), 0o755);
     await swap.install(staged, pending);
     await swap.install(staged);
-    if (runtime === 'compose') await readSnapshot(join(site, pending, pendingFiles.snapshot));
+    if (files.runtime === 'compose') await readSnapshot(join(site, pending, pendingFiles.snapshot));
     else loaded = await loadPendingRestore(join(site, pending), storeOf(site, terminal));
   } catch (error) {
     swap.undo();
@@ -91,7 +102,7 @@ export async function restoreSite(
   rmSync(staging, { recursive: true });
   if (loaded !== undefined) rmSync(join(site, pendingRestoreFolder), { recursive: true });
   return {
-    runtime,
+    ...files,
     newerCas,
     store: loaded?.store,
     kept: [aside].filter(existsSync).concat(loaded?.replaced ?? []),
@@ -105,7 +116,7 @@ async function stageFiles(
   site: string,
   options: RestoreOptions,
   terminal: Terminal,
-): Promise<Runtime> {
+): Promise<StagedFiles> {
   const { directory: from, directories, files } = await readArchive(file, staging);
   for (const { path, mode } of directories) {
     mkdirSync(join(staging, path), { recursive: true });
@@ -120,15 +131,24 @@ async function stageFiles(
     : options.compose || wasCompose || layoutOf(site) === 'compose'
       ? 'compose'
       : 'manual';
-  for (const name of await relocateSite(staged, { from, to: site, runtime }))
+  const { place, unmounted } = await relocateSite(staged, { from, to: site, runtime });
+  for (const name of unmounted)
     terminal.err(
       `warning: no container sees ${printable(name)}; move it to provisioner/ if the helper or a profile reads it\n`,
     );
   // The replaced site's volume has its retirements, and a copy in another directory must not share the original's.
-  if (runtime === 'compose') adoptVolume(staged, site, wasCompose && from === site);
+  if (runtime === 'compose') await adoptProject(staged, site, wasCompose && from === site);
   if (choosesStore(options)) setDatabase(staged, options.clusterUrlFile);
   keepRevokedTokens(site, staged);
-  return runtime;
+  keepOwnFiles(site, staged);
+  const readers = new Map<string, readonly Service[]>();
+  for (const entry of [...directories, ...files]) {
+    const name = relative(archivePaths.site, entry.path);
+    // Without a record, each container is taken to have read its own directory.
+    const ofMount = services.filter((service) => wasCompose && name.startsWith(`${service}/`));
+    readers.set(place(name), entry.readers ?? ofMount);
+  }
+  return { runtime, readers };
 }
 
 /** Returns the folder of the pending restore, relative to the site. */

@@ -1,13 +1,35 @@
 // Prepares this host to run a site whose files are in place.
 
+import { findUnreadable } from '../access/check.js';
+import { grantAccess, type Readers } from '../access/grant.js';
+import { services } from '../file-table.js';
+import { writeGitignores } from '../gitignore.js';
 import { installCompose } from './compose.js';
-import { startUnderSystemd } from './systemd.js';
+import { installUnits, startUnits } from './systemd.js';
 
 /** `manual` leaves starting the services to the operator. */
 export type Runtime = 'manual' | 'systemd' | 'compose';
 
-/** Starts the systemd units, or makes the site ready for `docker compose up`. @throws CommandError */
-export async function installRuntime(directory: string, runtime: Runtime): Promise<void> {
-  if (runtime === 'systemd') await startUnderSystemd();
-  if (runtime === 'compose') await installCompose(directory);
+/**
+ * Keeps the site's secrets out of git, and lets the services read their files. It then starts the systemd units, or leaves
+ * the site ready for `docker compose up`.
+ *
+ * @param site an absolute path
+ * @param readers the access that the services had in the site's original
+ * @returns warnings
+ * @throws CommandError
+ */
+export async function installSite(
+  site: string,
+  runtime: Runtime,
+  readers: Readers = new Map(),
+): Promise<string[]> {
+  const warnings = await writeGitignores(site);
+  if (runtime === 'systemd') await installUnits();
+  if (runtime === 'compose') await installCompose(site);
+  await grantAccess(site, readers);
+  for (const service of services)
+    for (const { message } of await findUnreadable(site, service)) warnings.push(message);
+  if (runtime === 'systemd') await startUnits();
+  return warnings;
 }

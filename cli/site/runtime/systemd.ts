@@ -1,33 +1,16 @@
 // Runs a site's discovery and provisioner under systemd, each as a user of its own.
 
 import { execFile } from 'node:child_process';
-import { chmodSync, existsSync, readFileSync, statSync } from 'node:fs';
-import { dirname, join, resolve } from 'node:path';
+import { chmodSync, existsSync, readFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
-import { ProfileFiles, readProfilesFile } from '../../../services/provisioner/offline/profiles.js';
 import { messageOf } from '../../../shared/errors.js';
-import { maxFileBytes, readTextFile } from '../../../shared/files/text-file.js';
 import { CommandError, UsageError } from '../../command-error.js';
 import { projectRoot } from '../../files/project-root.js';
 import { type NewFile, writeAtomically } from '../../files/write.js';
-import { siteDirectories, sitePaths } from '../file-table.js';
+import { unitName, unitPath } from '../access/service-user.js';
+import { services, siteDirectories, siteFiles } from '../file-table.js';
 import { systemDirectory } from '../layout.js';
-import { readSettings } from '../settings.js';
-import { SettingsFile } from '../settings-file.js';
-
-/** The private files of each service, by the name of its unit and user. */
-const privateFiles = {
-  'slipway-discovery': [`${siteDirectories.certificates}/discovery-key.pem`],
-  'slipway-provisioner': [
-    `${siteDirectories.certificates}/provisioner-key.pem`,
-    sitePaths.signingKey,
-    sitePaths.secret,
-    sitePaths.token,
-    sitePaths.digestKey,
-    sitePaths.nodeCaKey,
-    sitePaths.sshCaKey,
-  ],
-};
 
 const dataDirectory = '/var/lib/slipway';
 
@@ -49,58 +32,38 @@ export function assertSystemdSite(directory: string): void {
 }
 
 /**
- * Creates the users, gives them their keys, installs the units and starts or restarts them.
+ * Creates the users, gives them their keys and data, and installs the units.
  *
  * @throws CommandError with the output of the step that failed
  */
-export async function startUnderSystemd(): Promise<void> {
+export async function installUnits(): Promise<void> {
   // The services must be able to enter the directories, whatever root's umask is.
   for (const directory of ['.', siteDirectories.certificates])
     chmodSync(join(systemDirectory, directory), 0o755);
-  for (const [name, files] of Object.entries(privateFiles)) {
-    await run('id', name).catch(() => run('useradd', '--system', '--shell', '/usr/sbin/nologin', name));
-    const present = [...files, ...namedFiles(name)].filter((file) => existsSync(join(systemDirectory, file)));
-    await run('chown', '--', name, ...present);
+  for (const service of services) {
+    const user = unitName(service);
+    await run('id', user).catch(() => run('useradd', '--system', '--shell', '/usr/sbin/nologin', user));
+    for (const { path, reader, isSecret } of siteFiles)
+      if (isSecret && reader === service && existsSync(join(systemDirectory, path)))
+        await run('chown', user, path);
   }
-  if (existsSync(dataDirectory)) await run('chown', '-hR', 'slipway-provisioner:', dataDirectory);
-  for (const directory of (await secretsDirectories()).filter(existsSync))
-    await run('chown', '-hR', '--from=0:0', 'slipway-provisioner', directory);
+  if (existsSync(dataDirectory)) await run('chown', '-hR', `${unitName('provisioner')}:`, dataDirectory);
   for (const unit of unitFiles()) await writeAtomically(unit, true);
   await run('systemctl', 'daemon-reload');
-  for (const action of ['enable', 'restart']) await run('systemctl', action, ...Object.keys(privateFiles));
 }
 
-/** Returns secrets_dir if it is a directory of its own within the site. After a restore, root owns it. */
-async function secretsDirectories(): Promise<string[]> {
-  const path = readSettings(systemDirectory, 'provisioner').get('profiles');
-  if (path === undefined) return [];
-  // The provisioner reports invalid profiles when it starts.
-  const file = await readProfilesFile(new ProfileFiles(path), false).catch(() => undefined);
-  const directory = resolve(dirname(path), file?.settings.secrets_dir ?? '/');
-  const isOwn =
-    directory.startsWith(`${systemDirectory}/`) &&
-    directory !== join(systemDirectory, siteDirectories.certificates);
-  return isOwn ? [directory] : [];
+/** Enables the units, and starts or restarts them. @throws CommandError */
+export async function startUnits(): Promise<void> {
+  for (const action of ['enable', 'restart']) await run('systemctl', action, ...services.map(unitName));
 }
 
 /** Returns the units as they are installed. */
 export function unitFiles(): NewFile[] {
-  return Object.keys(privateFiles).map((name) => ({
-    path: `/etc/systemd/system/${name}.service`,
-    text: readFileSync(join(projectRoot(), `deploy/systemd/${name}.service`), 'utf8'),
+  return services.map((service) => ({
+    path: unitPath(service),
+    text: readFileSync(join(projectRoot(), `deploy/systemd/${unitName(service)}.service`), 'utf8'),
     isPrivate: false,
   }));
-}
-
-/** Returns the files that a service's settings name and only root can read, such as a restored webhook secret. */
-function namedFiles(unit: string): string[] {
-  const program = unit === 'slipway-discovery' ? 'discovery' : 'provisioner';
-  const text = readTextFile(join(systemDirectory, sitePaths[program]), maxFileBytes.configuration);
-  const { references } = new SettingsFile(program, text, systemDirectory, 'flat');
-  return [sitePaths[program], ...references.map(({ file }) => file)].filter((file) => {
-    const stats = statSync(join(systemDirectory, file), { throwIfNoEntry: false });
-    return stats?.uid === 0 && stats.gid === 0 && (stats.mode & 0o004) === 0;
-  });
 }
 
 async function run(program: string, ...args: readonly string[]): Promise<void> {

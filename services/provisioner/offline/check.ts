@@ -6,7 +6,7 @@ import { ConfigError, type Problem } from '../../../shared/config-error.js';
 import { finishCheck, warningsTo } from '../../../shared/process/config-check.js';
 import { loadProvisionerConfig } from '../config.js';
 import { findCommandProblem } from '../configuration/helper/command.js';
-import { ProfileFiles } from '../configuration/profiles/files.js';
+import { ProfileFiles, readBounded } from '../configuration/profiles/files.js';
 import { loadProfiles } from '../configuration/profiles/load.js';
 import { type SiteFeatures, siteFeatures } from '../configuration/profiles/warnings.js';
 import { tracingEndpoint } from '../monitoring/tracing/open-tracer.js';
@@ -18,24 +18,34 @@ export async function checkProvisioner(source: ConfigSource, warn: (warning: str
   const { config, warnings } = loadProvisionerConfig(source);
   for (const warning of warnings) warn(warning);
   const log = warningsTo('provisioner', warn);
-  const message = findDataDirProblem(config.data_dir, { isEmbedded: config.member === undefined });
+  const { hostPathOf = (path) => path } = source;
+  // A container's volume and the programs of its image cannot be checked from the host.
+  const isForContainer = source.hostPathOf !== undefined;
+  const message = isForContainer
+    ? undefined
+    : findDataDirProblem(config.data_dir, { isEmbedded: config.member === undefined });
   const problems = message === undefined ? [] : [{ path: 'data_dir', message }];
-  if (config.profiles !== undefined)
-    problems.push(...(await checkProfiles(config.profiles, siteFeatures(config), warn)));
+  if (config.profiles !== undefined) {
+    const files = new ProfileFiles(config.profiles, (path, limit) => readBounded(hostPathOf(path), limit));
+    problems.push(...(await checkProfiles(files, siteFeatures(config), warn)));
+  }
   const opening = openTrust(config, { clock: systemClock, log, strict: true });
   await finishCheck('provisioner', opening, config, problems, warn);
   tracingEndpoint(source.env, log);
-  const problem = config.helper && (await findCommandProblem(config.helper, source.env.PATH));
+  if (config.helper === undefined) return;
+  const [program, ...args] = config.helper;
+  if (isForContainer && hostPathOf(program) === program) return;
+  const problem = await findCommandProblem([hostPathOf(program), ...args], source.env.PATH);
   if (problem !== undefined) warn(`${problem}; runs will fail until it can be started`);
 }
 
 async function checkProfiles(
-  path: string,
+  files: ProfileFiles,
   features: SiteFeatures,
   warn: (warning: string) => void,
 ): Promise<Problem[]> {
   try {
-    for (const warning of (await loadProfiles(new ProfileFiles(path), features)).warnings) warn(warning);
+    for (const warning of (await loadProfiles(files, features)).warnings) warn(warning);
     return [];
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;

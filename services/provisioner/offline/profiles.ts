@@ -10,5 +10,4 @@ export {
   RenderError,
   readJson,
 } from '../configuration/profiles/profile-set.js';
-export { readProfilesFile } from '../configuration/profiles/profiles-file.js';
 export { ProfileError } from '../model/profile.js';

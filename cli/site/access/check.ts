@@ -1,0 +1,83 @@
+// Describes the files that a service needs and cannot read, each with its remedy.
+
+import { constants, existsSync, readdirSync, statSync } from 'node:fs';
+import { isWithin } from '../../../shared/model/file-rules.js';
+import { quoteWord } from '../../../shared/process/shell-words.js';
+import { readCompose } from '../compose-file.js';
+import type { Service } from '../file-table.js';
+import { services } from '../file-table.js';
+import { layoutOf, systemDirectory } from '../layout.js';
+import { type UsedFile, usedFiles } from '../used-files.js';
+import type { Permission } from './probe.js';
+import { ServiceAccess } from './service-access.js';
+import { type ServiceUser, serviceUser } from './service-user.js';
+
+export interface UnreadableFile {
+  /** As in {@link UsedFile}. */
+  readonly setting: string;
+  readonly isInSecretsDir: boolean;
+  readonly message: string;
+}
+
+/** Returns nothing if the service's user is unknown. It leaves missing files to the service's own check. */
+export async function findUnreadable(site: string, service: Service): Promise<UnreadableFile[]> {
+  const access = ServiceAccess.of(site, service);
+  if (access === undefined) return [];
+  const { files, secretsDirectory } = await usedFiles(site, service);
+  const denied = access.findDenied(files);
+  const checksMounts = layoutOf(site) === 'compose' && !hasOtherMounts(site, service);
+  const owners = services.map((each) => serviceUser(site, each)?.uid);
+  return files.flatMap((file) => {
+    const permission = denied.get(file);
+    let cause: string | undefined;
+    if (permission !== undefined) cause = describeDenial(permission, access.user, owners);
+    else if (checksMounts) cause = whyUnmounted(file, site, service, access);
+    if (cause === undefined) return [];
+    return {
+      setting: file.setting,
+      isInSecretsDir: secretsDirectory !== undefined && isWithin(file.path, secretsDirectory),
+      message: `the ${service} service cannot ${file.isProgram ? 'run' : 'read'} ${file.path}: ${cause}`,
+    };
+  });
+}
+
+/** @param serviceUids a file must not be taken from one of these users */
+function describeDenial(
+  { path, bits }: Permission,
+  user: ServiceUser,
+  serviceUids: readonly (number | undefined)[],
+): string {
+  const { uid, mode } = statSync(path);
+  const name = quoteWord(path);
+  const letters = bits === constants.R_OK ? 'r' : 'rx';
+  const cause = `it runs as user ${user.name}, who has no permission`;
+  if (uid !== user.uid && serviceUids.includes(uid))
+    return `${cause}; run: chgrp ${user.gid} ${name} && chmod g+${letters} ${name}`;
+  const commands: string[] = [];
+  if (uid !== user.uid) commands.push(`chown ${user.name} ${name}`);
+  if (((mode >> 6) & bits) !== bits) commands.push(`chmod u+${letters} ${name}`);
+  return commands.length === 0 ? cause : `${cause}; run: ${commands.join(' && ')}`;
+}
+
+/** Accepts a path outside the site, because the image may have it. */
+function whyUnmounted(
+  { path, servicePath }: UsedFile,
+  site: string,
+  service: Service,
+  access: ServiceAccess,
+): string | undefined {
+  if (!isWithin(path, site) || !existsSync(path)) return undefined;
+  if (!access.sees(path)) return `its container does not mount that file; move it to ${service}/`;
+  if (!isWithin(servicePath, systemDirectory))
+    return `its container has the site at ${systemDirectory}; use a path below that, or a relative one`;
+  return undefined;
+}
+
+/** Returns true if the operator may have added a mount, in which case the container's files are unknown. */
+function hasOtherMounts(site: string, service: Service): boolean {
+  if (readdirSync(site).some((name) => /compose\.override\.ya?ml$/.test(name))) return true;
+  const volumes: unknown[] = [readCompose(site)?.toJS().services[service].volumes].flat();
+  return volumes.some(
+    (volume) => !['./public', `./${service}`, 'data'].includes(String(volume).split(':')[0] ?? ''),
+  );
+}

@@ -1,0 +1,85 @@
+// Records which services can read a site's files, and gives them that access in a new or restored site.
+
+import { chmodSync, chownSync, readdirSync, realpathSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { ignoreErrors } from '../../../shared/errors.js';
+import { isWithin } from '../../../shared/model/file-rules.js';
+import { type Service, services } from '../file-table.js';
+import { isSiteSecret } from '../layout.js';
+import { usedFiles } from '../used-files.js';
+import { canActAs, type Permission } from './probe.js';
+import { type NeededFile, ServiceAccess } from './service-access.js';
+import { type ServiceUser, serviceUser } from './service-user.js';
+
+/** The services that can read each entry, by its path relative to the site. An entry is missing if they are unknown. */
+export type Readers = ReadonlyMap<string, readonly Service[]>;
+
+/** Returns an empty map unless the services' users are known and this process is root. */
+export function findReaders(site: string, names: readonly string[]): Readers {
+  const entries = names.map((name) => ({ name, path: join(site, name), readers: [] as Service[] }));
+  for (const service of services) {
+    const access = ServiceAccess.of(site, service);
+    if (access === undefined || !canActAs(access.user)) return new Map();
+    const denied = access.findDenied(entries);
+    for (const entry of entries)
+      if (access.sees(entry.path) && !denied.has(entry)) entry.readers.push(service);
+  }
+  return new Map(entries.map(({ name, readers }) => [name, readers]));
+}
+
+/**
+ * Lets each service read the files that its settings and profiles name, and those that `readers` lists for it. It changes
+ * only entries of the site that are in the way, and does nothing unless this process is root.
+ */
+export async function grantAccess(site: string, readers: Readers): Promise<void> {
+  if (process.geteuid?.() !== 0) return;
+  const realSite = realpathSync(site);
+  for (const service of services) {
+    const access = ServiceAccess.of(site, service);
+    if (access === undefined) continue;
+    const other = serviceUser(site, service === 'discovery' ? 'provisioner' : 'discovery');
+    const listed = [...readers].filter(([, each]) => each.includes(service));
+    let files = [
+      ...(await namedFiles(site, service)),
+      ...listed.map(([name]) => ({ path: join(site, name) })),
+    ];
+    // A closed directory hides the permissions below it, so each round opens one more level.
+    const tried = new Set<string>();
+    while (files.length > 0) {
+      const denied = [...access.findDenied(files)].filter(
+        ([, { path }]) => isWithin(path, realSite) && !tried.has(path),
+      );
+      for (const [, permission] of denied) {
+        grant(permission, access.user, other);
+        tried.add(permission.path);
+      }
+      files = denied.map(([file]) => file);
+    }
+  }
+}
+
+/** Includes the unused files of secrets_dir. A profile cannot obtain a key of the site by naming it. */
+async function namedFiles(site: string, service: Service): Promise<NeededFile[]> {
+  const { files, secretsDirectory } = await usedFiles(site, service);
+  const secrets = secretsDirectory === undefined ? [] : entriesOf(secretsDirectory);
+  return [...files, ...secrets.map((path) => ({ path, setting: 'profiles' }))].filter(
+    ({ path, setting }) => setting !== 'profiles' || !isSiteSecret(site, path),
+  );
+}
+
+function entriesOf(directory: string): string[] {
+  return (ignoreErrors(() => readdirSync(directory)) ?? []).map((name) => join(directory, name));
+}
+
+/** Uses the entry's group if its mode was meant for one, or if the other service is the owner. Otherwise changes the owner. */
+function grant({ path, bits }: Permission, user: ServiceUser, other: ServiceUser | undefined): void {
+  const { uid, gid, mode } = statSync(path);
+  const isForGroup = (gid === 0 || gid === user.gid) && ((mode >> 3) & bits) === bits;
+  if (uid !== user.uid && (isForGroup || uid === other?.uid)) {
+    chownSync(path, uid, user.gid);
+    chmodSync(path, (mode & 0o777) | (bits << 3));
+  } else {
+    chownSync(path, user.uid, gid);
+    chmodSync(path, (mode & 0o777) | (bits << 6));
+  }
+}

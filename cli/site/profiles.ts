@@ -1,0 +1,38 @@
+// Locates and checks profiles in the context of the site that contains them, if there is one. The services' schemas are
+// loaded on demand, because profiles are often checked without a site.
+
+import { existsSync } from 'node:fs';
+import { dirname, resolve } from 'node:path';
+import { ProfileFiles, readBounded } from '../../services/provisioner/offline/profiles.js';
+import type { UnreadableFile } from './access/check.js';
+import { sitePaths } from './file-table.js';
+import { enclosingSite, hostPathOf } from './layout.js';
+
+/** Returns profiles.yaml if the working directory has it, or else the profiles file of the site around that directory. */
+export async function defaultProfilesFile(): Promise<string> {
+  const site = enclosingSite(process.cwd());
+  if (site === undefined || existsSync(sitePaths.profiles)) return sitePaths.profiles;
+  return (await profilesOf(site)) ?? sitePaths.profiles;
+}
+
+/** Returns the files of a set. In a compose site, they may have the container's absolute paths. */
+export function profileFilesAt(file: string): ProfileFiles {
+  const site = enclosingSite(dirname(resolve(file)));
+  if (site === undefined) return new ProfileFiles(file);
+  return new ProfileFiles(file, (path, limit) => readBounded(hostPathOf(site, path), limit));
+}
+
+/** Returns the files of the set that the provisioner cannot read, if `file` is the profiles file of a site. */
+export async function findUnreadableProfileFiles(file: string): Promise<UnreadableFile[]> {
+  const path = resolve(file);
+  const site = enclosingSite(dirname(path)) ?? enclosingSite(process.cwd());
+  if (site === undefined || path !== (await profilesOf(site))) return [];
+  const { findUnreadable } = await import('./access/check.js');
+  return (await findUnreadable(site, 'provisioner')).filter(({ setting }) => setting === 'profiles');
+}
+
+async function profilesOf(site: string): Promise<string | undefined> {
+  const { readSettings } = await import('./settings.js');
+  const path = readSettings(site, 'provisioner').get('profiles');
+  return path === undefined ? undefined : hostPathOf(site, path);
+}

@@ -1,0 +1,69 @@
+// Finds the files that a site's settings and profiles make a service read.
+
+import { join, relative, resolve } from 'node:path';
+import { loadProfiles, ProfileFiles, readBounded } from '../../services/provisioner/offline/profiles.js';
+import { ignoreErrors } from '../../shared/errors.js';
+import { isWithin } from '../../shared/model/file-rules.js';
+import { splitWords } from '../../shared/process/shell-words.js';
+import { type Service, sitePaths } from './file-table.js';
+import { layoutOf, siteFile, systemDirectory } from './layout.js';
+import { readSettingPaths, readSettings } from './settings.js';
+
+export interface UsedFile {
+  /** The absolute path on this host. The file may be missing, or outside the site. */
+  readonly path: string;
+  /** The absolute path that the service opens. */
+  readonly servicePath: string;
+  /** The setting that leads to it: `profiles` for every file of the profiles, and empty for the settings file. */
+  readonly setting: string;
+  /** True if the service executes it. */
+  readonly isProgram?: boolean;
+}
+
+export interface UsedFiles {
+  readonly files: readonly UsedFile[];
+  /** The profiles' secrets_dir on this host. */
+  readonly secretsDirectory: string | undefined;
+  /** False if the profiles are invalid, so that some of their files may be missing from the list. */
+  readonly isComplete: boolean;
+}
+
+const writtenSettings = ['data_dir', 'logfile'];
+
+/**
+ * Works on a damaged site too. It cannot know which files the helper opens.
+ *
+ * @param site an absolute path
+ * @param root the site's directory as its services see it. Pass it for a copy that has yet to be adapted.
+ */
+export async function usedFiles(
+  site: string,
+  service: Service,
+  root: string = layoutOf(site) === 'compose' ? systemDirectory : site,
+): Promise<UsedFiles> {
+  const onHost = (path: string) => (isWithin(path, root) ? join(site, relative(root, path)) : path);
+  const used = (setting: string, servicePath: string): UsedFile => ({
+    setting,
+    servicePath,
+    path: onHost(servicePath),
+  });
+  const files = [used('', siteFile(root, sitePaths[service], layoutOf(site)))];
+  for (const { setting, path } of readSettingPaths(site, service, root))
+    if (!writtenSettings.includes(setting)) files.push(used(setting, path));
+  const helper = ignoreErrors(() => splitWords(readSettings(site, service).get('helper') ?? '')) ?? [];
+  for (const [index, word] of helper.entries())
+    if (word.startsWith('/')) files.push({ ...used('helper', resolve(word)), isProgram: index === 0 });
+
+  const profiles = files.find(({ setting }) => setting === 'profiles');
+  if (profiles === undefined) return { files, secretsDirectory: undefined, isComplete: true };
+  const profileFiles = new ProfileFiles(profiles.servicePath, (path, limit) => {
+    if (path !== profiles.servicePath) files.push(used('profiles', path));
+    return readBounded(onHost(path), limit);
+  });
+  const isComplete = await loadProfiles(profileFiles).then(
+    () => true,
+    () => false,
+  );
+  const { secretsDirectory } = profileFiles;
+  return { files, secretsDirectory: secretsDirectory ? onHost(secretsDirectory) : undefined, isComplete };
+}
