@@ -52,7 +52,7 @@ const table = {
   profiles: adopted(file('profiles.yaml', 'provisioner', 'public', isText, 'backup')),
   gitignore: adopted(file('.gitignore', 'host', 'public', isText, 'kept')),
   compose: file('docker-compose.yml', 'host', 'public', isText, 'merged'),
-  composeEnv: adopted(file('.env', 'host', 'secret', isText, 'merged')),
+  composeEnv: adopted(file('.env', 'host', 'public', isText, 'merged')),
 
   signingKey: file('site.seed', 'provisioner', 'secret', isText, 'fixed-key'),
   publicKey: file('site.public', 'both', 'public', isText, 'backup'),
@@ -97,11 +97,8 @@ export const siteDirectories = {
 
 /** Returns the paths of a CA's certificates, if it has any, and of its key. */
 export function filesOfCa(kind: CaKind): { readonly bundle?: string; readonly key: string } {
-  const own = siteFiles.filter(({ restore }) => restore === `${kind}-ca`);
-  const bundle = own.find(({ validate }) => validate === isCertificate);
-  const key = own.find(({ validate }) => validate === isKey);
-  if (key === undefined) throw new Error(`the table has no key for the ${kind} CA`);
-  return bundle === undefined ? { key: key.path } : { bundle: bundle.path, key: key.path };
+  const key = sitePaths[`${kind}CaKey`];
+  return kind === 'ssh' ? { key } : { bundle: sitePaths[`${kind}Ca`], key };
 }
 
 function file(

@@ -1,7 +1,7 @@
 // Writes the .gitignore that keeps a site's keys, tokens, secrets and store out of git.
 
-import { lstatSync, readdirSync } from 'node:fs';
-import { basename, join, relative } from 'node:path';
+import { existsSync, lstatSync, readdirSync, realpathSync } from 'node:fs';
+import { basename, dirname, join, relative } from 'node:path';
 import { pendingRestoreFolder } from '../../services/provisioner/config.js';
 import { ignoreErrors } from '../../shared/errors.js';
 import { maxFileBytes, readTextFile } from '../../shared/files/text-file.js';
@@ -26,6 +26,8 @@ const usualNames = [
   '*.jwt',
   '*.token',
   '*.url',
+  '.env',
+  '.env.old*',
   '*.slipway.json',
   'user-data*',
   '*.tar.gz',
@@ -36,6 +38,9 @@ const usualNames = [
   `${pendingRestoreFolder}/`,
   `${stagingPrefix}*`,
 ];
+
+/** As many as a backup can hold. */
+const maxScannedFiles = 20_000;
 
 /** Matches the settings that name a file with a secret, such as `tls.key` and a webhook header's `file`. */
 const secretFileSetting = /(?:key|token|secret|url)(?:_file)?$|\.file$/;
@@ -73,15 +78,18 @@ async function writeGitignore(directory: string, paths: readonly string[]): Prom
 function patternsFor(directory: string, paths: readonly string[]): string[] {
   // The final * also covers a copy such as site.seed.bak.
   const secrets = siteFiles.filter(({ isSecret }) => isSecret).map(({ path }) => `${basename(path)}*`);
-  const globs = [
-    ...usualNames,
-    ...secrets.filter((each) => !usualNames.some((glob) => matchesGlob(glob, each))),
-  ];
+  const ownNames = secrets.filter((each) => !usualNames.some((glob) => matchesGlob(glob, each)));
   const others = paths
     .filter((path) => path !== directory && isWithin(path, directory))
-    .filter((path) => !globs.some((glob) => matchesGlob(glob.replace(/\/$/, ''), basename(path))))
-    .map((path) => `/${escapePattern(relative(directory, path))}`);
-  return [...globs, ...new Set(others)];
+    .filter((path) => !hasUsualName(path))
+    .map((path) => relative(directory, path))
+    .filter((name) => !ownNames.some((glob) => matchesGlob(glob, name)));
+  const anchored = [...ownNames, ...new Set(others.map(escapePattern))];
+  return [...usualNames, ...anchored.map((pattern) => `/${pattern}`)];
+}
+
+function hasUsualName(path: string): boolean {
+  return usualNames.some((glob) => matchesGlob(glob.replace(/\/$/, ''), basename(path)));
 }
 
 /** A pattern cannot contain a line break, so any character may take its place. */
@@ -105,25 +113,45 @@ async function privatePaths(site: string): Promise<string[]> {
     const { files, secretsDirectory } = await usedFiles(site, service);
     paths.push(secretsDirectory);
     if (hasInlineSecret(site, service)) paths.push(siteFile(site, sitePaths[service]));
-    for (const { path, setting } of files) {
-      known.add(path);
-      if (secretFileSetting.test(setting)) paths.push(path);
+    for (const { path, setting, isInSecretsDir, isProgram } of files) {
+      if (setting !== 'helper' || isProgram) known.add(path);
+      if (secretFileSetting.test(setting) || isInSecretsDir) paths.push(path);
     }
   }
-  // Such a file may be user data, an access file or a credential of the helper.
-  const unknown = [site, join(site, 'provisioner')]
-    .flatMap(restrictedFiles)
-    .filter((path) => !known.has(path));
-  return [...paths, ...unknown].filter((path) => path !== undefined);
+  const named = paths.filter((path) => path !== undefined).filter((path) => !isWithin(site, path));
+  // Git stages a link's target under its own name.
+  const realSite = realpathSync(site);
+  const targets = named.filter(existsSync).map((path) => join(site, relative(realSite, realpathSync(path))));
+  const all = [...named, ...targets];
+  const outermost = all.filter((path) => !all.includes(dirname(path)));
+  // A private file that the site does not know may be user data, an access file or a credential of the helper.
+  const isPrivate = (path: string) => !known.has(path) && (lstatSync(path).mode & 0o004) === 0;
+  return [
+    ...outermost,
+    ...otherFiles(site, new Set(all)).filter((path) => isPrivate(path) || hasPrivateKey(path)),
+  ];
 }
 
-/** Returns the files of a directory that other users cannot read. */
-function restrictedFiles(directory: string): string[] {
-  return (ignoreErrors(() => readdirSync(directory)) ?? [])
-    .filter((name) => name !== sitePaths.gitignore)
-    .map((name) => join(directory, name))
-    .filter((path) => {
-      const stats = lstatSync(path, { throwIfNoEntry: false });
-      return stats?.isFile() && (stats.mode & 0o004) === 0;
-    });
+/** Lists the files that no pattern covers yet, nearest first. */
+function otherFiles(site: string, covered: ReadonlySet<string>): string[] {
+  const files: string[] = [];
+  const directories = [site];
+  for (const directory of directories) {
+    if (files.length > maxScannedFiles) break;
+    for (const name of ignoreErrors(() => readdirSync(directory)) ?? []) {
+      const path = join(directory, name);
+      if (covered.has(path) || hasUsualName(path) || name === '.git' || name === sitePaths.gitignore)
+        continue;
+      const stats = ignoreErrors(() => lstatSync(path));
+      if (stats?.isDirectory()) directories.push(path);
+      if (stats?.isFile()) files.push(path);
+    }
+  }
+  return files;
+}
+
+/** Does not count a template that has a variable in place of the key. */
+function hasPrivateKey(path: string): boolean {
+  const text = ignoreErrors(() => readTextFile(path, maxFileBytes.credential)) ?? '';
+  return /BEGIN [A-Z ]*PRIVATE KEY-----\s*[\w\\]/.test(text);
 }

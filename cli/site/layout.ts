@@ -1,9 +1,8 @@
 // Locates a site's files. A compose site sorts them into one directory for each mount, so that a container sees only
 // its own keys. Mounts of single files would not show a file that was replaced.
 
-import { existsSync, realpathSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { basename, dirname, join, relative } from 'node:path';
-import { ignoreErrors } from '../../shared/errors.js';
 import { isWithin } from '../../shared/model/file-rules.js';
 import { siteDirectories, siteFiles, sitePaths } from './file-table.js';
 
@@ -63,18 +62,4 @@ export function hostPathOf(site: string, path: string): string {
   const isMounted =
     layoutOf(site) === 'compose' && mounts.some((mount) => isWithin(path, join(systemDirectory, mount)));
   return isMounted ? join(site, relative(systemDirectory, path)) : path;
-}
-
-/** Returns true if the path leads to one of the site's own keys or tokens, or to a directory with copies of them. */
-export function isSiteSecret(site: string, path: string): boolean {
-  const layout = layoutOf(site);
-  const secrets = siteFiles
-    // A flat site's .env is the user's own file.
-    .filter((file) => file.isSecret && file.path !== sitePaths.composeEnv)
-    .map((file) => placeOf(file.path, layout));
-  const real = (each: string) => ignoreErrors(() => realpathSync(each)) ?? each;
-  const target = real(path);
-  return [...secrets, siteDirectories.rotations, siteDirectories.replaced].some((name) =>
-    isWithin(target, real(join(site, name))),
-  );
 }

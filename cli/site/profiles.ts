@@ -19,7 +19,7 @@ export async function defaultProfilesFile(): Promise<string> {
 export function profileFilesAt(file: string): ProfileFiles {
   const site = enclosingSite(dirname(resolve(file)));
   if (site === undefined) return new ProfileFiles(file);
-  return new ProfileFiles(file, (path, limit) => readBounded(hostPathOf(site, path), limit));
+  return new ProfileFiles(file, readBounded, (path) => hostPathOf(site, path));
 }
 
 /** Returns the files of the set that the provisioner cannot read, if `file` is the profiles file of a site. */

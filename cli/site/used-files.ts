@@ -1,12 +1,13 @@
 // Finds the files that a site's settings and profiles make a service read.
 
+import { realpathSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
 import { loadProfiles, ProfileFiles, readBounded } from '../../services/provisioner/offline/profiles.js';
 import { ignoreErrors } from '../../shared/errors.js';
 import { isWithin } from '../../shared/model/file-rules.js';
 import { splitWords } from '../../shared/process/shell-words.js';
-import { type Service, sitePaths } from './file-table.js';
-import { layoutOf, siteFile, systemDirectory } from './layout.js';
+import { type Service, siteDirectories, siteFiles, sitePaths } from './file-table.js';
+import { layoutOf, placeOf, siteFile, systemDirectory } from './layout.js';
 import { readSettingPaths, readSettings } from './settings.js';
 
 export interface UsedFile {
@@ -18,11 +19,12 @@ export interface UsedFile {
   readonly setting: string;
   /** True if the service executes it. */
   readonly isProgram?: boolean;
+  readonly isInSecretsDir?: boolean;
 }
 
 export interface UsedFiles {
   readonly files: readonly UsedFile[];
-  /** The profiles' secrets_dir on this host. */
+  /** The profiles' secrets_dir on this host, unless that directory also holds the site's own files. */
   readonly secretsDirectory: string | undefined;
   /** False if the profiles are invalid, so that some of their files may be missing from the list. */
   readonly isComplete: boolean;
@@ -56,14 +58,33 @@ export async function usedFiles(
 
   const profiles = files.find(({ setting }) => setting === 'profiles');
   if (profiles === undefined) return { files, secretsDirectory: undefined, isComplete: true };
-  const profileFiles = new ProfileFiles(profiles.servicePath, (path, limit) => {
-    if (path !== profiles.servicePath) files.push(used('profiles', path));
+  const profileFiles: ProfileFiles = new ProfileFiles(profiles.servicePath, (path, limit) => {
+    const { secretsDirectory } = profileFiles;
+    const isInSecretsDir = secretsDirectory ? isWithin(path, secretsDirectory) : false;
+    if (path !== profiles.servicePath) files.push({ ...used('profiles', path), isInSecretsDir });
     return readBounded(onHost(path), limit);
   });
   const isComplete = await loadProfiles(profileFiles).then(
     () => true,
     () => false,
   );
-  const { secretsDirectory } = profileFiles;
-  return { files, secretsDirectory: secretsDirectory ? onHost(secretsDirectory) : undefined, isComplete };
+  const directory = onHost(profileFiles.secretsDirectory || root);
+  const isShared = siteFiles.some(({ path }) => isWithin(siteFile(site, path), directory));
+  return { files, secretsDirectory: isShared ? undefined : directory, isComplete };
+}
+
+/** Returns true for a key of the site that only a profile or the helper's command names. A service must not gain it. */
+export function isWithheld(site: string, { path, setting }: Pick<UsedFile, 'path' | 'setting'>): boolean {
+  return (setting === 'profiles' || setting === 'helper') && isSiteSecret(site, path);
+}
+
+/** Returns true if the path leads to one of the site's own keys or tokens, or to a directory with copies of them. */
+function isSiteSecret(site: string, path: string): boolean {
+  const layout = layoutOf(site);
+  const secrets = siteFiles.filter((file) => file.isSecret).map((file) => placeOf(file.path, layout));
+  const real = (each: string) => ignoreErrors(() => realpathSync(each)) ?? each;
+  const target = real(path);
+  return [...secrets, siteDirectories.rotations, siteDirectories.replaced].some((name) =>
+    isWithin(target, real(join(site, name))),
+  );
 }

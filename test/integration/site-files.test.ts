@@ -20,6 +20,7 @@ import { parse } from 'yaml';
 import { findReaders, grantAccess } from '../../cli/site/access/grant.js';
 import { createRotation } from '../../cli/site/ca/rotation-files.js';
 import { siteFiles } from '../../cli/site/file-table.js';
+import { writeGitignores } from '../../cli/site/gitignore.js';
 import { placeOf } from '../../cli/site/layout.js';
 import { listFiles } from '../../cli/site/restore/move-files.js';
 import { adoptProject } from '../../cli/site/runtime/compose-project.js';
@@ -74,6 +75,12 @@ test('the table lists every file that init writes, and accepts its content', asy
     expect(validate(readFileSync(join(site, placeOf(path, 'compose')), 'utf8')), path).toBe(true);
 });
 
+test('init --compose gives a linked directory to its container', async () => {
+  const site = temporaryDirectory();
+  symlinkSync(temporaryDirectory(), join(site, 'provisioner'));
+  expect((await init(site, '--compose')).err).toBe('');
+});
+
 describe('.gitignore', () => {
   test('lets git stage only the public files of a site that has been used', async () => {
     const { site, ok } = await siteToBackUp();
@@ -109,6 +116,26 @@ describe('.gitignore', () => {
       expect(names.join()).not.toMatch(/seed|secret|key|store|journal/);
       for (const name of names)
         expect(readFileSync(join(top, name), 'utf8'), name).not.toMatch(/password|eyJ\w+\./);
+    }
+  });
+
+  test('covers keys and linked secrets under any name, and keeps added lines in a move into containers', async () => {
+    const { site, file, target, ok } = await siteToBackUp();
+    rmSync(join(site, '.gitignore'));
+    writeProfiles(site);
+    renameSync(join(site, 'secrets'), join(site, 'vault'));
+    symlinkSync('vault', join(site, 'secrets'));
+    write(site, {
+      'tls/web.pem': readFileSync(join(site, 'ssh-ca-key.pem'), 'utf8'),
+      'templates/.env.liquid': '',
+    });
+    await writeGitignores(site);
+    appendFileSync(join(site, '.gitignore'), '/nodes.csv\n');
+    await ok('backup', file);
+    await ok('restore', file, target, '--compose');
+    for (const top of [site, target]) {
+      expect(staged(top)).toContain('templates/.env.liquid');
+      expect(staged(top).join()).not.toMatch(/\/db|web.pem|nodes.csv|seed/);
     }
   });
 
@@ -187,6 +214,36 @@ describe('the check commands in a compose site', () => {
 });
 
 describe('a restored site', () => {
+  test('mounts only the used secrets if secrets_dir is the site itself', async () => {
+    const { site, file, target, ok } = await siteToBackUp();
+    const profile = {
+      name: 'a',
+      match: { identity: 'a*' },
+      secrets: ['db'],
+      files: [{ path: 'a', content: 'b' }],
+    };
+    write(site, {
+      db: 'x',
+      'ops.slipway.json': '',
+      'profiles.yaml': JSON.stringify({ secrets_dir: '.', profiles: [profile] }),
+    });
+    await ok('backup', file);
+    await ok('restore', file, target, '--compose');
+    expect(listFiles(target)).toEqual(expect.arrayContaining(['ops.slipway.json', 'provisioner/db']));
+    await ok('config', 'check', 'provisioner', join(target, 'provisioner/provisioner.yaml'));
+  });
+
+  test('keeps the relative paths of profiles that cannot be loaded', async () => {
+    const { site, file, target, ok } = await siteToBackUp();
+    writeProfiles(site);
+    rmSync(join(site, 'nodes.csv'));
+    await ok('backup', file);
+    await ok('restore', file, target, '--compose');
+    expect(readFileSync(join(target, 'provisioner/profiles.yaml'))).toEqual(
+      readFileSync(join(site, 'profiles.yaml')),
+    );
+  });
+
   test.runIf(isRoot)('gives each service the access that it had, and no more', async () => {
     const site = await composeSite();
     write(site, { 'public/shared': '', 'public/own/file': '', 'public/neither': '' }, 0o640);
@@ -297,6 +354,18 @@ describe('the Compose project', () => {
     const projects = [...names, namesOf(site)].map(({ project }) => project);
     expect([...new Set(projects)]).toEqual(Array(4).fill(expect.stringMatching(/^slipway-\w+$/)));
     expect(readFileSync(join(site, '.env'), 'utf8')).toMatch(/^COMPOSE.*\nOURS=1\n$/);
+  });
+
+  test.each(['init', 'restore'])('is new after %s in a git clone of a site', async (command) => {
+    const { file, target, ok } = await siteToBackUp();
+    await ok('backup', file);
+    const site = await composeSite();
+    for (const name of staged(site)) write(target, { [name]: readFileSync(join(site, name), 'utf8') });
+    // Certificates without their keys would stop init.
+    for (const name of listFiles(target)) if (name.endsWith('.pem')) rmSync(join(target, name));
+    await (command === 'init' ? init(target, '--force') : ok('restore', file, target, '--force'));
+    const names = [site, target].map(namesOf).flatMap(Object.values);
+    expect([...new Set(names)]).toEqual(Array(4).fill(expect.stringMatching(/^slipway-/)));
   });
 
   test.each([

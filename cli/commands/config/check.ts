@@ -26,9 +26,6 @@ export interface CheckResult {
   readonly found: string | undefined;
 }
 
-/** The service starts even if it cannot read the files of these settings. */
-const optionalSettings = ['helper', 'expiry_files'];
-
 /** @param file defaults to SLIPWAY_CONFIG, then to the site in the working directory, then to /etc/slipway */
 export async function checkConfiguration(
   service: CheckedService,
@@ -45,9 +42,9 @@ export async function checkConfiguration(
   if (service !== 'agent' && site !== undefined && path === siteFile(site, sitePaths[service])) {
     if (layoutOf(site) === 'compose') source = { ...source, hostPathOf: (each) => hostPathOf(site, each) };
     const { findUnreadable } = await import('../../site/access/check.js');
-    for (const { setting, message } of await findUnreadable(site, service)) {
-      if (optionalSettings.includes(setting)) warnings.push(message);
-      else problems.push({ path: setting, message });
+    for (const { setting, message, preventsStart } of await findUnreadable(site, service)) {
+      if (preventsStart) problems.push({ path: setting, message });
+      else warnings.push(message);
     }
   }
   const errors = problems.length > 0 ? [new ConfigError(`the files of ${service}`, problems)] : [];

@@ -5,7 +5,6 @@ import { type Command, InvalidArgumentError, Option } from 'commander';
 import { contextNameRule, isContextName } from '../../../client/contexts.js';
 import { parseIp } from '../../../shared/net/addresses.js';
 import { quoteWord } from '../../../shared/process/shell-words.js';
-import { printable } from '../../../shared/telemetry/printable.js';
 import { UsageError } from '../../command-error.js';
 import { lifetimeDays } from '../../site/certs/lifetimes.js';
 import { operatorContext, type SavedContext, type SiteContext, saveSiteContext } from '../../site/context.js';
@@ -70,8 +69,7 @@ export function defineInit(init: Command, terminal: Terminal): void {
         now: terminal.now(),
       });
       const site = resolve(directory);
-      for (const warning of await installSite(site, runtime))
-        terminal.err(`warning: ${printable(warning)}\n`);
+      await installSite(site, runtime, terminal);
       const network = siteNetwork(host);
       const context = operatorContext(site, network);
       const saved =

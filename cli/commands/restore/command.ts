@@ -61,8 +61,7 @@ export function defineRestore(restore: Command, terminal: Terminal): void {
         wanted: undefined,
         env: terminal.env,
       });
-      for (const warning of await installSite(site, restored.runtime, restored.readers))
-        terminal.err(`warning: ${printable(warning)}\n`);
+      await installSite(site, restored.runtime, terminal, restored.readers);
       terminal.out(nextSteps(site, manifest, restored, context));
     });
 }

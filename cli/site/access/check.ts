@@ -16,14 +16,18 @@ export interface UnreadableFile {
   /** As in {@link UsedFile}. */
   readonly setting: string;
   readonly isInSecretsDir: boolean;
+  /** False if the service starts without the file, or if its image may have it. */
+  readonly preventsStart: boolean;
   readonly message: string;
 }
+
+const optionalSettings = ['helper', 'expiry_files'];
 
 /** Returns nothing if the service's user is unknown. It leaves missing files to the service's own check. */
 export async function findUnreadable(site: string, service: Service): Promise<UnreadableFile[]> {
   const access = ServiceAccess.of(site, service);
   if (access === undefined) return [];
-  const { files, secretsDirectory } = await usedFiles(site, service);
+  const { files } = await usedFiles(site, service);
   const denied = access.findDenied(files);
   const checksMounts = layoutOf(site) === 'compose' && !hasOtherMounts(site, service);
   const owners = services.map((each) => serviceUser(site, each)?.uid);
@@ -35,7 +39,9 @@ export async function findUnreadable(site: string, service: Service): Promise<Un
     if (cause === undefined) return [];
     return {
       setting: file.setting,
-      isInSecretsDir: secretsDirectory !== undefined && isWithin(file.path, secretsDirectory),
+      isInSecretsDir: file.isInSecretsDir === true,
+      preventsStart:
+        !optionalSettings.includes(file.setting) && (permission !== undefined || isWithin(file.path, site)),
       message: `the ${service} service cannot ${file.isProgram ? 'run' : 'read'} ${file.path}: ${cause}`,
     };
   });
@@ -59,14 +65,17 @@ function describeDenial(
   return commands.length === 0 ? cause : `${cause}; run: ${commands.join(' && ')}`;
 }
 
-/** Accepts a path outside the site, because the image may have it. */
 function whyUnmounted(
-  { path, servicePath }: UsedFile,
+  { path, servicePath, isProgram }: UsedFile,
   site: string,
   service: Service,
   access: ServiceAccess,
 ): string | undefined {
-  if (!isWithin(path, site) || !existsSync(path)) return undefined;
+  if (!existsSync(path)) return undefined;
+  if (!isWithin(path, site))
+    return isProgram
+      ? undefined
+      : `it is outside the site; unless the image has that file, move it to ${service}/`;
   if (!access.sees(path)) return `its container does not mount that file; move it to ${service}/`;
   if (!isWithin(servicePath, systemDirectory))
     return `its container has the site at ${systemDirectory}; use a path below that, or a relative one`;

@@ -5,8 +5,7 @@ import { join } from 'node:path';
 import { ignoreErrors } from '../../../shared/errors.js';
 import { isWithin } from '../../../shared/model/file-rules.js';
 import { type Service, services } from '../file-table.js';
-import { isSiteSecret } from '../layout.js';
-import { usedFiles } from '../used-files.js';
+import { isWithheld, usedFiles } from '../used-files.js';
 import { canActAs, type Permission } from './probe.js';
 import { type NeededFile, ServiceAccess } from './service-access.js';
 import { type ServiceUser, serviceUser } from './service-user.js';
@@ -19,7 +18,8 @@ export function findReaders(site: string, names: readonly string[]): Readers {
   const entries = names.map((name) => ({ name, path: join(site, name), readers: [] as Service[] }));
   for (const service of services) {
     const access = ServiceAccess.of(site, service);
-    if (access === undefined || !canActAs(access.user)) return new Map();
+    // A service that runs as root can read every key, which must not carry over to another user.
+    if (access === undefined || access.user.uid === 0 || !canActAs(access.user)) return new Map();
     const denied = access.findDenied(entries);
     for (const entry of entries)
       if (access.sees(entry.path) && !denied.has(entry)) entry.readers.push(service);
@@ -29,7 +29,7 @@ export function findReaders(site: string, names: readonly string[]): Readers {
 
 /**
  * Lets each service read the files that its settings and profiles name, and those that `readers` lists for it. It changes
- * only entries of the site that are in the way, and does nothing unless this process is root.
+ * only the site's entries whose permissions deny access, and does nothing unless this process is root.
  */
 export async function grantAccess(site: string, readers: Readers): Promise<void> {
   if (process.geteuid?.() !== 0) return;
@@ -58,12 +58,12 @@ export async function grantAccess(site: string, readers: Readers): Promise<void>
   }
 }
 
-/** Includes the unused files of secrets_dir. A profile cannot obtain a key of the site by naming it. */
+/** Includes the unused files of secrets_dir. */
 async function namedFiles(site: string, service: Service): Promise<NeededFile[]> {
   const { files, secretsDirectory } = await usedFiles(site, service);
   const secrets = secretsDirectory === undefined ? [] : entriesOf(secretsDirectory);
   return [...files, ...secrets.map((path) => ({ path, setting: 'profiles' }))].filter(
-    ({ path, setting }) => setting !== 'profiles' || !isSiteSecret(site, path),
+    (file) => !isWithheld(site, file),
   );
 }
 

@@ -68,9 +68,8 @@ export async function createSite({ directory, host, force, runtime, now }: SiteO
   if (layout === 'compose') {
     // An invalid compose file must fail before anything is written.
     readPublishedPorts(directory);
-    const isNew = !isSite(directory);
     for (const mount of mounts) mkdirSync(join(directory, mount), { recursive: true });
-    if (isNew) await createProject(directory);
+    await createProject(directory);
   }
   for (const file of await createAuthorities(dirname(path('provisioner')), now))
     copyOwner(path('signingKey'), file);

@@ -48,7 +48,7 @@ export function moveProfiles(staging: string, oldRoot: string, newPathOf: (path:
   const moved = replacePaths(text, (name) => {
     const old = resolve(dirname(profiles), name);
     if (!isWithin(old, oldRoot) || resolve(newFolder, name) === newPathOf(old)) return name;
-    return relative(newFolder, newPathOf(old));
+    return relative(newFolder, newPathOf(old)) || '.';
   });
   if (moved !== text) writeFileSync(file, moved);
 }

@@ -1,26 +1,26 @@
 // Adapts a copy of a site to another directory, layout or runtime.
 
-import { appendFileSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  appendFileSync,
+  copyFileSync,
+  existsSync,
+  mkdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { join, relative } from 'node:path';
 import { maxFileBytes, readTextFile } from '../../../shared/files/text-file.js';
 import { isWithin } from '../../../shared/model/file-rules.js';
 import { quoteWord, splitWords } from '../../../shared/process/shell-words.js';
 import { type PublishedPorts, readPublishedPorts } from '../compose-file.js';
 import { type Service, services, siteFiles, sitePaths } from '../file-table.js';
-import {
-  isSiteSecret,
-  layoutOf,
-  mounts,
-  placeOf,
-  type SiteLayout,
-  siteFile,
-  systemDirectory,
-} from '../layout.js';
+import { layoutOf, mounts, placeOf, type SiteLayout, siteFile, systemDirectory } from '../layout.js';
 import { ports } from '../network.js';
 import { composeYaml } from '../runtime/compose.js';
 import type { Runtime } from '../runtime/runtime.js';
 import { type Program, SettingsFile } from '../settings-file.js';
-import { usedFiles } from '../used-files.js';
+import { isWithheld, usedFiles } from '../used-files.js';
 import { listFiles, moveFiles, type Place, setAside } from './move-files.js';
 import { moveProfiles } from './profile-paths.js';
 
@@ -73,13 +73,21 @@ export async function relocateSite(staging: string, { from, to, runtime }: Reloc
   const newPathOf = (path: string) =>
     isWithin(path, oldRoot) ? join(newRoot, place(relative(oldRoot, path))) : path;
   moveHelper(settings, newPathOf);
-  moveProfiles(staging, oldRoot, newPathOf);
+  // The operator is asked to move an unmounted file to provisioner/, where its present name finds it.
+  const staysUnmounted = (file: string) => after === 'compose' && place(file) === file;
+  moveProfiles(staging, oldRoot, (path) => {
+    const file = relative(oldRoot, path);
+    return staysUnmounted(file) ? join(newRoot, 'provisioner', file) : newPathOf(path);
+  });
   if (runtime === 'manual') settings.provisioner?.document.set('data_dir', 'data');
   else settings.provisioner?.document.delete('data_dir');
   if (after === 'compose') for (const mount of mounts) mkdirSync(join(staging, mount), { recursive: true });
   moveFiles(staging, files, place);
 
   if (after === 'compose') {
+    // The site's own ignore rules must follow its files.
+    if (files.includes(sitePaths.gitignore))
+      copyFileSync(join(staging, sitePaths.gitignore), join(staging, 'provisioner', sitePaths.gitignore));
     // A flat site's own compose file would mount the wrong directories.
     setAside(staging, sitePaths.compose);
     writeFileSync(join(staging, sitePaths.compose), composeYaml(staging, listenAddresses(settings)));
@@ -90,9 +98,8 @@ export async function relocateSite(staging: string, { from, to, runtime }: Reloc
   }
   for (const [program, each] of Object.entries(settings))
     writeFileSync(siteFile(staging, sitePaths[program as Program], after), String(each));
-  const isUnmounted = (file: string) =>
-    place(file) === file && (placeOf(file, after) !== file || file === sitePaths.composeEnv);
-  return { place, unmounted: after === 'compose' ? files.filter(isUnmounted) : [] };
+  const isUsersOwn = (file: string) => placeOf(file, after) !== file || file === sitePaths.composeEnv;
+  return { place, unmounted: files.filter(staysUnmounted).filter(isUsersOwn) };
 }
 
 /** Takes over the compose file's addresses, and makes room at the top of the site for the files of the mounts. */
@@ -120,9 +127,7 @@ async function composePlace(staging: string, oldRoot: string): Promise<Place> {
     if (secretsDirectory !== undefined) secretsDirectories.push(secretsDirectory);
     for (const { path, setting } of files) {
       const file = relative(staging, path);
-      // Only a setting can bring a file such as the site CA's key into a container.
-      const isIndirect = setting === 'profiles' || setting === 'helper';
-      if (isIndirect && isSiteSecret(staging, path)) continue;
+      if (isWithheld(staging, { path, setting })) continue;
       mountOf.set(file, (mountOf.get(file) ?? service) === service ? service : 'public');
     }
   }
@@ -131,8 +136,10 @@ async function composePlace(staging: string, oldRoot: string): Promise<Place> {
       return placeOf(file, 'compose');
     const path = join(staging, file);
     const isProfileSecret =
-      secretsDirectories.some((each) => isWithin(path, each)) && !isSiteSecret(staging, path);
-    return join(mountOf.get(file) ?? (isProfileSecret ? 'provisioner' : '.'), file);
+      secretsDirectories.some((each) => isWithin(path, each)) &&
+      !isWithheld(staging, { path, setting: 'profiles' });
+    const mount = mountOf.get(file) ?? (isProfileSecret ? 'provisioner' : undefined);
+    return mount === undefined ? file : join(mount, file);
   };
 }
 

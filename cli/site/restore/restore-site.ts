@@ -131,6 +131,7 @@ async function stageFiles(
     : options.compose || wasCompose || layoutOf(site) === 'compose'
       ? 'compose'
       : 'manual';
+  keepOwnFiles(site, staged);
   const { place, unmounted } = await relocateSite(staged, { from, to: site, runtime });
   for (const name of unmounted)
     terminal.err(
@@ -140,7 +141,8 @@ async function stageFiles(
   if (runtime === 'compose') await adoptProject(staged, site, wasCompose && from === site);
   if (choosesStore(options)) setDatabase(staged, options.clusterUrlFile);
   keepRevokedTokens(site, staged);
-  keepOwnFiles(site, staged);
+  // The staged site may have gained provisioner/ only now.
+  if (runtime === 'compose') keepOwnFiles(site, staged);
   const readers = new Map<string, readonly Service[]>();
   for (const entry of [...directories, ...files]) {
     const name = relative(archivePaths.site, entry.path);

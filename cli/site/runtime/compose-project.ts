@@ -9,14 +9,15 @@ import { maxFileBytes, readTextFile } from '../../../shared/files/text-file.js';
 import { CommandError } from '../../command-error.js';
 import { writeAtomically } from '../../files/write.js';
 import { readCompose } from '../compose-file.js';
-import { sitePaths } from '../file-table.js';
-import { isSite, layoutOf } from '../layout.js';
+import { siteFiles, sitePaths } from '../file-table.js';
+import { isSite, layoutOf, siteFile } from '../layout.js';
 
 const projectLine = /^[ \t]*(?:export[ \t]+)?COMPOSE_PROJECT_NAME[ \t]*[=:].*\r?\n?/gm;
 
 /** Gives a new site a project of its own, unless its .env names one. Compose would use the directory's name. */
 export async function createProject(site: string): Promise<void> {
-  await setProject(site, projectOf(site) ?? newProject());
+  if (isCheckout(site)) await adoptProject(site, site);
+  else if (!isSite(site)) await setProject(site, projectOf(site) ?? newProject());
 }
 
 /**
@@ -25,20 +26,22 @@ export async function createProject(site: string): Promise<void> {
  * @param isOwnBackup the staged site ran in this directory, so its own apply unless the directory names others
  */
 export async function adoptProject(staged: string, site: string, isOwnBackup = false): Promise<void> {
-  if (isOwnBackup && !ignoreErrors(() => readCompose(site))?.hasIn(['volumes', 'data']))
+  const isNew = isCheckout(site);
+  if (isOwnBackup && (isNew || !ignoreErrors(() => readCompose(site))?.hasIn(['volumes', 'data'])))
     return setProject(staged, projectOf(site) ?? projectOf(staged));
 
-  const replaced = readCompose(site);
+  const replaced = isNew ? undefined : readCompose(site);
   const document = readCompose(staged);
   if (document?.has('services')) {
-    if (document.hasIn(['volumes', 'data'])) document.setIn(['volumes', 'data'], volumeOf(site));
+    if (document.hasIn(['volumes', 'data']))
+      document.setIn(['volumes', 'data'], isNew ? { name: randomName() } : volumeOf(site));
     if (replaced?.has('name')) document.set('name', replaced.get('name'));
     else document.delete('name');
     writeFileSync(join(staged, sitePaths.compose), String(document));
   }
   // An existing site without the variable keeps the project that Compose has chosen for it.
   const isExisting = replaced !== undefined || (layoutOf(site) === 'compose' && isSite(site));
-  await setProject(staged, projectOf(site) ?? (isExisting ? undefined : newProject()));
+  await setProject(staged, projectOf(site) ?? (isExisting && !isNew ? undefined : newProject()));
 }
 
 /** Returns the definition of the site's data volume, or a new one if it has no compose file. */
@@ -49,6 +52,12 @@ export function volumeOf(directory: string): object {
       `${join(directory, sitePaths.compose)} is empty. Restore it, or delete it to use a new data volume, which lacks the retirements and revocations since the backup.`,
     );
   return document ? (document.toJS()?.volumes?.data ?? {}) : { name: randomName() };
+}
+
+/** Returns true for a git clone of a site: it has the original's compose file, but neither its keys nor its .env. */
+function isCheckout(site: string): boolean {
+  const ignored = siteFiles.filter(({ path, isSecret }) => isSecret || path === sitePaths.composeEnv);
+  return isSite(site) && !ignored.some(({ path }) => existsSync(siteFile(site, path)));
 }
 
 function randomName(): string {

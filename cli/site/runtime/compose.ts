@@ -1,6 +1,6 @@
 // Writes the compose file of a site, and gives each container's user its directory.
 
-import { chmodSync, existsSync, lchownSync, lstatSync, readdirSync, statSync } from 'node:fs';
+import { chmodSync, existsSync, lchownSync, lstatSync, readdirSync, realpathSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { projectRoot } from '../../files/project-root.js';
 import { writeAtomically } from '../../files/write.js';
@@ -76,7 +76,7 @@ export async function installCompose(directory: string): Promise<void> {
   for (const mount of mounts) chmodSync(join(directory, mount), 0o755);
   for (const name of services) {
     const user = userOf(directory, name);
-    if (process.geteuid?.() === 0) chownTree(Buffer.from(join(directory, name)), user);
+    if (process.geteuid?.() === 0) chownTree(realpathSync(join(directory, name), 'buffer'), user);
     if (!document?.hasIn(['services', name])) continue;
     document.setIn(['services', name, 'user'], user.join(':'));
     const clone = String(document.getIn(['services', name, 'build', 'context']));

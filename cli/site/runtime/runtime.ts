@@ -1,5 +1,7 @@
 // Prepares this host to run a site whose files are in place.
 
+import { printable } from '../../../shared/telemetry/printable.js';
+import type { Terminal } from '../../terminal.js';
 import { findUnreadable } from '../access/check.js';
 import { grantAccess, type Readers } from '../access/grant.js';
 import { services } from '../file-table.js';
@@ -16,20 +18,20 @@ export type Runtime = 'manual' | 'systemd' | 'compose';
  *
  * @param site an absolute path
  * @param readers the access that the services had in the site's original
- * @returns warnings
  * @throws CommandError
  */
 export async function installSite(
   site: string,
   runtime: Runtime,
+  { err }: Pick<Terminal, 'err'>,
   readers: Readers = new Map(),
-): Promise<string[]> {
-  const warnings = await writeGitignores(site);
+): Promise<void> {
+  const warn = (message: string) => err(`warning: ${printable(message)}\n`);
+  for (const message of await writeGitignores(site)) warn(message);
   if (runtime === 'systemd') await installUnits();
   if (runtime === 'compose') await installCompose(site);
   await grantAccess(site, readers);
   for (const service of services)
-    for (const { message } of await findUnreadable(site, service)) warnings.push(message);
+    for (const { message } of await findUnreadable(site, service)) warn(message);
   if (runtime === 'systemd') await startUnits();
-  return warnings;
 }

@@ -26,7 +26,7 @@ export async function checkProvisioner(source: ConfigSource, warn: (warning: str
     : findDataDirProblem(config.data_dir, { isEmbedded: config.member === undefined });
   const problems = message === undefined ? [] : [{ path: 'data_dir', message }];
   if (config.profiles !== undefined) {
-    const files = new ProfileFiles(config.profiles, (path, limit) => readBounded(hostPathOf(path), limit));
+    const files = new ProfileFiles(config.profiles, readBounded, hostPathOf);
     problems.push(...(await checkProfiles(files, siteFeatures(config), warn)));
   }
   const opening = openTrust(config, { clock: systemClock, log, strict: true });

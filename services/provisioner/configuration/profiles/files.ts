@@ -40,9 +40,12 @@ export class ProfileFiles {
   readonly #texts = new Map<Buffer, string>();
   readonly #hash = createHash('sha256');
   readonly #reader: FileReader;
+  readonly #hostPathOf: (path: string) => string;
   #totalBytes = 0;
 
-  constructor(path: string, reader: FileReader = readBounded) {
+  /** @param hostPathOf converts a container's paths, if the set is read on its host */
+  constructor(path: string, reader: FileReader = readBounded, hostPathOf = (each: string): string => each) {
+    this.#hostPathOf = hostPathOf;
     this.#reader = reader;
     this.path = resolve(path);
   }
@@ -52,9 +55,14 @@ export class ProfileFiles {
     return this.#hash.copy().digest('hex').slice(0, 16);
   }
 
+  /** Returns the absolute path for a name in the profiles file. */
+  pathOf(name: string): string {
+    return this.#hostPathOf(resolve(dirname(this.path), name));
+  }
+
   /** @param name relative to the profiles file @throws ProfileError */
   async read(name: string, kind: keyof typeof maxBytes): Promise<Buffer> {
-    const path = resolve(dirname(this.path), name);
+    const path = this.pathOf(name);
     const known = this.#contents.get(`${kind} ${path}`);
     if (known !== undefined) return known;
     // Its content would be neither masked nor kept out of the revision.

@@ -1,6 +1,6 @@
 // Loads and validates a profiles file, with its data file, templates, sources and secrets.
 
-import { dirname, join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import type { Secret } from '../../../../shared/trust/secret.js';
 import { ProfileError } from '../../model/profile.js';
@@ -69,7 +69,7 @@ class Loader {
   async load(features: SiteFeatures | undefined): Promise<LoadedProfiles> {
     const files = this.#files;
     const { secrets_dir: directory } = this.#file.settings;
-    files.secretsDirectory = directory && resolve(dirname(files.path), directory);
+    files.secretsDirectory = directory && files.pathOf(directory);
     const data = await this.#readData();
     const profiles = await this.#compile(data);
     const secrets = await this.#readSecrets(profiles);
