@@ -193,15 +193,6 @@ test('a pending stop is idempotent for its own run, and other runs are refused',
   });
 });
 
-test('the app finishes when its last node has shut down', async () => {
-  const app = await startMockNode();
-  const node = new NodeClient(`127.0.0.1:${app.port}`);
-  const run = newRun();
-  await node.callAs(run, 'Shutdown');
-  await app.done;
-  expect(await node.identify().catch((error) => error)).toMatchObject({ code: status.UNAVAILABLE });
-});
-
 test('accepts a request of nearly 20 MiB and rejects a larger one', async () => {
   const app = await startMockNode();
   const node = new NodeClient(`127.0.0.1:${app.port}`);

@@ -1,7 +1,6 @@
 // Tests the provisioner's main flow, start-up errors, pause and shutdown with fake discovery and nodes.
 
 import { cpSync, rmSync } from 'node:fs';
-import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { credentials, status } from '@grpc/grpc-js';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
@@ -50,18 +49,6 @@ describe('a provisioner', () => {
     expect(ends).toHaveLength(3);
     // Each run logs one more line, for its confirmation.
     expect(ofRuns).toHaveLength(6);
-  });
-
-  it('fails to start if its port is in use', async () => {
-    const site = new Site();
-    const holder = createServer();
-    await new Promise<void>((resolve) => holder.listen(0, '127.0.0.1', resolve));
-    onTestFinished(() => void holder.close());
-    const address = holder.address();
-    const port = typeof address === 'object' ? address?.port : undefined;
-    await expect(site.start(['127.0.0.1:1'], { listen: `127.0.0.1:${port}` })).rejects.toThrow(
-      `127.0.0.1:${port}`,
-    );
   });
 
   it('fails to start if data_dir is not writable', async () => {

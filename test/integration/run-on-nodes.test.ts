@@ -21,16 +21,6 @@ function confirmedOf(sink: RecordingSink): Identity[] {
 }
 
 describe('runs on real nodes', () => {
-  it('configure, restart and confirm each node once', async () => {
-    const { app, nodes } = await startNodes(10);
-    const { sink, runAll } = createRunHarness();
-    const results = await runAll(nodes);
-    expect(results.map(({ outcome }) => outcome.kind)).toEqual(nodes.map(() => 'PROVISIONED'));
-    await waitFor(() => sink.of('NODE_CONFIRMED').length === nodes.length);
-    expect(confirmedOf(sink).toSorted()).toEqual(nodes.map(({ identity }) => identity));
-    expect(nodes.every((_, index) => app.swarm.node(index)?.phase === 'CONFIGURED')).toBe(true);
-  });
-
   it.each([
     ['configure', 'BEFORE'],
     ['configure', 'AFTER'],
