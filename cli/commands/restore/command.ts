@@ -112,7 +112,7 @@ function caAdvice(site: string, { kinds, stale, reverted }: NewerCas): string {
     stale.length > 0 &&
       `These files were missing or damaged, and the backup's copies may not match: ${stale.join(', ')}. Take them from a later backup, or from another machine of the site.`,
     reverted.length > 0 &&
-      `The backup does not have the replaced site's ${reverted.join(', ')}. If those keys are newer, copy them back with their public files, and restart any running service.`,
+      `The backup does not have the replaced site's ${reverted.join(', ')}. Each of these keys is now among the replaced data. If it is newer or belongs in the site, copy it back with its public file, and restart any running service. If it belongs offline, move it there.`,
     step !== 'finish' &&
       'A CA rotation is unfinished. Continue it with "slipway ca rotate". Until the switch, --skip only the nodes that have already dropped the old site CA.',
   ];
