@@ -1,5 +1,5 @@
 // Follows "Run in containers" in docs/guides/deploy.md and the backup guide, with their own commands and a real agent.
-// Only the host name and the directories differ.
+// Only the host name, the directories and the clock differ.
 
 import { execFile, spawn } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
@@ -10,6 +10,7 @@ import { promisify } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
 import { parse } from 'yaml';
 import { projectRoot } from '../../cli/files/project-root.js';
+import { MovableClock } from '../support/movable-clock.js';
 import { findCompose } from './compose.js';
 
 const compose = findCompose()?.join(' ');
@@ -17,7 +18,7 @@ const patiently = { timeout: 240_000, interval: 2_000 };
 
 function newHost() {
   const root = mkdtempSync('/tmp/slipway-site-');
-  for (const name of ['bin', 'srv']) mkdirSync(join(root, name));
+  for (const name of ['bin', 'srv', 'clock']) mkdirSync(join(root, name));
   const env = {
     ...process.env,
     XDG_CONFIG_HOME: join(root, 'srv/config'),
@@ -50,12 +51,13 @@ function block(guide: string, text: string): string {
 }
 
 /** Starts an agent with the files of the user data, below `root`. */
-function boot(root: string, userData: string): void {
+function boot(root: string, userData: string, clock: MovableClock): void {
   for (const { path, content, encoding } of parse(userData).write_files) {
     const text = Buffer.from(content, encoding ? 'base64' : 'utf8').toString();
     writeFileSync(join(root, path.split('/').at(-1)), text, { mode: 0o600 });
   }
   const env = {
+    ...clock.env,
     PATH: process.env.PATH,
     SLIPWAY_IDENTITY: 'web-1.example.net',
     SLIPWAY_JWT_FILE: join(root, 'provisioning.jwt'),
@@ -77,6 +79,15 @@ test.skipIf(compose === undefined)(
   async () => {
     const { root, run, inSite } = newHost();
     await run(block('deploy', 'docker build'), projectRoot());
+    const clock = new MovableClock(join(root, 'clock'));
+    const volumes = [`${root}/clock:${root}/clock:ro`];
+    const pace = { SLIPWAY_REPORT_INTERVAL: '1s', SLIPWAY_CHECK_IN_INTERVAL: '2s' };
+    const services = {
+      discovery: { volumes, environment: { ...clock.env, ...pace } },
+      provisioner: { volumes, environment: clock.env },
+    };
+    mkdirSync(join(root, 'srv/site'));
+    writeFileSync(join(root, 'srv/site/docker-compose.override.yml'), JSON.stringify({ services }));
     await run(block('deploy', '--compose'));
 
     const inspect =
@@ -95,8 +106,8 @@ test.skipIf(compose === undefined)(
     // Like most editors, this replaces the file.
     const profile = {
       name: 'web',
-      match: { identity: 'web-*' },
-      certificate: { directory: 'tls', lifetime: '2m' },
+      match: { identity: 'web-*.example.net' },
+      certificate: { directory: 'tls', lifetime: '10h' },
     };
     await inSite(
       `echo '${JSON.stringify({ profiles: [profile] })}' > edited; mv edited provisioner/profiles.yaml`,
@@ -104,10 +115,11 @@ test.skipIf(compose === undefined)(
     await expect
       .poll(() => inSite('docker compose logs provisioner'), patiently)
       .toContain('profiles_reloaded');
-    boot(root, await run('slipway user-data'));
+    boot(root, await run('slipway user-data'), clock);
     await expect.poll(() => run('slipway fleet --state confirmed'), patiently).toContain('web-1');
     const certificate = () => new X509Certificate(readFileSync(join(root, 'node/tls/cert.pem')));
     const renewal = async ({ serialNumber }: X509Certificate) => {
+      clock.advance(9 * 3_600_000);
       await expect.poll(() => certificate().serialNumber, patiently).not.toBe(serialNumber);
       await expect
         .poll(() => run('slipway events --earliest --json'), patiently)
@@ -116,6 +128,11 @@ test.skipIf(compose === undefined)(
     };
 
     await run(block('back-up-and-restore', 'slipway backup'));
+    await run(
+      'slipway restore /srv/site.tar.gz /srv/drill/site; cd /srv/drill/site; docker compose down --volumes',
+    );
+    expect(await inSite(inspect)).toBe('healthy true\n'.repeat(2));
+    await inSite(block('deploy', 'slipway profiles check'));
     const first = certificate();
     await run('slipway certs renew --host second.example.net');
     for (const port of [7410, 7420]) {

@@ -8,6 +8,7 @@ import { routes } from '../support/e2e/node-keys/machine.js';
 import { ProfiledNode, profilesOnly, sshCertificateFile } from '../support/e2e/node-keys/profiled-node.js';
 import { eventually } from '../support/e2e/node-keys/program.js';
 import { KeySite } from '../support/e2e/node-keys/site.js';
+import { MovableClock } from '../support/movable-clock.js';
 
 // The tests mostly wait for the agents' file scans.
 vi.setConfig({ maxConcurrency: 16, testTimeout: 300_000 });
@@ -74,14 +75,25 @@ describe('a running node', { concurrent: true }, () => {
 
   test('renews a due SSH certificate while the hook of the TLS service fails', { tags: 'extended' }, async ({
     expect,
+    onTestFinished,
   }) => {
-    const node = await ProfiledNode.provision(site, 'due.test', {
+    const ageing = await KeySite.prepare(profilesOnly);
+    onTestFinished(({ task }) => ageing.close(task.result?.state === 'fail'));
+    const clock = new MovableClock(ageing.directory);
+    ageing.processEnv = clock.env;
+    await ageing.startDiscovery();
+    await ageing.startProvisioner();
+    const profile = {
       certificate: { directory: 'tls', lifetime: '2m' },
       ssh_host_certificate: { directory: 'ssh', lifetime: '2m' },
-    });
+    };
+    const node = await ProfiledNode.provision(ageing, 'due.test', profile, { ownProcess: true });
     const { tls, ssh } = node.certificates;
     writeFileSync(node.machine.path('web.broken'), '');
-    await node.renews(() => eventually('the first attempt', () => node.hooks.includes('web')));
+    await node.renews(() => {
+      clock.advance(80_000);
+      return eventually('the first attempt', () => node.hooks.includes('web'));
+    });
     expect(node.certificates.ssh).not.toBe(ssh);
     await expect.poll(() => node.certificates.tls).toBe(tls);
 

@@ -238,6 +238,8 @@ test('a wiped host is restored under systemd, and renews its node', async () => 
   await site.run(`cd /; umask 077
     mkdir /etc/slipway/secrets; echo password >/etc/slipway/secrets/db
     sed -i -e '1i secrets_dir: secrets' -e 's/^  - name: db$/&\\n    secrets: [db]/' /etc/slipway/profiles.yaml
+    install -d -g slipway-provisioner -m 750 /etc/slipway/cmdb
+    install -g slipway-provisioner -m 640 /etc/hostname /etc/slipway/cmdb/for-helper
     slipway backup /root/site.tar.gz
     systemctl disable --now slipway-discovery slipway-provisioner
     rm -r /etc/slipway /var/lib/slipway /etc/systemd/system/slipway-*.service ~/.config/slipway
@@ -245,6 +247,8 @@ test('a wiped host is restored under systemd, and renews its node', async () => 
     slipway restore /root/site.tar.gz /etc/slipway --systemd`);
   await site.waitFor(`curl --noproxy '*' -fs http://127.0.0.1:7421/readyz | grep -q 'enrolment is closed'`);
   expect(await site.run('slipway status --json')).toMatch(/"revision": ?"\w{16}-\w{8}"/);
+  const reads = (user: string) => site.succeeds(`runuser -u ${user} cat /etc/slipway/cmdb/for-helper`);
+  expect([await reads('slipway-provisioner'), await reads('slipway-discovery')]).toEqual([true, false]);
   await web.run('rm /etc/nginx/tls/cert.pem; systemctl restart slipway-agent');
   await web.waitFor('test -s /etc/nginx/tls/cert.pem');
 });

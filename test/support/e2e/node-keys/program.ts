@@ -48,7 +48,7 @@ export class Program {
   }
 
   /** Skips the `slipway` command, which would start the provisioner as a child that SIGKILL does not reach. */
-  static spawn(logFile: string, [service, ...args]: readonly string[]): Program {
+  static spawn(logFile: string, [service, ...args]: readonly string[], env: NodeJS.ProcessEnv = {}): Program {
     const program = new Program(logFile);
     const output = openSync(logFile, 'a');
     const follow = pathToFileURL(builtFile('cli/demo/launch/follow-launcher.js')).href;
@@ -57,6 +57,7 @@ export class Program {
       ['--import', follow, builtFile(`services/${service}/main.js`), ...args],
       {
         stdio: ['pipe', output, output],
+        env: { ...process.env, ...env },
       },
     );
     closeSync(output);

@@ -36,6 +36,8 @@ export class KeySite {
   readonly #programs: Program[] = [];
   /** The variables that connect a command as the operator. */
   env: Record<string, string> = {};
+  /** Further variables for the processes that the site starts. */
+  processEnv: NodeJS.ProcessEnv = {};
 
   /** Creates the site's files, and starts nothing. */
   static async prepare(provisioner: Settings): Promise<KeySite> {
@@ -86,7 +88,7 @@ export class KeySite {
 
   /** Starts a process that logs to NAME.log, and that {@link close} kills. */
   spawn(name: string, args: readonly string[]): Program {
-    const program = Program.spawn(this.path(`${name}.log`), args);
+    const program = Program.spawn(this.path(`${name}.log`), args, this.processEnv);
     this.#programs.push(program);
     return program;
   }
