@@ -9,12 +9,8 @@ const contractTests = [
   'test/vectors/**/*.test.ts',
 ];
 
-/** These tests are beside their source, but start too many child processes for `npm test`. */
-const slowUnitTests = [
-  'services/agent/platform/{activation,update}.test.ts',
-  'services/provisioner/store/local/{open,inspection/inspect}.test.ts',
-  'shared/process/{heap,run-process,run-service}.test.ts',
-];
+/** These tests are beside their source, but take too long for `npm test`. */
+const slowUnitTests = ['{services,shared,client,cli}/**/*.slow.test.ts'];
 
 /** Runs `npm run demo`, which rebuilds dist/, so no other test may run at the same time. */
 const smokeTest = 'test/e2e/smoke.test.ts';
@@ -36,7 +32,7 @@ function project(
       include,
       exclude: ['**/node_modules/**', '**/dist/**', ...exclude],
       setupFiles: ['test/support/isolate-contexts.ts'],
-      tags: [{ name: 'extended', description: 'Left out of .ci/run, unless it has --all.' }],
+      tags: [{ name: 'extended', description: 'Left out of the gate, even if its file is listed.' }],
       testTimeout: 180_000,
       hookTimeout: 180_000,
       expect: { poll: { timeout: 60_000 } },
@@ -60,10 +56,11 @@ export default defineConfig({
           exclude: slowUnitTests,
         },
       ),
+      project('slow-unit', slowUnitTests, sharedProcess),
       project('matrix', ['test/faults/{matrix,model}/**/*.test.ts'], sharedProcess),
       project('contract', contractTests),
       project('smoke', [smokeTest], { ...serial, testTimeout: 300_000 }),
-      project('integration', ['test/integration/**/*.test.ts', ...slowUnitTests], { exclude: contractTests }),
+      project('integration', ['test/integration/**/*.test.ts'], { exclude: contractTests }),
       project('e2e', ['test/e2e/**/*.test.ts'], { exclude: [smokeTest] }),
       project('faults', ['test/faults/{processes,sites}/**/*.test.ts'], { testTimeout: 300_000 }),
       project('fleets', ['test/fleets/**/*.test.ts'], { ...serial, testTimeout: 600_000 }),

@@ -1,5 +1,4 @@
 // Tests the dashboard against a cluster whose nodes call home.
-// @module-tag extended
 
 import { expect, onTestFinished, test } from 'vitest';
 import { ClusterSite } from '../cluster/support/site.js';

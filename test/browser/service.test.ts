@@ -1,5 +1,4 @@
 // Uses the dashboard as a service in Chromium: through real nginx with TLS, and directly on loopback.
-// @module-tag extended
 
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';

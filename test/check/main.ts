@@ -1,7 +1,7 @@
 // Runs the checks and test suites in order, continues after failures, and ends with "N passed, N failed".
 //
 //   --quick          Run only the quick tier (`npm test`).
-//   --gate           Leave out the tests that are tagged "extended".
+//   --gate           Beyond the quick tier, run only the files in gate.txt, without their tests that are tagged "extended".
 //   --faults, --fleets, --browser, --cluster, --package, --containers, --machine
 //                    Also run these suites, which are slow or need Chromium or a container engine.
 //   --results FILE   Save the results in FILE. Parts that it already lists are counted but not run again.
@@ -14,7 +14,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { countSuite, failed, listFailures, passed } from './counts.js';
-import { formatSummary, type Part, type Result, runParts } from './results.js';
+import { readFileTimes } from './file-times.js';
+import { gateFiles } from './gate.js';
+import { formatSummary, type Part, runParts } from './results.js';
 
 const extendedTag = 'extended';
 
@@ -28,7 +30,7 @@ function check(script: string): Part {
 
 /** A command that accepts vitest's options. Its tests are counted individually. */
 function suite(name: string, command: Command = ['vitest', 'run', '--project', name]): Part {
-  return { name: `test:${name}`, run: () => runSuite(command) };
+  return { name: `test:${name}`, run: () => runSuite(command, values.gate === true && name !== 'unit') };
 }
 
 type Command = readonly [program: string, ...args: string[]];
@@ -37,38 +39,39 @@ function succeeds([program, ...args]: Command): boolean {
   return spawnSync(program, args, { stdio: ['ignore', 'inherit', 'inherit'] }).status === 0;
 }
 
-function runSuite(command: Command): Pick<Result, 'counts' | 'failures'> {
+function runSuite(command: Command, isGate: boolean): ReturnType<Part['run']> {
   const folder = mkdtempSync(join(tmpdir(), 'slipway-check-'));
   const report = join(folder, 'report.json');
+  const junit = join(folder, 'report.xml');
   try {
-    const filter = values.gate ? ['--tags-filter', `!${extendedTag}`] : [];
+    const filter = isGate ? [...gateFiles(), '--tags-filter', `!${extendedTag}`] : [];
     const ok = succeeds([
       ...command,
       ...filter,
       '--reporter=default',
       '--reporter=json',
       `--outputFile.json=${report}`,
+      '--reporter=junit',
+      `--outputFile.junit=${junit}`,
     ]);
     return {
-      counts: countSuite(report, ok, values.gate ? extendedTag : undefined),
+      counts: countSuite(report, ok, isGate ? extendedTag : undefined),
       failures: listFailures(report),
+      fileTimes: readFileTimes(junit),
     };
   } finally {
     rmSync(folder, { recursive: true });
   }
 }
 
-const quickParts = [
-  ...['format', 'types', 'contracts:lint', 'contracts:breaking'].map(check),
-  suite('unit'),
-  // The smoke test runs `npm run demo`, which builds dist/. All later suites use that build.
-  suite('smoke'),
-];
+const quickParts = [...['format', 'types', 'contracts:lint', 'contracts:breaking'].map(check), suite('unit')];
 const fullParts = [
   ...['contracts:fresh', 'unused'].map(check),
+  // The smoke test runs `npm run demo`, which builds dist/. All later suites use that build.
+  suite('smoke'),
   // The wrapper also fails if a cell of the matrix was not run.
   suite('matrix', ['node', '--import', 'tsx', 'test/faults/main.ts', '--project', 'matrix']),
-  ...['contract', 'integration', 'e2e'].map((name) => suite(name)),
+  ...['slow-unit', 'contract', 'integration', 'e2e'].map((name) => suite(name)),
 ];
 const optionalSuites = ['faults', 'fleets', 'browser', 'cluster', 'package', 'containers', 'machine'];
 

@@ -34,3 +34,13 @@ test('onlyNew omits a part that another process is still running', () => {
   runParts([{ name: 'browser', run }], { file });
   expect(formatSummary(runParts([], { file })).split('\n').at(-1)).toBe('8 passed, 0 failed');
 });
+
+test('the summary starts with the slowest files of all parts', () => {
+  const results = [[3, 20], [7]].map((times, index) => ({
+    ...part('', 1, 0).run(),
+    name: `suite ${index}`,
+    seconds: 30,
+    fileTimes: times.map((seconds) => ({ file: `${seconds}.test.ts`, seconds })),
+  }));
+  expect(formatSummary(results).match(/\d+\.test\.ts/g)).toEqual(['20.test.ts', '7.test.ts', '3.test.ts']);
+});

@@ -2,11 +2,12 @@
 
 import { appendFileSync, existsSync, readFileSync } from 'node:fs';
 import { addCounts, type Counts, failed, formatCounts } from './counts.js';
+import type { FileTime } from './file-times.js';
 
 /** A static check or a test suite. */
 export interface Part {
   readonly name: string;
-  readonly run: () => Pick<Result, 'counts' | 'failures'>;
+  readonly run: () => Omit<Result, 'name' | 'seconds'>;
 }
 
 export interface Result {
@@ -15,6 +16,7 @@ export interface Result {
   /** One line for each distinct error. */
   readonly failures: readonly string[];
   readonly seconds: number;
+  readonly fileTimes?: readonly FileTime[];
 }
 
 interface RunOptions {
@@ -27,6 +29,7 @@ interface RunOptions {
 
 /** Failures listed per suite. The summary repeats them because CI may keep only the end of a long log. */
 const maxListedFailures = 5;
+const maxListedFiles = 15;
 
 /** Runs the parts in order, and returns the stored results followed by the new ones. */
 export function runParts(parts: readonly Part[], { file, onlyNew, onStart }: RunOptions = {}): Result[] {
@@ -54,12 +57,21 @@ function readResults(file: string | undefined): Result[] {
   return text.split('\n').flatMap((line) => (line === '' ? [] : [JSON.parse(line)]));
 }
 
-/** Returns a line for each part, its first failures, and the total as the last line. */
+/** Returns the slowest files, a line for each part with its first failures, and the total as the last line. */
 export function formatSummary(results: readonly Result[]): string {
   const lines = results.flatMap(({ name, counts, failures, seconds }) => [
     `${counts.failed === 0 ? 'ok    ' : 'FAILED'} ${name}: ${formatCounts(counts)} (${seconds.toFixed(1)} s)`,
     ...failures.slice(0, maxListedFailures).map((failure) => `         ${failure}`),
   ]);
   const total = results.map(({ counts }) => counts).reduce(addCounts, { passed: 0, failed: 0, skipped: 0 });
-  return [...lines, formatCounts(total)].join('\n');
+  return [...slowestFiles(results), ...lines, formatCounts(total)].join('\n');
+}
+
+function slowestFiles(results: readonly Result[]): string[] {
+  const lines = results
+    .flatMap(({ fileTimes = [] }) => fileTimes)
+    .sort((a, b) => b.seconds - a.seconds)
+    .slice(0, maxListedFiles)
+    .map(({ file, seconds }) => `${seconds.toFixed(1).padStart(8)} s  ${file}`);
+  return lines.length === 0 ? [] : ['Slowest files:', ...lines, ''];
 }

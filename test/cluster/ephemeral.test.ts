@@ -1,5 +1,4 @@
 // Ephemeral machines come and go on the fake clock, with their data in a real PostgreSQL server.
-// @module-tag extended
 
 import { randomUUID } from 'node:crypto';
 import { expect, it, onTestFinished } from 'vitest';

@@ -1,5 +1,4 @@
 // Evaluates the queries of the Grafana dashboard in a real Prometheus that scrapes a running cluster.
-// @module-tag extended
 
 import { expect, test } from 'vitest';
 import { untilBalanced } from '../support/e2e/cluster.js';

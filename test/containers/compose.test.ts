@@ -144,19 +144,25 @@ describe.skipIf(command === undefined)('docker-compose.yml', () => {
     expect(verified).toContain('valid: a server token for node-00003.swarm.local');
   });
 
-  test('discovery stops cleanly, starts again, and new nodes are confirmed', async () => {
+  test('discovery stops cleanly, starts again, and new nodes are confirmed', {
+    tags: 'extended',
+  }, async () => {
     await restart('discovery');
     await freshNodes();
     await untilConfirmed(2 * nodes);
   });
 
-  test('the provisioner stops cleanly, starts again, and new nodes are confirmed', async () => {
+  test('the provisioner stops cleanly, starts again, and new nodes are confirmed', {
+    tags: 'extended',
+  }, async () => {
     await restart('provisioner');
     await freshNodes();
     await untilConfirmed(nodes);
   });
 
-  test('the nodes stop cleanly and keep their configuration after a restart', async () => {
+  test('the nodes stop cleanly and keep their configuration after a restart', {
+    tags: 'extended',
+  }, async () => {
     const before = await runs();
     await restart('nodes');
     await untilConfigured();

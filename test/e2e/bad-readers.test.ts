@@ -1,5 +1,4 @@
 // Tests that misbehaving subscribers do not block provisioning, other subscribers or shutdown, and are cleaned up.
-// @module-tag extended
 
 import { type ClientHttp2Session, type ClientHttp2Stream, connect, constants } from 'node:http2';
 import { type ServiceError, status } from '@grpc/grpc-js';

@@ -1,5 +1,4 @@
 // Runs the exported client against a real site with TLS.
-// @module-tag extended
 
 import { expect, onTestFinished, test } from 'vitest';
 import { connect, type SlipwayEvent } from '../../client/index.js';

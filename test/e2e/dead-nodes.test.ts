@@ -1,5 +1,3 @@
-// @module-tag extended
-
 import { expect, test } from 'vitest';
 import { announce } from '../support/e2e/announce.js';
 import { droppingPort, silentPort } from '../support/e2e/black-holes.js';

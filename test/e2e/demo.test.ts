@@ -1,5 +1,3 @@
-// @module-tag extended
-
 import { type ChildProcess, spawn } from 'node:child_process';
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';

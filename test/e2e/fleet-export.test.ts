@@ -1,5 +1,3 @@
-// @module-tag extended
-
 import { expect, test } from 'vitest';
 import { fleetOf, operate, untilConfirmed } from '../support/e2e/fleet-command.js';
 import { prepareStack } from '../support/e2e/workspace.js';

@@ -1,6 +1,5 @@
 // Tests the provisioner with a full data_dir, using a small tmpfs: provisioning continues, lost events are counted and
 // reported, and logging resumes when space is freed.
-// @module-tag extended
 
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';

@@ -1,5 +1,3 @@
-// @module-tag extended
-
 import { randomUUID } from 'node:crypto';
 import { expect, test } from 'vitest';
 import type { Stack } from '../../cli/demo/launch/stack.js';

@@ -1,5 +1,4 @@
 // Tests `slipway why` for a host whose run was in progress when the provisioner was killed.
-// @module-tag extended
 
 import { expect, onTestFinished, test } from 'vitest';
 import type { Stack } from '../../cli/demo/launch/stack.js';

@@ -1,5 +1,3 @@
-// @module-tag extended
-
 import { randomBytes } from 'node:crypto';
 import { connect, createServer } from 'node:net';
 import { status } from '@grpc/grpc-js';

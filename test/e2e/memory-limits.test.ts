@@ -1,6 +1,5 @@
 // Floods each listener without a certificate while the programs run under a heap cap, and checks that they stay
 // small and keep working.
-// @module-tag extended
 
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';

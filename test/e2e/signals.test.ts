@@ -1,5 +1,4 @@
 // Tests that reload signals rotate the log and reload credentials, and neither end a process nor open its debugger.
-// @module-tag extended
 
 import { execFile } from 'node:child_process';
 import { copyFileSync, readFileSync, renameSync, writeFileSync } from 'node:fs';

@@ -1,4 +1,4 @@
-// The smoke test of `npm test`: builds the project and provisions the demo's nodes with real processes.
+// Builds the project and provisions the demo's nodes with real processes.
 
 import { execFile } from 'node:child_process';
 import { expect, test } from 'vitest';

@@ -1,5 +1,3 @@
-// @module-tag extended
-
 import { once } from 'node:events';
 import { connect } from 'node:tls';
 import { expect, test } from 'vitest';

@@ -1,5 +1,4 @@
 // Floods discovery with reports that lack a valid token. All must be rejected without affecting real nodes.
-// @module-tag extended
 
 import { randomBytes, randomUUID } from 'node:crypto';
 import { setInterval as every } from 'node:timers/promises';

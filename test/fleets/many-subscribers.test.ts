@@ -1,6 +1,5 @@
 // Checks that stalled subscribers do not block the others, and that subscribers use little memory. The lag is
 // only printed, because it is meaningful only on an idle machine.
-// @module-tag extended
 
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';

@@ -1,5 +1,4 @@
 // Overloads discovery with simultaneous reports, each on its own TLS connection, before and after killing it.
-// @module-tag extended
 
 import { expect, onTestFinished, test } from 'vitest';
 import { until } from '../../cli/demo/launch/until.js';

@@ -1,5 +1,4 @@
 // Tests a stalled subscriber whose unread events are removed by retention.
-// @module-tag extended
 
 import { expect, test } from 'vitest';
 import { GapReason, type WatchEventsResponse } from '../../shared/gen/slipway/provisioner/v1/events.js';

@@ -2,7 +2,6 @@
 // node must reach its expected state and nothing may have leaked.
 //
 //   PERSONAS_NODES=300 PERSONAS_MINUTES=2 PERSONAS_SEED=7 npm run test:personas
-// @module-tag extended
 
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,5 +1,4 @@
 // Checks node records and a rolling operation against what the nodes of a large fleet hold on disk.
-// @module-tag extended
 
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

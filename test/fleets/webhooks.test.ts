@@ -1,5 +1,3 @@
-// @module-tag extended
-
 import { expect, test } from 'vitest';
 import { untilConfigured } from '../support/e2e/confirmed.js';
 import { operate, operatorEnvironment } from '../support/e2e/fleet-command.js';

@@ -378,11 +378,14 @@ test('there is a case for every alert', () => {
 });
 
 describe.skipIf(!promtool)('after five hours', () => {
-  test.each(cases)('$title: $fires', ({ overrides, fires }) => {
+  const check = ({ overrides, fires }: Case) => {
     const series = Object.entries({ ...healthy, ...overrides }).filter(([, values]) => values !== '');
     const firing = fires.map((name) => ({ labels: `{alertname="Slipway${name}"}`, value: 1 }));
     expect(runPromtool(series, firing)).toBe('');
-  });
+  };
+  // Each case takes seconds, and evaluates every rule.
+  test.each(cases.slice(0, 2))('$title: $fires', check);
+  test.each(cases.slice(2))('$title: $fires', { tags: 'extended' }, check);
 });
 
 /** Returns promtool's error output, or an empty string if exactly these alerts fire. */

@@ -1,6 +1,5 @@
 // Provisions a Debian machine that has nginx and no Node.js, using the agent packages and the shipped systemd units.
 // The tests share the two containers and run in order.
-// @module-tag extended
 
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

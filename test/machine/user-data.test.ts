@@ -1,5 +1,4 @@
 // Boots a Debian machine with cloud-init while the server of the agent's packages is still down.
-// @module-tag extended
 
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';

@@ -1,5 +1,4 @@
 // Replaces the site's CAs twice, while real agents are switched off and mock nodes are running or off.
-// @module-tag extended
 
 import { X509Certificate } from 'node:crypto';
 import { appendFileSync, copyFileSync, cpSync, readFileSync, writeFileSync } from 'node:fs';

@@ -1,5 +1,4 @@
 // Forgets real agents that fall silent, and follows their return. The shortest silence takes 80 s.
-// @module-tag extended
 
 import { join } from 'node:path';
 import { expect, test } from 'vitest';

@@ -1,5 +1,3 @@
-// @module-tag extended
-
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';

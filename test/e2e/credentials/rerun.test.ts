@@ -1,5 +1,4 @@
 // Tests that a node's token always matches its key, even while the node is being provisioned again.
-// @module-tag extended
 
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,5 +1,3 @@
-// @module-tag extended
-
 import { describeNodeKeys } from '../../support/e2e/node-keys/scenarios.js';
 import { embeddedStore } from './embedded-store.js';
 

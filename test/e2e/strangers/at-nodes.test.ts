@@ -1,5 +1,4 @@
 // Tests fake agents at a node's address: at a static target, in place of a registered node, and as a man in the middle.
-// @module-tag extended
 
 import { randomUUID } from 'node:crypto';
 import { readFileSync } from 'node:fs';

@@ -1,6 +1,5 @@
 // Tests an impostor that holds a valid provisioning token and reports existing identities to a discovery service that
 // has no leases for them, because it is a second instance or has restarted.
-// @module-tag extended
 
 import { randomUUID } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';

@@ -1,6 +1,5 @@
 // Tests an impostor that holds a valid provisioning token and claims an identity before the real node boots. The token
 // allows it to be provisioned, but the conflict is logged, and it loses the identity once its agent stops responding.
-// @module-tag extended
 
 import { randomUUID } from 'node:crypto';
 import { expect, test } from 'vitest';

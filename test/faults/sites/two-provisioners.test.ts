@@ -1,6 +1,5 @@
 // Runs two provisioners with different helpers against the same nodes. This setup is unsupported, but a node
 // must still never get its key from one and its token from the other.
-// @module-tag extended
 
 import { X509Certificate } from 'node:crypto';
 import { mkdirSync, readFileSync } from 'node:fs';

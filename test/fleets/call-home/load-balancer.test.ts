@@ -1,5 +1,3 @@
-// @module-tag extended
-
 import { spawn, spawnSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

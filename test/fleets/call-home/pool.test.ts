@@ -1,5 +1,3 @@
-// @module-tag extended
-
 import { expect, test } from 'vitest';
 import { until } from '../../../cli/demo/launch/until.js';
 import { identityOf } from '../../../services/mock-node/swarm/names.js';
