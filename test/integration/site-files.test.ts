@@ -356,6 +356,13 @@ describe('the Compose project', () => {
     expect(readFileSync(join(site, '.env'), 'utf8')).toMatch(/^COMPOSE.*\nOURS=1\n$/);
   });
 
+  test("is named even if the directory's .env has an empty name", async () => {
+    const site = temporaryDirectory();
+    write(site, { '.env': 'COMPOSE_PROJECT_NAME=""\n' });
+    await init(site, '--compose');
+    expect(readFileSync(join(site, '.env'), 'utf8')).toMatch(/^COMPOSE_PROJECT_NAME=slipway-\w+\n$/);
+  });
+
   test.each(['init', 'restore'])('is new after %s in a git clone of a site', async (command) => {
     const { file, target, ok } = await siteToBackUp();
     await ok('backup', file);

@@ -70,7 +70,9 @@ function newProject(): string {
 
 /** Returns the line of .env that names the project. */
 function projectOf(site: string): string | undefined {
-  return readEnv(site).match(projectLine)?.at(-1)?.trim();
+  const line = readEnv(site).match(projectLine)?.at(-1)?.trim() ?? '';
+  // Compose treats an empty value as none.
+  return /[=:]\s*["']?[\w$]/.test(line) ? line : undefined;
 }
 
 /** Replaces or removes the line that names the project, and keeps the other variables. */
