@@ -70,9 +70,15 @@ async function writeGitignore(directory: string, paths: readonly string[]): Prom
   const text =
     ignoreErrors(() => readTextFile(path, maxFileBytes.configuration, { regularOnly: true })) ?? '';
   const lines = new Set(text.split(/\r?\n/));
-  const missing = patterns.filter((pattern) => !lines.has(pattern));
+  const missing = patterns.filter((pattern) => !isListed(pattern, lines));
   if (missing.length === 0) return [];
   return [`${path} was kept, and may let git stage secrets; make sure that it covers: ${missing.join(' ')}`];
+}
+
+/** Recognises the pattern itself, and a line for one of its directories. */
+function isListed(pattern: string, lines: ReadonlySet<string>): boolean {
+  if (lines.has(pattern) || lines.has(`${pattern}/`)) return true;
+  return pattern.startsWith('/') && dirname(pattern) !== '/' && isListed(dirname(pattern), lines);
 }
 
 function patternsFor(directory: string, paths: readonly string[]): string[] {

@@ -142,10 +142,10 @@ describe('.gitignore', () => {
   test('is never replaced, and its missing patterns are listed', async () => {
     const { site, file, ok, run } = await siteToBackUp();
     await ok('backup', file);
-    write(site, { '.gitignore': '*.seed\r\n' });
+    write(site, { '.gitignore': '*.seed\r\n/certs/\r\n' });
     for (const { err } of [await run('restore', file, site, '--force'), await init(site, '--force')])
-      expect(err).toContain('covers: *-key.pem* *.key *.secret');
-    expect(readFileSync(join(site, '.gitignore'), 'utf8')).toBe('*.seed\r\n');
+      expect(err).toMatch(/covers: \*-key.pem\* \*.key \*.secret.* \/replaced \/data/);
+    expect(readFileSync(join(site, '.gitignore'), 'utf8')).toBe('*.seed\r\n/certs/\r\n');
   });
 });
 

@@ -56,7 +56,8 @@ function describeDenial(
   const { uid, mode } = statSync(path);
   const name = quoteWord(path);
   const letters = bits === constants.R_OK ? 'r' : 'rx';
-  const object = bits === constants.X_OK ? 'for one of its directories, and possibly not for the file' : 'for it';
+  const object =
+    bits === constants.X_OK ? 'for one of its directories, and possibly not for the file' : 'for it';
   const cause = `user ${user.name} has no permission ${object}`;
   if (uid !== user.uid && serviceUids.includes(uid))
     return `${cause}; run: chgrp ${user.gid} ${name} && chmod g+${letters} ${name}`;
@@ -77,7 +78,8 @@ function whyUnmounted(
     return isProgram
       ? undefined
       : `it is outside the site; unless the image has that file, move it to ${service}/ and correct its path`;
-  if (!access.sees(path)) return `its container does not mount that file; move it to ${service}/, and correct its path`;
+  if (!access.sees(path))
+    return `its container does not mount that file; move it to ${service}/, and correct its path`;
   if (!isWithin(servicePath, systemDirectory))
     return `its container has the site at ${systemDirectory}; use a path below that, or a relative one`;
   return undefined;
