@@ -25,7 +25,8 @@ export interface SiteContents {
  */
 export async function listSite(site: string): Promise<SiteContents> {
   const contents: SiteContents = { files: [], directories: [], leftOut: [] };
-  const [agent, dataDir] = [readSettings(site, 'agent'), readSettings(site, 'provisioner').get('data_dir')];
+  const agent = readSettings(site, 'agent');
+  const dataDir = readSettings(site, 'provisioner').get('data_dir');
   // A site cannot be restored without these, so a link in place of one is followed.
   const standard = siteFiles.map(({ path }) => siteFile(site, path)).flatMap((path) => [path, dirname(path)]);
   const used = await Promise.all(services.map((service) => usedFiles(site, service)));

@@ -37,7 +37,7 @@ export interface Backup {
   /** The real path. */
   readonly file: string;
   readonly counts: Readonly<Record<'files' | 'records' | 'keyedEntries' | 'events', number>>;
-  /** Where the store was read. */
+  /** The provisioner, database or directory from which the store was read. */
   readonly source: string;
   readonly keys: HeldKeys;
   readonly leftOut: readonly string[];
@@ -62,7 +62,8 @@ export async function writeBackup(
 /** Returns the real path. */
 async function checkDestination(name: string, site: string, { force }: BackupOptions): Promise<string> {
   const refuse = (why: string) => new UsageError(`cannot write the backup to "${name}": ${why}`);
-  const [path, root] = [resolve(name), realpathSync(site)];
+  const path = resolve(name);
+  const root = realpathSync(site);
   if (name === '-' || statSync(path, { throwIfNoEntry: false })?.isFile() === false)
     throw refuse('name a regular file');
   if (!existsSync(dirname(path))) throw refuse('its directory does not exist');

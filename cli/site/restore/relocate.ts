@@ -73,7 +73,7 @@ export async function relocateSite(staging: string, { from, to, runtime }: Reloc
   const newPathOf = (path: string) =>
     isWithin(path, oldRoot) ? join(newRoot, place(relative(oldRoot, path))) : path;
   moveHelper(settings, newPathOf);
-  // The operator is asked to move an unmounted file to provisioner/, where its present name finds it.
+  // An unmounted file keeps its relative path, which works again once the operator moves it to provisioner/.
   const staysUnmounted = (file: string) => after === 'compose' && place(file) === file;
   moveProfiles(staging, oldRoot, (path) => {
     const file = relative(oldRoot, path);

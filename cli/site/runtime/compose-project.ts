@@ -80,7 +80,7 @@ async function setProject(site: string, line: string | undefined): Promise<void>
   if (line === projectOf(site)) return;
   const others = readEnv(site).replace(projectLine, '');
   const text = line === undefined ? others : `${line}\n${others}`;
-  // Everyone who runs Compose here must be able to read it.
+  // Compose reads this file as the calling user, which need not be the site's owner.
   await writeAtomically({ path: join(site, sitePaths.composeEnv), text, isPrivate: false }, true);
 }
 
