@@ -40,12 +40,12 @@ export const commandTable: readonly CommandGroup[] = [
       ),
       entry(
         'fleet',
-        'List every node with its state and any failure',
+        'List every node with its health and findings',
         async () => (await import('./commands/fleet/command.js')).defineFleet,
       ),
       entry(
         'why <ID>',
-        "Explain one node's state and what to do about it",
+        'Show whether a node is well, and what to do if it is not',
         async () => (await import('./commands/hosts/show.js')).defineWhy,
       ),
       entry(

@@ -111,6 +111,8 @@ export interface Client {
   nodes(filter?: NodeFilter, options?: NodeListOptions): AsyncGenerator<fleet.NodeRecord, void, undefined>;
   /** Counts the node records by state and by reason. */
   totals(filter?: NodeFilter): Promise<fleet.GetFleetTotalsResponse>;
+  /** Counts the nodes by health, profile, finding and expiry. */
+  health(filter?: NodeFilter): Promise<fleet.GetFleetHealthResponse>;
   /** Lists the hosts that the provisioner is tracking, ordered by identity. */
   hosts(filter?: HostFilter): AsyncGenerator<provisioner.Host, void, undefined>;
   /** Returns a host with its recent runs and the conditions that it is waiting for. */
@@ -191,7 +193,7 @@ export interface Client {
   /** Predicts what an update would change on each confirmed node, ordered by identity. */
   plan(
     filter?: NodeFilter,
-    options?: { readonly allowRemoval?: boolean },
+    options?: { readonly allowRemoval?: boolean; readonly force?: boolean },
   ): AsyncGenerator<plan.NodePlan & { revision: string }, void, undefined>;
   /** Dry-runs the helper on a host's last input, or on the given JSON text. */
   testHelper(

@@ -13,6 +13,7 @@ import {
   AuthorityServiceService as authorities,
 } from '../shared/gen/slipway/provisioner/v1/authorities.js';
 import { ProvisioningEventServiceService as eventLog } from '../shared/gen/slipway/provisioner/v1/events.js';
+import { NodeHealth } from '../shared/gen/slipway/provisioner/v1/findings.js';
 import {
   FleetServiceService as fleet,
   NodeFilter,
@@ -36,7 +37,7 @@ import { RpcError, statusName } from '../shared/grpc/errors.js';
 import { toDuration } from '../shared/grpc/time.js';
 import type { Client, ConnectOptions } from './api.js';
 import { readableItem, subscribe, wireEventFilter } from './events.js';
-import { ignoredFilter, ignoredOrder } from './ignored-filter.js';
+import { ignoredFields, ignoredFilter, ignoredOrder } from './ignored-filter.js';
 import { pageSize, pagesOf } from './pages.js';
 import { readableResponse, wireFilter } from './readable.js';
 import { resolveSettings } from './settings.js';
@@ -73,7 +74,7 @@ const optionNames = {
     'followFacts',
     'allowRemoval',
   ],
-  plan: ['allowRemoval'],
+  plan: ['allowRemoval', 'force'],
 } as const;
 
 /**
@@ -112,13 +113,15 @@ export function connect(options: ConnectOptions = {}): Client {
     (await transport()).call(method, request, timeoutMs).catch(rethrow);
   const call = async <Readable, Req>(method: Method<Req, object>, request: NoInfer<Req>, timeoutMs = quick) =>
     readableResponse<Readable>(method.path, await wireCall(method, request, timeoutMs));
-  const nodeFilter = (filter: object = {}) => wireFilter(filter, NodeFilter.create(), { states: NodeState });
-  const filtered = async <Readable extends Pick<ListNodeRecordsResponse, 'expiryFiltered'>>(
+  const nodeFilter = (filter: object = {}) =>
+    wireFilter(filter, NodeFilter.create(), { states: NodeState, health: NodeHealth });
+  const filtered = async <Readable extends Pick<ListNodeRecordsResponse, 'appliedFilters'>>(
     filter: NodeFilter,
     pending: Promise<Readable>,
+    check = ignoredFilter,
   ) => {
     const response = await pending;
-    const problem = ignoredFilter(filter, response);
+    const problem = check(filter, response);
     if (problem !== undefined) throw new SlipwayError('UNIMPLEMENTED', problem);
     return response;
   };
@@ -181,14 +184,18 @@ export function connect(options: ConnectOptions = {}): Client {
       checkOptions('plan', options);
       const request = { ...options, pageSize, filter: nodeFilter(filter) };
       const pages = pagesOf<PlanNodesResponse>((pageToken) =>
-        call(plans.planNodes, { ...request, pageToken }, slow),
+        filtered(request.filter, call(plans.planNodes, { ...request, pageToken }, slow), ignoredFields),
       );
       for await (const { nodes, revision } of pages) yield* nodes.map((node) => ({ ...node, revision }));
     },
     async *profileInputs(filter) {
       const request = { pageSize, filter: nodeFilter(filter) };
       const pages = pagesOf<ListProfileInputsResponse>((pageToken) =>
-        call(inspection.listProfileInputs, { ...request, pageToken }),
+        filtered(
+          request.filter,
+          call(inspection.listProfileInputs, { ...request, pageToken }),
+          ignoredFields,
+        ),
       );
       for await (const { nodes } of pages) yield* nodes;
     },
@@ -238,6 +245,7 @@ export function connect(options: ConnectOptions = {}): Client {
       const filter = nodeFilter(given);
       return await filtered(filter, call(fleet.getFleetTotals, { filter }));
     },
+    health: async (given) => await call(fleet.getFleetHealth, { filter: nodeFilter(given) }),
     host: (identity) => call(provisioner.getHost, { identity }),
     refusals: (identity = '') => call(RefusalServiceService.listRefusals, { identity, limit: pageSize }),
     pause: (message = '') => call(provisioner.pause, { message }),

@@ -1,39 +1,89 @@
 // Reads all pages of a plan.
 
+import { ignoredFields } from '../../client/ignored-filter.js';
 import { pageSize, pagesOf } from '../../client/pages.js';
-import type { NodeFilter } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
-import { PlanNodesResponse, PlanServiceService } from '../../shared/gen/slipway/provisioner/v1/plan.js';
+import {
+  FleetServiceService,
+  type ListNodeRecordsRequest,
+  type ListNodeRecordsResponse,
+  NodeFilter,
+} from '../../shared/gen/slipway/provisioner/v1/fleet.js';
+import {
+  type NodePlan,
+  type PlanNodesRequest,
+  PlanNodesResponse,
+  PlanResult,
+  PlanServiceService,
+} from '../../shared/gen/slipway/provisioner/v1/plan.js';
+import { whyLeftOut } from '../../shared/model/plan-selection.js';
+import { CommandError } from '../command-error.js';
+import { enumName } from '../presentation/text/enum-name.js';
 import type { Connection } from './connect.js';
+import { extra } from './extra.js';
+import { checked } from './records.js';
 
 export interface Plan extends PlanNodesResponse {
   /** True if the pages used different revisions of the profiles. `revision` is then that of the last page. */
   readonly revisionChanged: boolean;
 }
 
-/**
- * Returns the plan of every confirmed node that matches, in identity order.
- *
- * @param connection a connection to any service of the provisioner
- * @throws CommandError
- */
-export function fetchPlan(
-  { call }: Pick<Connection<unknown>, 'call'>,
-  filter: NodeFilter,
-  allowRemoval?: boolean,
-): Promise<Plan> {
-  return joinPlan((pageToken) =>
-    call(PlanServiceService.planNodes, { filter, pageSize, pageToken, allowRemoval }),
-  );
+export type PlanOptions = Pick<PlanNodesRequest, 'allowRemoval' | 'force'>;
+
+/** The RPCs that a plan uses. They reject with a CommandError. */
+export interface PlanApi {
+  planNodes(request: PlanNodesRequest): Promise<PlanNodesResponse>;
+  listNodeRecords(request: ListNodeRecordsRequest): Promise<ListNodeRecordsResponse>;
 }
 
-/** Joins the pages that `fetch` returns. */
-export async function joinPlan(fetch: (pageToken: string) => Promise<PlanNodesResponse>): Promise<Plan> {
+const maxFailedElsewhere = 100;
+/** The limit of a filter's list. */
+const maxProfiles = 100;
+
+/** @param connection a connection to any service of the provisioner */
+export function planApiOf({ call }: Pick<Connection<unknown>, 'call'>): PlanApi {
+  return {
+    planNodes: (request) => call(PlanServiceService.planNodes, request),
+    listNodeRecords: (request) => call(FleetServiceService.listNodeRecords, request),
+  };
+}
+
+/** Returns the plan of every confirmed node that matches, in identity order. @throws CommandError */
+export async function fetchPlan(
+  api: Pick<PlanApi, 'planNodes'>,
+  filter: NodeFilter,
+  options: PlanOptions = {},
+): Promise<Plan> {
   const pages: PlanNodesResponse[] = [];
-  for await (const page of pagesOf(fetch)) pages.push(page);
+  for await (const page of pagesOf((pageToken) => api.planNodes({ ...options, filter, pageSize, pageToken })))
+    pages.push(checked(filter, page, ignoredFields));
   const last = pages.at(-1) ?? PlanNodesResponse.create();
   return {
     ...last,
-    nodes: pages.flatMap(({ nodes }) => nodes),
+    nodes: pages.flatMap(({ nodes, updatesEnabled }) =>
+      nodes.map((node) => withSelection(node, updatesEnabled, options)),
+    ),
     revisionChanged: pages.some(({ revision }) => revision !== last.revision),
   };
+}
+
+/** An older provisioner does not say which nodes it selects, so this applies its successor's rule. */
+function withSelection(node: NodePlan, updatesEnabled: boolean, { force }: PlanOptions): NodePlan {
+  if (node.selected !== undefined) return node;
+  const reason = whyLeftOut(
+    { ...node, result: enumName(PlanResult, node.result) },
+    { force, updatesEnabled },
+  );
+  return { ...node, selected: reason === undefined, leftOutReason: reason ?? '' };
+}
+
+/** Returns some nodes outside the plan whose update has failed, and that have a profile which the plan changes. */
+export async function failedElsewhere(api: PlanApi, { nodes }: Plan): Promise<string[]> {
+  const changed = nodes.filter(({ result, profile }) => result === PlanResult.CHANGED && profile !== '');
+  const profiles = [...new Set(changed.map(({ profile }) => profile))].slice(0, maxProfiles);
+  if (profiles.length === 0) return [];
+  const filter = NodeFilter.create({ profiles, findings: ['UPDATE_FAILED', 'UPDATE_UNANSWERED'] });
+  const page = await extra(api.listNodeRecords({ filter, pageSize: maxFailedElsewhere, pageToken: '' }));
+  if (page === undefined || page instanceof CommandError || ignoredFields(filter, page)) return [];
+  const planned = new Set(nodes.map(({ identity }) => identity));
+  return page.records.map(({ identity }) => identity).filter((identity) => !planned.has(identity));
 }

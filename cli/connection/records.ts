@@ -1,16 +1,19 @@
-// Reads node records page by page, and their totals.
+// Reads node records page by page, and their totals and health.
 
 import { ignoredFilter, ignoredOrder } from '../../client/ignored-filter.js';
 import { pageSize } from '../../client/pages.js';
 import type {
   FleetServiceService,
+  GetFleetHealthResponse,
   GetFleetTotalsResponse,
   ListNodeRecordsRequest,
   NodeFilter,
   NodeRecord,
 } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { CommandError } from '../command-error.js';
+import type { Extra } from '../presentation/status/extras.js';
 import type { Connection } from './connect.js';
+import { extra } from './extra.js';
 
 export type FleetConnection = Connection<FleetServiceService>;
 
@@ -61,11 +64,21 @@ export async function fleetTotals(
   return checked(filter, await call(client.getFleetTotals, { filter }));
 }
 
-function checked<T extends Pick<GetFleetTotalsResponse, 'expiryFiltered'>>(
+/** Counts the matching nodes by health. A provisioner that has this RPC applies every filter. */
+export function fleetHealth(
+  { client, call }: FleetConnection,
+  filter: NodeFilter,
+): Promise<Extra<GetFleetHealthResponse>> {
+  return extra(call(client.getFleetHealth, { filter }));
+}
+
+/** Returns the response. @throws CommandError if the provisioner has ignored a part of the filter */
+export function checked<T extends Pick<GetFleetTotalsResponse, 'appliedFilters'>>(
   filter: NodeFilter,
   response: T,
+  check = ignoredFilter,
 ): T {
-  const problem = ignoredFilter(filter, response);
+  const problem = check(filter, response);
   if (problem !== undefined) throw new CommandError(problem);
   return response;
 }

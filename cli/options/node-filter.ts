@@ -1,54 +1,219 @@
-// The flags that select node records, shared by `slipway fleet` and the rolling operations.
+// The flags that select nodes. Every command that takes filters uses them, and so does the dashboard.
 
 import { type Command, InvalidArgumentError } from 'commander';
+import { formatDuration } from '../../shared/config/durations.js';
 import { suggestion } from '../../shared/config/nearest.js';
-import { type NodeFilter, NodeState } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
+import { NodeHealth } from '../../shared/gen/slipway/provisioner/v1/findings.js';
+import {
+  type DataFilter,
+  type NodeFilter,
+  NodeState,
+} from '../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { recordReasons } from '../presentation/describe/reasons.js';
+import { enumName } from '../presentation/text/enum-name.js';
 import { enumListParser } from './enum-option.js';
 import { collectLabel, parseSpan } from './parsers.js';
 
 export interface FilterOptions {
-  readonly state?: NodeState[];
-  readonly reason?: string[];
-  readonly match?: string;
-  readonly label?: Readonly<Record<string, string>>;
+  readonly match?: string | undefined;
+  readonly exclude?: readonly string[] | undefined;
+  readonly profile?: readonly string[] | undefined;
+  readonly data?: readonly DataFilter[] | undefined;
+  readonly label?: Readonly<Record<string, string>> | undefined;
+  readonly health?: readonly NodeHealth[] | undefined;
+  readonly finding?: readonly string[] | undefined;
+  readonly state?: readonly NodeState[] | undefined;
+  readonly reason?: readonly string[] | undefined;
   /** Milliseconds. */
-  readonly expiresWithin?: number;
+  readonly expiresWithin?: number | undefined;
 }
+
+type FilterName = keyof FilterOptions;
+
+interface Filter<Value> {
+  readonly flag: string;
+  readonly argument: string;
+  readonly help: string;
+  /** Adds one use of the flag to the earlier ones. @throws InvalidArgumentError */
+  parse(text: string, before: Value | undefined): Value;
+  /** Returns the argument of each use that gives this value. */
+  format(value: Value): readonly string[];
+}
+
+/** Selects the nodes that have no profile. */
+export const noProfile = '(none)';
 
 const states = 'waiting, running, awaiting-confirmation, confirmed, failed, deferred, shut-down, refused';
+const enumWords = <E extends number>(all: Readonly<Record<string, E>>, values: readonly E[]) => [
+  values.map((value) => enumName(all, value).toLowerCase().replaceAll('_', '-')).join(),
+];
+
+const filters: { readonly [Name in FilterName]-?: Filter<NonNullable<FilterOptions[Name]>> } = {
+  match: {
+    flag: 'match',
+    argument: '<GLOB>',
+    help: "filter by identity, such as 'web-*.example.net'",
+    parse: parseGlob,
+    format: (glob) => [glob],
+  },
+  exclude: {
+    flag: 'exclude',
+    argument: '<GLOB,…>',
+    help: 'leave out these identities (repeatable)',
+    parse: (text, before = []) => [
+      ...before,
+      ...text.split(',').map((glob) => parseGlob(glob.trim(), undefined)),
+    ],
+    format: (globs) => globs,
+  },
+  profile: {
+    flag: 'profile',
+    argument: '<NAME,…>',
+    help: `filter by the profile that configured the node, or '${noProfile}'`,
+    parse: collectProfile,
+    format: (names) => names,
+  },
+  data: {
+    flag: 'data',
+    argument: '<COLUMN=GLOB>',
+    help: "filter by a cell of the profiles' data file, such as rack=r1 (repeatable)",
+    parse: collectDataFilter,
+    format: (conditions) => conditions.map(({ column, pattern }) => `${column}=${pattern}`),
+  },
+  label: {
+    flag: 'label',
+    argument: '<NAME=VALUE>',
+    help: 'filter by label (repeatable)',
+    parse: collectDistinctLabel,
+    format: (labels) => Object.entries(labels).map(([name, value]) => `${name}=${value}`),
+  },
+  health: {
+    flag: 'health',
+    argument: '<HEALTH,…>',
+    help: 'filter by health: well, outdated, failing, silent, waiting, inactive',
+    parse: enumListParser(NodeHealth),
+    format: (values) => enumWords(NodeHealth, values),
+  },
+  finding: {
+    flag: 'finding',
+    argument: '<CODE,…>',
+    help: 'filter by finding, such as UPDATE_FAILED',
+    parse: (text, before = []) => [...before, ...codesIn(text)],
+    format: (codes) => [codes.join()],
+  },
+  state: {
+    flag: 'state',
+    argument: '<STATE,…>',
+    help: `filter by state: ${states}`,
+    parse: enumListParser(NodeState),
+    format: (values) => enumWords(NodeState, values),
+  },
+  reason: {
+    flag: 'reason',
+    argument: '<REASON,…>',
+    help: 'filter by why provisioning failed, such as HELPER_EXIT',
+    parse: collectReasons,
+    format: (reasons) => [reasons.join()],
+  },
+  expiresWithin: {
+    flag: 'expires-within',
+    argument: '<DURATION>',
+    help: 'filter by credentials that have expired or expire within this time, such as 30d',
+    parse: parseSpan,
+    format: (ms) => [formatDuration(ms)],
+  },
+};
+
+/** The names of the filters among a command's options. */
+export const filterNames = Object.keys(filters) as readonly FilterName[];
+
+const entries = Object.entries(filters) as readonly [FilterName, Filter<unknown>][];
 
 export function addFilterOptions(command: Command): Command {
-  return command
-    .optionsGroup('Filters (a node must match all):')
-    .option('--state <STATE,…>', `filter by state: ${states}`, enumListParser(NodeState))
-    .option('--reason <REASON,…>', 'filter by failure reason, such as HELPER_EXIT', collectReasons)
-    .option('--match <GLOB>', "filter by identity, such as 'web-*.example.net'", parseGlob)
-    .option('--label <NAME=VALUE>', 'filter by label (repeatable)', collectDistinctLabel)
-    .option(
-      '--expires-within <DURATION>',
-      'filter by credentials that have expired or expire within this time, such as 30d',
-      parseSpan,
-    )
-    .optionsGroup('Options:');
+  command.optionsGroup('Filters (a node must match all):');
+  for (const [, { flag, argument, help, parse }] of entries)
+    command.option(`--${flag} ${argument}`, help, parse);
+  return command.optionsGroup('Options:');
 }
 
-export function hasFilter({ state, reason, match, label, expiresWithin }: FilterOptions): boolean {
-  return [state, reason, match, label, expiresWithin].some((value) => value !== undefined);
+/**
+ * Parses filters that do not come from a command line.
+ *
+ * @param argumentsOf returns the argument of each use of a flag
+ * @throws InvalidArgumentError whose message names the flag and its argument
+ */
+export function parseFilters(argumentsOf: (flag: string) => readonly string[]): FilterOptions {
+  const options: Record<string, unknown> = {};
+  for (const [name, { flag, parse }] of entries) {
+    for (const text of argumentsOf(flag)) {
+      try {
+        options[name] = parse(text, options[name]);
+      } catch (error) {
+        if (!(error instanceof InvalidArgumentError)) throw error;
+        throw new InvalidArgumentError(`${flag} ${JSON.stringify(text)}: ${error.message}`);
+      }
+    }
+  }
+  return options;
+}
+
+/** Returns the words that give another command the same filters. */
+export function filterWords(options: FilterOptions): string[] {
+  return entries.flatMap(([name, { flag, format }]) =>
+    options[name] === undefined ? [] : format(options[name]).flatMap((text) => [`--${flag}`, text]),
+  );
+}
+
+export function hasFilter(options: FilterOptions): boolean {
+  return filterNames.some((name) => options[name] !== undefined);
 }
 
 export function filterOf(options: FilterOptions, identities: readonly string[] = []): NodeFilter {
-  const { state = [], reason = [], match = '', label = {}, expiresWithin } = options;
-  const expiresBy = expiresWithin === undefined ? undefined : new Date(Date.now() + expiresWithin);
-  return { states: state, reasons: reason, match, labels: label, identities: [...identities], expiresBy };
+  const { expiresWithin } = options;
+  return {
+    identities: [...identities],
+    match: options.match ?? '',
+    exclude: [...(options.exclude ?? [])],
+    profiles: (options.profile ?? []).map((name) => (name === noProfile ? '' : name)),
+    data: [...(options.data ?? [])],
+    labels: options.label ?? {},
+    health: [...(options.health ?? [])],
+    findings: [...(options.finding ?? [])],
+    states: [...(options.state ?? [])],
+    reasons: [...(options.reason ?? [])],
+    expiresBy: expiresWithin === undefined ? undefined : new Date(Date.now() + expiresWithin),
+  };
+}
+
+function codesIn(text: string): string[] {
+  return text.split(',').map((word) => word.trim().toUpperCase().replaceAll('-', '_'));
+}
+
+/** The provisioner splits a list, because only it knows whether a comma is part of a name. */
+function collectProfile(text: string, before: readonly string[] = []): string[] {
+  if (text.trim() === '') throw new InvalidArgumentError(`Expected a profile's name, or '${noProfile}'.`);
+  return [...before, text];
+}
+
+/** An empty pattern, as from an unset shell variable, would otherwise select the nodes whose cell is empty. */
+function collectDataFilter(text: string, before: readonly DataFilter[] = []): DataFilter[] {
+  const [, column, pattern] = /^([^=]+)=(.+)$/s.exec(text) ?? [];
+  if (column === undefined || pattern === undefined)
+    throw new InvalidArgumentError('Expected COLUMN=GLOB, such as rack=r1.');
+  if (before.some((each) => each.column === column))
+    throw new InvalidArgumentError(
+      "Only one pattern is allowed for each column. For several values, use a set such as 'r[12]'.",
+    );
+  return [...before, { column, pattern }];
 }
 
 function collectReasons(text: string, before: readonly string[] = []): string[] {
-  const reasons = text.split(',').map((word) => word.trim().toUpperCase().replaceAll('-', '_'));
+  const reasons = codesIn(text);
   const unknown = reasons.find((reason) => !recordReasons.includes(reason));
   if (unknown === undefined) return [...before, ...reasons];
   const hint =
-    suggestion(unknown, recordReasons) || '; "slipway fleet" lists the reasons that nodes have now.';
+    suggestion(unknown, recordReasons) ||
+    '; "slipway fleet" lists the reasons that nodes have now. For a code in its FINDINGS column, use --finding.';
   throw new InvalidArgumentError(`${JSON.stringify(unknown)} is not a reason${hint}`);
 }
 
@@ -60,7 +225,7 @@ function parseGlob(text: string, before: string | undefined): string {
 }
 
 /** Parses NAME=VALUE, and rejects a second value for the same name. */
-export function collectDistinctLabel(
+function collectDistinctLabel(
   text: string,
   before: Readonly<Record<string, string>> = {},
 ): Record<string, string> {

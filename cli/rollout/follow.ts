@@ -34,6 +34,8 @@ export interface FollowOptions {
 }
 
 const pollIntervalMs = 200;
+/** After this long without progress, the report says what the rollout waits for. */
+const stalledMs = 5_000;
 const unreachableReasons = ['STOPPING', 'NO_OWNER'];
 
 /** Like withProvisioner, but names the remedy if the provisioner is too old. */
@@ -84,7 +86,10 @@ export async function follow(
   const { id } = first;
   const { write, view } = textOutput(terminal, options.json === true);
   const report = new RolloutReport(write, view, first);
-  let [offset, isInterrupted, answeredAt] = [0, false, performance.now()];
+  let offset = 0;
+  let isInterrupted = false;
+  let answeredAt = performance.now();
+  let progressAt = answeredAt;
   for (;;) {
     if (options.interrupt?.aborted && !isInterrupted) {
       await call(rollouts.stopRollout, { id }).catch((error: unknown) => leaveRunning(id, error));
@@ -106,6 +111,8 @@ export async function follow(
       report.add(page.rollout, page.entries);
       if (offset < page.rollout.entries) continue;
       if (options.once || page.rollout.endedAt !== undefined) break;
+      if (page.entries.length > 0) progressAt = answeredAt;
+      else if (answeredAt - progressAt >= stalledMs) report.showWait();
     }
     await setTimeout(pollIntervalMs);
   }
@@ -126,7 +133,7 @@ export async function follow(
       ? []
       : [
           ...(options.args && isInOrder ? [commandFrom(options.args, next)] : []),
-          `slipway rollout resume ${id}`,
+          ...(rollout.canResume === false ? [] : [`slipway rollout resume ${id}`]),
         ];
   report.end(stopped, commands);
   if (options.json) {

@@ -34,6 +34,7 @@ export class RolloutReport {
   readonly #pastBatches: number;
   #batch = { number: 0, total: 0 };
   #failures = 0;
+  #shownWait = '';
 
   constructor(write: (text: string) => void, view: View, rollout: Rollout) {
     this.#write = write;
@@ -52,6 +53,14 @@ export class RolloutReport {
       if (batch !== undefined) this.#batchStarted(batch);
       if (node !== undefined) this.#nodeFinished(node);
     }
+  }
+
+  /** Prints what the rollout waits for, unless that is the same as last time. */
+  showWait(): void {
+    const { waitingFor = '' } = this.rollout;
+    if (waitingFor === '' || waitingFor === this.#shownWait) return;
+    this.#shownWait = waitingFor;
+    this.#draw([waitLine(waitingFor)]);
   }
 
   #batchStarted({ first, last, ...batch }: RolloutBatch): void {
@@ -99,8 +108,9 @@ export class RolloutReport {
   }
 
   #notes(): string[] {
-    const { id, operation, absent, catchUpUntil, endedAt } = this.rollout;
-    if (operation !== RolloutOperation.UPDATE || !absent || endedAt === undefined) return [];
+    const { id, operation, absent, catchUpUntil, endedAt, waitingFor } = this.rollout;
+    if (endedAt === undefined) return waitingFor === undefined ? [] : [waitLine(waitingFor)];
+    if (operation !== RolloutOperation.UPDATE || !absent) return [];
     if (catchUpUntil === undefined)
       return ['No update is scheduled for the absent nodes. Update them when they are back.'];
     return [
@@ -128,6 +138,10 @@ export class RolloutReport {
     const bar = `[${'#'.repeat(filled)}${'-'.repeat(barWidth - filled)}]`;
     return `${bar} ${finished}/${nodes}${failures}, batch ${this.#batch.number} of ${this.#batch.total}`;
   }
+}
+
+function waitLine(waitingFor: string): string {
+  return `The rollout waits for ${printable(waitingFor)}.`;
 }
 
 /** Returns the command line with `--from` set to the given identity, quoted for a POSIX shell. */

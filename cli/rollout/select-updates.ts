@@ -1,6 +1,7 @@
-// Selects the nodes of `slipway update`, by a plan.
+// Finds the nodes that the provisioner's plan selects for `slipway update`, and reports the others.
 
 import { kindOfPart } from '../../services/provisioner/offline/codes.js';
+import { NodeHealth } from '../../shared/gen/slipway/provisioner/v1/findings.js';
 import {
   NodeCondition,
   type NodeFilter,
@@ -12,9 +13,9 @@ import { printable } from '../../shared/telemetry/printable.js';
 import { count } from '../../shared/text.js';
 import { CommandError } from '../command-error.js';
 import type { Connection } from '../connection/connect.js';
-import { fetchPlan } from '../connection/plan.js';
+import { fetchPlan, planApiOf } from '../connection/plan.js';
 import { filterOf } from '../options/node-filter.js';
-import { movesToHelperWithoutDryRun, restoreAdvice, sectionOf } from '../presentation/plan/groups.js';
+import { movesToHelperWithoutDryRun, sectionOf } from '../presentation/plan/groups.js';
 import type { Terminal } from '../terminal.js';
 
 export interface UpdateSelection {
@@ -43,6 +44,12 @@ const reasons = {
   profileLost: 'that no profile matches any more',
 } as const;
 
+const leftOutKeys: ReadonlyMap<string, keyof typeof reasons> = new Map([
+  ['MODIFIED', 'modified'],
+  ['REFUSED', 'refused'],
+  ['PROFILE_LOST', 'profileLost'],
+]);
+
 const shownNames = 10;
 
 /** Plans cover only confirmed nodes, so the plan for this filter has only the state of the profiles and settings. */
@@ -58,7 +65,7 @@ export async function selectUpdates(
   { filter, matching, isOneUpdate, force, allowRemoval }: UpdateOptions,
   terminal: Terminal,
 ): Promise<UpdateSelection> {
-  const plan = await fetchPlan(provisioner, filter, allowRemoval);
+  const plan = await fetchPlan(planApiOf(provisioner), filter, { allowRemoval, force });
   if (!plan.updatesEnabled)
     throw new CommandError('updates need node_keys, which is off; use slipway reprovision');
   if (plan.revisionChanged)
@@ -73,13 +80,15 @@ export async function selectUpdates(
   const leftOut = { unchanged: 0, modified: 0, refused: 0, unconfirmed: 0, profileLost: 0 };
   const selected: NodeRecord[] = [];
   for (const record of matching) {
-    const reason = isOneUpdate ? undefined : reasonToLeaveOut(record, plans.get(record.identity), force);
-    if (reason === undefined) selected.push(asPlanned(record, plans.get(record.identity)));
-    else leftOut[reason] += 1;
+    const node = plans.get(record.identity);
+    if (isOneUpdate || node?.selected) selected.push(asPlanned(record, node));
+    else if (record.state !== NodeState.CONFIRMED) leftOut.unconfirmed += 1;
+    // A node without a plan has stopped matching the filter since it was listed.
+    else if (node !== undefined) leftOut[leftOutKey(node)] += 1;
   }
   for (const reason of ['unchanged', 'refused', 'unconfirmed', 'profileLost', 'modified'] as const)
     if (leftOut[reason] > 0) terminal.err(`Left out ${count(leftOut[reason], 'node')} ${reasons[reason]}.\n`);
-  if (leftOut.modified > 0) terminal.err(`slipway plan lists the edits. ${restoreAdvice}\n`);
+  if (leftOut.modified > 0) terminal.err('slipway plan lists the edits, and how to restore the files.\n');
   warnAboutNodes(selected, matching, plans, terminal);
   return {
     selected,
@@ -89,10 +98,23 @@ export async function selectUpdates(
   };
 }
 
+/** Returns, for example, `2 nodes that would not change` for each reason. */
+export function describeLeftOut(unselected: readonly NodePlan[]): string[] {
+  return Object.entries(reasons).flatMap(([key, text]) => {
+    const { length } = unselected.filter((node) => leftOutKey(node) === key);
+    return length === 0 ? [] : `${count(length, 'node')} ${text}`;
+  });
+}
+
+function leftOutKey({ leftOutReason }: NodePlan): keyof typeof reasons {
+  return leftOutKeys.get(leftOutReason) ?? 'unchanged';
+}
+
 /** The records were read before the plan, which may have waited for an edit to be loaded. */
 function asPlanned(record: NodeRecord, plan: NodePlan | undefined): NodeRecord {
   if (record.installation === undefined || plan?.result !== PlanResult.CHANGED) return record;
-  return { ...record, installation: { ...record.installation, condition: NodeCondition.OUTDATED } };
+  const health = record.health === NodeHealth.WELL ? NodeHealth.OUTDATED : record.health;
+  return { ...record, health, installation: { ...record.installation, condition: NodeCondition.OUTDATED } };
 }
 
 function warnAboutNodes(
@@ -130,20 +152,11 @@ function warnAboutNodes(
     planned(selected, (plan) => sectionOf(plan) === PlanResult.FAILED),
   );
   warn(
+    'the same update has already failed on',
+    planned(selected, ({ repeatsFailure }) => repeatsFailure),
+  );
+  warn(
     'an update reaches only one machine for each of these cloned nodes:',
     matching.filter(({ clone }) => clone),
   );
-}
-
-function reasonToLeaveOut(
-  { state }: NodeRecord,
-  plan: NodePlan | undefined,
-  force: boolean,
-): keyof typeof reasons | undefined {
-  if (state !== NodeState.CONFIRMED) return 'unconfirmed';
-  if (plan?.reason === 'PROFILE_LOST') return 'profileLost';
-  const result = plan && !force ? sectionOf(plan) : undefined;
-  if (result === PlanResult.UNCHANGED) return 'unchanged';
-  if (result === 'MODIFIED') return 'modified';
-  return result === PlanResult.REFUSED ? 'refused' : undefined;
 }

@@ -127,7 +127,9 @@ it.each([[['n0']], [['--all', '--yes']], [['--all', '--yes', '--force']]])(
   'update %j needs node_keys, and valid profiles unless it is forced',
   async (argv) => {
     const update = async (plan: Partial<PlanNodesResponse>) => {
-      const planNodes = answering(() => PlanNodesResponse.create(plan)).handler;
+      const planNodes = answering(() =>
+        PlanNodesResponse.create({ nodes: [{ identity: 'n0', result: CHANGED }], ...plan }),
+      ).handler;
       const { run, started } = await setUp([CHANGED], 'UNCHANGED', { plan: { planNodes } });
       return { ...(await run('update', ...argv)), rollouts: started.length };
     };

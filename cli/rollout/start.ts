@@ -17,10 +17,17 @@ import { count } from '../../shared/text.js';
 import { CommandError, exitCodes, UsageError } from '../command-error.js';
 import { confirm } from '../confirm.js';
 import type { Connection } from '../connection/connect.js';
+import { suggestName, warnOfUnusedExclusions } from '../connection/names.js';
 import { warnAboutObstacle } from '../connection/obstacle.js';
 import type { ConnectionOptions } from '../connection/options.js';
 import { allRecords } from '../connection/records.js';
-import { addFilterOptions, type FilterOptions, filterOf, hasFilter } from '../options/node-filter.js';
+import {
+  addFilterOptions,
+  type FilterOptions,
+  filterNames,
+  filterOf,
+  hasFilter,
+} from '../options/node-filter.js';
 import { parseTimeout, wholeNumberParser } from '../options/parsers.js';
 import { type OperationName, operations } from '../presentation/describe/rollouts.js';
 import { RecordTable, totalsLine } from '../presentation/fleet/lines.js';
@@ -65,13 +72,9 @@ export function addRolloutOptions(command: Command): Command {
   return addFilterOptions(command)
     .optionsGroup('Rolling operation:')
     .addOption(
-      new Option('--all', 'select every node').conflicts([
-        'state',
-        'reason',
-        'match',
-        'label',
-        'expiresWithin',
-      ]),
+      new Option('--all', 'select every node, except those of --exclude').conflicts(
+        filterNames.filter((name) => name !== 'exclude'),
+      ),
     )
     .option(
       '--from <ID>',
@@ -113,7 +116,7 @@ export async function runRollout(invocation: Invocation, terminal: Terminal): Pr
   const { name, identity, flags } = invocation;
   if (identity === undefined && !hasFilter(flags) && flags.all === undefined) {
     throw new UsageError(
-      `${name} needs a node: pass its ID, a filter (--state, --reason, --match, --label or --expires-within), or --all`,
+      `${name} needs a node: pass its ID, a filter such as --match or --profile, or --all`,
     );
   }
   if (identity !== undefined && flags.all) throw new UsageError('pass either an ID or --all, not both');
@@ -137,9 +140,13 @@ async function selectAndRoll(
   const retired = inRange.length - matching.length;
   if (retired > 0) terminal.err(`Left out ${count(retired, 'retired node')}.\n`);
   if (matching.length === 0) {
-    const advice = identity === undefined ? '' : '; an ID is the full name that "slipway fleet" shows';
+    const advice =
+      identity === undefined
+        ? ''
+        : (await suggestName(provisioner, identity)) || '; an ID is the full name that "slipway fleet" shows';
     throw new CommandError(`no nodes match${advice}`, { exitCode: exitCodes.notFound });
   }
+  await warnOfUnusedExclusions(provisioner, filter.exclude, terminal);
   const isOneUpdate = name === 'update' && identity !== undefined && !hasFilter(flags);
   const { selected, revision, fingerprints, ...extra } =
     name === 'update'

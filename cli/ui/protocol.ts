@@ -45,20 +45,6 @@ export interface Banner {
   readonly link?: Link;
 }
 
-/** The problems of confirmed nodes, with the labels that the nodes page offers. */
-export const problemLabels = {
-  ROLLBACK_FAILED: 'Update not rolled back',
-  UPDATE_FAILED: 'Update or renewal failed',
-  CREDENTIALS_EXPIRED: 'Credentials expired',
-  CREDENTIALS_UNUSABLE: 'Credentials unusable',
-  CLONE_RUNNING: 'Running clone',
-  CREDENTIALS_EXPIRING: 'Credentials near expiry',
-  NOT_CHECKING_IN: 'Not checking in',
-  OUTDATED: 'Outdated',
-  PROFILE_LOST: 'Profile lost',
-  CONDITION_UNKNOWN: 'Condition unknown',
-} as const;
-
 /** As the `reason` of the nodes page, selects the nodes whose last attempt failed for any reason. */
 export const anyFailure = 'any';
 
@@ -66,6 +52,31 @@ export const anyFailure = 'any';
 export interface StateName {
   readonly key: string;
   readonly label: string;
+}
+
+/** A node's health, as in `slipway fleet --health`, with its label. */
+export interface HealthName {
+  readonly key: string;
+  readonly label: string;
+}
+
+export interface HealthCounts {
+  readonly total: number;
+  readonly counts: readonly (HealthName & { readonly count: number })[];
+}
+
+/** An option of a filter. */
+export type Choice = readonly [value: string, label: string];
+
+export interface FleetHealth extends HealthCounts {
+  /** `filter` is the argument of `--profile`. Empty if no node has a profile. */
+  readonly profiles: readonly (HealthCounts & { readonly label: string; readonly filter: string })[];
+  /** `within` is the argument of `--expires-within`. */
+  readonly expiries: readonly { readonly label: string; readonly within: string; readonly count: number }[];
+  /** When the next credential expires. Empty if none will. */
+  readonly nextExpiry: string;
+  /** The codes that nodes have now. */
+  readonly findings: readonly Choice[];
 }
 
 export interface FailureGroup {
@@ -90,6 +101,8 @@ export interface Progress {
   readonly total: number;
   /** The estimated finish time, or why there is none. */
   readonly estimate: string;
+  /** True while new machines appear, or nodes are being provisioned. */
+  readonly isArriving: boolean;
 }
 
 export interface Member {
@@ -113,8 +126,10 @@ export interface Overview {
   readonly attention: readonly Banner[];
   readonly pendingMachines: number;
   readonly runningRollouts: readonly RolloutRow[];
-  readonly totals: readonly (StateName & { readonly count: number })[];
+  readonly states: readonly StateName[];
   readonly progress: Progress;
+  /** Null if the provisioner has not reported it. */
+  readonly health: FleetHealth | null;
   readonly failures: readonly FailureGroup[];
   /** Explains why the groups add up to more than the failed nodes. Empty if they do not. */
   readonly failuresNote: string;
@@ -156,16 +171,14 @@ export const chartPeriodMs = 15 * 60_000;
 export interface NodeRow {
   readonly identity: string;
   readonly state: StateName;
-  readonly reason: string;
-  /** The meaning of the last run's result. */
+  /** Null if the provisioner is too old to diagnose the node. */
+  readonly health: HealthName | null;
+  /** The codes of its findings, the most urgent first. */
+  readonly findings: readonly TonedText[];
+  /** The cause of the first finding, or else the last result. */
   readonly detail: string;
   /** True if it came back unconfigured after a confirmation, without an operator's request. */
   readonly returnedUnrequested: boolean;
-  /** The text is empty unless the node is confirmed and checks in. */
-  readonly condition: TonedText;
-  readonly isCloned: boolean;
-  /** Its credentials' faults and failed renewals. May be empty. */
-  readonly credentialProblems: string;
   readonly profile: string;
   readonly changed: string;
   /** The time until its first credential expires. The text is empty if it has none. */
@@ -186,7 +199,7 @@ export interface Page<Row> {
 export interface NodePage extends Page<NodeRow> {
   /** The number of matching nodes on all pages. */
   readonly total: number;
-  /** Says why the list is incomplete or unsorted. Empty if it is neither. */
+  /** Says why the list is unsorted. Empty if it is not. */
   readonly note: string;
 }
 
@@ -216,14 +229,18 @@ export interface NodeDetails {
   readonly identity: string;
   /** Null if the node has no record. */
   readonly state: StateName | null;
+  /** Null, and `verdict` is empty, if the provisioner has not diagnosed the node. */
+  readonly health: HealthName | null;
+  readonly verdict: string;
+  readonly findings: readonly {
+    readonly heading: TonedText;
+    readonly details: readonly string[];
+    readonly advice: string;
+  }[];
   readonly headline: string;
-  /** True if the node is confirmed but needs attention. */
-  readonly hasProblems: boolean;
   readonly summary: string;
   readonly activationFailure: { readonly summary: string; readonly output: readonly string[] } | null;
   readonly waits: readonly { readonly heading: string; readonly details: readonly string[] }[];
-  /** Empty if there is none, or if a wait includes it. */
-  readonly advice: string;
   readonly facts: readonly Fact[];
   readonly key: readonly Fact[];
   readonly configuration: readonly Fact[];
@@ -296,6 +313,8 @@ export type PlanView =
       readonly operation: 'update' | 'reprovision';
       /** Why it cannot be applied. Empty if it can. */
       readonly obstacle: string;
+      /** Why it should not be applied as it is. May be empty. */
+      readonly warning: string;
     };
 
 export interface RolloutRow {
@@ -305,6 +324,8 @@ export interface RolloutRow {
   readonly started: string;
   readonly by: string;
   readonly totals: string;
+  /** A sentence about what it waits for. May be empty. */
+  readonly waiting: string;
   /** The parts of its progress bar. */
   readonly parts: readonly { readonly tone: Tone | 'empty'; readonly count: number }[];
   /** The share of its nodes that have a result, from 0 to 100. */

@@ -297,8 +297,8 @@ groups:
         annotations:
           summary: "{{ $value }} nodes in site {{ $labels.site }} have an unusable credential"
           description: >-
-            It is missing, for another key or not yet valid, and no renewal has replaced it. "slipway fleet" marks the
-            nodes with "bad credential", and "slipway why ID" gives the cause and the next step.
+            It is missing, for another key or not yet valid, and no renewal has replaced it. "slipway status" gives the
+            cause and the next step.
           manual: docs/reference/metrics-and-alerts.md#node-credentials
 
       # A single conflict keeps the gauge up for 16 minutes.
@@ -310,8 +310,22 @@ groups:
         annotations:
           summary: "{{ $value }} nodes in site {{ $labels.site }} have a running clone"
           description: >-
-            "slipway fleet" marks the nodes with "cloned", and "slipway why ID" gives both addresses and the next step.
-          manual: docs/reference/cli.md#node-conditions
+            "slipway status" names the nodes, and gives both addresses and the next step.
+          manual: docs/reference/findings.md#findings
+
+      # Other rules cover the remaining findings. NAME_CLAIMED has none, because anyone can claim a name.
+      - alert: SlipwayNodeFinding
+        expr: >-
+          sum by (site, code) (slipway_provisioner_nodes_with_finding{
+          code=~"UPDATE_UNANSWERED|UPDATE_FAILED|NODE_REFUSED|SERVICE_NOT_STOPPED|REPLACEMENT_PENDING"}) > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $value }} nodes in site {{ $labels.site }} have the finding {{ $labels.code }}"
+          description: >-
+            "slipway status" names the nodes, and gives the cause and the next step.
+          manual: docs/reference/findings.md#findings
 
       - alert: SlipwayNodesOutdated
         expr: sum by (site) (slipway_provisioner_nodes_not_current{reason="OUTDATED"}) > 0
@@ -321,8 +335,8 @@ groups:
         annotations:
           summary: "{{ $value }} nodes in site {{ $labels.site }} are outdated"
           description: >-
-            "slipway plan" shows the changes, and "slipway update --all" delivers them.
-          manual: docs/reference/cli.md#node-conditions
+            "slipway plan" shows the changes and the next step.
+          manual: docs/reference/findings.md#findings
 
       - alert: SlipwayNodesLostProfile
         expr: sum by (site) (slipway_provisioner_nodes_not_current{reason="PROFILE_LOST"}) > 0
@@ -333,7 +347,7 @@ groups:
           summary: "{{ $value }} nodes in site {{ $labels.site }} have lost their profile"
           description: >-
             "slipway plan" lists the nodes. Check the match rules of the profiles, and the data file.
-          manual: docs/reference/cli.md#node-conditions
+          manual: docs/reference/findings.md#findings
 
       - alert: SlipwayNodesUnknown
         expr: sum by (site) (slipway_provisioner_nodes_not_current{reason="CONDITION_UNKNOWN"}) > 0
@@ -344,7 +358,7 @@ groups:
           summary: "The condition of {{ $value }} nodes in site {{ $labels.site }} is unknown"
           description: >-
             "slipway plan" lists the nodes with the reasons.
-          manual: docs/reference/cli.md#node-conditions
+          manual: docs/reference/findings.md#findings
 
       - alert: SlipwaySiteProblem
         expr: max by (site, kind) (slipway_provisioner_problems) > 0
@@ -386,7 +400,7 @@ groups:
         annotations:
           summary: "Renewals of nodes' credentials in site {{ $labels.site }} are failing"
           description: >-
-            "slipway fleet" marks the nodes with "renewal failed", and "slipway why ID" gives the cause and the remedy.
+            "slipway status" names the nodes, and gives the cause and the remedy.
           manual: docs/reference/metrics-and-alerts.md#node-credentials
 
       - alert: SlipwayDatabaseUnavailable

@@ -128,6 +128,7 @@ export async function createApp(
       copyId: stores.copyId,
       recordedEvents: recordedEvents(eventLog),
       membership: membership.isShared ? membership : undefined,
+      surveyPeers: cluster.surveyPeers,
       subscribers,
       problemSources: () => ({ ...probes, rollouts: attention?.lastListed ?? [] }),
       onReadinessChange,
@@ -180,12 +181,15 @@ export async function createApp(
           control: provisioner.control,
           refusals: provisioner.refusals,
           nodeKeys: provisioner.nodeKeys,
+          site: provisioner.site,
           loadHistory: createHistoryLoader(eventLog, clock, log),
           authenticator: trust.tls?.authenticator,
           log,
         }),
         fleetService({
-          records: provisioner.records,
+          nodes: provisioner.nodes,
+          site: provisioner.site,
+          authenticator: trust.tls?.authenticator,
           control: provisioner.control,
           updater: provisioner.updater,
           profiles,
@@ -194,6 +198,8 @@ export async function createApp(
         }),
         inspectionService({
           records: provisioner.records,
+          nodes: provisioner.nodes,
+          site: provisioner.site,
           deliveries: provisioner.deliveries,
           tpmBindings: trust.tpms && stores.keyed,
           clock,
@@ -214,7 +220,7 @@ export async function createApp(
         operatorService(provisioner.revocations, trust.tls, config.member?.name, log),
         refusalService(provisioner.refusals, log),
       ],
-      provisioner.pause,
+      provisioner,
     );
     const rolloutApi = rolloutService({ site: provisioner.rolloutSite, services, profiles, membership, log });
     rollouts = rolloutApi.rollouts;

@@ -5,6 +5,7 @@ import type { Readiness } from '../../shared/telemetry/monitor.js';
 import { type FleetWork, soleWork } from './cluster/fleet-work.js';
 import type { MemberWork } from './cluster/membership.js';
 import type { ProvisionerConfig } from './config.js';
+import type { SiteWatch } from './diagnosis/site-watch.js';
 import type { Fleet } from './fleet/fleet.js';
 import type { OperatorPause } from './fleet/pause.js';
 import { logLines } from './history/events/log-lines.js';
@@ -18,6 +19,7 @@ import { createNodeMetrics } from './monitoring/metrics/nodes.js';
 import type { Overview } from './monitoring/status/overview.js';
 import type { OperatorControl } from './operator/operator-control.js';
 import { Revocations } from './operator/revocations.js';
+import { NodeSelector } from './selection/selector.js';
 import { createBase, type Dependencies, type Later, type Overrides } from './startup/wiring/base.js';
 import { createFleet, createIntake, createPause, createWork } from './startup/wiring/fleet.js';
 import { createStatus } from './startup/wiring/monitoring.js';
@@ -29,6 +31,7 @@ import {
   createCaDistribution,
   createPlanner,
   createRolloutSite,
+  createSiteWatch,
   createTracking,
   createUpdater,
 } from './startup/wiring/updates.js';
@@ -48,6 +51,8 @@ export interface Provisioner {
   readonly updater: Updater;
   readonly deliveries: StoredDeliveries;
   readonly planner: Planner;
+  readonly site: SiteWatch;
+  readonly nodes: NodeSelector;
   readonly caApproval: CaApproval;
   readonly rolloutSite: RolloutSite;
   readonly refusals: SiteRefusals;
@@ -88,7 +93,15 @@ export function createProvisioner(
   const runs = createRuns(base, network, later);
   const fleet: Fleet = createFleet(base, network, runs, later);
   const isPaused = () => pause.record !== undefined;
-  const planner = createPlanner(base, runs);
+  const site = createSiteWatch(base, network, isPaused);
+  const nodes = new NodeSelector({
+    records,
+    site,
+    profiles: base.profiles,
+    surveyPeers: base.surveyPeers,
+    clock,
+  });
+  const planner = createPlanner(base, runs, nodes, site);
   const { tracker, inspector, assessor } = createTracking(base, network, runs, planner);
   const caApproval = createCaApproval(base);
   const updater = createUpdater(base, network, runs, { tracker, planner, caApproval }, isPaused);
@@ -104,7 +117,7 @@ export function createProvisioner(
     ephemeralNames,
   ]);
   let stopping = false;
-  const nodeMetrics = createNodeMetrics({ metrics, records, clock, log });
+  const nodeMetrics = createNodeMetrics({ metrics, records, site, clock, log });
   const { overview, readiness } = createStatus(
     base,
     network,
@@ -142,6 +155,8 @@ export function createProvisioner(
     control,
     deliveries: runs.deliveries,
     planner,
+    site,
+    nodes,
     caApproval,
     rolloutSite: createRolloutSite(base, network, planner),
     updater,

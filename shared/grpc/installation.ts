@@ -14,6 +14,8 @@ import {
   type Installation,
   maxModifiedPaths,
   maxNamedCertificates,
+  maxUnstoppedServices,
+  type UnstoppedService,
 } from '../model/installation.js';
 import { clip } from '../text.js';
 import { maxTimestampMs, optionalTimestamp, toTimestamp } from './time.js';
@@ -37,7 +39,16 @@ export function toWireInstallation(installation: Installation): wire.Installatio
     ...installation,
     credentials: installation.credentials.map(toWireCredential),
     modifiedPaths: installation.modifiedPaths.map((path) => clean(path, maxBytes.text)),
+    unstoppedServices: boundedServices(installation.unstoppedServices ?? []),
   };
+}
+
+function boundedServices(services: readonly UnstoppedService[]): UnstoppedService[] {
+  return services.slice(-maxUnstoppedServices).map(({ name, runId, message }) => ({
+    name: clean(name, maxBytes.text),
+    runId: clean(runId, maxBytes.digest),
+    message: clean(message, maxBytes.text),
+  }));
 }
 
 function toWireCredential(credential: Credential): wire.Credential {
@@ -65,6 +76,7 @@ export function fromWireInstallation(message: wire.Installation | undefined): In
   const modifiedPaths = message.modifiedPaths
     .slice(0, maxModifiedPaths)
     .map((path) => clean(path, maxBytes.text));
+  const unstoppedServices = boundedServices(message.unstoppedServices);
   return {
     configurationId,
     credentials: distinct(message.credentials, ({ name }) => name).map((each) => ({
@@ -84,6 +96,7 @@ export function fromWireInstallation(message: wire.Installation | undefined): In
     modifiedPaths,
     modifiedCount: Math.max(message.modifiedCount, modifiedPaths.length),
     origins: fileOriginsSchema.parse(message.origins),
+    ...(unstoppedServices.length > 0 && { unstoppedServices }),
   };
 }
 

@@ -69,9 +69,19 @@ export interface Installation {
   readonly modifiedPaths: readonly string[];
   readonly modifiedCount: number;
   readonly origins?: FileOrigins | undefined;
+  /** At most {@link maxUnstoppedServices}. Undefined if there are none. */
+  readonly unstoppedServices?: readonly UnstoppedService[] | undefined;
+}
+
+/** Records keep it whole, so property names are a stored format. */
+export interface UnstoppedService {
+  readonly name: string;
+  readonly runId: string;
+  readonly message: string;
 }
 
 export const maxModifiedPaths = 20;
+export const maxUnstoppedServices = 16;
 
 export interface NamedCertificate {
   readonly name: string;

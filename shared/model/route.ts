@@ -15,3 +15,8 @@ export function isCallHome(address: string): boolean {
 export function routeOf(address: string): Route {
   return isCallHome(address) ? 'call-home' : 'direct';
 }
+
+/** Omits the placeholder port of a node that calls home. */
+export function displayAddress(address: string): string {
+  return isCallHome(address) ? address.slice(0, address.lastIndexOf(':')) : address;
+}

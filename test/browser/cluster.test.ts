@@ -21,7 +21,7 @@ test("shows the members and their shares, a member's failure, and a node's route
   const page = await openPage(browser, url);
   const members = page.getByRole('region', { name: 'Cluster' }).getByRole('listitem');
 
-  await expectText(page.getByRole('region', { name: 'Progress' })).toMatch(/^100% 8 of 8 nodes done/);
+  await expectText(page.getByRole('region', { name: 'Health', exact: true })).toMatch(/^8 nodes Well 8 /);
   await expectText(members).toMatch(/^a \S+ Active [3-6]\d% b \S+ Active [3-6]\d%$/);
   expect(await page.getByRole('button', { name: 'Pause' }).count()).toBe(1);
   await expectText(region(page, 'Needs attention')).toBe('Nothing needs your attention');

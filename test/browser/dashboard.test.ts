@@ -7,6 +7,7 @@ import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { announce } from '../support/e2e/announce.js';
 import { startAnotherSwarm } from '../support/e2e/another-swarm.js';
+import { webProfile } from '../support/e2e/init-stack.js';
 import { prepareKeylessStack } from '../support/e2e/workspace.js';
 import { slipway } from '../support/fakes/fake-terminal.js';
 import { launchChromium } from './chromium.js';
@@ -33,7 +34,7 @@ beforeAll(async () => {
 });
 afterAll(() => browser.close());
 
-test('follows a fleet from empty to 100%, and pages and searches its nodes through the URL', {
+test('follows a fleet from empty to well, and pages and searches its nodes through the URL', {
   tags: 'extended',
 }, async () => {
   const { stack, repairHelper } = await startSite({ nodes: 60 });
@@ -42,15 +43,14 @@ test('follows a fleet from empty to 100%, and pages and searches its nodes throu
   await page.getByText('No nodes yet').waitFor();
 
   await stack.start('mock-node');
-  await expectText(region(page, 'Progress')).toMatch(
-    /^100% 60 of 60 nodes done All nodes are done Confirmed 60 /,
-  );
-  expect(await page.getByRole('progressbar').getAttribute('aria-valuenow')).toBe('100');
+  await expectText(region(page, 'Progress')).toMatch(/^\d+% \d+ of \d+ nodes? done/);
+  await expectText(region(page, 'Health')).toMatch(/^60 nodes Well 60 Outdated 0 Failing 0 /);
+  await region(page, 'Progress').waitFor({ state: 'detached' });
   await expectText(region(page, 'Queue')).toContain('Queued 0 Running 0');
   await expectText(region(page, 'Needs attention')).toBe('Nothing needs your attention');
   await expectAccessible(page);
 
-  await page.getByRole('link', { name: 'Confirmed 60' }).click();
+  await page.getByRole('link', { name: 'Well 60' }).click();
   await names(page).toHaveLength(50);
   await button(page, 'Next').click();
   await names(page).toHaveLength(10);
@@ -60,7 +60,7 @@ test('follows a fleet from empty to 100%, and pages and searches its nodes throu
   await page.keyboard.press('/');
   await page.keyboard.type('00042');
   await names(page).toEqual(['node-00042.swarm.local']);
-  expect(new URL(page.url()).hash).toBe('#/nodes?state=confirmed&search=00042');
+  expect(new URL(page.url()).hash).toBe('#/nodes?health=well&search=00042');
   await page.reload();
   await names(page).toEqual(['node-00042.swarm.local']);
   await page.getByLabel('State', { exact: true }).selectOption('failed');
@@ -74,14 +74,17 @@ test('finds a failed node and its reason, retries it, and reprovisions it', asyn
   const failures = region(page, 'Failures by reason');
   await expectText(failures).toContain('The helper exited with an error 1 node HELPER_EXIT Fix the helper.');
 
-  await expectText(region(page, 'Needs attention')).toContain('1 node failing');
+  await expectText(region(page, 'Needs attention')).toContain('1 node failed to be provisioned');
   await failures.getByRole('link', { name: '1 node' }).click();
   await names(page).toEqual([third]);
   await page.getByRole('link', { name: third }).click();
-  const [headline] = (await slipway(['why', third, ...connectionFlags(stack, 'viewer')])).out.split('\n');
-  expect(headline).toContain('failed at the helper step');
-  await expectText(region(page, 'Explanation').getByRole('heading')).toBe(headline);
-  await expectText(region(page, 'Explanation')).toContain('What to do: ');
+  const [verdict, ...explanation] = (
+    await slipway(['why', third, ...connectionFlags(stack, 'viewer')])
+  ).out.split('\n');
+  expect(verdict).toBe(`${third} is failing.`);
+  expect(explanation.join()).toContain('failed at the helper step');
+  await expectText(region(page, 'Explanation').getByRole('heading')).toBe(verdict);
+  await expectText(region(page, 'Explanation')).toMatch(/What to do: .*failed at the helper step/);
   await expectText(region(page, 'Runs')).toMatch(/FAILED HELPER_EXIT .* identify \d.* helper .*no rack for/);
 
   repairHelper();
@@ -92,6 +95,40 @@ test('finds a failed node and its reason, retries it, and reprovisions it', asyn
 
   await confirm(page, 'Reprovision');
   await expect.poll(() => page.locator('summary', { hasText: 'PROVISIONED' }).count()).toBe(2);
+});
+
+test('opens exactly the nodes that each number on the overview counts', async () => {
+  const { stack } = await startSite({
+    profiles: [{ ...webProfile, match: { identity: 'node-0000[12].*' } }],
+  });
+  await stack.start('mock-node');
+  const { url } = await startUi(stack);
+  const page = await openPage(browser, url);
+  await expectText(region(page, 'Health by profile')).toMatch(/ web 2 2 0 0 0 0 0 No profile 2 1 0 1 0 0 0$/);
+  await expectText(region(page, 'Credential expiry')).toMatch(/Expired 0 .* Within 30 days 2$/);
+  await expectAccessible(page);
+  const links = await page.locator('.totals a, .by-profile a, .fleet-size').all();
+  const targets = await Promise.all(
+    links.map(async (link) => [
+      await link.getAttribute('href'),
+      /\d+(?=\D*$)/.exec(String(await link.textContent()))?.[0],
+    ]),
+  );
+  expect(targets).toHaveLength(16);
+  for (const [href, count] of targets) {
+    await page.goto(`${url}${href}`);
+    await page.reload();
+    await expectText(page.getByRole('main')).toContain(
+      count === '0' ? 'No nodes match' : `${count} of ${count} node`,
+    );
+  }
+
+  await page.goto(`${url}#/nodes?profile=web`);
+  await page.getByLabel('Exclude', { exact: true }).fill('*1.swarm.local');
+  await page.keyboard.press('Enter');
+  await names(page).toEqual(['node-00002.swarm.local']);
+  await page.goto(`${url}#/nodes?profile=wbe`);
+  await expectText(page.getByRole('main')).toContain('did you mean web?');
 });
 
 test("pauses and resumes with the keyboard, and shows the provisioner's refusal of a retry", {
@@ -173,12 +210,13 @@ test('offers a viewer no actions, and fits every page on a narrow screen in the 
   const { url } = await startUi(stack, 'viewer');
   const page = await openPage(browser, url, { viewport: { width: 375, height: 700 }, colorScheme: 'dark' });
   const overflow = () => page.evaluate('document.documentElement.scrollWidth > innerWidth');
-  await expectText(region(page, 'Progress')).toMatch(/^75% 3 of 4 nodes done 1 node failed or deferred/);
+  await expectText(region(page, 'Health')).toMatch(/^4 nodes Well 3 Outdated 0 Failing 1 /);
   await page.getByText('Read-only').waitFor();
   expect(await overflow()).toBe(false);
 
   await navigate(page, 'Nodes');
   await names(page).toHaveLength(4);
+  expect(await page.getByLabel('Data', { exact: true }).count()).toBe(0);
   expect(await overflow()).toBe(false);
   await page.getByRole('link', { name: third }).click();
   await region(page, 'Runs').waitFor();
@@ -247,7 +285,7 @@ test('slipway demo --ui shows healthy and failing nodes, approvals and a rollout
   const demo = await startUiProcess(['demo', '--ui', '--no-open', '--nodes', '30']);
   onTestFinished(async () => void (await demo.stop()));
   const page = await openPage(browser, demo.url);
-  await expectText(region(page, 'Progress')).toMatch(/Confirmed [1-9]/);
+  await expectText(region(page, 'Health')).toMatch(/Well [1-9]/);
   await expectText(region(page, 'Failures by reason')).toContain('UNREACHABLE');
   await expectText(region(page, 'Needs attention')).toContain('3 machines waiting for approval');
   await navigate(page, 'Rollouts');

@@ -7,16 +7,32 @@ import { z } from 'zod';
 import { projectRoot } from '../../cli/files/project-root.js';
 import { reasonMeanings } from '../../cli/presentation/describe/reasons.js';
 import { profilesSchema } from '../../services/provisioner/configuration/profiles/schema.js';
-import {
-  adviceByReason,
-  type Reason,
-} from '../../services/provisioner/monitoring/status/waits/remediation.js';
+import { adviceByReason, type Reason } from '../../services/provisioner/diagnosis/remediation.js';
+import { findingCodes, rules } from '../../services/provisioner/diagnosis/rules.js';
 
 /** A header row followed by the body rows. */
 type Table = readonly (readonly string[])[];
 
 /** The generated tables by page and region name. */
 const pages: Readonly<Record<string, Readonly<Record<string, Table>>>> = {
+  'docs/reference/findings.md': {
+    findings: [
+      ['Code', 'Severity', 'Health', 'Meaning', 'Next step'],
+      ...findingCodes.map((code) => {
+        const { severity, health, meaning, advice, startsWithRemedy } = rules[code];
+        const remedy = startsWithRemedy
+          ? 'Follow the remedy that "slipway why NAME" gives for the reason. '
+          : '';
+        return [
+          `\`${code}\``,
+          `\`${severity}\``,
+          health.toLowerCase(),
+          meaning,
+          withCodeSpans(`${remedy}${advice}`),
+        ];
+      }),
+    ],
+  },
   'docs/reference/outcomes-and-errors.md': {
     reasons: [
       ['Reason', 'Meaning', 'Action'],
@@ -66,6 +82,11 @@ function markdown([header = [], ...body]: Table): string {
   const line = (cells: readonly string[]) =>
     `| ${cells.map((cell) => cell.replaceAll('|', '\\|')).join(' | ')} |`;
   return [line(header), `|${'---|'.repeat(header.length)}`, ...body.map(line)].join('\n');
+}
+
+/** Advice has its commands in double quotes. */
+function withCodeSpans(advice: string): string {
+  return advice.replaceAll(/"(slipway [^"]*)"/g, '`$1`');
 }
 
 /** Leaves a leading setting name, such as helper_timeout, unchanged. */

@@ -91,7 +91,7 @@ it.each([
     .poll(() => run('fleet', '--reason', 'ROLLBACK_FAILED', '--json'), { timeout: 20_000 })
     .toContain('n1.example.net');
   expect(await run('why', 'n1.example.net')).toMatch(
-    /ROLLBACK_FAILED.*unknown\s+directive.*may\s+be\s+down/s,
+    /is failing.\nROLLBACK_FAILED.*may\s+be\s+down.*unknown\s+directive/s,
   );
   expect(await run('events', '--earliest', '--type', 'activation-failed')).toContain('ROLLBACK_FAILED');
   expect(await run('events', '--earliest', '--json')).toMatch(/"reason": ?"ROLLBACK_FAILED"/);

@@ -8,6 +8,7 @@ import type {
   GetFleetTotalsRequest,
   ListNodeRecordsRequest,
 } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
+import { sourcesOf } from '../support/diagnosis.js';
 import { answering, startFakeServices } from '../support/fakes/fake-provisioner.js';
 import { slipway } from '../support/fakes/fake-terminal.js';
 import { nodeRecord } from '../support/node-records.js';
@@ -23,10 +24,12 @@ async function site({ isOld = false } = {}) {
   const read = <T>(request: T) => (isOld ? { ...request, filter: undefined } : request);
   const { address } = await startFakeServices({
     fleet: {
-      listNodeRecords: answering((request: ListNodeRecordsRequest) => listNodeRecords(store, read(request)))
-        .handler,
-      getFleetTotals: answering((request: GetFleetTotalsRequest) => getFleetTotals(store, read(request)))
-        .handler,
+      listNodeRecords: answering((request: ListNodeRecordsRequest) =>
+        listNodeRecords(sourcesOf(store), read(request)),
+      ).handler,
+      getFleetTotals: answering((request: GetFleetTotalsRequest) =>
+        getFleetTotals(sourcesOf(store), read(request)),
+      ).handler,
     },
   });
   const env = { SLIPWAY_TLS_MODE: 'insecure', SLIPWAY_PROVISIONER: address };

@@ -13,6 +13,7 @@ import type { NodeRecord } from '../../services/provisioner/model/node-record.js
 import { MemoryRecordStore } from '../../services/provisioner/store/local/memory-record-store.js';
 import type { ListNodeRecordsRequest } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { newBootId, newRunId } from '../../shared/model/identity.js';
+import { sourcesOf } from '../support/diagnosis.js';
 import { answering, startFakeServices } from '../support/fakes/fake-provisioner.js';
 import { slipway } from '../support/fakes/fake-terminal.js';
 import { nodeRecord } from '../support/node-records.js';
@@ -33,7 +34,9 @@ async function site(records: NodeRecord[], { failsAfter = '\uffff' } = {}) {
   const list = store.list.bind(store);
   store.list = (filter, after, limit) =>
     after > failsAfter ? Promise.reject(new Error('the database is down')) : list(filter, after, limit);
-  const { handler } = answering((request: ListNodeRecordsRequest) => listNodeRecords(store, request));
+  const { handler } = answering((request: ListNodeRecordsRequest) =>
+    listNodeRecords(sourcesOf(store), request),
+  );
   const { address } = await startFakeServices({ fleet: { listNodeRecords: handler } });
   const env = { SLIPWAY_TLS_MODE: 'insecure', SLIPWAY_PROVISIONER: address };
   return (flags: string) => slipway(['fleet', ...flags.split(' ')], { env });

@@ -11,6 +11,7 @@ import {
   NodeOrder,
 } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { encodePageToken } from '../../shared/grpc/pages.js';
+import { sourcesOf } from '../support/diagnosis.js';
 import { answering, startFakeServices } from '../support/fakes/fake-provisioner.js';
 import { slipway } from '../support/fakes/fake-terminal.js';
 import { nodeRecord } from '../support/node-records.js';
@@ -23,7 +24,7 @@ async function site({ isOld = false } = {}) {
   const records = names.map((name, index) => nodeRecord(name, { stateSince: 9_000 - index }));
   await store.write({ records, position: { logId: '', sequence: 0 }, partitions: [] });
   const list = (request: Partial<ListNodeRecordsRequest>) =>
-    listNodeRecords(store, {
+    listNodeRecords(sourcesOf(store), {
       ...ListNodeRecordsRequest.create(),
       ...request,
       ...(isOld && { order: undefined, descending: undefined }),
@@ -31,7 +32,8 @@ async function site({ isOld = false } = {}) {
   const { address } = await startFakeServices({
     fleet: {
       listNodeRecords: answering(list).handler,
-      getFleetTotals: answering((request: GetFleetTotalsRequest) => getFleetTotals(store, request)).handler,
+      getFleetTotals: answering((request: GetFleetTotalsRequest) => getFleetTotals(sourcesOf(store), request))
+        .handler,
     },
   });
   const env = { SLIPWAY_TLS_MODE: 'insecure', SLIPWAY_PROVISIONER: address };

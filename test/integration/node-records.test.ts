@@ -96,7 +96,7 @@ it('shows a released node with its labels, and provisions it at its recorded add
     'helper-exit',
   ]);
   expect(out).toMatch(
-    /^1 node: 1 failed\n {2}1 HELPER_EXIT .+\n\nIDENTITY .+\nn1\.example\.net +failed .+ 1\.0\.0 .+ db\n$/,
+    /^1 node: 1 failed; 1 failing\n {2}1 HELPER_EXIT .+\n\nIDENTITY .+\nn1\.example\.net +failing +failed .+ 1\.0\.0 .+ db\n$/,
   );
   expect(out).not.toContain('\u001b');
   expect(await run(app, ['fleet', '--label', 'rack=r2'])).toEqual({
@@ -176,7 +176,7 @@ it('prints the totals when they change under --watch', async () => {
   };
   const { code, out } = await run(app, ['fleet', '--watch'], { stop: stop.signal, onOut });
   expect(code).toBe(0);
-  expect(out).toMatch(/^\S+ {2}0 nodes\n(.+\n)*\S+ {2}1 node: 1 awaiting confirmation\n$/);
+  expect(out).toMatch(/^\S+ {2}0 nodes\n(.+\n)*\S+ {2}1 node: 1 awaiting confirmation; 1 waiting\n$/);
 });
 
 it.each([

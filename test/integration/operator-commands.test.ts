@@ -68,9 +68,9 @@ it('shows a shutdown in every view, also from the event log alone, until the nod
     const [record] = (await json('fleet')).records;
     expect(record.state).toBe('NODE_STATE_SHUT_DOWN');
     expect((await json('host', node.identity)).record).toEqual(record);
-    expect((await run('why', node.identity)).out).toMatch(/^n1\S+ has been shut down .*\(127\.0\.0\.1\)/);
+    expect((await run('why', node.identity)).out).toMatch(/^n1\S+ has been shut down .*\(127\.0\.0\.1\)/m);
     expect((await run('host', node.identity)).out).toMatch(/^ *state +shut down/m);
-    expect((await run('status')).out).toMatch(/^nodes +1 node: 1 shut down$/m);
+    expect((await run('status', '--verbose')).out).toMatch(/^states +1 node: 1 shut down$/m);
   }
   await boot(false, 'node_reconfirmed');
   expect((await run('host', node.identity)).out).toMatch(/^ *state +confirmed/m);
@@ -95,6 +95,6 @@ it('confirms a node again after another machine with its name was deferred', asy
   await boot(false, 'node_reconfirmed');
   const confirmed = { state: 'NODE_STATE_CONFIRMED', confirmedRunId: runId, bootId: node.bootId };
   expect((await json('fleet')).records).toMatchObject([confirmed]);
-  expect((await run('why', node.identity)).out).toMatch(/^n1\S+ has been confirmed/);
+  expect((await run('why', node.identity)).out).toMatch(/^n1\S+ is well.\s+n1\S+ has been confirmed/);
   expect(await run('restart', node.identity)).toMatchObject({ code: 0 });
 });

@@ -57,9 +57,8 @@ it('defers an unmatched node without a helper, and shows a broken edit in the st
   );
   site.write('profiles.yaml', `${profiles}    fils: []\n`);
   await site.line(({ event }) => event === 'profiles_invalid');
-  expect(await run('status')).toMatch(
-    /^profiles +1 profile, .*\n +the changed files are invalid.*line 6.*\nhelper +none$/m,
-  );
+  expect(await run('status')).toMatch(/^profiles +1 profile, .*\n +the changed files are invalid.*line 6/m);
+  expect(await run('status', '--verbose')).toMatch(/^helper +none$/m);
   site.write('profiles.yaml', `${profiles}  - { name: rest, match: { identity: "*" }, defer: not yet }\n`);
   await site.line(({ event }) => event === 'profiles_reloaded');
   expect(await run('helper', 'test', 'other')).toContain('not yet');
@@ -86,7 +85,7 @@ it('fails only the node whose template fails, without opening the breaker', asyn
   );
   expect(await finished('web-1')).toMatchObject({ outcome: 'FAILED', reason: 'PROFILE_FAILED' });
   expect(await finished('web-2')).toMatchObject({ outcome: 'PROVISIONED' });
-  expect(await run('status')).toMatch(/^helper +ok$/m);
+  expect(await run('status', '--verbose')).toMatch(/^helper +ok$/m);
   expect(await run('helper', 'test', 'web-1')).toMatch(
     /PROFILE_FAILED.*\ncause +profiles.yaml, line 5: undefined/,
   );

@@ -28,7 +28,7 @@ async function setUp(): Promise<Fixture> {
 describe('slipway and a provisioner', () => {
   test('status, hosts, why and host show the results of runs', async () => {
     const { run } = await setUp();
-    const status = await run('status');
+    const status = await run('status', '--verbose');
     expect(status).toMatchObject({ code: 0, err: '' });
     expect(status.out).toMatch(/^ready +yes$/m);
     expect(status.out).toMatch(/^failed +1 run: 1 NOT_PROVISIONING$/m);
@@ -37,7 +37,7 @@ describe('slipway and a provisioner', () => {
     const failed = await run('why', 'bad.example.net');
     expect(failed).toMatchObject({ code: 0, err: '' });
     expect(failed.out).toContain('FAILED NOT_PROVISIONING');
-    expect(failed.out).toMatch(/^bad\.example\.net failed at the identify step: .*provisioning mode/);
+    expect(failed.out).toMatch(/^bad\.example\.net failed at the identify step: .*provisioning mode/m);
     expect(failed.out).toContain('What to do: ');
     const held = await run('why', 'good.example.net');
     expect(held.out).toMatch(/Waiting for the hold to end, until \d\d:\d\d:\d\d \(.* left\)\./);
@@ -63,7 +63,7 @@ describe('slipway and a provisioner', () => {
     expect((await run('status')).out).toMatch(/^paused +yes, .*switch maintenance$/m);
     expect(await run('provision', 'good.example.net')).toMatchObject({ code: 1, out: '' });
     expect(await run('resume')).toMatchObject({ code: 0, out: 'resumed\n' });
-    expect((await run('status')).out).toMatch(/^paused +no$/m);
+    expect((await run('status', '--verbose')).out).toMatch(/^paused +no$/m);
   });
 
   test('provision runs a held host again, and release removes it', async () => {

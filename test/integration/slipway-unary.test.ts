@@ -12,7 +12,7 @@ import {
   DiscoverResponse as Discovered,
   ListNodesResponse as Nodes,
 } from '../../shared/gen/slipway/discovery/v1/discovery.js';
-import { GetFleetTotalsResponse, NodeState } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
+import { GetFleetHealthResponse } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { HostState, Outcome } from '../../shared/gen/slipway/provisioner/v1/host.js';
 import {
   GetHostResponse,
@@ -49,21 +49,17 @@ describe('slipway status', () => {
   const provisioner = { getStatus: answering(() => reply).handler };
 
   test('prints a human-readable summary', async () => {
-    const { code, out, err } = await runWithFakes({ provisioner }, ['status']);
+    const { code, out, err } = await runWithFakes({ provisioner }, ['status', '--verbose']);
     expect({ code, err }).toEqual({ code: 0, err: '' });
-    expect(out).toMatch(/^site lab: .*up for 1 min\nready +yes\n/);
+    expect(out).toMatch(/^Site lab .*up for 1 min\nready +yes\n/s);
   });
 
   test('shows the failed nodes, or that they are unknown', async () => {
-    const show = async (answer: () => GetFleetTotalsResponse) =>
-      (await runWithFakes({ provisioner, fleet: { getFleetTotals: answering(answer).handler } }, ['status']))
+    const show = async (answer: () => GetFleetHealthResponse) =>
+      (await runWithFakes({ provisioner, fleet: { getFleetHealth: answering(answer).handler } }, ['status']))
         .out;
-    const reasons = [{ reason: 'ACTIVATION_FAILED', count: 2 }];
-    expect(
-      await show(() =>
-        GetFleetTotalsResponse.create({ total: 2, states: [{ state: NodeState.FAILED, count: 2 }], reasons }),
-      ),
-    ).toMatch(/^nodes +2 nodes: 2 failed\n +2 failing: 2 ACTIVATION_FAILED; see slipway fleet$/m);
+    const health = GetFleetHealthResponse.create({ nodes: { total: 2, failing: 2 } });
+    expect(await show(() => health)).toMatch(/^nodes +2 nodes: 2 failing$/m);
     const outage = () => {
       throw new RpcError(status.UNAVAILABLE, 'no database', { reason: 'STORE_UNAVAILABLE' });
     };

@@ -2,6 +2,7 @@
 
 import { setTimeout } from 'node:timers/promises';
 import { type Command, Option } from 'commander';
+import type { HealthCounts } from '../../../shared/gen/slipway/provisioner/v1/findings.js';
 import {
   GetFleetTotalsResponse,
   NodeOrder,
@@ -14,6 +15,7 @@ import { addConnectionOptions, type ConnectionOptions } from '../../connection/o
 import {
   allRecords,
   type FleetConnection,
+  fleetHealth,
   fleetTotals,
   recordPages,
   type Sorting,
@@ -21,7 +23,7 @@ import {
 import { addFilterOptions, type FilterOptions, filterOf, hasFilter } from '../../options/node-filter.js';
 import { wholeNumberParser } from '../../options/parsers.js';
 import { csvHeader, csvRows } from '../../presentation/fleet/csv.js';
-import { RecordTable, totalsLine, totalsLines } from '../../presentation/fleet/lines.js';
+import { RecordTable, summaryLine, totalsLines } from '../../presentation/fleet/lines.js';
 import { jsonText } from '../../presentation/json/print.js';
 import { formatClock } from '../../presentation/text/time.js';
 import { viewOf } from '../../presentation/text/view.js';
@@ -109,19 +111,31 @@ function totalsOf(connection: FleetConnection, options: Options): Promise<GetFle
   return fleetTotals(connection, filterOf(options));
 }
 
+/** Returns undefined unless it covers every matching node. */
+async function healthOf(connection: FleetConnection, options: Options): Promise<HealthCounts | undefined> {
+  const health = await fleetHealth(connection, filterOf(options));
+  return health instanceof CommandError || health?.unavailable.length ? undefined : health?.nodes;
+}
+
+function noNodesMessage(options: Options): string {
+  if (!hasFilter(options)) return 'no nodes';
+  if (options.reason === undefined) return 'no nodes match';
+  return 'no nodes match; --reason covers only provisioning, and --finding UPDATE_FAILED,RENEWAL_FAILED lists the other failures';
+}
+
 function sortingOf({ sort, reverse }: Options): Sorting {
   return { order: sort && orders[sort], descending: reverse };
 }
 
 async function printTable(connection: FleetConnection, options: Options, terminal: Terminal): Promise<void> {
   const view = viewOf(terminal);
-  const totals = await totalsOf(connection, options);
+  const [totals, health] = await Promise.all([totalsOf(connection, options), healthOf(connection, options)]);
   if (totals.total === 0) {
-    terminal.err(hasFilter(options) ? 'no nodes match\n' : 'no nodes\n');
+    terminal.err(`${noNodesMessage(options)}\n`);
     return;
   }
   const limit = options.limit ?? (view.columns === undefined ? Number.POSITIVE_INFINITY : terminalRows.once);
-  terminal.out(`${totalsLines(totals, view).join('\n')}\n${limit > 0 ? '\n' : ''}`);
+  terminal.out(`${totalsLines(totals, health, view).join('\n')}\n${limit > 0 ? '\n' : ''}`);
   const table = new RecordTable(view);
   for await (const records of recordPages(connection, filterOf(options), limit, sortingOf(options))) {
     terminal.out(textOf(table.lines(records)));
@@ -201,7 +215,7 @@ async function watch(connection: FleetConnection, options: Options, terminal: Te
 }
 
 async function screenOf(connection: FleetConnection, options: Options, terminal: Terminal): Promise<string> {
-  const totals = await totalsOf(connection, options);
+  const [totals, health] = await Promise.all([totalsOf(connection, options), healthOf(connection, options)]);
   const records = await allRecords(
     connection,
     filterOf(options),
@@ -211,7 +225,7 @@ async function screenOf(connection: FleetConnection, options: Options, terminal:
   const view = viewOf(terminal);
   const more =
     totals.total > records.length && records.length > 0 ? [`${totals.total - records.length} more`] : [];
-  return textOf([...totalsLines(totals, view), '', ...new RecordTable(view).lines(records), ...more]);
+  return textOf([...totalsLines(totals, health, view), '', ...new RecordTable(view).lines(records), ...more]);
 }
 
 async function changeLineOf(
@@ -220,7 +234,8 @@ async function changeLineOf(
   terminal: Terminal,
 ): Promise<string> {
   const totals = await totalsOf(connection, options);
-  if (options.json === undefined) return `${totalsLine(totals, viewOf(terminal))}\n`;
+  if (options.json === undefined)
+    return `${summaryLine(totals, await healthOf(connection, options), viewOf(terminal))}\n`;
   const json = await jsonConverters();
   const records = await allRecords(connection, filterOf(options), options.limit ?? 0, sortingOf(options));
   return `${printableJson(JSON.stringify({ totals: json.totals(totals), records: records.map(json.record) }))}\n`;

@@ -1,20 +1,40 @@
 // The `slipway host` and `slipway why` commands, two views of the GetHost response.
 
 import type { Command } from 'commander';
-import { GetHostResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { withProvisioner } from '../../connection/connect.js';
+import {
+  GetDeliveryResponse,
+  InspectionServiceService,
+} from '../../../shared/gen/slipway/provisioner/v1/inspection.js';
+import {
+  GetHostResponse,
+  type ProvisionerServiceService,
+} from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
+import { printable } from '../../../shared/telemetry/printable.js';
+import { CommandError, exitCodes } from '../../command-error.js';
+import { type Connection, withProvisioner } from '../../connection/connect.js';
+import { suggestName } from '../../connection/names.js';
 import { addConnectionOptions, type ConnectionOptions } from '../../connection/options.js';
+import { deliveryLines } from '../../presentation/hosts/delivery.js';
 import { hostDetails } from '../../presentation/hosts/details.js';
 import { whyLines } from '../../presentation/hosts/why.js';
-import { printJson } from '../../presentation/json/print.js';
+import { jsonDocument } from '../../presentation/json/print.js';
 import { type View, viewOf } from '../../presentation/text/view.js';
 import type { Terminal } from '../../terminal.js';
+
+interface Options extends ConnectionOptions {
+  readonly files?: true;
+  readonly facts?: true;
+  readonly json?: true;
+}
 
 export function defineHost(command: Command, terminal: Terminal): void {
   defineCommand(command, terminal, hostDetails);
 }
 
 export function defineWhy(command: Command, terminal: Terminal): void {
+  command
+    .option('--files', 'also list the files that the node was sent')
+    .option('--facts', 'also show the facts that the node has reported');
   defineCommand(command, terminal, whyLines);
 }
 
@@ -24,16 +44,41 @@ function defineCommand(
   render: (response: GetHostResponse, view: View) => string[],
 ): void {
   command.option('--json', 'print JSON');
-  addConnectionOptions(command, 'provisioner').action(
-    async (identity: string, options: ConnectionOptions & { json?: true }) => {
-      const response = await withProvisioner(options, terminal, ({ client, call }) =>
-        call(client.getHost, { identity }),
-      );
-      if (options.json === true) {
-        await printJson('slipway.provisioner.v1.GetHostResponse', GetHostResponse, response, terminal);
-      } else {
-        terminal.out(`${render(response, viewOf(terminal)).join('\n')}\n`);
-      }
-    },
+  addConnectionOptions(command, 'provisioner').action((identity: string, options: Options) =>
+    withProvisioner(options, terminal, async (provisioner) => {
+      const host = await getHost(provisioner, identity);
+      const needsDelivery = options.files ?? options.facts;
+      const delivery = needsDelivery
+        ? await provisioner.call(InspectionServiceService.getDelivery, { identity })
+        : undefined;
+      if (options.json) return terminal.out(await documentOf(host, delivery));
+      const view = viewOf(terminal);
+      const lines = [...render(host, view), ...(delivery ? deliveryLines(delivery, options, view) : [])];
+      terminal.out(`${lines.join('\n')}\n`);
+    }),
   );
+}
+
+/** If the name is unknown, the error starts with the full names that it may stand for. */
+async function getHost(
+  provisioner: Connection<ProvisionerServiceService>,
+  identity: string,
+): Promise<GetHostResponse> {
+  try {
+    return await provisioner.call(provisioner.client.getHost, { identity });
+  } catch (error) {
+    if (!(error instanceof CommandError) || error.exitCode !== exitCodes.notFound) throw error;
+    const suggestion = await suggestName(provisioner, identity);
+    if (suggestion === '') throw error;
+    const message = `no node is named ${printable(identity)}${suggestion}\n${error.message}`;
+    throw new CommandError(message, { exitCode: error.exitCode, cause: error });
+  }
+}
+
+async function documentOf(host: GetHostResponse, delivery: GetDeliveryResponse | undefined): Promise<string> {
+  const { toDocument } = await import('../../presentation/json/document.js');
+  return jsonDocument({
+    ...toDocument('slipway.provisioner.v1.GetHostResponse', GetHostResponse, host),
+    ...(delivery && toDocument('slipway.provisioner.v1.GetDeliveryResponse', GetDeliveryResponse, delivery)),
+  });
 }

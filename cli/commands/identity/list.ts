@@ -86,7 +86,12 @@ async function listUnbound(
   );
   if (options.json) {
     const type = 'slipway.provisioner.v1.ListNodeRecordsResponse';
-    await printJson(type, ListNodeRecordsResponse, { records, nextPageToken: '' }, terminal);
+    await printJson(
+      type,
+      ListNodeRecordsResponse,
+      { records, nextPageToken: '', appliedFilters: [] },
+      terminal,
+    );
   } else if (records.length === 0) {
     terminal.err('every confirmed node is bound or retired\n');
   } else {

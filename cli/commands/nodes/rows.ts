@@ -1,7 +1,7 @@
 // Formats the table of `slipway nodes`.
 
 import { type Node, NodeSource } from '../../../shared/gen/slipway/discovery/v1/discovery.js';
-import { routeOf } from '../../../shared/model/route.js';
+import { displayAddress, routeOf } from '../../../shared/model/route.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { enumName } from '../../presentation/text/enum-name.js';
 import { type Column, table } from '../../presentation/text/table.js';
@@ -29,7 +29,7 @@ export function nodeLines(rows: readonly (readonly string[])[], view: View): str
 export function nodeRow(node: Node, view: View): string[] {
   return [
     printable(node.identity),
-    printable(node.address),
+    printable(displayAddress(node.latestAddress ?? node.address)),
     printable(node.version),
     formatDistance(node.firstSeen, view),
     formatDistance(node.lastSeen, view),

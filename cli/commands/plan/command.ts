@@ -1,18 +1,22 @@
 // The `slipway plan` command.
 
 import type { Command } from 'commander';
-import { formatDuration } from '../../../shared/config/durations.js';
-import { NodeState } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { PlanNodesResponse } from '../../../shared/gen/slipway/provisioner/v1/plan.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { CommandError, exitCodes } from '../../command-error.js';
 import { withFleet } from '../../connection/connect.js';
+import { suggestName, warnOfUnusedExclusions } from '../../connection/names.js';
 import { addConnectionOptions, type ConnectionOptions } from '../../connection/options.js';
-import { fetchPlan } from '../../connection/plan.js';
-import { addFilterOptions, type FilterOptions, filterOf } from '../../options/node-filter.js';
+import { failedElsewhere, fetchPlan, type Plan, planApiOf } from '../../connection/plan.js';
+import {
+  addFilterOptions,
+  type FilterOptions,
+  filterOf,
+  filterWords,
+  hasFilter,
+} from '../../options/node-filter.js';
 import { printJson } from '../../presentation/json/print.js';
 import { planLines } from '../../presentation/plan/lines.js';
-import { enumName } from '../../presentation/text/enum-name.js';
 import { viewOf } from '../../presentation/text/view.js';
 import type { Terminal } from '../../terminal.js';
 
@@ -33,39 +37,43 @@ export function definePlan(command: Command, terminal: Terminal): void {
 }
 
 async function showPlan(identity: string | undefined, options: Options, terminal: Terminal): Promise<void> {
-  const filter = filterOf(options, identity === undefined ? [] : [identity]);
-  const plan = await withFleet(options, terminal, (connection) =>
-    fetchPlan(connection, filter, options.allowRemoval),
-  );
-  if (identity !== undefined && plan.nodes.length === 0) {
-    const message = `no confirmed node matches ${identity}; "slipway why" shows a node's state`;
-    throw new CommandError(message, { exitCode: exitCodes.notFound });
-  }
+  await withFleet(options, terminal, async (connection) => {
+    const api = planApiOf(connection);
+    const filter = filterOf(options, identity === undefined ? [] : [identity]);
+    const plan = await fetchPlan(api, filter, { allowRemoval: options.allowRemoval });
+    if (identity !== undefined && plan.nodes.length === 0) {
+      const hint = (await suggestName(connection, identity)) || `; "slipway why" shows a node's state`;
+      throw new CommandError(`no confirmed node matches ${identity}${hint}`, {
+        exitCode: exitCodes.notFound,
+      });
+    }
+    await warnOfUnusedExclusions(connection, filter.exclude, terminal);
+    if (plan.revisionChanged)
+      terminal.err('warning: the profiles changed during the plan, so it mixes revisions; run it again\n');
+    if (options.json) return await printDocument(plan, terminal);
+    const flags = options.allowRemoval && plan.updatesEnabled ? ['--allow-removal'] : [];
+    const isPartial = identity !== undefined || hasFilter(options);
+    const layout = {
+      full: options.full === true,
+      selection: selectionOf(identity, options).concat(flags),
+      failedElsewhere: isPartial ? await failedElsewhere(api, plan) : [],
+    };
+    terminal.out(`${planLines(plan, layout, viewOf(terminal)).join('\n')}\n`);
+  });
+}
+
+function printDocument(plan: Plan, terminal: Terminal): Promise<void> {
   if (plan.profilesProblem !== '')
     terminal.err(
       `warning: the profiles are invalid, so the plan uses the previous ones: ${printable(plan.profilesProblem)}\n`,
     );
-  if (plan.revisionChanged)
-    terminal.err('warning: the profiles changed during the plan, so it mixes revisions; run it again\n');
-  if (options.json)
-    return printJson('slipway.provisioner.v1.PlanNodesResponse', PlanNodesResponse, plan, terminal);
-  const flags = options.allowRemoval && plan.updatesEnabled ? ['--allow-removal'] : [];
-  const layout = { full: options.full === true, selection: selectionOf(identity, options).concat(flags) };
-  terminal.out(`${planLines(plan, layout, viewOf(terminal)).join('\n')}\n`);
+  return printJson('slipway.provisioner.v1.PlanNodesResponse', PlanNodesResponse, plan, terminal);
 }
 
 /** Returns the arguments that select the same site and nodes in another command. */
 function selectionOf(identity: string | undefined, options: Options): string[] {
   const flag = (name: string, value: string | undefined) => (value === undefined ? [] : [`--${name}`, value]);
-  const states = options.state?.map((state) => enumName(NodeState, state).toLowerCase().replaceAll('_', '-'));
-  const { expiresWithin } = options;
-  const filters = [
-    ...flag('state', states?.join()),
-    ...flag('reason', options.reason?.join()),
-    ...flag('match', options.match),
-    ...flag('expires-within', expiresWithin === undefined ? undefined : formatDuration(expiresWithin)),
-    ...Object.entries(options.label ?? {}).flatMap(([name, value]) => flag('label', `${name}=${value}`)),
-  ];
+  const filters = filterWords(options);
   return [
     ...(identity === undefined && filters.length === 0 ? ['--all'] : filters.concat(identity ?? [])),
     ...flag('context', options.context),

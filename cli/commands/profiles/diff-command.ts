@@ -2,6 +2,7 @@
 
 import { stat } from 'node:fs/promises';
 import { type Command, Option } from 'commander';
+import { ignoredFields } from '../../../client/ignored-filter.js';
 import { pageSize, pagesOf } from '../../../client/pages.js';
 import { SettingsError } from '../../../client/settings-error.js';
 import type { ProfileSet } from '../../../services/provisioner/offline/profiles.js';
@@ -18,7 +19,8 @@ import { printable } from '../../../shared/telemetry/printable.js';
 import { CommandError, exitCodes, UsageError } from '../../command-error.js';
 import { withFleet } from '../../connection/connect.js';
 import { addConnectionOptions, type ConnectionOptions, flagOf } from '../../connection/options.js';
-import { addFilterOptions, type FilterOptions, filterOf } from '../../options/node-filter.js';
+import { checked } from '../../connection/records.js';
+import { addFilterOptions, type FilterOptions, filterNames, filterOf } from '../../options/node-filter.js';
 import { jsonDocument } from '../../presentation/json/print.js';
 import { defaultProfilesFile, profileFilesAt } from '../../site/profiles.js';
 import type { Terminal } from '../../terminal.js';
@@ -26,7 +28,7 @@ import { compareNodes, type DiffInput, type DiffReport, reportText } from './dif
 import { filesAtRevision } from './git-revision.js';
 import { addNodeOptions, identityOf, type NodeOptions, readNodeValues } from './node-options.js';
 
-interface Options extends ConnectionOptions, FilterOptions, NodeOptions {
+interface Options extends ConnectionOptions, Omit<FilterOptions, 'label'>, NodeOptions {
   readonly rows?: true;
   readonly node?: readonly string[];
   readonly json?: true;
@@ -34,7 +36,9 @@ interface Options extends ConnectionOptions, FilterOptions, NodeOptions {
 
 type Sets = readonly [old: ProfileSet, next: ProfileSet];
 
-const fleetFlags = ['state', 'reason', 'expiresWithin', 'provisioner', 'context'] as const;
+/** The other filters need no service. */
+const fleetFilters = filterNames.filter((name) => name !== 'match' && name !== 'exclude' && name !== 'label');
+const fleetFlags = [...fleetFilters, 'provisioner', 'context'] as const;
 const nodeFlags = ['fact', 'facts', 'labels', 'extension', 'extensions', 'tpm', 'tpmCertified'] as const;
 
 export function defineDiff(command: Command, fileHelp: string, terminal: Terminal): void {
@@ -102,9 +106,9 @@ async function compareFleet(
     return await withFleet(options, terminal, ({ call }) => {
       const pages = pagesOf((pageToken) => call(inspection.listProfileInputs, { ...request, pageToken }));
       async function* inputs() {
-        for await (const { nodes } of pages) {
+        for await (const page of pages) {
           mayFallBack = false;
-          yield* nodes.map(toInput);
+          yield* checked(request.filter, page, ignoredFields).nodes.map(toInput);
         }
       }
       return compareNodes(...sets, inputs());
@@ -141,7 +145,8 @@ async function compareLocally(sets: Sets, options: Options, terminal: Terminal):
   if (names.length === 0) throw new UsageError('the profiles have no data rows to compare; pass --node NAME');
   const values = await readNodeValues(options, terminal);
   const glob = options.match?.toLowerCase() ?? '*';
-  const selected = [...new Set(names)].filter((name) => matchesGlob(glob, name)).sort();
+  const isExcluded = (name: string) => options.exclude?.some((each) => matchesGlob(each.toLowerCase(), name));
+  const selected = [...new Set(names)].filter((name) => matchesGlob(glob, name) && !isExcluded(name)).sort();
   const inputs = selected.map((identity) => ({ identity, ...values }));
   return await compareNodes(...sets, inputs);
 }

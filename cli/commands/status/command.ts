@@ -1,12 +1,18 @@
 // The `slipway status` command.
 
 import type { Command } from 'commander';
-import { FleetServiceService } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
+import {
+  FleetServiceService,
+  GetFleetHealthResponse,
+} from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
 import {
   InspectionServiceService,
   ListNodeProblemsResponse,
 } from '../../../shared/gen/slipway/provisioner/v1/inspection.js';
-import { GetStatusResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
+import {
+  GetStatusResponse,
+  type ProvisionerServiceService,
+} from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import {
   ListRolloutsResponse,
   RolloutServiceService,
@@ -16,61 +22,92 @@ import {
   WebhookServiceService,
 } from '../../../shared/gen/slipway/provisioner/v1/webhooks.js';
 import { CommandError } from '../../command-error.js';
-import { withProvisioner } from '../../connection/connect.js';
+import { type Connection, withProvisioner } from '../../connection/connect.js';
 import { extra, extraTimeoutMs } from '../../connection/extra.js';
 import { addConnectionOptions, type ConnectionOptions } from '../../connection/options.js';
-import { shownNames } from '../../presentation/describe/attention.js';
 import { jsonDocument } from '../../presentation/json/print.js';
-import { type Extra, needingAttention } from '../../presentation/status/extras.js';
-import { statusLines } from '../../presentation/status/lines.js';
+import { type Extra, listed, needingAttention } from '../../presentation/status/extras.js';
+import { type StatusExtras, statusLines } from '../../presentation/status/lines.js';
 import { viewOf } from '../../presentation/text/view.js';
 import type { Terminal } from '../../terminal.js';
 
+interface Options extends ConnectionOptions {
+  readonly verbose?: true;
+  readonly json?: true;
+}
+
+type Provisioner = Connection<ProvisionerServiceService>;
+
+const namesPerProblem = 3;
+
 export function defineStatus(command: Command, terminal: Terminal): void {
-  command.option('--json', 'print JSON');
-  addConnectionOptions(command, 'provisioner').action(
-    async (options: ConnectionOptions & { json?: true }) => {
-      const [status, webhooks, problems, rollouts, totals] = await withProvisioner(
-        options,
-        terminal,
-        async ({ client, call }) => {
-          const status = await call(client.getStatus, {});
-          return Promise.all([
-            status,
-            extra(call(WebhookServiceService.listWebhooks, {}, extraTimeoutMs)),
-            extra(call(InspectionServiceService.listNodeProblems, { limit: shownNames }, extraTimeoutMs)),
-            extra(call(RolloutServiceService.listRollouts, {}, extraTimeoutMs).then(needingAttention)),
-            options.json
-              ? undefined
-              : extra(call(FleetServiceService.getFleetTotals, { filter: undefined }, extraTimeoutMs)),
-          ]);
-        },
+  command
+    .option('-v, --verbose', 'also show the queue, the rates and every service')
+    .option('--json', 'print JSON');
+  addConnectionOptions(command, 'provisioner').action((options: Options) =>
+    withProvisioner(options, terminal, async (provisioner) => {
+      const status = await provisioner.call(provisioner.client.getStatus, {});
+      if (options.json) return await printDocument(provisioner, status, terminal);
+      const lines = statusLines(
+        status,
+        viewOf(terminal),
+        await extrasOf(provisioner, options),
+        options.verbose,
       );
-      if (options.json === undefined)
-        return terminal.out(
-          `${statusLines(status, viewOf(terminal), { webhooks, problems, rollouts, totals }).join('\n')}\n`,
-        );
-      const { toDocument } = await import('../../presentation/json/document.js');
-      const hooks = nonEmpty('webhooks', webhooks, terminal);
-      const nodes = nonEmpty("nodes' problems", problems, terminal);
-      const listed = nonEmpty('rollouts', rollouts, terminal);
-      terminal.out(
-        jsonDocument({
-          ...toDocument('slipway.provisioner.v1.GetStatusResponse', GetStatusResponse, status),
-          ...(hooks &&
-            toDocument('slipway.provisioner.v1.ListWebhooksResponse', ListWebhooksResponse, hooks)),
-          ...(nodes && {
-            nodeProblems: toDocument(
-              'slipway.provisioner.v1.ListNodeProblemsResponse',
-              ListNodeProblemsResponse,
-              nodes,
-            ),
-          }),
-          ...(listed &&
-            toDocument('slipway.provisioner.v1.ListRolloutsResponse', ListRolloutsResponse, listed)),
-        }),
-      );
-    },
+      terminal.out(`${lines.join('\n')}\n`);
+    }),
+  );
+}
+
+async function extrasOf({ call }: Provisioner, { verbose }: Pick<Options, 'verbose'>): Promise<StatusExtras> {
+  const everyNode = { filter: undefined };
+  const [webhooks, health, rollouts, totals] = await Promise.all([
+    extra(call(WebhookServiceService.listWebhooks, {}, extraTimeoutMs)),
+    extra(call(FleetServiceService.getFleetHealth, everyNode)),
+    extra(call(RolloutServiceService.listRollouts, {}, extraTimeoutMs)),
+    verbose ? extra(call(FleetServiceService.getFleetTotals, everyNode, extraTimeoutMs)) : undefined,
+  ]);
+  return { webhooks, health, rollouts, totals };
+}
+
+async function printDocument(
+  provisioner: Provisioner,
+  status: GetStatusResponse,
+  terminal: Terminal,
+): Promise<void> {
+  const [extras, problems] = await Promise.all([
+    extrasOf(provisioner, {}),
+    extra(
+      provisioner.call(InspectionServiceService.listNodeProblems, { limit: namesPerProblem }, extraTimeoutMs),
+    ),
+  ]);
+  const { toDocument } = await import('../../presentation/json/document.js');
+  const allRollouts = listed(extras.rollouts);
+  const hooks = nonEmpty('webhooks', extras.webhooks, terminal);
+  const nodes = nonEmpty("nodes' problems", problems, terminal);
+  const health = nonEmpty("nodes' findings", extras.health, terminal);
+  const rollouts = nonEmpty(
+    'rollouts',
+    allRollouts ? needingAttention(allRollouts) : extras.rollouts,
+    terminal,
+  );
+  terminal.out(
+    jsonDocument({
+      ...toDocument('slipway.provisioner.v1.GetStatusResponse', GetStatusResponse, status),
+      ...(hooks && toDocument('slipway.provisioner.v1.ListWebhooksResponse', ListWebhooksResponse, hooks)),
+      ...(nodes && {
+        nodeProblems: toDocument(
+          'slipway.provisioner.v1.ListNodeProblemsResponse',
+          ListNodeProblemsResponse,
+          nodes,
+        ),
+      }),
+      ...(health && {
+        health: toDocument('slipway.provisioner.v1.GetFleetHealthResponse', GetFleetHealthResponse, health),
+      }),
+      ...(rollouts &&
+        toDocument('slipway.provisioner.v1.ListRolloutsResponse', ListRolloutsResponse, rollouts)),
+    }),
   );
 }
 

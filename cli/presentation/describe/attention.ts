@@ -3,21 +3,7 @@
 import { type Rollout, RolloutState } from '../../../shared/gen/slipway/provisioner/v1/rollouts.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 
-/** Each title continues a count of nodes. */
-export const problemTitles: Readonly<Record<string, readonly [title: string, tone: 'bad' | 'warning']>> = {
-  ROLLBACK_FAILED: ['could not roll back an update, so the workload may be down', 'bad'],
-  CREDENTIALS_EXPIRED: ['with expired credentials', 'bad'],
-  CREDENTIALS_UNUSABLE: ['with an unusable credential', 'bad'],
-  CLONE_RUNNING: ['with a running clone', 'bad'],
-  UPDATE_FAILED: ['failed an update or a renewal', 'bad'],
-  PROFILE_LOST: ['no longer matched by a profile', 'bad'],
-  OUTDATED: ['outdated', 'warning'],
-  CONDITION_UNKNOWN: ['in an unknown condition', 'warning'],
-  CREDENTIALS_EXPIRING: ['with credentials near expiry', 'warning'],
-  NOT_CHECKING_IN: ['stopped checking in', 'warning'],
-};
-
-export const shownNames = 3;
+const shownNames = 3;
 
 export const failedProfile = {
   title: 'New machines still receive the failed profile.',

@@ -1,4 +1,4 @@
-// Counts the failing nodes in the same way for the commands and the dashboard.
+// Explains the counts of provisioning failures in the same way for the commands and the dashboard.
 
 import { type GetFleetTotalsResponse, NodeState } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
 
@@ -11,16 +11,6 @@ const listFormat = new Intl.ListFormat('en-GB');
 /** A retirement and a refusal have reasons too, but are the site's own decisions. */
 export function isFailure(reason: string): boolean {
   return reason !== retired && reason !== refused;
-}
-
-/** Returns the reasons and the number of the nodes that are failed or being retried, with their {@link reasonsNote}. */
-export function failingNodes(totals: GetFleetTotalsResponse): {
-  readonly reasons: GetFleetTotalsResponse['reasons'];
-  readonly total: number;
-  readonly note: string;
-} {
-  const reasons = totals.reasons.filter(({ reason }) => isFailure(reason));
-  return { reasons, total: sum(reasons), note: reasonsNote({ ...totals, reasons }) };
 }
 
 /**

@@ -16,8 +16,8 @@ import { count } from '../../../shared/text.js';
 import { enumName } from '../text/enum-name.js';
 import type { Style } from '../text/style.js';
 
-const conditions: Partial<Record<NodeCondition, { text: string; style: Style }>> = {
-  [NodeCondition.CURRENT]: { text: 'current', style: 'good' },
+const conditions: Partial<Record<NodeCondition, { text: string; style: Style | undefined }>> = {
+  [NodeCondition.CURRENT]: { text: 'current', style: undefined },
   [NodeCondition.OUTDATED]: { text: 'outdated', style: 'busy' },
   [NodeCondition.MODIFIED]: { text: 'modified locally', style: 'busy' },
 };
@@ -49,13 +49,6 @@ export function describeFaults({ installation }: NodeRecord): string {
     .filter((each) => describeFault(each) !== '')
     .map((each) => `${credentialName(each.kind, each.name)}: ${describeFault(each)}`)
     .join('; ');
-}
-
-/** Returns a table's mark for a credential that needs attention, or an empty string. Expiry has its own column. */
-export function credentialMark({ installation }: NodeRecord): string {
-  const credentials = installation?.credentials ?? [];
-  if (credentials.some(({ fault }) => fault !== '' && fault !== 'EXPIRED')) return 'bad credential';
-  return credentials.some(({ renewalFailure }) => renewalFailure !== '') ? 'renewal failed' : '';
 }
 
 /** Returns the edited paths, followed by the number that the node did not list. */

@@ -7,7 +7,9 @@ import {
   RolloutResult,
   RolloutState,
 } from '../../../shared/gen/slipway/provisioner/v1/rollouts.js';
+import { printable } from '../../../shared/telemetry/printable.js';
 import { enumName } from '../text/enum-name.js';
+import { sentence } from '../text/sentence.js';
 
 /** By command. `done` completes "N nodes were ...". */
 export const operations = {
@@ -47,4 +49,9 @@ export function totalsOf(rollout: Rollout): string {
     untouched,
   }).filter(([, nodes]) => nodes > 0);
   return [`${succeeded} ${done}`, ...others.map(([word, nodes]) => `${nodes} ${word}`)].join(', ');
+}
+
+/** Returns a sentence about what the rollout waits for, or an empty string. */
+export function describeWaiting({ waitingFor }: Rollout): string {
+  return waitingFor === undefined ? '' : sentence(`It waits for ${printable(waitingFor)}`);
 }

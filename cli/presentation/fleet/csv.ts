@@ -1,5 +1,6 @@
 // Formats node records as CSV (RFC 4180) that is safe to open in a spreadsheet and to print on a terminal.
 
+import { NodeHealth } from '../../../shared/gen/slipway/provisioner/v1/findings.js';
 import {
   NodeCondition,
   type NodeRecord,
@@ -7,6 +8,7 @@ import {
 } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { UpdateState } from '../../../shared/gen/slipway/provisioner/v1/host.js';
 import { printable } from '../../../shared/telemetry/printable.js';
+import { codesOf } from '../describe/findings.js';
 import { describeFaults } from '../describe/installation.js';
 import { enumName } from '../text/enum-name.js';
 
@@ -42,6 +44,8 @@ const columns: Readonly<Record<string, (record: NodeRecord) => Value>> = {
   modified_count: ({ installation }) => (installation?.reported ? installation.modifiedCount : undefined),
   credential_problems: describeFaults,
   clone_seen_at: ({ clone }) => clone?.seenAt,
+  health: ({ health }) => enumName(NodeHealth, health),
+  findings: (record) => codesOf(record).join(', '),
 };
 
 /**

@@ -1,11 +1,11 @@
 import { expect, it } from 'vitest';
+import { NodeHealth } from '../../../shared/gen/slipway/provisioner/v1/findings.js';
 import {
   GetFleetTotalsResponse,
   NodeCondition,
   NodeRecord,
   NodeState,
 } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
-import { UpdateState } from '../../../shared/gen/slipway/provisioner/v1/host.js';
 import { fromNoon, plainView } from '../../../test/support/views.js';
 import { RecordTable, totalsLines } from './lines.js';
 
@@ -18,7 +18,11 @@ function linesFor(failed: number): string[] {
     { reason: 'UNREACHABLE', count: 21 },
     { reason: 'HELPER_EXIT', count: 7 },
   ];
-  return totalsLines(GetFleetTotalsResponse.fromPartial({ total: 28, states, reasons }), plainView);
+  return totalsLines(
+    GetFleetTotalsResponse.fromPartial({ total: 28, states, reasons }),
+    undefined,
+    plainView,
+  );
 }
 
 it('explains the counts by reason only if they exceed the failed nodes', () => {
@@ -38,7 +42,7 @@ it('accounts for refused and retired nodes apart from the failing ones', () => {
       { reason: 'NODE_REFUSED', count: 3 },
     ],
   });
-  expect(totalsLines(totals, plainView).at(-1)).toBe(
+  expect(totalsLines(totals, undefined, plainView).at(-1)).toBe(
     '  (9 failed, 2 refused, 1 being retried after a refusal and 4 retired)',
   );
 });
@@ -56,7 +60,10 @@ const enrolled = {
   credentialExpiresAt: fromNoon(2_000_000),
   lastSeenAt: fromNoon(-250),
 };
-const failure = { state: UpdateState.FAILED, since: fromNoon(-9), reason: 'HELPER_EXIT', message: 'no rack' };
+const failing = (...codes: string[]) => ({
+  health: NodeHealth.FAILING,
+  findings: codes.map((code) => ({ code, details: 'no rack' })),
+});
 
 function tableOf(records: Parameters<typeof NodeRecord.create>[0][], columns?: number): string[] {
   return new RecordTable({ ...plainView, columns }).lines(records.map((each) => NodeRecord.create(each)));
@@ -71,44 +78,35 @@ it('shows expiry, check-ins and profiles only if a node has them', () => {
   ]);
 });
 
-it('shows a failed update and a failed renewal', () => {
-  const [, ...rows] = tableOf([
-    { ...confirmed, update: failure },
-    { ...confirmed, renewal: failure },
+it("shows the health, each finding's code once, and the details of the first", () => {
+  const [, row] = tableOf([
+    { ...confirmed, ...failing('UPDATE_FAILED', 'RENEWAL_FAILED', 'RENEWAL_FAILED') },
   ]);
-  expect(rows.map((row) => row.split(/ {2,}/).slice(3))).toEqual([
-    ['update failed', 'HELPER_EXIT; no rack'],
-    ['renewal failed', 'HELPER_EXIT; no rack'],
+  expect(row?.split(/ {2,}/).slice(1)).toEqual([
+    'failing',
+    'confirmed',
+    '34 d 17 h',
+    'UPDATE_FAILED,RENEWAL_FAILED',
+    'no rack',
   ]);
 });
 
-it('fits 80 columns and keeps failures and expiry if every column has a value', () => {
+it('fits 80 columns and keeps findings and expiry if every column has a value', () => {
   const failed = { ...enrolled, state: NodeState.FAILED, consecutiveFailures: 3, nextRetryAt: fromNoon(50) };
-  const lines = tableOf([{ ...enrolled, renewal: failure }, failed], 80);
-  expect(lines[1]).toMatch(/renewal failed +23 d$/);
-  expect(lines.filter((line) => line.length > 80)).toEqual([]);
-});
-
-it('shows the condition, and marks clones and credentials within 80 columns', () => {
+  const installation = { condition: NodeCondition.OUTDATED };
   const lines = tableOf(
-    [
-      {
-        ...enrolled,
-        installation: { condition: NodeCondition.OUTDATED, credentials: [{ fault: 'MISSING' }] },
-      },
-      {
-        ...enrolled,
-        installation: { condition: NodeCondition.CURRENT, credentials: [{ renewalFailure: 'X' }] },
-      },
-      { ...enrolled, installation: { condition: NodeCondition.MODIFIED }, clone: {} },
-    ],
+    [{ ...enrolled, installation, ...failing('RENEWAL_FAILED', 'OUTDATED') }, failed],
     80,
   );
-  expect(lines.join()).toMatch(/outdated +bad credential.*current +renewal failed.*modified.* cloned/);
+  expect(lines[1]).toMatch(/failing +confirmed .*RENEWAL_FAILED \+1 +23 d$/);
   expect(lines.filter((line) => line.length > 80)).toEqual([]);
 });
 
-it('marks a failed rollback after a later update has changed nothing', () => {
-  const record = { ...enrolled, update: { state: UpdateState.UNCHANGED }, rollbackFailedAt: new Date(0) };
-  expect(tableOf([record], 80).join()).toContain('rollback failed');
+it('colours only a well node green', () => {
+  const installation = { condition: NodeCondition.CURRENT };
+  const records = [{ health: NodeHealth.WELL }, failing('CLONE_RUNNING')].map((each) =>
+    NodeRecord.create({ ...enrolled, installation, ...each }),
+  );
+  const [, ...rows] = new RecordTable({ ...plainView, colour: true }).lines(records);
+  expect(rows.map((row) => row.includes('\u001b[32m'))).toEqual([true, false]);
 });

@@ -1,17 +1,18 @@
 // Formats the totals and the table of `slipway fleet`.
 
+import type { HealthCounts } from '../../../shared/gen/slipway/provisioner/v1/findings.js';
 import {
   type GetFleetTotalsResponse,
   type NodeRecord,
   NodeState,
-  type UpdateStatus,
 } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { UpdateState } from '../../../shared/gen/slipway/provisioner/v1/host.js';
-import { isWithdrawn } from '../../../shared/model/withdrawn-update.js';
+import { displayAddress } from '../../../shared/model/route.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { count } from '../../../shared/text.js';
-import { reasonsNote } from '../describe/failures.js';
-import { credentialMark, describeFaults, styledCondition } from '../describe/installation.js';
+import { reasonsNote, retired } from '../describe/failures.js';
+import { codesOf, healthCounts, healthOf, healthStyles } from '../describe/findings.js';
+import { describeFaults, styledCondition } from '../describe/installation.js';
 import { describeReason } from '../describe/reasons.js';
 import { enumName } from '../text/enum-name.js';
 import { colourise, plainText, type Style, type StyledText } from '../text/style.js';
@@ -20,23 +21,26 @@ import { formatDistance, formatRoughSpan } from '../text/time.js';
 import type { View } from '../text/view.js';
 import { truncate } from '../text/wrap.js';
 
+/** No state is green, because a confirmed node can have a problem. */
 const styles: Partial<Record<NodeState, Style>> = {
   [NodeState.RUNNING]: 'busy',
   [NodeState.AWAITING_CONFIRMATION]: 'busy',
-  [NodeState.CONFIRMED]: 'good',
   [NodeState.FAILED]: 'bad',
   [NodeState.REFUSED]: 'busy',
 };
 
 const columns: readonly Column[] = [
   { title: 'IDENTITY', noTruncate: true },
+  { title: 'HEALTH', noTruncate: true },
   { title: 'STATE', noTruncate: true },
   { title: 'SINCE', alignRight: true, optional: true },
-  { title: 'CONDITION' },
+  { title: 'CONDITION', optional: true },
+  { title: 'FINDINGS', noTruncate: true },
   { title: 'REASON', noTruncate: true },
   { title: 'FAILED', alignRight: true, optional: true },
   { title: 'RETRY IN', alignRight: true, optional: true },
   { title: 'EXPIRES', alignRight: true, noTruncate: true },
+  { title: 'UPDATED', alignRight: true, optional: true },
   { title: 'SEEN', alignRight: true, optional: true },
   { title: 'PROFILE', optional: true },
   { title: 'ADDRESS', optional: true },
@@ -49,28 +53,46 @@ export function nodeStateName(state: NodeState): string {
   return enumName(NodeState, state).toLowerCase().replaceAll('_', ' ');
 }
 
-export function styledNodeState(state: NodeState): {
+/** A retired node has the state SHUT_DOWN, although its machine may still run. */
+export function styledNodeState({ state, reason }: Pick<NodeRecord, 'state' | 'reason'>): {
   readonly text: string;
   readonly style: Style | undefined;
 } {
-  return { text: nodeStateName(state), style: styles[state] };
+  return { text: reason === retired ? 'retired' : nodeStateName(state), style: styles[state] };
+}
+
+type StateTotals = Pick<GetFleetTotalsResponse, 'total' | 'states'> &
+  Partial<Pick<GetFleetTotalsResponse, 'reasons'>>;
+
+/** Returns, for example, `10 confirmed, 2 failed`. */
+function stateCounts({ states, reasons = [] }: StateTotals, view: View): string {
+  const retiredNodes = reasons.find(({ reason }) => reason === retired)?.count ?? 0;
+  const parts = states.map(({ state, count: nodes }) => ({
+    ...styledNodeState({ state, reason: '' }),
+    nodes: state === NodeState.SHUT_DOWN ? nodes - retiredNodes : nodes,
+  }));
+  return [...parts, { text: 'retired', style: undefined, nodes: retiredNodes }]
+    .filter(({ nodes }) => nodes > 0)
+    .map(({ text, style, nodes }) => colourise({ text: `${nodes} ${text}`, style }, view))
+    .join(', ');
 }
 
 /** Returns a line such as `12 nodes: 10 confirmed, 2 failed`. */
-export function totalsLine(
-  { total, states }: Pick<GetFleetTotalsResponse, 'total' | 'states'>,
-  view: View,
-): string {
-  const parts = states
-    .filter((entry) => entry.count > 0)
-    .map(({ state, count: nodes }) =>
-      colourise({ text: `${nodes} ${nodeStateName(state)}`, style: styles[state] }, view),
-    );
-  return `${count(total, 'node')}${total === 0 ? '' : `: ${parts.join(', ')}`}`;
+export function totalsLine(totals: StateTotals, view: View): string {
+  return `${count(totals.total, 'node')}${totals.total === 0 ? '' : `: ${stateCounts(totals, view)}`}`;
 }
 
-/** Returns the totals by state, then one line for each failure reason. */
-export function totalsLines(totals: GetFleetTotalsResponse, view: View): string[] {
+/** Like {@link totalsLine}, followed by the nodes' health if it is known. */
+export function summaryLine(totals: StateTotals, health: HealthCounts | undefined, view: View): string {
+  return totalsLine(totals, view) + (health?.total ? `; ${healthCounts(health, view)}` : '');
+}
+
+/** Returns the {@link summaryLine}, then one line for each failure reason. */
+export function totalsLines(
+  totals: GetFleetTotalsResponse,
+  health: HealthCounts | undefined,
+  view: View,
+): string[] {
   const countWidth = String(totals.reasons[0]?.count ?? '').length;
   const reasonWidth = Math.max(0, ...totals.reasons.map(({ reason }) => printable(reason).length));
   const reasons = totals.reasons.map(({ reason, count: nodes }) => {
@@ -78,7 +100,7 @@ export function totalsLines(totals: GetFleetTotalsResponse, view: View): string[
     return truncate(line.trimEnd(), view.columns ?? line.length);
   });
   const note = reasonsNote(totals);
-  return [totalsLine(totals, view), ...reasons, ...(note === '' ? [] : [`  (${note})`])];
+  return [summaryLine(totals, health, view), ...reasons, ...(note === '' ? [] : [`  (${note})`])];
 }
 
 /** Formats a table page by page, so that the first rows appear at once. A column widens if a later page needs it. */
@@ -113,55 +135,50 @@ export function shortMessage({ message }: Pick<NodeRecord, 'message'>): string {
 }
 
 function rowOf(record: NodeRecord, view: View): StyledText[] {
-  const { state, nextRetryAt, consecutiveFailures, lastSeenAt, profile, revision = '' } = record;
-  const [failed, failure] = failedUpdate(record) ?? [];
-  const marks = [
-    record.clone && 'cloned',
-    record.rollbackFailedAt ? 'rollback failed' : credentialMark(record) || failed,
-  ];
+  const { nextRetryAt, consecutiveFailures, lastSeenAt, update, profile, revision = '' } = record;
+  const health = healthOf(record);
+  const style = health && healthStyles[health];
   const isRetryAhead = nextRetryAt !== undefined && nextRetryAt.getTime() > view.now;
-  const returned =
-    record.unexpectedReturnAt &&
-    `returned unrequested ${formatDistance(record.unexpectedReturnAt, view)} ago`;
+  const age = (date: Date | undefined) =>
+    date === undefined ? '' : formatRoughSpan(view.now - date.getTime());
   return [
     printable(record.identity),
-    styledNodeState(state),
+    { text: health ?? '', style },
+    styledNodeState(record),
     formatDistance(record.stateSince, view),
     styledCondition(record),
-    printable(record.reason) || { text: marks.filter(Boolean).join(', '), style: 'bad' },
+    { text: findingsCell(record, view), style: health === 'well' ? undefined : style },
+    printable(record.reason),
     consecutiveFailures === 0 ? '' : String(consecutiveFailures),
     isRetryAhead ? formatDistance(nextRetryAt, view) : '',
     expiryCell(record, view),
-    lastSeenAt === undefined ? '' : formatRoughSpan(view.now - lastSeenAt.getTime()),
+    update?.state === UpdateState.CONFIRMED ? age(update.since) : '',
+    age(lastSeenAt),
     profile ? printable(`${profile}@${revision.replaceAll(/(\w{8})\w+/g, '$1')}`) : '',
-    printable(record.address),
+    printable(displayAddress(record.address)),
     printable(record.version),
-    {
-      text: [
-        returned,
-        describeFaults(record),
-        failure && printable(failure.reason),
-        shortMessage(failure ?? record),
-      ]
-        .filter(Boolean)
-        .join('; '),
-      style: 'quiet',
-    },
+    { text: messageCell(record, view), style: 'quiet' },
   ];
+}
+
+/** A terminal has room for one code, such as `UPDATE_FAILED +1`. */
+function findingsCell(record: NodeRecord, view: View): string {
+  const codes = codesOf(record);
+  if (view.columns === undefined || codes.length < 2) return codes.join(',');
+  return `${codes[0]} +${codes.length - 1}`;
+}
+
+function messageCell(record: NodeRecord, view: View): string {
+  const { unexpectedReturnAt: returnedAt, message, findings } = record;
+  const returned = returnedAt ? `returned unrequested ${formatDistance(returnedAt, view)} ago` : '';
+  const details = shortMessage({ message: message || (findings[0]?.details ?? '') });
+  return [returned, describeFaults(record), details].filter(Boolean).join('; ');
 }
 
 function expiryCell({ credentialExpiresAt }: NodeRecord, view: View): StyledText {
   if (credentialExpiresAt === undefined) return '';
   const leftMs = credentialExpiresAt.getTime() - view.now;
   return leftMs > 0 ? formatRoughSpan(leftMs) : { text: 'expired', style: 'bad' };
-}
-
-function failedUpdate({ state, update, renewal }: NodeRecord): [label: string, UpdateStatus] | undefined {
-  if (state !== NodeState.CONFIRMED) return undefined;
-  if (update?.state === UpdateState.FAILED && !isWithdrawn(update.reason)) return ['update failed', update];
-  return renewal?.state === UpdateState.FAILED && !isWithdrawn(renewal.reason)
-    ? ['renewal failed', renewal]
-    : undefined;
 }
 
 function longer(a: StyledText, b: StyledText): StyledText {

@@ -61,7 +61,7 @@ export function refusalSummaryLines(summary: RefusalSummary | undefined, view: V
   return [
     ...reasons.map(({ reason, nodes, lastAt }) => ({
       text: `${count(nodes, 'node')}: ${printable(reason)}, last ${formatDistance(lastAt, view)} ago`,
-      style: 'bad' as const,
+      style: 'busy' as const,
     })),
     ...unavailable.map((why) => `not counted: ${printable(why)}`),
     'refused access in the last hour; run "slipway nodes --refused"',
@@ -77,15 +77,19 @@ export function hostRefusalLines(response: GetHostResponse, view: View): string[
   ]);
 }
 
-/** Describes each of a host's refusals, except those that a later sighting has made obsolete. */
+/** Describes each of a host's refusals, except those that a later sighting has made obsolete, or that a finding covers. */
 export function describeHostRefusals(
-  { host, refusals, binding }: GetHostResponse,
+  { host, refusals, binding, record }: GetHostResponse,
   view: View,
 ): { readonly heading: string; readonly details: readonly string[] }[] {
   const sightedAt = host?.lastSightedAt?.getTime() ?? 0;
   const isUnresolved = ({ reason, nodeKey }: Refusal) =>
     lastingReasons.has(reason) && nodeKey !== binding?.nodeKey;
+  // A finding about the machine has its key in the command that approves it.
+  const isInFinding = ({ nodeKey }: Refusal) =>
+    nodeKey !== undefined && record?.findings.some(({ advice }) => advice.includes(nodeKey));
   return (refusals?.refusals ?? [])
+    .filter((each) => !isInFinding(each))
     .filter((each) => (each.lastAt?.getTime() ?? 0) >= sightedAt || isUnresolved(each))
     .map((each) => {
       const when = `${count(each.count, 'time')}, last ${formatTime(each.lastAt, view)}`;

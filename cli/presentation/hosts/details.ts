@@ -8,9 +8,10 @@ import {
   Host,
   type Run,
 } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { routeOf } from '../../../shared/model/route.js';
+import { displayAddress, routeOf } from '../../../shared/model/route.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { count } from '../../../shared/text.js';
+import { describeFindings, healthOf, healthStyles } from '../describe/findings.js';
 import { describeRunMessage, outcomeName, styledRunStatus } from '../describe/outcomes.js';
 import { styledState } from '../describe/states.js';
 import { describeWaitCause } from '../describe/wait-causes.js';
@@ -26,16 +27,18 @@ import type { View } from '../text/view.js';
 import { describeActivationFailure } from './activation-failure.js';
 import { positionOrStep } from './rows.js';
 import { wasTakenOver } from './run-history.js';
-import { describeProblems, upkeepFields } from './upkeep.js';
+import { upkeepFields } from './upkeep.js';
 
 export function hostDetails(response: GetHostResponse, view: View): string[] {
   const { host, record, waits, runs, provisionerStartedAt } = response;
   const shown = host ?? Host.create();
+  const health = record && healthOf(record);
   const failure = describeActivationFailure(runs, view);
   return [
     colourise({ text: printable(shown.identity), style: 'title' }, view),
     ...formatFields(
       [
+        ['health', health === undefined ? '' : { text: health, style: healthStyles[health] }],
         ['state', record === undefined ? stateLine(shown, view) : recordLine(record, view)],
         [
           'scheduling',
@@ -48,17 +51,20 @@ export function hostDetails(response: GetHostResponse, view: View): string[] {
             [describeWaitCause(cause), formatTime(until, view)].filter(Boolean).join(', '),
           ),
         ],
-        ['address', printable(shown.address)],
+        ['address', printable(displayAddress(record?.address || shown.address))],
         ['route', shown.address === '' ? '' : routeOf(shown.address)],
         ['boot', printable(shown.bootId)],
         ['version', printable(shown.version)],
         ...upkeepFields(response, view),
         [
-          'problems',
-          describeProblems(response).flatMap(({ heading, details }): StyledText[] => [
-            { text: `${heading}:`, style: 'bad' },
-            ...details,
-          ]),
+          'findings',
+          describeFindings(record?.findings ?? [], view).flatMap(
+            ({ heading, style, details, advice }): StyledText[] => [
+              { text: heading, style },
+              ...details,
+              advice,
+            ],
+          ),
         ],
         ['node key', describeBinding(response.binding, view)],
         ['certificate', Buffer.from(shown.certificateSha256).toString('hex')],
@@ -92,7 +98,7 @@ function restartLine(startedAt: Date | undefined, view: View): string {
 }
 
 function recordLine(record: NodeRecord, view: View): StyledText {
-  const { text, style } = styledNodeState(record.state);
+  const { text, style } = styledNodeState(record);
   // The message of the last run has its own line.
   const cause = printable(record.reason) || (record.state === NodeState.DEFERRED ? '' : shortMessage(record));
   return { text: [text, formatSince(record.stateSince, view), cause].filter(Boolean).join(', '), style };

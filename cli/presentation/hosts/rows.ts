@@ -2,6 +2,7 @@
 
 import { HostState, Step } from '../../../shared/gen/slipway/provisioner/v1/host.js';
 import { Confirmation, type Host } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
+import { displayAddress } from '../../../shared/model/route.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { describeRunMessage, styledOutcome } from '../describe/outcomes.js';
 import { styledState } from '../describe/states.js';
@@ -36,7 +37,7 @@ export function hostRow(host: Host, view: View): StyledText[] {
     formatDistance(host.stateUntil, view),
     host.failuresInARow === 0 ? '' : String(host.failuresInARow),
     styledLastResult(host),
-    printable(host.address),
+    printable(displayAddress(host.address)),
     {
       text: describeRunMessage({ outcome: host.lastOutcome, message: host.lastMessage }),
       style: 'quiet',

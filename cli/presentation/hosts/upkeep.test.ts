@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { CredentialKind } from '../../../shared/gen/slipway/node/v1/installation.js';
+import { NodeHealth } from '../../../shared/gen/slipway/provisioner/v1/findings.js';
 import { NodeCondition, NodeState } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { HostState, UpdateState } from '../../../shared/gen/slipway/provisioner/v1/host.js';
 import { GetHostResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
@@ -21,24 +22,35 @@ const response = GetHostResponse.create({
     lastSeenAt: fromNoon(-30),
     update: { state: UpdateState.FAILED, since: fromNoon(-600), reason: 'ACTIVATION_FAILED', by: 'ops' },
     renewal: { state: UpdateState.CONFIRMED, since: fromNoon(-3_600) },
+    health: NodeHealth.FAILING,
+    findings: [
+      {
+        code: 'CREDENTIALS_EXPIRED',
+        cause: 'has expired credentials',
+        since: fromNoon(-60),
+        advice: 'Check the agent',
+      },
+      {
+        code: 'UPDATE_FAILED',
+        cause: 'had an update fail',
+        details: 'hook failed\n\u001b[2Jbad port',
+        advice: 'Fix it',
+      },
+    ],
   },
-  problems: [
-    { summary: 'has credentials that expired 1m ago', advice: 'Check the agent' },
-    { summary: 'had an update fail', message: 'hook failed\n\u001b[2Jbad port', advice: 'Fix it' },
-  ],
 });
 
-const facts = `profile      web, revision 0123456789abcdef
-credentials  expired 1 min ago, at 11:59:00
-last seen    30 s ago, at 11:59:30
-update       failed 10 min ago, at 11:50:00, ACTIVATION_FAILED, requested by ops
-renewal      confirmed 1 h ago, at 11:00:00`;
+const facts = `profile       web, revision 0123456789abcdef
+credentials   expired 1 min ago, at 11:59:00
+last seen     30 s ago, at 11:59:30
+last update   failed 10 min ago, at 11:50:00, ACTIVATION_FAILED, requested by ops
+last renewal  confirmed 1 h ago, at 11:00:00`;
 
-test('why leads with the problems, and escapes their messages', () => {
-  expect(whyLines(response, plainView).join('\n')).toBe(`n1 has credentials that expired 1m ago:
+test('why leads with the verdict and the findings, and escapes their details', () => {
+  expect(whyLines(response, plainView).join('\n')).toBe(`n1 is failing.
+CREDENTIALS_EXPIRED, since 11:59:00: it has expired credentials.
   What to do: Check the agent.
-
-It also had an update fail:
+UPDATE_FAILED: it had an update fail.
   hook failed
   \\u{1b}[2Jbad port
   What to do: Fix it.
@@ -51,19 +63,19 @@ ${facts}`);
 
 test('host and the dashboard show the same facts', () => {
   expect(hostDetails(response, plainView).join('\n')).toContain(facts);
-  const page = nodeDetails(
-    { response, record: response.record, advice: '', events: [], delivery: undefined },
-    plainView,
-  );
-  expect(page.waits[0]?.heading).toBe('n1 has credentials that expired 1m ago.');
+  const page = nodeDetails({ response, record: response.record, events: [], delivery: undefined }, plainView);
+  expect(page).toMatchObject({
+    verdict: 'n1 is failing.',
+    findings: [{ advice: 'What to do: Check the agent.' }, { advice: 'What to do: Fix it.' }],
+  });
   expect(
     [page.facts, page.configuration, page.credentials].map((card) => card.map(({ name }) => name)),
-  ).toEqual([['last seen'], ['profile', 'revision', 'update'], ['expiry', 'renewal']]);
+  ).toEqual([['last seen'], ['profile', 'revision', 'last update'], ['expiry', 'last renewal']]);
 });
 
 test('says that nothing renews the credentials of a node that is not enrolled', () => {
   expect(whyLines({ ...response, binding: undefined }, plainView).join('\n')).toMatch(
-    /nothing renews them.*slipway reprovision n1 does/,
+    /nothing renews them, because the node is not enrolled/,
   );
 });
 
@@ -77,12 +89,11 @@ test('shows the condition and each credential below the headline, and escapes th
   };
   const edited = GetHostResponse.create({
     ...response,
-    problems: [],
-    record: { ...response.record, installation },
+    record: { ...response.record, installation, findings: [] },
   });
   const text = whyLines(edited, plainView).join('\n');
   expect(text).toMatch(
-    /^n1 has been confirmed.*modified locally.*n1 --force.*\/a.*TLS certificate: expires in 1 min.*issuer CA/s,
+    /n1 has been confirmed.*modified locally.*\/a.*TLS certificate: expires in 1 min.*issuer CA/s,
   );
   expect(text).not.toContain('\u001b');
 });

@@ -1,7 +1,6 @@
-// Formats how current a node is: its profile, condition, credentials, check-ins, updates and problems.
+// Formats how current a node is: its profile, condition, credentials, check-ins and updates.
 
 import {
-  NodeCondition,
   type NodeCredential,
   type NodeRecord,
   NodeState,
@@ -17,7 +16,7 @@ import {
   updateResult,
 } from '../describe/installation.js';
 import type { Field } from '../text/fields.js';
-import { joinLines, printableLines } from '../text/multiline.js';
+import { joinLines } from '../text/multiline.js';
 import type { StyledText } from '../text/style.js';
 import { formatTime } from '../text/time.js';
 import type { View } from '../text/view.js';
@@ -25,14 +24,14 @@ import type { View } from '../text/view.js';
 /** Returns the fields that `why`, `host` and the dashboard share. */
 export function upkeepFields({ record, binding }: GetHostResponse, view: View): Field[] {
   if (record === undefined) return [];
-  const { identity, profile, revision = '', credentialExpiresAt: expiresAt } = record;
+  const { profile, revision = '', credentialExpiresAt: expiresAt } = record;
   const isExpired = expiresAt !== undefined && expiresAt.getTime() <= view.now;
   const expiry = `${isExpired ? 'expired' : 'expire'} ${formatTime(expiresAt, view)}`;
   // No name is bound while node_keys is off.
   const isEnrolled = Boolean(binding?.nodeKey);
   const caveat = isEnrolled
     ? 'as last delivered; no check-in is on record'
-    : `nothing renews them, because the node is not enrolled with a node key; slipway reprovision ${printable(identity)} does`;
+    : 'nothing renews them, because the node is not enrolled with a node key';
   const note = record.state === NodeState.CONFIRMED && !(isEnrolled && record.lastSeenAt) ? caveat : '';
   return [
     ['profile', profile ? printable(`${profile}, revision ${revision}`) : ''],
@@ -46,23 +45,18 @@ export function upkeepFields({ record, binding }: GetHostResponse, view: View): 
       (record.installation?.credentials ?? []).map((each) => credentialLine(each, view)),
     ],
     ['last seen', formatTime(record.lastSeenAt, view)],
-    ['update', updateLine(record.update, view)],
-    ['renewal', updateLine(record.renewal, view)],
+    ['last update', updateLine(record.update, view)],
+    ['last renewal', updateLine(record.renewal, view)],
   ];
 }
 
 function conditionFields(record: NodeRecord): Field[] {
-  const { identity, installation } = record;
+  const { installation } = record;
   if (installation === undefined) return [];
-  const { condition, message } = installation;
+  const { message } = installation;
   const { text, style } = styledCondition(record);
-  const advice =
-    condition === NodeCondition.MODIFIED
-      ? `slipway update ${identity} --force restores the delivered files`
-      : `review with slipway plan ${identity}, then run slipway update ${identity}`;
-  const summary = { text: message === '' ? text : `${text}: ${joinLines(message)}`, style };
   return [
-    ['condition', [summary, condition === NodeCondition.CURRENT ? '' : printable(advice)]],
+    ['condition', { text: message === '' ? text : `${text}: ${joinLines(message)}`, style }],
     ['modified', editedPaths(installation).join(', ')],
   ];
 }
@@ -81,23 +75,10 @@ function credentialLine(credential: NodeCredential, view: View): StyledText {
   };
 }
 
+/** This is history, so it has no colour. A finding shows whether a failure still matters. */
 function updateLine(update: UpdateStatus | undefined, view: View): StyledText {
   if (update === undefined) return '';
   const { since, reason, by } = update;
   const result = `${updateResult(update)} ${formatTime(since, view)}`;
-  return {
-    text: printable([result, reason, by && `requested by ${by}`].filter(Boolean).join(', ')),
-    style: updateResult(update) === 'failed' ? 'bad' : undefined,
-  };
-}
-
-/** Returns a heading without final punctuation for each problem, with every line of its message and the advice. */
-export function describeProblems({
-  host,
-  problems,
-}: GetHostResponse): { readonly heading: string; readonly details: readonly string[] }[] {
-  return problems.map(({ summary, message, advice }, index) => ({
-    heading: printable(`${index === 0 ? host?.identity : 'It also'} ${summary}`),
-    details: [...printableLines(message), `What to do: ${printable(advice)}.`],
-  }));
+  return printable([result, reason, by && `requested by ${by}`].filter(Boolean).join(', '));
 }

@@ -1,8 +1,11 @@
 // Groups the nodes of a plan that have the same changes or the same message.
 
+import type { Finding } from '../../../shared/gen/slipway/provisioner/v1/findings.js';
 import { type NodePlan, PlanResult } from '../../../shared/gen/slipway/provisioner/v1/plan.js';
 import { printable } from '../../../shared/telemetry/printable.js';
+import { examples } from '../describe/attention.js';
 import { editedPaths } from '../describe/installation.js';
+import { sentence } from '../text/sentence.js';
 import type { Style } from '../text/style.js';
 
 /** A node's result, with lost profiles and the local edits of unchanged nodes set apart. */
@@ -19,15 +22,59 @@ export function sectionOf({
   return result === PlanResult.UNCHANGED && modifiedCount > 0 ? 'MODIFIED' : result;
 }
 
-/** Names one node, because forcing a whole selection would replace the credentials of all its nodes. */
-export const restoreAdvice = 'To restore the files of a modified node, run: slipway update ID --force';
-
-/** Returns what an update does about the node's local edits, if it has any. */
+/** Returns a warning if the node's update would overwrite local edits. */
 export function editNotes(node: NodePlan): string[] {
-  if (sectionOf(node) === 'MODIFIED') return [restoreAdvice];
   const isSent = node.result === PlanResult.CHANGED || node.result === PlanResult.UNKNOWN;
   return isSent && node.modifiedPaths.length > 0 ? ['The update overwrites these local edits.'] : [];
 }
+
+/** Returns the provisioner's advice for a group of nodes with the same result, if it has any. */
+export function groupAdvice([first, ...others]: readonly NodePlan[]): string[] {
+  if (!first?.advice) return [];
+  const advice =
+    others.length > 0 ? first.advice : first.advice.replaceAll(/\bNAME\b/g, () => first.identity);
+  return [sentence(printable(advice))];
+}
+
+/** The nodes of a plan that have a finding with one code. */
+export interface PlanFinding {
+  /** That of the first node. */
+  readonly first: Finding;
+  readonly identities: string[];
+}
+
+/** Returns the findings that an operator should know before applying the plan. */
+export function planFindings(nodes: readonly NodePlan[]): PlanFinding[] {
+  const groups = new Map<string, PlanFinding>();
+  for (const { identity, findings } of nodes) {
+    for (const first of findings.filter(({ severity }) => severity !== 'INFO')) {
+      const group = groups.get(first.code) ?? { first, identities: [] };
+      groups.set(first.code, group);
+      if (group.identities.at(-1) !== identity) group.identities.push(identity);
+    }
+  }
+  return [...groups.values()];
+}
+
+/**
+ * Returns why the plan should not be applied as it is, or an empty string.
+ *
+ * @param failedElsewhere nodes outside the plan whose update of one of its profiles has failed
+ */
+export function planWarning(nodes: readonly NodePlan[], failedElsewhere: readonly string[]): string {
+  const names = (test: (node: NodePlan) => boolean) => nodes.filter(test).map(({ identity }) => identity);
+  const list = (identities: readonly string[]) => examples(identities, identities.length);
+  const repeated = names(({ repeatsFailure }) => repeatsFailure);
+  if (repeated.length > 0)
+    return `This change has already failed on ${list(repeated)}. Fix or revert it, and plan again. If the fault was in those nodes, repair them and update each by its name.`;
+  if (failedElsewhere.length > 0)
+    return `An update of the same profile has failed on ${list(failedElsewhere)}. See "slipway why ${printable(failedElsewhere[0] ?? '')}" before you go on.`;
+  const failing = names(({ selected, result }) => selected === true && failingResults.includes(result));
+  if (failing.length === 0) return '';
+  return `The update would fail on ${list(failing)}, which stops a rollout. Correct that first, or leave the nodes out with --exclude.`;
+}
+
+const failingResults: readonly PlanResult[] = [PlanResult.FAILED, PlanResult.DEFERRED];
 
 type PathChange = 'added' | 'changed' | 'removed' | 'restored' | 'left in place' | 'dropped' | 'refused';
 
@@ -84,8 +131,6 @@ export function isListed(node: NodePlan): boolean {
   return sectionOf(node) !== PlanResult.UNCHANGED || node.previousProfile !== undefined;
 }
 
-export const cloneAdvice = 'Two machines use each name, and an update reaches only one. See slipway why ID.';
-
 /** The results that a plan lists, in order. */
 export const sections: readonly (readonly [Section, string, Style])[] = [
   [PlanResult.CHANGED, 'would change', 'busy'],
@@ -95,27 +140,8 @@ export const sections: readonly (readonly [Section, string, Style])[] = [
   [PlanResult.DEFERRED, 'would be deferred', 'busy'],
   [PlanResult.UNKNOWN, 'unknown', 'title'],
   ['MODIFIED', 'modified locally', 'busy'],
-  [PlanResult.UNCHANGED, 'unchanged', 'good'],
+  [PlanResult.UNCHANGED, 'unchanged', 'quiet'],
 ];
-
-/** By the reason of the result. */
-export const advice: ReadonlyMap<string, string> = new Map([
-  [
-    'PROFILE_LOST',
-    "Updates leave the node alone. Correct the profile's match or the data file. To pass the node to the helper, see slipway plan --allow-removal.",
-  ],
-  [
-    'PATH_NOT_ALLOWED',
-    "Correct the path, or add its directory to allowed_paths in the node's agent.yaml and restart the agent. For a managed node, add it to a service's paths in the profile.",
-  ],
-  ['NODE_REFUSED', 'The node keeps its files, but its renewals fail, so its credentials will expire.'],
-  ['NO_DELIVERY', 'Update the node once; later plans then cover it.'],
-  ['DIGEST_KEY_CHANGED', 'Restore the previous digest_key_file, or update the node once.'],
-  ['INPUT_TOO_LARGE', "Reduce the node's facts. An update still sends nothing if nothing has changed."],
-  ['HELPER_NOT_CALLED', 'Make the helper honour dry_run in its input, then set helper_dry_run: true.'],
-  ['INSPECTION_PENDING', "Plan again once the provisioner has fetched the node's changed facts."],
-  ['PLAN_TIMEOUT', 'Pass a longer --timeout.'],
-]);
 
 /** Returns the nodes with equal details, largest group first. */
 export function grouped(nodes: readonly NodePlan[]): NodePlan[][] {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { RunningClone } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
+import { Finding } from '../../../shared/gen/slipway/provisioner/v1/findings.js';
 import {
   NodePlan,
   PlanEffects,
@@ -18,10 +18,20 @@ function render(nodes: Partial<NodePlan>[], { full = false, updatesEnabled = tru
   return planLines(plan, { full, selection: ['--match', 'n*'] }, plainView).join('\n');
 }
 
+function viewOf(nodes: Partial<NodePlan>[], profilesProblem = '') {
+  const plan = PlanNodesResponse.create({ nodes, profilesProblem });
+  return planView('', { ...plan, revisionChanged: false, failedElsewhere: [] }, new Date(), plainView);
+}
+
 test('groups nodes by their changes and messages, and ends with the command', () => {
   const web = { result: CHANGED, changed: ['/etc/a'], profile: 'web' };
   const failed = { result: FAILED, reason: 'HELPER_EXIT', message: 'exit 1\nno \u001b[2Jroute' };
-  const unknown = { result: UNKNOWN, reason: 'PLAN_TIMEOUT', message: 'late' };
+  const unknown = {
+    result: UNKNOWN,
+    reason: 'PLAN_TIMEOUT',
+    message: 'late',
+    advice: 'Pass a longer --timeout',
+  };
   const moved = { result: CHANGED, added: ['/etc/b\n'], removed: ['/etc/a'] };
   expect(render([unknown, moved, web, web, failed, { result: UNCHANGED }])).toMatchInlineSnapshot(`
     "2 nodes would change (profile web):
@@ -71,18 +81,19 @@ test('suggests reprovisioning if the site cannot update nodes', () => {
 });
 
 test('lists local edits and clones, also in the dashboard, and counts modified nodes apart', () => {
-  const edited = { result: UNCHANGED, modifiedPaths: ['/a\n'], modifiedCount: 3 };
-  const nodes = [edited, { result: UNCHANGED, clone: RunningClone.create() }];
+  const advice = 'Run "slipway update NAME --force"';
+  const edited = { result: UNCHANGED, modifiedPaths: ['/a\n'], modifiedCount: 3, advice };
+  const clone = Finding.create({ code: 'CLONE_RUNNING', severity: 'WARNING', cause: 'has a clone' });
+  const nodes = [edited, { result: UNCHANGED, findings: [clone] }];
   expect(render(nodes)).toMatch(
-    /^1 node modified locally:\n {2}edited +\/a\\u\{a\}\n.*2 more files.*ID --force\n +n0\n.*running clone.*n1\n.*1 modified locally, 1 unchanged.\nNothing would change without --force/s,
+    /^1 node modified locally:\n {2}edited +\/a\\u\{a\}\n.*2 more files.*update n0 --force".\n +n0\n.*CLONE_RUNNING.*n1 has a clone.*1 modified locally, 1 unchanged.\nNothing would change without --force/s,
   );
   expect(render([{ ...edited, result: CHANGED }])).toContain('overwrites these local edits');
-  const plan = { ...PlanNodesResponse.create({ nodes }), revisionChanged: false };
-  expect(planView('', plan, new Date(), plainView)).toMatchObject({
+  expect(viewOf(nodes)).toMatchObject({
     selected: 0,
     groups: [
       { result: { text: 'Modified locally' }, paths: { length: 2 } },
-      { result: { text: 'Running clone' } },
+      { result: { text: 'Clone running' } },
     ],
   });
 });
@@ -108,8 +119,14 @@ test('lists effects, lost profiles, refused paths and moves, also in the dashboa
   const nodes = [
     { result: CHANGED, removed: ['a', 'b', 'c'], effects },
     { result: CHANGED, removed: ['a'], effects: PlanEffects.create({ undetermined: ['a'] }) },
-    { result: FAILED, reason: 'PROFILE_LOST', message: 'it had web' },
-    { result: FAILED, reason: 'PATH_NOT_ALLOWED', message: '1 path', refusedPaths: ['/d'] },
+    { result: FAILED, reason: 'PROFILE_LOST', message: 'it had web', advice: 'Correct the match' },
+    {
+      result: FAILED,
+      reason: 'PATH_NOT_ALLOWED',
+      message: '1 path',
+      refusedPaths: ['/d'],
+      advice: 'Correct the path',
+    },
     { result: UNCHANGED, profile: 'db', previousProfile: 'web' },
   ];
   expect(render(nodes)).toMatchInlineSnapshot(`
@@ -128,13 +145,13 @@ test('lists effects, lost profiles, refused paths and moves, also in the dashboa
 
     1 node without a profile:
       PROFILE_LOST: it had web
-      Updates leave the node alone. Correct the profile's match or the data file. To pass the node to the helper, see slipway plan --allow-removal.
+      Correct the match.
         n2
 
     1 node would fail:
       PATH_NOT_ALLOWED: 1 path
       refused  /d
-      Correct the path, or add its directory to allowed_paths in the node's agent.yaml and restart the agent. For a managed node, add it to a service's paths in the profile.
+      Correct the path.
         n3
 
     1 node unchanged (profile db):
@@ -144,8 +161,7 @@ test('lists effects, lost profiles, refused paths and moves, also in the dashboa
     Planned 5 nodes at revision abc: 2 would change, 1 without a profile, 1 would fail, 1 unchanged.
     To apply the changes, run: slipway update --match 'n*'"
   `);
-  const plan = { ...PlanNodesResponse.create({ nodes }), revisionChanged: false };
-  expect(planView('', plan, new Date(), plainView)).toMatchObject({
+  expect(viewOf(nodes.map((node) => ({ ...node, selected: node.result === CHANGED })))).toMatchObject({
     selected: 2,
     groups: [
       { paths: ['Removed', 'Restored', 'Left in place'].map((text) => ({ change: { text } })) },
@@ -161,4 +177,31 @@ test('warns instead of suggesting a command if a node moves to a helper without 
   const text = render([{ result: CHANGED }, { result: UNKNOWN, previousProfile: 'web' }]);
   expect(text).toContain('1 node can lose all files and certificates');
   expect(text).not.toContain('slipway update');
+});
+
+test.each([
+  ['has already failed on n0', { result: CHANGED, selected: true, repeatsFailure: true }],
+  ['would fail on n0', { result: FAILED, selected: true }],
+])('does not advise a change that %s, also in the dashboard', (warning, node) => {
+  const nodes = [
+    { ...node, identity: 'n0' },
+    { result: CHANGED, selected: true },
+  ];
+  expect(render(nodes)).toContain(warning);
+  expect(render(nodes)).not.toContain('run: slipway update');
+  expect(viewOf(nodes)).toMatchObject({ warning: expect.stringContaining(warning) });
+});
+
+test('gives no verdict or advice while the edited profiles are invalid, also in the dashboard', () => {
+  const nodes = [{ result: CHANGED, selected: true }];
+  const plan = PlanNodesResponse.create({ nodes, profilesProblem: 'line 3: a typo', updatesEnabled: true });
+  const text = planLines(plan, { full: false, selection: ['--all'] }, plainView).join('\n');
+  expect(text).toContain('line 3: a typo');
+  expect(text).not.toMatch(/would change|slipway update/);
+  expect(viewOf(nodes, 'line 3: a typo')).toMatchObject({
+    obstacle: expect.stringContaining('line 3: a typo'),
+    selected: 0,
+    totals: [],
+    groups: [],
+  });
 });

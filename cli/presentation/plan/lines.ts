@@ -8,20 +8,23 @@ import {
 import { quoteWord } from '../../../shared/process/shell-words.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { count } from '../../../shared/text.js';
+import { adviceLine } from '../describe/findings.js';
 import { editedPaths } from '../describe/installation.js';
-import { joinLines } from '../text/multiline.js';
+import { firstCause } from '../status/extras.js';
+import { joinLines, printableLines } from '../text/multiline.js';
 import { colourise, type Style } from '../text/style.js';
 import type { View } from '../text/view.js';
 import { indented } from '../text/wrap.js';
 import {
-  advice,
-  cloneAdvice,
   editNotes,
   effectNotes,
+  groupAdvice,
   grouped,
   isListed,
   movesToHelperWithoutDryRun,
   pathChanges,
+  planFindings,
+  planWarning,
   type Section,
   sectionOf,
   sections,
@@ -32,6 +35,8 @@ export interface PlanLayout {
   readonly full: boolean;
   /** The arguments of the command that applies the plan. */
   readonly selection: readonly string[];
+  /** Nodes outside the plan whose update of one of its profiles has failed. */
+  readonly failedElsewhere?: readonly string[];
 }
 
 /** The lengths of shortened lists. */
@@ -40,10 +45,14 @@ const limits = { groups: 10, nodes: 10, paths: 20 };
 const reprovisionSingly =
   'To apply the changes, set node_keys for updates in place, or reprovision only the nodes that would change, by their IDs. The others could stay in provisioning mode.';
 
-export function planLines(plan: PlanNodesResponse, { full, selection }: PlanLayout, view: View): string[] {
+const restoreCaution =
+  'After a restore, the unknown nodes can have newer files than the profiles, which an update would undo.';
+
+export function planLines(plan: PlanNodesResponse, layout: PlanLayout, view: View): string[] {
+  if (plan.profilesProblem !== '') return invalidProfilesLines(plan.profilesProblem, view);
   if (plan.nodes.length === 0) return ['No confirmed node matches, so nothing would change.'];
   const shorten = <T>(items: readonly T[], kind: keyof typeof limits, format: (item: T) => string[]) => {
-    const shown = full ? items : items.slice(0, limits[kind]);
+    const shown = layout.full ? items : items.slice(0, limits[kind]);
     const hidden = items.length - shown.length;
     const more = `… and ${count(hidden, `more ${kind.slice(0, -1)}`)} (--full lists all)`;
     return [...shown.flatMap(format), ...(hidden > 0 ? [more] : [])];
@@ -55,10 +64,7 @@ export function planLines(plan: PlanNodesResponse, { full, selection }: PlanLayo
     return [
       colourise({ text: `${count(group.length, 'node')} ${title}${source}:`, style }, view),
       ...shorten(group.slice(0, 1).flatMap(detailsOf), 'paths', (line) => [line]).map((line) => `  ${line}`),
-      ...group
-        .slice(0, 1)
-        .flatMap(noteLines)
-        .map((line) => `  ${line}`),
+      ...[...group.slice(0, 1).flatMap(noteLines), ...groupAdvice(group)].map((line) => `  ${line}`),
       ...indented(identities.join(', '), 4, view.columns),
       '',
     ];
@@ -69,52 +75,72 @@ export function planLines(plan: PlanNodesResponse, { full, selection }: PlanLayo
       groupLines(group, title, style),
     ),
   );
-  const cloned = plan.nodes.filter(({ clone }) => clone !== undefined);
-  if (cloned.length > 0) {
-    const title = colourise(
-      { text: `${count(cloned.length, 'node')} with a running clone:`, style: 'bad' },
+  const findings = planFindings(plan.nodes).flatMap(({ first, identities }) => [
+    colourise(
+      { text: `${count(identities.length, 'node')} with ${printable(first.code)}:`, style: 'bad' },
       view,
-    );
-    const names = shorten(cloned, 'nodes', ({ identity }) => [printable(identity)]).join(', ');
-    body.push(title, `  ${cloneAdvice}`, ...indented(names, 4, view.columns), '');
-  }
-
+    ),
+    ...[firstCause({ first, identities }), adviceLine(first.advice)].flatMap((line) =>
+      indented(line, 2, view.columns),
+    ),
+    ...indented(
+      shorten(identities, 'nodes', (identity) => [printable(identity)]).join(', '),
+      4,
+      view.columns,
+    ),
+    '',
+  ]);
   const totals = sections.flatMap(([result, title]) => {
     const { length } = withResult(result);
     return length > 0 ? [`${length} ${title}`] : [];
   });
   const revision = plan.revision && ` at revision ${printable(plan.revision)}`;
   const summary = `Planned ${count(plan.nodes.length, 'node')}${revision}: ${totals.join(', ')}.`;
-  const words = selection.map((word) => printable(/^[\w.,:=/@-]+$/.test(word) ? word : quoteWord(word)));
-  const command = `slipway ${plan.updatesEnabled ? 'update' : 'reprovision'} ${words.join(' ')}`;
-  const how = plan.updatesEnabled
-    ? `run: ${command}`
-    : `set node_keys for updates in place, or run: ${command}`;
-  const hasUnknown = withResult(PlanResult.UNKNOWN).length > 0;
-  const repair = hasUnknown ? ' and bring the unknown nodes up to date' : '';
-  const unforced = withResult('MODIFIED').length > 0 ? ' without --force' : '';
-  const hasChanges = withResult(PlanResult.CHANGED).length > 0;
+  return [...body, ...findings, summary, nextStep(plan, layout)];
+}
+
+/** A plan of the previous profiles says nothing about the edit, so it is not shown. */
+function invalidProfilesLines(problem: string, view: View): string[] {
+  return [
+    colourise({ text: 'There is no plan, because the edited profiles are invalid:', style: 'bad' }, view),
+    ...printableLines(problem).map((line) => `  ${line}`),
+    'The provisioner still uses the previous ones. Correct the files, and plan again.',
+  ];
+}
+
+function nextStep(
+  { nodes, updatesEnabled }: PlanNodesResponse,
+  { selection, failedElsewhere = [] }: PlanLayout,
+): string {
+  const has = (section: Section) => nodes.some((node) => sectionOf(node) === section);
+  const hasChanges = has(PlanResult.CHANGED);
+  const hasUnknown = has(PlanResult.UNKNOWN);
   // Unlike an update, a reprovisioning that fails leaves its node in provisioning mode.
   const isSafe =
-    plan.updatesEnabled ||
-    plan.nodes.every(({ result }) => result === PlanResult.CHANGED || result === PlanResult.UNCHANGED);
-  if (!isSafe && (hasChanges || hasUnknown))
-    return [...body, summary, hasChanges ? reprovisionSingly : 'No change is known.'];
-  const unseen = plan.nodes.filter(movesToHelperWithoutDryRun).length;
+    updatesEnabled ||
+    nodes.every(({ result }) => result === PlanResult.CHANGED || result === PlanResult.UNCHANGED);
+  if (!isSafe && (hasChanges || hasUnknown)) return hasChanges ? reprovisionSingly : 'No change is known.';
+  const unseen = nodes.filter(movesToHelperWithoutDryRun).length;
   if (unseen > 0)
-    return [
-      ...body,
-      summary,
-      `${count(unseen, 'node')} can lose all files and certificates. Check the helper's reply with "slipway helper test ID" before you update.`,
-    ];
-  if (hasChanges) return [...body, summary, `To apply the changes${repair}, ${how}`];
-  if (!hasUnknown) return [...body, summary, `Nothing would change${unforced}.`];
-  return [...body, summary, `No change is known. To bring the unknown nodes up to date, ${how}`];
+    return `${count(unseen, 'node')} can lose all files and certificates. Check the helper's reply with "slipway helper test ID" before you update.`;
+  const warning = planWarning(nodes, failedElsewhere);
+  if (warning !== '') return warning;
+
+  const words = selection.map((word) => printable(/^[\w.,:=/@-]+$/.test(word) ? word : quoteWord(word)));
+  const command = `slipway ${updatesEnabled ? 'update' : 'reprovision'} ${words.join(' ')}`;
+  const how = updatesEnabled ? `run: ${command}` : `set node_keys for updates in place, or run: ${command}`;
+  const caution = nodes.some(({ reason }) => reason === 'NO_DELIVERY') ? `${restoreCaution} ` : '';
+  if (hasChanges)
+    return `${caution}To apply the changes${hasUnknown ? ' and bring the unknown nodes up to date' : ''}, ${how}`;
+  if (hasUnknown) return `${caution || 'No change is known. '}To bring the unknown nodes up to date, ${how}`;
+  if (has('PROFILE_LOST') || has(PlanResult.REFUSED))
+    return 'No node would change, but those listed above need attention.';
+  return `Nothing would change${has('MODIFIED') ? ' without --force' : ''}.`;
 }
 
 function noteLines(node: NodePlan): string[] {
   const edits = editedPaths(node).map((path) => `edited   ${path}`);
-  return [advice.get(node.reason) ?? [], edits, editNotes(node), effectNotes(node)].flat();
+  return [edits, editNotes(node), effectNotes(node)].flat();
 }
 
 function detailsOf(node: NodePlan): string[] {

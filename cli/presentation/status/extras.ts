@@ -1,12 +1,8 @@
-// Formats the parts of the status that GetStatus lacks: webhooks, rollouts, and the nodes' states and problems.
+// Formats the parts of the status that GetStatus lacks: webhooks, rollouts, and the nodes' health and findings.
 
-import type { GetFleetTotalsResponse } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
-import type { ListNodeProblemsResponse } from '../../../shared/gen/slipway/provisioner/v1/inspection.js';
-import {
-  type ListRolloutsResponse,
-  RolloutOperation,
-  RolloutState,
-} from '../../../shared/gen/slipway/provisioner/v1/rollouts.js';
+import type { FindingGroup } from '../../../shared/gen/slipway/provisioner/v1/findings.js';
+import type { GetFleetHealthResponse } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
+import type { ListRolloutsResponse, Rollout } from '../../../shared/gen/slipway/provisioner/v1/rollouts.js';
 import {
   type ListWebhooksResponse,
   WebhookState,
@@ -14,14 +10,15 @@ import {
 import { printable } from '../../../shared/telemetry/printable.js';
 import { count } from '../../../shared/text.js';
 import { CommandError } from '../../command-error.js';
-import { examples, failedProfile, needsFollowUp, problemTitles } from '../describe/attention.js';
-import { failingNodes } from '../describe/failures.js';
-import { totalsLine } from '../fleet/lines.js';
+import { examples, failedProfile, needsFollowUp } from '../describe/attention.js';
+import { adviceLine, causeOf, healthCounts, severityStyle } from '../describe/findings.js';
+import { describeWaiting, operationOf, stateOf, totalsOf } from '../describe/rollouts.js';
 import { enumName } from '../text/enum-name.js';
 import { summariseLines } from '../text/multiline.js';
+import { sentence } from '../text/sentence.js';
 import type { StyledText } from '../text/style.js';
+import { formatTime } from '../text/time.js';
 import type { View } from '../text/view.js';
-import { nonBreakingSpace } from '../text/wrap.js';
 
 /** A response, the call's failure, or undefined if the provisioner is too old to have the RPC. */
 export type Extra<Response> = Response | CommandError | undefined;
@@ -41,68 +38,72 @@ export function webhookStatusLines(response: Extra<ListWebhooksResponse>): Style
   return failing.length === webhooks.length ? lines : [...lines, `${webhooks.length - failing.length} ok`];
 }
 
-/** Unlike the counts of runs, this includes rollbacks and the failures from before a restart. */
-export function nodesLines(totals: Extra<GetFleetTotalsResponse>, view: View): StyledText[] {
-  if (totals === undefined || totals instanceof CommandError) return totals ? [unknownLine(totals)] : [];
-  const states = totalsLine(totals, { ...view, colour: false });
-  const { reasons, total, note } = failingNodes(totals);
-  if (total === 0) return [states];
-  const causes = reasons.map((each) => `${each.count}${nonBreakingSpace}${printable(each.reason)}`);
-  const text = `${total} failing${note && ` (${note})`}: ${causes.join(', ')}; see slipway fleet`;
-  return [states, { text, style: 'bad' }];
+/** Returns the response, or undefined if the call failed. */
+export function listed<Response>(response: Extra<Response>): Response | undefined {
+  return response instanceof CommandError ? undefined : response;
 }
 
-/** Returns a line for each problem, and for each cluster member whose nodes are missing. */
-export function problemLines(response: Extra<ListNodeProblemsResponse>): StyledText[] {
+/** Returns the nodes' health, and a line for each cause that leaves nodes out. */
+export function healthLines(response: Extra<GetFleetHealthResponse>): StyledText[] {
   if (response instanceof CommandError) return [unknownLine(response)];
-  const { groups = [], unavailable = [] } = response ?? {};
+  if (response?.nodes === undefined)
+    return [{ text: 'unknown: the provisioner is too old to diagnose nodes; upgrade it', style: 'busy' }];
+  const { nodes, unavailable } = response;
   return [
-    ...groups.map(({ reason, count: nodes, identities }): StyledText => {
-      const [title, tone] = problemTitles[reason] ?? [`with ${printable(reason)}`, 'bad'];
-      const text = `${count(nodes, 'node')} ${title}: ${examples(identities, nodes)}`;
-      return { text, style: tone === 'bad' ? 'bad' : 'busy' };
-    }),
-    ...unavailable.map((why): StyledText => ({ text: `not included: ${printable(why)}`, style: 'busy' })),
+    nodes.total === 0
+      ? 'none yet'
+      : `${count(nodes.total, 'node')}: ${healthCounts(nodes, { colour: false })}`,
+    ...unavailable.map((why): StyledText => ({ text: `incomplete: ${printable(why)}`, style: 'busy' })),
   ];
+}
+
+export function expiryLine(response: Extra<GetFleetHealthResponse>, view: View): string {
+  const at = listed(response)?.nextExpiryAt;
+  return at === undefined ? '' : `the next expiry of a node's credential is ${formatTime(at, view)}`;
+}
+
+/** Returns a line for the group. A problem also gets its first node's cause, and the next step. */
+export function findingLines(group: FindingGroup): StyledText[] {
+  const { code, severity, title, count: nodes, identities, advice } = group;
+  const text = `${printable(`${count(nodes, 'node')} ${title} (${code})`)}: ${examples(identities, nodes)}`;
+  if (severity === 'INFO') return [text];
+  return [{ text, style: severityStyle(severity) }, `  ${firstCause(group)}`, `  ${adviceLine(advice)}`];
+}
+
+/** Returns a sentence about the group's first node. */
+export function firstCause({ identities, first }: Pick<FindingGroup, 'identities' | 'first'>): string {
+  return first === undefined ? '' : sentence(`${printable(identities[0] ?? '')} ${causeOf(first)}`);
 }
 
 /** Keeps the rollouts that need attention, or wait for absent nodes. */
 export function needingAttention({ rollouts }: ListRolloutsResponse): ListRolloutsResponse {
-  return {
-    rollouts: rollouts.filter((each) => needsFollowUp(each) || each.servesFailedProfile || each.catchUpUntil),
-  };
+  return { rollouts: rollouts.filter((each) => needsOperator(each) || each.catchUpUntil) };
 }
 
+/** Describes the rollouts that run, wait or need an operator. Only the last kind has a style. */
 export function rolloutLines(response: Extra<ListRolloutsResponse>): StyledText[] {
   if (response instanceof CommandError) return [unknownLine(response)];
-  return (response?.rollouts ?? []).flatMap((rollout) => {
-    const {
-      id,
-      operation,
-      state,
-      failed,
-      untouched,
-      stopMessage,
-      stopReason,
-      servesFailedProfile,
-      absent = 0,
-      catchUpUntil,
-    } = rollout;
-    const title = `${enumName(RolloutOperation, operation)} ${id} ${enumName(RolloutState, state)}`;
-    const summary = `${title.toLowerCase()}: ${failed} failed, ${untouched} untouched`;
-    const mayResume =
-      state === RolloutState.STOPPED &&
-      failed === 0 &&
-      !servesFailedProfile &&
-      stopReason !== 'PROFILES_CHANGED';
-    const style = catchUpUntil && !servesFailedProfile ? 'busy' : 'bad';
+  const shown = (response?.rollouts ?? []).filter(
+    (each) => needsOperator(each) || each.waitingFor !== undefined || each.endedAt === undefined,
+  );
+  return shown.flatMap((rollout) => {
+    const { id, stopMessage, servesFailedProfile, advice = '' } = rollout;
+    const cause = stopMessage === '' ? '' : `; cause: ${stopMessage}`;
+    const text = printable(`${operationOf(rollout)} ${id} ${stateOf(rollout)}: ${totalsOf(rollout)}${cause}`);
+    const notes = [
+      describeWaiting(rollout),
+      servesFailedProfile ? failedProfile.title : '',
+      adviceLine(advice),
+    ];
     return [
-      printable(summary + (stopMessage && `; cause: ${stopMessage}`)),
-      ...(mayResume ? [`To continue, run: slipway rollout resume ${printable(id)}`] : []),
-      ...(catchUpUntil ? [`It waits to update ${count(absent, 'absent node')}.`] : []),
-      ...(servesFailedProfile ? [`${failedProfile.title} ${failedProfile.text}`] : []),
-    ].map((text): StyledText => ({ text, style }));
+      { text, style: needsOperator(rollout) ? 'bad' : undefined },
+      ...notes.filter(Boolean).map((note) => `  ${note}`),
+    ];
   });
+}
+
+function needsOperator(rollout: Rollout): boolean {
+  return needsFollowUp(rollout) || rollout.servesFailedProfile === true;
 }
 
 function unknownLine({ message }: CommandError): StyledText {

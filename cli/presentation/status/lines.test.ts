@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { GetFleetTotalsResponse, NodeState } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
+import { GetFleetHealthResponse } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { Outcome } from '../../../shared/gen/slipway/provisioner/v1/host.js';
 import { GetStatusResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import {
@@ -42,26 +42,50 @@ const healthy: Parameters<typeof GetStatusResponse.create>[0] = {
   credentials: [{ name: 'jwt_signing_token', expiresAt: fromNoon(86_400 * 30), usable: true }],
 };
 
-function lines(overrides: Parameters<typeof GetStatusResponse.create>[0] = {}): string {
-  return statusLines(GetStatusResponse.create({ ...healthy, ...overrides }), plainView).join('\n');
+const well = GetFleetHealthResponse.create({ nodes: { total: 9, well: 9 }, nextExpiryAt: fromNoon(86_400) });
+
+function lines(overrides: Parameters<typeof GetStatusResponse.create>[0] = {}, verbose = false): string {
+  const status = GetStatusResponse.create({ ...healthy, ...overrides });
+  return statusLines(status, plainView, { health: well }, verbose).join('\n');
 }
 
 describe('slipway status for a provisioner', () => {
   test('that is healthy', () => {
-    expect(lines()).toBe(`site lab: provisioner p-1, version 1.2.3, up for 2 h
-ready       yes
-paused      no
-queue       12 hosts of at most 50000, the oldest has waited 4 s
-workers     64 of 64 busy
-hosts       12 queued, 64 running, 300 held, 4 backing off
-per second  10.2 sightings, 5.0 runs, 4.9 provisioned, 0.1 failed, 4.9 confirmed (last minute)
-runs        1200 PROVISIONED
-failed      3 runs: 3 UNREACHABLE
-confirmed   1190 runs since startup; 10 pending, 0 missed
-helper      ok
-discovery   d:7412: connected for 1 h, since 11:00:00, nodes are sighted every 1 min, revision 47
-events      1 to 480 in log l-1; 3 subscribers
-keys        jwt_signing_token: expires in 30 d, at 2030-01-31 12:00:00`);
+    expect(lines()).toMatchInlineSnapshot(`
+      "Site lab is well.
+      nodes        9 nodes: 9 well
+      credentials  the next expiry of a node's credential is in 1 d, at 2030-01-02 12:00:00
+      provisioner  version 1.2.3, up for 2 h
+      For more, run: slipway status --verbose"
+    `);
+  });
+
+  test('that is healthy, with --verbose', () => {
+    expect(lines({}, true)).toMatchInlineSnapshot(`
+      "Site lab is well.
+      nodes        9 nodes: 9 well
+      credentials  the next expiry of a node's credential is in 1 d, at 2030-01-02 12:00:00
+      provisioner  p-1, version 1.2.3, up for 2 h
+      ready        yes
+      paused       no
+      queue        12 hosts of at most 50000, the oldest has waited 4 s
+      helper       ok
+      discovery    d:7412: connected for 1 h, since 11:00:00, nodes are sighted every 1 min, revision 47
+      events       1 to 480 in log l-1; 3 subscribers
+      keys         jwt_signing_token: expires in 30 d, at 2030-01-31 12:00:00
+      workers      64 of 64 busy
+      hosts        12 queued, 64 running, 300 held, 4 backing off
+      per second   10.2 sightings, 5.0 runs, 4.9 provisioned, 0.1 failed, 4.9 confirmed (provisioning runs in the last minute)
+      runs         1200 PROVISIONED
+      failed       3 runs: 3 UNREACHABLE
+      confirmed    1190 runs since startup; 10 pending, 0 missed"
+    `);
+  });
+
+  test('that has a helper that fails intermittently, with --verbose', () => {
+    expect(lines({ breaker: { failures: 2, limit: 20, reason: 'HELPER_EMPTY' } }, true)).toMatch(
+      /helper +2 failures in a row; the circuit breaker opens at 20; last error: HELPER_EMPTY/,
+    );
   });
 
   const cases: readonly (readonly [string, NonNullable<Parameters<typeof lines>[0]>, RegExp])[] = [
@@ -97,11 +121,6 @@ keys        jwt_signing_token: expires in 30 d, at 2030-01-31 12:00:00`);
       /helper +failing: runs suspended for 30 s, since 11:59:30, after 20 failures in a row; next probe in 12 s, at 12:00:12; last error: HELPER_EXIT: exit code 3/,
     ],
     [
-      'has a helper that fails intermittently',
-      { breaker: { failures: 2, limit: 20, reason: 'HELPER_EMPTY' } },
-      /helper +2 failures in a row; the circuit breaker opens at 20; last error: HELPER_EMPTY/,
-    ],
-    [
       'is disconnected from discovery',
       { discoveries: [{ address: 'd:1', connected: false, since: fromNoon(-5), lastError: 'refused' }] },
       /discovery +d:1: disconnected for 5 s, since 11:59:55: refused/,
@@ -109,7 +128,7 @@ keys        jwt_signing_token: expires in 30 d, at 2030-01-31 12:00:00`);
     [
       'cannot write its log',
       { log: { logId: 'l', failing: true, error: 'ENOSPC', lost: 2n } },
-      /events +empty in log l; 0 subscribers\n +cannot be written: ENOSPC\n +2 events could not be written and are lost/,
+      /events +cannot be written: ENOSPC\n +2 events could not be written and are lost/,
     ],
     [
       'cannot sign',
@@ -124,6 +143,7 @@ keys        jwt_signing_token: expires in 30 d, at 2030-01-31 12:00:00`);
   ];
 
   test.each(cases)('that %s', (_, overrides, expected) => {
+    expect(lines(overrides)).toMatch(/^Site lab needs attention\.\n/);
     expect(lines(overrides)).toMatch(expected);
   });
 
@@ -132,11 +152,24 @@ keys        jwt_signing_token: expires in 30 d, at 2030-01-31 12:00:00`);
   });
 });
 
-test('shows the problems of nodes, a missing member, and a failed rollout', () => {
-  const problems = {
-    groups: [{ reason: 'OUTDATED', count: 9, identities: ['a'] }],
+test('shows each finding with its cause and advice, a missing member, and a failed rollout', () => {
+  const first = { cause: 'had an update fail', details: 'exit 1\n\u001b[2J' };
+  const health = GetFleetHealthResponse.create({
+    nodes: { total: 10, failing: 9, inactive: 1 },
+    findings: [
+      {
+        code: 'UPDATE_FAILED',
+        severity: 'WARNING',
+        title: 'failed an update',
+        count: 9,
+        identities: ['a'],
+        first,
+        advice: 'Fix the hook of the node, and then update the node again',
+      },
+      { code: 'RETIRED', severity: 'INFO', title: 'retired', count: 1, identities: ['z'], advice: 'Nothing' },
+    ],
     unavailable: ['b is down'],
-  };
+  });
   const rollout = Rollout.create({
     id: 'r1',
     operation: RolloutOperation.UPDATE,
@@ -144,36 +177,42 @@ test('shows the problems of nodes, a missing member, and a failed rollout', () =
     failed: 1,
     servesFailedProfile: true,
   });
-  const text = statusLines(GetStatusResponse.create(healthy), plainView, {
-    problems,
-    rollouts: { rollouts: [rollout] },
-  }).join('\n');
-  expect(text).toMatch(/problems +9 nodes outdated: a and 8 more\s+not included: b is down/);
-  expect(text).toMatch(/rollouts +update r1 stopped: 1 failed, 0 untouched\s+New machines still receive/);
-});
-
-test('shows how to resume a paused rollout, and a rollout that waits for absent nodes', () => {
-  const rollouts = [
-    Rollout.create({ id: 'r1', state: RolloutState.STOPPED, stopReason: 'NOT_READY' }),
-    Rollout.create({ absent: 2, catchUpUntil: new Date() }),
-  ];
-  const text = statusLines(GetStatusResponse.create(healthy), plainView, { rollouts: { rollouts } }).join(
+  const extras = { health, rollouts: { rollouts: [rollout] } };
+  const text = statusLines(GetStatusResponse.create(healthy), { ...plainView, columns: 72 }, extras).join(
     '\n',
   );
-  expect(text).toMatch(/slipway rollout resume r1.*waits to update 2 absent nodes/s);
+  expect(text).toMatchInlineSnapshot(`
+    "Site lab needs attention.
+    nodes        10 nodes: 9 failing, 1 inactive
+                 incomplete: b is down
+    attention    9 nodes failed an update (UPDATE_FAILED): a and 8 more
+                   a had an update fail (exit 1 | \\u{1b}[2J).
+                   What to do: Fix the hook of the node, and then update the
+                   node again.
+    notes        1 node retired (RETIRED): z
+    rollouts     update r1 stopped: 0 updated, 1 failed
+                   New machines still receive the failed profile.
+    provisioner  version 1.2.3, up for 2 h
+    For more, run: slipway status --verbose"
+  `);
 });
 
-test('counts retried nodes as failing, but not retired or refused ones', () => {
-  const textFor = (failed: number, counts: Record<string, number>) => {
-    const totals = GetFleetTotalsResponse.fromPartial({
-      states: [{ state: NodeState.FAILED, count: failed }],
-      reasons: Object.entries(counts).map(([reason, count]) => ({ reason, count })),
-    });
-    return statusLines(GetStatusResponse.create(healthy), plainView, { totals }).join('\n');
-  };
-  const declined = { NODE_RETIRED: 3, NODE_REFUSED: 2 };
-  expect(textFor(0, declined)).not.toContain('failing');
-  expect(textFor(9, { UNREACHABLE: 10, ...declined })).toContain(
-    ' 10 failing (9 failed and 1 being retried): 10 UNREACHABLE; see',
+test("shows the provisioner's advice for a stopped rollout, and what a rollout waits for", () => {
+  const advice = 'Run "slipway rollout resume r1"';
+  const rollouts = [
+    Rollout.create({ id: 'r1', state: RolloutState.STOPPED, stopReason: 'NOT_READY', advice }),
+    Rollout.create({ absent: 2, endedAt: new Date(), waitingFor: '2 absent nodes' }),
+  ];
+  const text = statusLines(GetStatusResponse.create(healthy), plainView, {
+    health: well,
+    rollouts: { rollouts },
+  });
+  expect(text.join('\n')).toMatch(
+    /What to do: Run "slipway rollout resume r1".*It waits for 2 absent nodes/s,
   );
+});
+
+test('does not call a site well if the provisioner is too old to diagnose its nodes', () => {
+  const text = statusLines(GetStatusResponse.create(healthy), plainView, { health: undefined }).join('\n');
+  expect(text).toMatch(/^Site lab needs attention.\nnodes +unknown: the provisioner is too old/);
 });

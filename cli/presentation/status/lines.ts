@@ -1,7 +1,9 @@
-// Formats `slipway status` to fit one screen. Problems are shown in red and are also clear without colour.
+// Formats `slipway status`, starting with whether the site is well. Problems are also clear without colour.
 
-import type { GetFleetTotalsResponse } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
-import type { ListNodeProblemsResponse } from '../../../shared/gen/slipway/provisioner/v1/inspection.js';
+import type {
+  GetFleetHealthResponse,
+  GetFleetTotalsResponse,
+} from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
 import {
   type GetStatusResponse,
   type HostCounts,
@@ -16,6 +18,7 @@ import type { ListWebhooksResponse } from '../../../shared/gen/slipway/provision
 import { printable } from '../../../shared/telemetry/printable.js';
 import { count } from '../../../shared/text.js';
 import { outcomeName } from '../describe/outcomes.js';
+import { totalsLine } from '../fleet/lines.js';
 import { refusalSummaryLines } from '../fleet/refusals.js';
 import { type Field, formatFields } from '../text/fields.js';
 import { colourise, type StyledText } from '../text/style.js';
@@ -31,50 +34,113 @@ import {
   profilesLines,
   siteProblemLine,
 } from './dependencies.js';
-import { type Extra, nodesLines, problemLines, rolloutLines, webhookStatusLines } from './extras.js';
+import {
+  type Extra,
+  expiryLine,
+  findingLines,
+  healthLines,
+  listed,
+  rolloutLines,
+  webhookStatusLines,
+} from './extras.js';
 
 export interface StatusExtras {
   readonly webhooks?: Extra<ListWebhooksResponse>;
-  readonly problems?: Extra<ListNodeProblemsResponse>;
+  readonly health?: Extra<GetFleetHealthResponse>;
   readonly rollouts?: Extra<ListRolloutsResponse>;
+  /** Shown only with `verbose`. */
   readonly totals?: Extra<GetFleetTotalsResponse>;
 }
 
-export function statusLines(status: GetStatusResponse, view: View, extras: StatusExtras = {}): string[] {
-  const { site, provisioner, version, startedAt } = status;
-  const up = startedAt === undefined ? '' : `, up for ${formatDistance(startedAt, view)}`;
-  const title = `site ${printable(site)}: provisioner ${printable(provisioner)}, version ${printable(version)}${up}`;
+/** Returns the verdict, the nodes' health and whatever needs attention. `verbose` adds the state of every component. */
+export function statusLines(
+  status: GetStatusResponse,
+  view: View,
+  extras: StatusExtras = {},
+  verbose = false,
+): string[] {
+  const overview = overviewFields(status, view, extras);
+  const components = componentFields(status, view, extras);
+  const faults = components.map(([name, lines]): Field => [name, [lines].flat().filter(isAlarming)]);
+  const isWell = ![...overview, ...faults].some(([, lines]) => [lines].flat().some(isAlarming));
+  // Anyone can be refused, so a refusal does not change the verdict.
+  const refusals: Field = ['refused', refusalSummaryLines(status.refusals, view)];
+  const rest = verbose ? [...components, ...activityFields(status, view, extras)] : faults;
+  const verdict = `Site ${printable(status.site)} ${isWell ? 'is well' : 'needs attention'}.`;
   return [
-    colourise({ text: title, style: 'title' }, view),
-    ...formatFields(statusFields(status, view, extras), view),
+    colourise({ text: verdict, style: isWell ? 'good' : 'bad' }, view),
+    ...formatFields(
+      [...overview, refusals, ['provisioner', provisionerLine(status, view, verbose)], ...rest],
+      view,
+    ),
+    ...(verbose
+      ? []
+      : [colourise({ text: 'For more, run: slipway status --verbose', style: 'quiet' }, view)]),
   ];
 }
 
-/** Returns the named lines below the title. */
-function statusFields(status: GetStatusResponse, view: View, extras: StatusExtras): Field[] {
+function isAlarming(line: StyledText): boolean {
+  return typeof line !== 'string' && (line.style === 'bad' || line.style === 'busy');
+}
+
+function overviewFields(status: GetStatusResponse, view: View, { health, rollouts }: StatusExtras): Field[] {
+  const groups = listed(health)?.findings ?? [];
+  // The findings and the rollouts say the same as these problems, in more detail and without their delay.
+  const repeated = [listed(health) && 'NODE_CREDENTIALS', listed(rollouts) && 'ROLLOUT_UNRESOLVED'];
+  const problems = (status.siteProblems?.problems ?? []).filter(({ kind }) => !repeated.includes(kind));
+  return [
+    ['nodes', healthLines(health)],
+    [
+      'attention',
+      [
+        ...problems.map(siteProblemLine),
+        ...groups.filter(({ severity }) => severity !== 'INFO').flatMap(findingLines),
+      ],
+    ],
+    ['notes', groups.filter(({ severity }) => severity === 'INFO').flatMap(findingLines)],
+    ['rollouts', rolloutLines(rollouts)],
+    ['credentials', expiryLine(health, view)],
+    ['profiles', profilesLines(status.profiles, view)],
+  ];
+}
+
+function provisionerLine(status: GetStatusResponse, view: View, verbose: boolean): string {
+  const { provisioner, version, startedAt, cluster } = status;
+  const parts = [
+    verbose ? printable(provisioner) : '',
+    `version ${printable(version)}`,
+    startedAt === undefined ? '' : `up for ${formatDistance(startedAt, view)}`,
+    cluster === undefined ? '' : `in a cluster of ${count(cluster.members.length, 'member')}`,
+  ];
+  return parts.filter(Boolean).join(', ');
+}
+
+/** Without `verbose`, only the alarming lines of these fields are shown. */
+function componentFields(status: GetStatusResponse, view: View, extras: StatusExtras): Field[] {
   return [
     ['ready', readyLine(status)],
-    ['attention', status.siteProblems?.problems.map(siteProblemLine) ?? []],
     ['cluster', clusterLines(status.cluster)],
     ['paused', pauseLine(status.pause, view)],
     ['node keys', nodeKeysLine(status)],
-    ['nodes', nodesLines(extras.totals, view)],
-    ['problems', problemLines(extras.problems)],
-    ['rollouts', rolloutLines(extras.rollouts)],
     ['queue', queueLine(status.queue)],
-    ['workers', workersLine(status.workers)],
-    ['hosts', hostsLine(status.hosts)],
-    ['per second', ratesLine(status.rates)],
-    ['runs', runsLine(status.outcomes)],
-    ['failed', failedLine(status.outcomes)],
-    ['refused', refusalSummaryLines(status.refusals, view)],
-    ['confirmed', confirmationsLine(status)],
-    ['profiles', profilesLines(status.profiles, view)],
     ['helper', status.profiles?.hasHelper === false ? 'none' : breakerLine(status.breaker, view)],
     ['discovery', status.discoveries.flatMap((each) => discoveryLines(each, view))],
     ['events', logLines(status.log)],
     ['webhooks', webhookStatusLines(extras.webhooks)],
     ['keys', status.credentials.map((each) => credentialLine(each, view))],
+  ];
+}
+
+function activityFields(status: GetStatusResponse, view: View, extras: StatusExtras): Field[] {
+  const totals = listed(extras.totals);
+  return [
+    ['states', totals === undefined ? '' : totalsLine(totals, { ...view, colour: false })],
+    ['workers', workersLine(status.workers)],
+    ['hosts', hostsLine(status.hosts)],
+    ['per second', ratesLine(status.rates)],
+    ['runs', runsLine(status.outcomes)],
+    ['failed', failedLine(status.outcomes)],
+    ['confirmed', confirmationsLine(status)],
   ];
 }
 
@@ -128,7 +194,7 @@ function ratesLine(rates: Rates | undefined): StyledText {
   const { sightings, runs, provisioned, failed, confirmed } = rates;
   const each = { sightings, runs, provisioned, failed, confirmed };
   const detail = Object.entries(each).map(([name, rate]) => `${rate.toFixed(1)} ${name}`);
-  return `${detail.join(', ')} (last minute)`;
+  return `${detail.join(', ')} (provisioning runs in the last minute)`;
 }
 
 /** Counts runs by outcome, excluding failures. */

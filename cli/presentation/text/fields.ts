@@ -2,12 +2,12 @@
 
 import { colourise, plainText, type StyledText, withText } from './style.js';
 import type { View } from './view.js';
-import { wrap } from './wrap.js';
+import { indented } from './wrap.js';
 
 /** A name and one or more lines. A field whose lines are all empty is omitted. */
 export type Field = readonly [name: string, lines: StyledText | readonly StyledText[]];
 
-/** Long values wrap within the value column. */
+/** Long values wrap within the value column, and keep their indentation. */
 export function formatFields(all: readonly Field[], view: View): string[] {
   const shown = all
     .map(([name, lines]) => [name, (isList(lines) ? lines : [lines]).filter(isNonEmpty)] as const)
@@ -16,9 +16,16 @@ export function formatFields(all: readonly Field[], view: View): string[] {
   const width = view.columns === undefined ? undefined : Math.max(view.columns - margin, 20);
   return shown.flatMap(([name, lines]) =>
     lines
-      .flatMap((each) => wrap(plainText(each), width).map((text) => colourise(withText(each, text), view)))
+      .flatMap((each) =>
+        wrapValue(plainText(each), width).map((text) => colourise(withText(each, text), view)),
+      )
       .map((text, index) => (index === 0 ? name : '').padEnd(margin) + text),
   );
+}
+
+function wrapValue(value: string, width: number | undefined): string[] {
+  const text = value.replace(/^ +/, '');
+  return indented(text, value.length - text.length, width);
 }
 
 function isList(lines: StyledText | readonly StyledText[]): lines is readonly StyledText[] {

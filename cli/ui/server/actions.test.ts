@@ -1,6 +1,6 @@
 import { expect, test, vi } from 'vitest';
 import { sleep } from '../../../shared/async/clock.js';
-import { NodeRecord, NodeState } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
+import { type NodeFilter, NodeRecord, NodeState } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { NodePlan, PlanNodesResponse, PlanResult } from '../../../shared/gen/slipway/provisioner/v1/plan.js';
 import { RolloutOperation } from '../../../shared/gen/slipway/provisioner/v1/rollouts.js';
 import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
@@ -28,14 +28,16 @@ function setUp() {
   ];
   const calls = {
     planNodes: vi.fn(async () => structuredClone(site)),
-    listNodeRecords: async ({ filter: { identities } }: { filter: { identities: string[] } }) => ({
-      records: records.filter(({ identity }) => identities.length === 0 || identities.includes(identity)),
+    listNodeRecords: async ({ filter: { identities, findings } }: { filter: NodeFilter }) => ({
+      records: records.filter(
+        ({ identity }) => findings.length === 0 && (identities.length === 0 || identities.includes(identity)),
+      ),
+      appliedFilters: ['findings'],
       nextPageToken: '',
     }),
     listPendingMachines: async () => ({
       machines: [{ refusal: { identity: 'db', nodeKey: key('a') }, boundKey: key('c') }],
     }),
-    listNodeProblems: async () => ({ groups: [], unavailable: [] }),
     startRollout: vi.fn(async (_request: unknown) => ({ rollout: { id: 'id' } })),
     approveIdentity: vi.fn(async (_request: unknown) => ({})),
   };
@@ -48,8 +50,9 @@ function setUp() {
   return { ...calls, site, records, clock, plans, planId, selectAll, act };
 }
 
-test('applies a plan once, to the nodes that would change or are unknown, at its revision', async () => {
-  const { act, planId, startRollout } = setUp();
+test('applies a plan once, to the nodes that the provisioner selects, at its revision', async () => {
+  const { act, planId, startRollout, site } = setUp();
+  for (const node of site.nodes) node.selected = node.identity === 'changed' || node.identity === 'unknown';
   const request = { action: 'apply', plan: await planId(), ...pace };
   expect(await Promise.allSettled([act(request), act(request)])).toMatchObject([
     { value: { rollout: 'id' } },
@@ -92,7 +95,7 @@ test("reports a slow plan's progress, and computes it only once", async () => {
   await clock.advance(1000);
   expect(await first).toEqual({ state: 'running', planned: 5 });
   await clock.advance(500);
-  expect(await plans.read(new URLSearchParams(), plainView)).toMatchObject({ state: 'done', selected: 4 });
+  expect(await plans.read(new URLSearchParams(), plainView)).toMatchObject({ state: 'done', selected: 6 });
   expect(planNodes).toHaveBeenCalledTimes(2);
 });
 
@@ -125,9 +128,16 @@ test('starts no rollout for a selection that is empty or has expired', async () 
   const roll = (selection: object) =>
     expect(act({ action: 'roll', operation: 'restart', selection, ...pace }));
   await roll({ identities: [] }).rejects.toThrow('invalid action');
-  await roll(await selectAll('problem=UPDATE_FAILED')).rejects.toThrow('none of the nodes');
+  await roll(await selectAll('finding=UPDATE_FAILED')).rejects.toThrow('none of the nodes');
   await roll({ id: 'unknown', count: 3 }).rejects.toThrow('expired');
   expect(startRollout).not.toHaveBeenCalled();
+});
+
+test('refuses a filter that the provisioner ignores, and an unknown value', async () => {
+  const { selectAll, plans } = setUp();
+  await expect(selectAll('profile=web')).rejects.toThrow('too old to filter nodes by profiles');
+  await expect(plans.read(new URLSearchParams('exclude=a'), plainView)).rejects.toThrow('too old');
+  await expect(selectAll('health=fine')).rejects.toMatchObject({ status: 400 });
 });
 
 test('keeps the failure of a plan, instead of planning again at the next poll', async () => {

@@ -7,6 +7,7 @@ import { NodeFilter } from '../../../shared/gen/slipway/provisioner/v1/fleet.js'
 import { matchesGlob } from '../../../shared/model/name-pattern.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { extra } from '../../connection/extra.js';
+import { checked } from '../../connection/records.js';
 import { sentence } from '../../presentation/text/sentence.js';
 import type { View } from '../../presentation/text/view.js';
 import type { Identities, NodeDetails, NodePage } from '../protocol.js';
@@ -16,25 +17,23 @@ import { nodeDetails } from '../views/node.js';
 import { nodeRow } from '../views/nodes.js';
 import { capitalise } from '../views/tones.js';
 import { fillPage } from './fill-page.js';
-import { nodeOrder, searchGlob } from './query-parameters.js';
-import { resolveFilter } from './selection.js';
+import { nodeFilter, nodeOrder, searchGlob } from './query-parameters.js';
 
 const rowsPerPage = 50;
 
 export async function readNodes(api: ProvisionerApi, query: URLSearchParams, view: View): Promise<NodePage> {
   const order = nodeOrder(query);
-  const { filter, note } = await resolveFilter(api, query);
-  if (filter === undefined) return { rows: [], next: '', total: 0, note };
-  const [page, { total }] = await Promise.all([
+  const filter = nodeFilter(query);
+  const [page, totals] = await Promise.all([
     api.listNodeRecords({ filter, ...order, pageSize: rowsPerPage, pageToken: query.get('page') ?? '' }),
     api.getFleetTotals({ filter }),
   ]);
   const unsorted = ignoredOrder(order, page);
   return {
-    rows: page.records.map((record) => nodeRow(record, view)),
+    rows: checked(filter, page).records.map((record) => nodeRow(record, view)),
     next: page.nextPageToken,
-    total,
-    note: unsorted === undefined ? note : sentence(capitalise(unsorted)),
+    total: checked(filter, totals).total,
+    note: unsorted === undefined ? '' : sentence(capitalise(unsorted)),
   };
 }
 
@@ -47,16 +46,14 @@ export async function readNode(
   // This call comes first, because its errors explain best why a node is unknown.
   const host = await api.getHost({ identity });
   const filter = NodeFilter.create({ identities: [identity] });
-  const [{ records }, { reasons }, { events }, delivery] = await Promise.all([
+  const [{ records }, { events }, delivery] = await Promise.all([
     api.listNodeRecords({ filter, pageSize: 1, pageToken: '' }),
-    api.getFleetTotals({ filter }),
     api.listEvents({ filter: EventFilter.create({ identity }), pageSize, pageToken: '', newestFirst: true }),
     extra(api.getDelivery({ identity })),
   ]);
-  const advice = reasons[0]?.advice ?? '';
   // Older provisioners return no record with the host.
   const record = host.record ?? records[0];
-  return nodeDetails({ response: host, record, advice, events: events.toReversed(), delivery }, view);
+  return nodeDetails({ response: host, record, events: events.toReversed(), delivery }, view);
 }
 
 export async function readIdentities(

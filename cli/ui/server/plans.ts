@@ -3,23 +3,21 @@
 import { randomUUID } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import { LRUCache } from 'lru-cache';
-import { pageSize } from '../../../client/pages.js';
 import { type Clock, sleep } from '../../../shared/async/clock.js';
-import type { NodeFilter } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
-import { joinPlan, type Plan } from '../../connection/plan.js';
+import { failedElsewhere, fetchPlan, type Plan, type PlanApi } from '../../connection/plan.js';
+import { type FilterOptions, filterOf } from '../../options/node-filter.js';
 import type { View } from '../../presentation/text/view.js';
 import type { PlanView } from '../protocol.js';
-import type { ProvisionerApi } from '../provisioner-api.js';
-import { planView } from '../views/plan.js';
+import { planView, type ReviewedPlan } from '../views/plan.js';
 import { HttpError } from './http.js';
-import { nodeFilter } from './query-parameters.js';
+import { filterOptions } from './query-parameters.js';
 
 interface Job {
   readonly id: string;
-  readonly filter: NodeFilter;
+  readonly filter: FilterOptions;
   readonly startedAt: Date;
   readonly stop: AbortController;
-  readonly result: Promise<Plan>;
+  readonly result: Promise<ReviewedPlan>;
   readonly progress: { planned: number };
 }
 
@@ -29,18 +27,19 @@ const maxAgeMs = 3_600_000;
 const responseWaitMs = 1000;
 
 export class Plans {
-  readonly #api: Pick<ProvisionerApi, 'planNodes'>;
+  readonly #api: PlanApi;
   readonly #clock: Clock;
   readonly #jobs = new LRUCache<string, Job>({ max: maxPlans, dispose: ({ stop }) => stop.abort() });
 
-  constructor(api: Pick<ProvisionerApi, 'planNodes'>, clock: Clock) {
+  constructor(api: PlanApi, clock: Clock) {
     this.#api = api;
     this.#clock = clock;
   }
 
   /** Returns the progress or the result of the plan `run`. A new filter replaces the previous plan of that run. */
   async read(query: URLSearchParams, view: View): Promise<PlanView> {
-    const [filter, run] = [nodeFilter(query), query.get('run') ?? ''];
+    const filter = filterOptions(query);
+    const run = query.get('run') ?? '';
     const known = this.#jobs.get(run);
     const job = known && isDeepStrictEqual(known.filter, filter) ? known : this.#start(filter);
     this.#jobs.set(run, job);
@@ -67,14 +66,19 @@ export class Plans {
     return entry;
   }
 
-  #start(filter: NodeFilter): Job {
-    const [stop, progress] = [new AbortController(), { planned: 0 }];
-    const result = joinPlan(async (pageToken) => {
+  #start(filter: FilterOptions): Job {
+    const stop = new AbortController();
+    const progress = { planned: 0 };
+    const planNodes: PlanApi['planNodes'] = async (request) => {
       if (stop.signal.aborted) throw new HttpError(409, 'newer plans have replaced this one; plan again');
-      const page = await this.#api.planNodes({ filter, pageSize, pageToken });
+      const page = await this.#api.planNodes(request);
       progress.planned += page.nodes.length;
       return page;
-    });
+    };
+    const result = fetchPlan({ planNodes }, filterOf(filter)).then(async (plan) => ({
+      ...plan,
+      failedElsewhere: await failedElsewhere(this.#api, plan),
+    }));
     // The next request reports the failure.
     result.catch(() => {});
     return { id: randomUUID(), filter, startedAt: new Date(this.#clock.now()), stop, result, progress };

@@ -1,7 +1,10 @@
 import { expect, test, vi } from 'vitest';
 import { ListRefusalsResponse } from '../../../shared/gen/slipway/discovery/v1/refusals.js';
 import { EventType, ListEventsResponse } from '../../../shared/gen/slipway/provisioner/v1/events.js';
-import { GetFleetTotalsResponse } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
+import {
+  GetFleetHealthResponse,
+  GetFleetTotalsResponse,
+} from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { GetStatusResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
 import { CommandError } from '../../command-error.js';
@@ -12,7 +15,7 @@ function setUp() {
     getStatus: vi.fn(async () => GetStatusResponse.create()),
     getFleetTotals: vi.fn(async () => GetFleetTotalsResponse.create({ total: 7 })),
     listWebhooks: async () => ({ webhooks: [] }),
-    listNodeProblems: vi.fn(async () => ({ groups: [], unavailable: [] })),
+    getFleetHealth: vi.fn(async () => GetFleetHealthResponse.create()),
     listPendingMachines: async () => ({ machines: [], unavailable: [] }),
     listRollouts: async () => ({ rollouts: [] }),
     listEvents: vi.fn(async () => ListEventsResponse.create()),
@@ -48,14 +51,15 @@ test('keeps the previous totals if only they cannot be read', async () => {
   expect(poller.latest).toMatchObject({ totalsError: undefined });
 });
 
-test('reads the lists less often than the status, but at once after an action', async () => {
+test("reads a large fleet's lists less often than the status, but at once after an action", async () => {
   const { api, clock, poller } = setUp();
+  api.getFleetTotals.mockResolvedValue(GetFleetTotalsResponse.create({ total: 5000 }));
   poller.start();
   poller.subscribe(() => {}, new AbortController().signal);
   await clock.advance(9000);
-  expect(api.listNodeProblems).toHaveBeenCalledTimes(3);
+  expect(api.getFleetHealth).toHaveBeenCalledTimes(3);
   poller.invalidate();
-  expect(api.listNodeProblems).toHaveBeenCalledTimes(4);
+  expect(api.getFleetHealth).toHaveBeenCalledTimes(4);
   poller.stop();
 });
 

@@ -20,7 +20,7 @@ type PolledApi = Pick<
   | 'listRefusals'
   | 'listWebhooks'
   | 'listEvents'
-  | 'listNodeProblems'
+  | 'getFleetHealth'
   | 'listPendingMachines'
   | 'listRollouts'
 >;
@@ -32,6 +32,8 @@ const growthWindowMs = 10_000;
 const fetchedRefusals = 50;
 /** The lists cost the provisioner more than its status does. */
 const listIntervalMs = 4000;
+/** Up to this many nodes, each poll reads the lists, so that all numbers on a page are from the same moment. */
+const maxSmallFleet = 2000;
 /** Bounds the time for which the charts' history delays the first page. */
 const maxHistoryReadMs = 2000;
 
@@ -132,14 +134,15 @@ export class Poller {
   }
 
   async #refreshLists(): Promise<void> {
-    if (this.#clock.monotonic() < this.#listsDueAt) return;
+    const isLarge = !(this.#latest instanceof CommandError) && this.#latest.totals.total > maxSmallFleet;
+    if (isLarge && this.#clock.monotonic() < this.#listsDueAt) return;
     this.#listsDueAt = this.#clock.monotonic() + listIntervalMs;
-    const [problems, pending, rollouts] = await Promise.all([
-      extra(this.#api.listNodeProblems({ limit: 3 }, extraTimeoutMs)),
+    const [health, pending, rollouts] = await Promise.all([
+      extra(this.#api.getFleetHealth({ filter: undefined }, extraTimeoutMs)),
       extra(this.#api.listPendingMachines({}, extraTimeoutMs)),
       extra(this.#api.listRollouts({}, extraTimeoutMs)),
     ]);
-    this.#lists = { problems, pending, rollouts };
+    this.#lists = { health, pending, rollouts };
   }
 
   /** The charts start empty if the event log cannot be read. */

@@ -3,10 +3,10 @@
 import { InvalidArgumentError } from 'commander';
 import type { Clock } from '../../../shared/async/clock.js';
 import { EventFilter, EventType } from '../../../shared/gen/slipway/provisioner/v1/events.js';
-import { NodeFilter, NodeOrder, NodeState } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
+import { type NodeFilter, NodeOrder } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { Outcome } from '../../../shared/gen/slipway/provisioner/v1/host.js';
 import { enumListParser } from '../../options/enum-option.js';
-import { collectDistinctLabel } from '../../options/node-filter.js';
+import { type FilterOptions, filterOf, parseFilters } from '../../options/node-filter.js';
 import { isFailure } from '../../presentation/describe/failures.js';
 import { recordReasons } from '../../presentation/describe/reasons.js';
 import { type Calendar, calendarOf } from '../../presentation/text/calendar.js';
@@ -38,15 +38,23 @@ export function searchGlob(query: URLSearchParams): string {
   return search === '' || /[*?]/.test(search) ? search : `*${search}*`;
 }
 
-/** The provisioner enforces the filter's limits. */
+/** Parses the parameters that have the names of the commands' filters. The provisioner enforces their limits. */
+export function filterOptions(query: URLSearchParams): FilterOptions {
+  return parsed('', () => parseFilters((flag) => argumentsOf(query, flag).filter((text) => text !== '')));
+}
+
 export function nodeFilter(query: URLSearchParams): NodeFilter {
-  const reason = query.get('reason');
-  return NodeFilter.create({
-    match: searchGlob(query),
-    states: enumValues(query, 'state', NodeState),
-    reasons: reason === anyFailure ? recordReasons.filter(isFailure) : reason ? [reason] : [],
-    labels: labelsIn(query),
-  });
+  return filterOf(filterOptions(query));
+}
+
+function argumentsOf(query: URLSearchParams, flag: string): string[] {
+  const given = query.getAll(flag);
+  if (flag === 'match') return [...given, searchGlob(query)];
+  // Bookmarks from 0.4.0 use this name.
+  if (flag === 'finding') return [...given, ...query.getAll('problem')];
+  if (flag === 'reason')
+    return given.flatMap((text) => (text === anyFailure ? recordReasons.filter(isFailure) : text));
+  return given;
 }
 
 const orders: ReadonlyMap<string, NodeOrder> = new Map([
@@ -86,15 +94,6 @@ function typedName(query: URLSearchParams, name: string): string {
   return query.get(name)?.replaceAll('\u200b', '').trim() ?? '';
 }
 
-function labelsIn(query: URLSearchParams): Record<string, string> {
-  return query
-    .getAll('label')
-    .reduce(
-      (labels, text) => parsed(`label ${JSON.stringify(text)}:`, () => collectDistinctLabel(text, labels)),
-      {},
-    );
-}
-
 function enumValues<E extends number>(
   query: URLSearchParams,
   name: string,
@@ -109,7 +108,7 @@ function parsed<T>(subject: string, parse: () => T): T {
   try {
     return parse();
   } catch (error) {
-    if (error instanceof InvalidArgumentError) throw new HttpError(400, `${subject} ${error.message}`);
+    if (error instanceof InvalidArgumentError) throw new HttpError(400, `${subject} ${error.message}`.trim());
     throw error;
   }
 }

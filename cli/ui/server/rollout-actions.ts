@@ -4,11 +4,11 @@ import { pageSize } from '../../../client/pages.js';
 import { type NodeRecord, NodeState } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { StartRolloutRequest } from '../../../shared/gen/slipway/provisioner/v1/rollouts.js';
 import { counted } from '../../../shared/text.js';
-import { joinPlan, type Plan } from '../../connection/plan.js';
+import { fetchPlan, type Plan } from '../../connection/plan.js';
 import { filterOf } from '../../options/node-filter.js';
 import { retired } from '../../presentation/describe/failures.js';
 import { type OperationName, operations } from '../../presentation/describe/rollouts.js';
-import { noPlannedNodes } from '../../rollout/select-updates.js';
+import { describeLeftOut, noPlannedNodes } from '../../rollout/select-updates.js';
 import { warnIfUnanswered } from '../../rollout/start.js';
 import type { ActionRequest, Notice, Pace } from '../protocol.js';
 import type { ProvisionerApi } from '../provisioner-api.js';
@@ -33,7 +33,7 @@ export async function applyPlan(
   return start(api, updatesEnabled ? 'update' : 'reprovision', nodesToApply(plan), request, plan);
 }
 
-/** Leaves out retired nodes and, from an update, those that are not confirmed or have lost their profile. */
+/** Leaves out retired nodes and, from an update, those that are not confirmed or that the plan does not select. */
 export async function roll(
   api: ProvisionerApi,
   selections: Selections,
@@ -48,19 +48,24 @@ export async function roll(
     .filter(({ state, reason }) => (isUpdate ? state === NodeState.CONFIRMED : reason !== retired))
     .map(({ identity }) => identity);
   const plan = site && (await planNodes(api, site, identities));
-  const lost = new Set(
-    plan?.nodes.flatMap(({ identity, reason }) => (reason === 'PROFILE_LOST' ? identity : [])),
+  // As in the commands, one named node is sent its update whatever the plan says, unless it would lose its profile.
+  const unselected = (plan?.nodes ?? []).filter(
+    ({ selected, leftOutReason }) => !selected && (records.length > 1 || leftOutReason === 'PROFILE_LOST'),
   );
-  const selected = identities.filter((identity) => !lost.has(identity));
-  if (selected.length === 0 && lost.size > 0)
-    throw new HttpError(409, 'no profile matches the selected nodes any more; see the plan');
+  const unselectedNames = new Set(unselected.map(({ identity }) => identity));
+  const selected = identities.filter((identity) => !unselectedNames.has(identity));
+  const reasons = describeLeftOut(unselected);
+  if (selected.length === 0 && reasons.length > 0)
+    throw new HttpError(
+      409,
+      `nothing to update: the selection has only ${reasons.join(' and ')}; see the plan`,
+    );
   const notice = await start(api, request.operation, selected, request, plan);
   const ineligible = records.length - identities.length;
-  const leftOut = [
-    ...(ineligible > 0 ? [counted(ineligible, isUpdate ? 'unconfirmed node' : 'retired node')] : []),
-    ...(lost.size > 0 ? [`${counted(lost.size, 'node')} that no profile matches any more`] : []),
-  ].join(' and ');
-  return leftOut === '' ? notice : { ...notice, message: `${notice.message}, without ${leftOut}` };
+  if (ineligible > 0) reasons.unshift(counted(ineligible, isUpdate ? 'unconfirmed node' : 'retired node'));
+  return reasons.length === 0
+    ? notice
+    : { ...notice, message: `${notice.message}, without ${reasons.join(' and ')}` };
 }
 
 /** Plans the named nodes at the site's revision. @throws HttpError if the profiles change meanwhile */
@@ -68,7 +73,7 @@ async function planNodes(api: ProvisionerApi, site: Plan, identities: readonly s
   const nodes: Plan['nodes'] = [];
   for (let first = 0; first < identities.length; first += pageSize) {
     const filter = filterOf({}, identities.slice(first, first + pageSize));
-    const part = await joinPlan((pageToken) => api.planNodes({ filter, pageSize, pageToken }));
+    const part = await fetchPlan(api, filter);
     if (part.revisionChanged || part.revision !== site.revision)
       throw new HttpError(409, 'the profiles changed during the plan; try again');
     nodes.push(...part.nodes);
@@ -77,10 +82,8 @@ async function planNodes(api: ProvisionerApi, site: Plan, identities: readonly s
 }
 
 /** Returns a plan without nodes. @throws HttpError if the edited profiles are invalid */
-async function currentSite(api: ProvisionerApi): ReturnType<typeof joinPlan> {
-  const plan = await joinPlan((pageToken) =>
-    api.planNodes({ filter: noPlannedNodes, pageSize: 1, pageToken }),
-  );
+async function currentSite(api: ProvisionerApi): Promise<Plan> {
+  const plan = await fetchPlan(api, noPlannedNodes);
   if (planObstacle(plan) !== '') throw new HttpError(409, planObstacle(plan));
   return plan;
 }

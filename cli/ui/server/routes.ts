@@ -5,9 +5,10 @@ import { pipeline } from 'node:stream/promises';
 import type { Clock } from '../../../shared/async/clock.js';
 import { CommandError } from '../../command-error.js';
 import { csvHeader, csvRows } from '../../presentation/fleet/csv.js';
+import { listed } from '../../presentation/status/extras.js';
 import type { View } from '../../presentation/text/view.js';
+import type { ExportRequest } from '../protocol.js';
 import type { ProvisionerApi } from '../provisioner-api.js';
-import { listed } from '../views/attention.js';
 import { rolloutRow } from '../views/rollouts.js';
 import { servicesOf } from '../views/services.js';
 import { perform } from './actions.js';
@@ -68,7 +69,12 @@ export function createApiRouter(context: ApiContext): ApiRouter {
       ['api/actions', 'api/export'].includes(path) ? ['POST'] : ['GET', 'HEAD'],
     );
     if (path === 'api/live') return streamLive(response, { ...context, query, view });
-    if (path === 'api/export') return exportCsv(selections, await readJson(request), response);
+    checkDataFilter(query, allowActions);
+    if (path === 'api/export') {
+      const selection = parseBody(exportSchema, await readJson(request), 'selection');
+      if ('query' in selection) checkDataFilter(new URLSearchParams(selection.query), allowActions);
+      return exportCsv(selections, selection, response);
+    }
     // A plan can run the helper for every node.
     if (!allowActions && (path === 'api/actions' || path === 'api/plan'))
       throw new HttpError(403, 'this dashboard is read-only; start slipway ui with --allow-actions');
@@ -84,9 +90,19 @@ export function createApiRouter(context: ApiContext): ApiRouter {
   };
 }
 
+/** The filter reveals the data file's cells, and a read-only dashboard may hold an operator's certificate. */
+function checkDataFilter(query: URLSearchParams, allowActions: boolean): void {
+  if (!allowActions && query.has('data'))
+    throw new HttpError(403, 'this dashboard is read-only, and only operators can filter by data');
+}
+
 /** A failure after the first page breaks the connection, so the browser saves no partial file. */
-async function exportCsv(selections: Selections, body: unknown, response: ServerResponse): Promise<void> {
-  const pages = selections.pages(parseBody(exportSchema, body, 'selection'));
+async function exportCsv(
+  selections: Selections,
+  selection: ExportRequest,
+  response: ServerResponse,
+): Promise<void> {
+  const pages = selections.pages(selection);
   const first = await pages.next();
   response.writeHead(200, { 'content-type': 'text/csv; charset=utf-8' });
   await pipeline(async function* () {

@@ -5,16 +5,8 @@ import { LRUCache } from 'lru-cache';
 import { z } from 'zod';
 import { pageSize, pagesOf } from '../../../client/pages.js';
 import { NodeFilter, type NodeRecord } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { counted } from '../../../shared/text.js';
-import { sentence } from '../../presentation/text/sentence.js';
-import {
-  type ExportRequest,
-  maxNamedNodes,
-  problemLabels,
-  type SavedSelection,
-  type Selection,
-} from '../protocol.js';
+import { checked } from '../../connection/records.js';
+import { type ExportRequest, maxNamedNodes, type SavedSelection, type Selection } from '../protocol.js';
 import type { ProvisionerApi } from '../provisioner-api.js';
 import { HttpError } from './http.js';
 import { nodeFilter } from './query-parameters.js';
@@ -31,25 +23,6 @@ export const exportSchema: z.ZodType<ExportRequest> = z.union([
 ]);
 
 const maxSaved = 16;
-
-/** Returns the filter of the nodes page, which is undefined if no node can match, and a note if it is incomplete. */
-export async function resolveFilter(
-  api: ProvisionerApi,
-  query: URLSearchParams,
-): Promise<{ readonly filter: NodeFilter | undefined; readonly note: string }> {
-  const [filter, problem] = [nodeFilter(query), query.get('problem')];
-  if (!problem) return { filter, note: '' };
-  if (!Object.hasOwn(problemLabels, problem))
-    throw new HttpError(400, `problem must be one of ${Object.keys(problemLabels).join(', ')}`);
-  const { groups, unavailable } = await api.listNodeProblems({ limit: maxNamedNodes });
-  const { count = 0, identities = [] } = groups.find(({ reason }) => reason === problem) ?? {};
-  const cut = `Only the first ${counted(identities.length, 'node')} of ${count.toLocaleString('en')} with this problem are included.`;
-  const notes = unavailable.map((why) => sentence(`Not included: ${printable(why)}`));
-  return {
-    filter: count === 0 ? undefined : { ...filter, identities },
-    note: [...(count > identities.length ? [cut] : []), ...notes].join(' '),
-  };
-}
 
 /** Fixes the names of "select all", so that an action leaves out the nodes that start to match later. */
 export class Selections {
@@ -77,17 +50,14 @@ export class Selections {
 
   /** Yields the current records of the nodes. */
   async *pages(request: ExportRequest): AsyncGenerator<readonly NodeRecord[]> {
-    for (const filter of await this.#filters(request)) {
+    for (const filter of this.#filters(request)) {
       const fetch = (pageToken: string) => this.#api.listNodeRecords({ filter, pageSize, pageToken });
-      for await (const { records } of pagesOf(fetch)) yield records;
+      for await (const page of pagesOf(fetch)) yield checked(filter, page).records;
     }
   }
 
-  async #filters(request: ExportRequest): Promise<NodeFilter[]> {
-    if ('query' in request) {
-      const { filter } = await resolveFilter(this.#api, new URLSearchParams(request.query));
-      return filter === undefined ? [] : [filter];
-    }
+  #filters(request: ExportRequest): NodeFilter[] {
+    if ('query' in request) return [nodeFilter(new URLSearchParams(request.query))];
     const names = this.names(request);
     return Array.from({ length: Math.ceil(names.length / maxNamedNodes) }, (_, index) =>
       NodeFilter.create({ identities: names.slice(index * maxNamedNodes, (index + 1) * maxNamedNodes) }),

@@ -1,54 +1,41 @@
 // Finds the nodes, machines and rollouts that need an operator. Each item links to its remedy.
 
-import type { GetFleetTotalsResponse } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
+import type { GetFleetHealthResponse } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
 import type { ListPendingMachinesResponse } from '../../../shared/gen/slipway/provisioner/v1/identity.js';
-import type { ListNodeProblemsResponse } from '../../../shared/gen/slipway/provisioner/v1/inspection.js';
 import type { GetStatusResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import type { ListRolloutsResponse, Rollout } from '../../../shared/gen/slipway/provisioner/v1/rollouts.js';
 import type { ListWebhooksResponse } from '../../../shared/gen/slipway/provisioner/v1/webhooks.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { counted } from '../../../shared/text.js';
 import { CommandError } from '../../command-error.js';
-import {
-  examples,
-  failedProfile,
-  needsFollowUp,
-  problemTitles,
-} from '../../presentation/describe/attention.js';
-import { failingNodes } from '../../presentation/describe/failures.js';
-import { describeReason } from '../../presentation/describe/reasons.js';
+import { examples, failedProfile, needsFollowUp } from '../../presentation/describe/attention.js';
 import { totalsOf } from '../../presentation/describe/rollouts.js';
-import type { Extra } from '../../presentation/status/extras.js';
+import { type Extra, firstCause, listed } from '../../presentation/status/extras.js';
 import { sentence } from '../../presentation/text/sentence.js';
 import type { View } from '../../presentation/text/view.js';
-import { anyFailure, type Banner } from '../protocol.js';
+import { truncate } from '../../presentation/text/wrap.js';
+import type { Banner } from '../protocol.js';
 import { rolloutTitle, stopCause, stopTone } from './rollouts.js';
-import { ago, capitalise } from './tones.js';
+import { ago, capitalise, severityTone } from './tones.js';
 
 export interface Lists {
-  readonly problems?: Extra<ListNodeProblemsResponse>;
+  readonly health?: Extra<GetFleetHealthResponse>;
   readonly pending?: Extra<ListPendingMachinesResponse>;
   readonly rollouts?: Extra<ListRolloutsResponse>;
 }
 
 interface Sources extends Lists {
   readonly status: GetStatusResponse;
-  readonly totals: GetFleetTotalsResponse;
   readonly webhooks?: Extra<ListWebhooksResponse>;
 }
 
 const shownRollouts = 3;
-
-/** Returns the response, or undefined if the call failed. */
-export function listed<Response>(response: Extra<Response>): Response | undefined {
-  return response instanceof CommandError ? undefined : response;
-}
+const maxCauseLength = 200;
 
 export function attentionOf(sources: Sources, view: View): Banner[] {
-  const { status, totals, problems, pending, rollouts } = sources;
+  const { status, health, pending, rollouts } = sources;
   return [
-    ...failedNodes(totals),
-    ...nodeProblems(listed(problems)),
+    ...nodeFindings(listed(health)),
     ...stoppedRollouts(listed(rollouts)?.rollouts ?? [], view),
     ...failedProfiles(listed(rollouts)?.rollouts ?? []),
     ...closedEnrolment(status),
@@ -57,41 +44,16 @@ export function attentionOf(sources: Sources, view: View): Banner[] {
   ].sort((a, b) => Number(a.tone !== 'bad') - Number(b.tone !== 'bad'));
 }
 
-/** A node keeps its reason while it is retried, so these items do not flicker. */
-function failedNodes(totals: GetFleetTotalsResponse): Banner[] {
-  const { reasons: failures, total, note } = failingNodes(totals);
-  const breakdown = note && `: ${note}`;
-  const rollbacks = failures.filter(({ reason }) => reason === 'ROLLBACK_FAILED');
-  const items = rollbacks.map(
-    ({ reason, count, advice }): Banner => ({
-      title: `${counted(count, 'node')} could not roll back${count === total ? breakdown : ''}.`,
-      text: sentence(printable(advice)),
-      tone: 'bad',
-      link: { label: 'View nodes', page: 'nodes', query: { reason } },
-    }),
-  );
-  const [commonest, second] = failures.filter((each) => !rollbacks.includes(each));
-  if (commonest === undefined) return items;
-  const cause = describeReason(commonest.reason) || printable(commonest.reason);
-  return items.concat({
-    title: `${counted(total, 'node')} failing${items.length > 0 ? ' in all' : ''}${breakdown}.`,
-    text: sentence(second ? `The commonest cause: ${cause}` : capitalise(cause)),
-    tone: 'bad',
-    link: { label: 'View nodes', page: 'nodes', query: { reason: anyFailure } },
-  });
-}
-
-function nodeProblems(response: ListNodeProblemsResponse | undefined): Banner[] {
-  return Object.entries(problemTitles).flatMap(([problem, [title, tone]]) =>
-    (response?.groups ?? [])
-      .filter(({ reason }) => reason === problem)
-      .map(({ count, identities }) => ({
-        title: `${counted(count, 'node')} ${title}.`,
-        text: examples(identities, count),
-        tone,
-        link: { label: 'View nodes', page: 'nodes', query: { problem } },
-      })),
-  );
+/** The items about enrolment replace its finding, because they lead to the page with the remedy. */
+function nodeFindings(response: GetFleetHealthResponse | undefined): Banner[] {
+  return (response?.findings ?? [])
+    .filter(({ severity, code }) => severity !== 'INFO' && code !== 'ENROLMENT_PENDING')
+    .map((group) => ({
+      title: `${counted(group.count, 'node')} ${printable(group.title)}.`,
+      text: truncate(firstCause(group), maxCauseLength),
+      tone: severityTone(group.severity),
+      link: { label: 'View nodes', page: 'nodes', query: { finding: group.code } },
+    }));
 }
 
 function failedProfiles(newestFirst: readonly Rollout[]): Banner[] {
@@ -140,12 +102,10 @@ function pendingMachines(response: ListPendingMachinesResponse | undefined): Ban
 
 /** An empty list must mean that nothing needs attention, so a check that failed is an item too. */
 function unchecked(sources: Sources): Banner[] {
-  const { problems, pending, rollouts, webhooks } = sources;
+  const { health, pending, rollouts, webhooks } = sources;
   const tooOld =
-    'problems' in sources && problems === undefined
-      ? 'the provisioner is too old to report expiry'
-      : undefined;
-  const [cause = tooOld] = [problems, pending, rollouts, webhooks].flatMap((response) => {
+    'health' in sources && health === undefined ? 'the provisioner is too old to diagnose nodes' : undefined;
+  const [cause = tooOld] = [health, pending, rollouts, webhooks].flatMap((response) => {
     if (response instanceof CommandError) return [response.message];
     return response !== undefined && 'unavailable' in response ? response.unavailable : [];
   });

@@ -6,11 +6,11 @@ import type {
 } from '../../../shared/gen/slipway/provisioner/v1/inspection.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { CommandError } from '../../command-error.js';
+import { factsOf, noDeliveryNote, noFactsNote } from '../../presentation/hosts/delivery.js';
 import type { Extra } from '../../presentation/status/extras.js';
 import type { Field } from '../../presentation/text/fields.js';
 import { sentence } from '../../presentation/text/sentence.js';
 import { formatWireDuration } from '../../presentation/text/time.js';
-import { truncate } from '../../presentation/text/wrap.js';
 import type { NodeDetails } from '../protocol.js';
 import { capitalise } from './tones.js';
 
@@ -24,25 +24,20 @@ const kinds: ReadonlyMap<string, string> = new Map([
 ]);
 
 const maxFacts = 500;
-const maxFactLength = 500;
-const maxFactDepth = 8;
 
 export function deliveryDetails(response: Extra<GetDeliveryResponse>): Details {
   const missing = (deliveryNote: string) => ({ paths: [], reported: [], credentials: [], deliveryNote });
   if (response instanceof CommandError) return missing(sentence(capitalise(response.message)));
   if (response === undefined) return missing('The provisioner is too old to report file names and facts.');
-  if (response.delivery === undefined)
-    return missing(
-      'File names and facts appear after a confirmation, if the site has profiles or node keys.',
-    );
+  if (response.delivery === undefined) return missing(noDeliveryNote);
   const { paths, credentials, factsJson } = response.delivery;
-  const reported = flatten(parseFacts(factsJson), '', 0);
+  const reported = factsOf(factsJson);
   const cut = reported.length > maxFacts ? `Only the first ${maxFacts} facts are shown.` : '';
   return {
     paths: paths.map(printable),
     credentials: credentials.map(credentialField),
     reported: reported.slice(0, maxFacts),
-    deliveryNote: factsJson === '' ? 'The facts were empty, or too large to store.' : cut,
+    deliveryNote: factsJson === '' ? noFactsNote : cut,
   };
 }
 
@@ -51,26 +46,4 @@ function credentialField({ kind, directory, name, names, lifetime }: DeliveredCr
   const issuer = kind === 'HELPER_CERTIFICATE' ? 'Signed by the helper' : 'Issued';
   const lines = [names.join(', '), [issuer, ...terms.toReversed()].filter(Boolean).join(' ')];
   return [kinds.get(kind) ?? printable(kind), lines.map(printable)];
-}
-
-function parseFacts(json: string): unknown {
-  try {
-    return JSON.parse(json);
-  } catch {
-    return {};
-  }
-}
-
-/** A list of plain values stays on one line. */
-function flatten(value: unknown, name: string, depth: number): (readonly [string, string])[] {
-  const isNested = (each: unknown) => typeof each === 'object' && each !== null;
-  const leaf = (text: string) => [
-    [truncate(printable(name), maxFactLength), truncate(printable(text), maxFactLength)] as const,
-  ];
-  if (!isNested(value)) return leaf(String(value));
-  if (Array.isArray(value) && !value.some(isNested)) return leaf(value.join(', '));
-  if (depth === maxFactDepth) return leaf('…');
-  return Object.entries(value).flatMap(([key, each]) =>
-    flatten(each, name ? `${name}.${key}` : key, depth + 1),
-  );
 }

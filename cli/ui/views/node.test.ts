@@ -13,10 +13,7 @@ function details(state: NodeState, events: Event[] = []) {
     runs: [{ runId: '2', outcome: Outcome.PROVISIONED }],
     record: { state },
   });
-  return nodeDetails(
-    { response, record: response.record, advice: '', events, delivery: undefined },
-    plainView,
-  );
+  return nodeDetails({ response, record: response.record, events, delivery: undefined }, plainView);
 }
 
 test('shows the hold only if the node is not confirmed', () => {

@@ -4,20 +4,22 @@ import type { Event } from '../../../shared/gen/slipway/provisioner/v1/events.js
 import { type NodeRecord, NodeState } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { type Binding, BindingState } from '../../../shared/gen/slipway/provisioner/v1/identity.js';
 import type { GetDeliveryResponse } from '../../../shared/gen/slipway/provisioner/v1/inspection.js';
-import {
-  type GetHostResponse,
-  Host,
-  WaitCause,
-} from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { routeOf } from '../../../shared/model/route.js';
+import { type GetHostResponse, Host } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
+import { displayAddress, routeOf } from '../../../shared/model/route.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { count } from '../../../shared/text.js';
 import { isOperatorAction } from '../../connection/audit.js';
+import { verdictOf } from '../../presentation/describe/findings.js';
 import { describeHostRefusals } from '../../presentation/fleet/refusals.js';
 import { describeActivationFailure } from '../../presentation/hosts/activation-failure.js';
 import { headline, headlineRunOf } from '../../presentation/hosts/headline.js';
-import { describeProblems, upkeepFields } from '../../presentation/hosts/upkeep.js';
-import { describeState, describeWaits } from '../../presentation/hosts/why.js';
+import { upkeepFields } from '../../presentation/hosts/upkeep.js';
+import {
+  describeHostFindings,
+  describeState,
+  describeWaits,
+  openWaits,
+} from '../../presentation/hosts/why.js';
 import type { Extra } from '../../presentation/status/extras.js';
 import type { Field } from '../../presentation/text/fields.js';
 import { sentence } from '../../presentation/text/sentence.js';
@@ -27,16 +29,15 @@ import type { View } from '../../presentation/text/view.js';
 import type { NodeAction, NodeDetails } from '../protocol.js';
 import { deliveryDetails } from './delivery.js';
 import { eventRow } from './events.js';
+import { healthNameOf } from './health.js';
 import { bindingFields } from './identities.js';
-import { displayAddress, labelsOf, stateNameOf } from './nodes.js';
+import { labelsOf, stateNameOf } from './nodes.js';
 import { runTimeline, updateTimelines } from './timeline.js';
-import { factsOf } from './tones.js';
+import { factsOf, toned } from './tones.js';
 
 export interface NodeSources {
   readonly response: GetHostResponse;
   readonly record: NodeRecord | undefined;
-  /** The advice for the record's reason. May be empty. */
-  readonly advice: string;
   /** Oldest first. */
   readonly events: readonly Event[];
   readonly delivery: Extra<GetDeliveryResponse>;
@@ -45,37 +46,39 @@ export interface NodeSources {
 const maxActivity = 20;
 
 export function nodeDetails(sources: NodeSources, view: View): NodeDetails {
-  const { response, record, advice, events, delivery } = sources;
+  const { response, record, events, delivery } = sources;
   const { host = Host.create(), runs, binding } = response;
-  // A confirmed node's hold only absorbs late sightings, so the node waits for nothing.
   const isConfirmed = record?.state === NodeState.CONFIRMED;
-  const waits = response.waits.filter(({ cause }) => !isConfirmed || cause !== WaitCause.HOLD);
+  const waits = openWaits({ ...response, record });
   const upkeep = upkeepFields({ ...response, record }, view);
   const upkeepNamed = (...names: string[]) => upkeep.filter(([name]) => names.includes(name));
   const { credentials, ...delivered } = deliveryDetails(delivery);
-  const explained = describeWaits(waits, headlineRunOf(response), view);
-  const problems = describeProblems(response).map((each) => ({ ...each, heading: sentence(each.heading) }));
-  const hasAdvice = explained.some(({ details }) => details.some((text) => text.startsWith('What to do: ')));
+  const explained = describeWaits(waits, headlineRunOf(response), record?.findings ?? [], view);
   return {
     identity: printable(host.identity),
     state: record === undefined ? null : stateNameOf(record.state),
+    health: healthNameOf(record),
+    verdict: record === undefined ? '' : verdictOf(record),
+    findings: describeHostFindings(response, view).map(({ heading, style, details, advice }) => ({
+      heading: toned({ text: heading, style }),
+      details,
+      advice,
+    })),
     headline: sentence(headline(response, view)),
-    hasProblems: problems.length > 0,
     summary: isConfirmed && waits.length === 0 ? '' : describeState(host, waits, view),
     activationFailure: describeActivationFailure(runs, view) ?? null,
-    waits: [...problems, ...describeHostRefusals(response, view), ...explained],
-    advice: hasAdvice || advice === '' ? '' : sentence(`What to do: ${printable(advice)}`),
+    waits: [...describeHostRefusals(response, view), ...explained],
     facts: factsOf(fieldsOf(host, record, upkeepNamed('last seen'), view)),
     key: factsOf(bindingFields(binding, view)),
     configuration: factsOf([
       ['profile', printable(record?.profile ?? '')],
       ['revision', printable(record?.revision ?? '')],
-      ...upkeepNamed('condition', 'modified', 'installed', 'delivered', 'update'),
+      ...upkeepNamed('condition', 'modified', 'installed', 'delivered', 'last update'),
     ]),
     credentials: factsOf([
       ...credentials,
       ...upkeepNamed('credentials').map(([, lines]): Field => ['expiry', [lines].flat().map(withoutVerb)]),
-      ...upkeepNamed('renewal'),
+      ...upkeepNamed('last renewal'),
     ]),
     ...delivered,
     activity: events
@@ -104,7 +107,7 @@ function fieldsOf(host: Host, record: NodeRecord | undefined, upkeep: Field[], v
   const failures = record?.consecutiveFailures ?? host.failuresInARow;
   const returned = formatTime(record?.unexpectedReturnAt, view);
   return [
-    ['address', displayAddress(address)],
+    ['address', printable(displayAddress(address))],
     ['route', address === '' ? '' : routeOf(address)],
     ['owner', printable(host.owner ?? '')],
     ['version', printable(record?.version || host.version)],

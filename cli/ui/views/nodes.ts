@@ -2,55 +2,49 @@
 
 import { type NodeRecord, NodeState } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { Outcome, UpdateState } from '../../../shared/gen/slipway/provisioner/v1/host.js';
-import { isCallHome } from '../../../shared/model/route.js';
-import { isWithdrawn } from '../../../shared/model/withdrawn-update.js';
+import { displayAddress, isCallHome } from '../../../shared/model/route.js';
 import { printable } from '../../../shared/telemetry/printable.js';
-import { retired } from '../../presentation/describe/failures.js';
-import { describeFaults, styledCondition, updateResult } from '../../presentation/describe/installation.js';
+import { causeOf } from '../../presentation/describe/findings.js';
+import { updateResult } from '../../presentation/describe/installation.js';
 import { describeRunResult } from '../../presentation/describe/outcomes.js';
 import { enumName } from '../../presentation/text/enum-name.js';
-import { summariseLines } from '../../presentation/text/multiline.js';
 import { formatRoughSpan } from '../../presentation/text/time.js';
 import type { View } from '../../presentation/text/view.js';
 import type { NodeRow, StateName, TonedText } from '../protocol.js';
-import { ago, capitalise, labelOf, toned } from './tones.js';
+import { healthNameOf } from './health.js';
+import { ago, capitalise, labelOf, severityTone } from './tones.js';
 
 export function nodeRow(record: NodeRecord, view: View): NodeRow {
-  const { identity, state, stateSince, address, version, profile = '' } = record;
-  const condition = styledCondition(record);
+  const { identity, state, stateSince, address, version, profile = '', findings } = record;
+  const severities = new Map(findings.map(({ code, severity }) => [code, severity]));
   return {
     identity: printable(identity),
     state: stateNameOf(state),
-    ...lastResult(record),
+    health: healthNameOf(record),
+    findings: [...severities].map(([code, severity]) => ({
+      text: printable(code),
+      tone: severityTone(severity),
+    })),
+    detail: findings[0] === undefined ? lastResult(record) : capitalise(causeOf(findings[0])),
     returnedUnrequested: record.unexpectedReturnAt !== undefined,
-    condition: toned({ ...condition, text: capitalise(condition.text) }),
-    isCloned: record.clone !== undefined,
-    credentialProblems: capitalise(describeFaults(record)),
     profile: printable(profile),
     changed: ago(stateSince, view),
     expires: expiryOf(record, view),
-    address: displayAddress(address),
+    address: printable(displayAddress(address)),
     callsHome: isCallHome(address),
     version: printable(version),
     labels: labelsOf(record),
   };
 }
 
-function lastResult(record: NodeRecord): Pick<NodeRow, 'reason' | 'detail'> {
-  const { state, lastOutcome, reason, message, update, renewal } = record;
+/** A failed update is shown only as a finding, which ends with a fix or a revert. */
+function lastResult({ state, lastOutcome, reason, message, update, renewal }: NodeRecord): string {
   const isRenewal = (renewal?.since ?? 0) > (update?.since ?? 0);
   const attempt = isRenewal ? renewal : update;
-  if (state === NodeState.CONFIRMED && attempt !== undefined) {
-    const result = `${isRenewal ? 'Renewal' : 'Update'} ${updateResult(attempt)}`;
-    const why = attempt.state === UpdateState.FAILED ? summariseLines(attempt.message) : '';
-    return {
-      reason: isWithdrawn(attempt.reason) ? '' : printable(attempt.reason),
-      detail: why ? `${result}: ${why}` : result,
-    };
-  }
-  if (reason === retired) return { reason: '', detail: capitalise(summariseLines(message)) };
-  if (lastOutcome === Outcome.UNSPECIFIED && reason === '') return { reason, detail: '' };
-  return { reason: printable(reason), detail: runResult({ outcome: lastOutcome, reason, message }) };
+  if (state === NodeState.CONFIRMED && attempt !== undefined && attempt.state !== UpdateState.FAILED)
+    return `${isRenewal ? 'Renewal' : 'Update'} ${updateResult(attempt)}`;
+  if (lastOutcome === Outcome.UNSPECIFIED && reason === '') return '';
+  return runResult({ outcome: lastOutcome, reason, message });
 }
 
 /** Omits an outcome that only repeats the badge beside it. */
@@ -68,11 +62,6 @@ function expiryOf({ credentialExpiresAt: at }: NodeRecord, view: View): TonedTex
 export function stateNameOf(state: NodeState): StateName {
   const name = enumName(NodeState, state);
   return { key: name.toLowerCase().replaceAll('_', '-'), label: labelOf(name) };
-}
-
-/** Omits the placeholder port of a node that calls home. */
-export function displayAddress(address: string): string {
-  return printable(isCallHome(address) ? address.slice(0, address.lastIndexOf(':')) : address);
 }
 
 export function labelsOf({ labels }: NodeRecord): string[] {

@@ -34,6 +34,7 @@ test('estimates the finish from the nodes that are still in progress', () => {
     done: 55,
     total: 200,
     estimate: 'About 1 min left, finishing at 12:01:00',
+    isArriving: false,
   });
   expect(overview({}, busy, 2, true).progress.estimate).toMatch(/^Nodes are still arriving.* 1 min/);
 });

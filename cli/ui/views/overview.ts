@@ -1,4 +1,4 @@
-// Builds the overview from the provisioner's status, the fleet's totals and the recent refusals.
+// Builds the overview from the provisioner's status, the fleet's health and totals, and the recent refusals.
 
 import type { ListRefusalsResponse } from '../../../shared/gen/slipway/discovery/v1/refusals.js';
 import { MemberState } from '../../../shared/gen/slipway/provisioner/v1/cluster.js';
@@ -10,14 +10,15 @@ import { count } from '../../../shared/text.js';
 import { reasonsNote, retired } from '../../presentation/describe/failures.js';
 import { describeReason } from '../../presentation/describe/reasons.js';
 import { problemOf } from '../../presentation/status/cluster.js';
-import type { Extra } from '../../presentation/status/extras.js';
+import { type Extra, listed } from '../../presentation/status/extras.js';
 import { enumName } from '../../presentation/text/enum-name.js';
 import { sentence } from '../../presentation/text/sentence.js';
 import { formatClock, formatSpan } from '../../presentation/text/time.js';
 import type { View } from '../../presentation/text/view.js';
 import type { Member, Overview, Progress } from '../protocol.js';
-import { attentionOf, type Lists, listed } from './attention.js';
+import { attentionOf, type Lists } from './attention.js';
 import { bannersOf, webhookBanners } from './banners.js';
+import { fleetHealth } from './health.js';
 import { stateNameOf } from './nodes.js';
 import { rolloutRow } from './rollouts.js';
 import { statusSummary } from './services.js';
@@ -46,6 +47,7 @@ export function overviewOf(snapshot: Snapshot, view: View, allowActions = true):
   const { site, caller } = status;
   const isOperator = caller?.roles.includes('operator') ?? false;
   const reasons = totals.reasons.filter(({ reason }) => reason !== retired);
+  const health = listed(snapshot.health);
   const running = listed(snapshot.rollouts)?.rollouts.filter(({ endedAt }) => endedAt === undefined);
   return {
     site: printable(site),
@@ -56,11 +58,9 @@ export function overviewOf(snapshot: Snapshot, view: View, allowActions = true):
     runningRollouts: (running ?? []).map((rollout) => rolloutRow(rollout, view)),
     paused: status.pause?.byOperator ?? false,
     banners: [...bannersOf(status, snapshot.totalsError, view), ...webhookBanners(webhooks)],
-    totals: [...doneStates, ...activeStates, ...blockedStates].map((state) => ({
-      ...stateNameOf(state),
-      count: countIn(totals, [state]),
-    })),
+    states: [...doneStates, ...activeStates, ...blockedStates].map(stateNameOf),
     progress: progressOf(snapshot, view),
+    health: health === undefined ? null : fleetHealth(health, view),
     failures: reasons.map(({ reason, count, advice }) => ({
       reason: printable(reason),
       count,
@@ -79,8 +79,15 @@ function countIn({ states }: GetFleetTotalsResponse, wanted: readonly NodeState[
 }
 
 function progressOf(snapshot: Snapshot, view: View): Progress {
-  const { totals } = snapshot;
-  return { done: countIn(totals, doneStates), total: totals.total, estimate: estimateOf(snapshot, view) };
+  const { totals, health, isGrowing } = snapshot;
+  // A node that is being retried has another finding, so a lasting failure does not count as an arrival.
+  const isProvisioning = listed(health)?.findings.some(({ code }) => code === 'PROVISIONING') ?? false;
+  return {
+    done: countIn(totals, doneStates),
+    total: totals.total,
+    estimate: estimateOf(snapshot, view),
+    isArriving: isGrowing || isProvisioning,
+  };
 }
 
 /** Failed, deferred and refused nodes are not part of the estimate, because they may never finish. */

@@ -1,32 +1,44 @@
-// Formats a finished plan, and selects the nodes of its rollout.
+// Formats a finished plan.
 
-import { NodePlan, PlanResult } from '../../../shared/gen/slipway/provisioner/v1/plan.js';
+import { NodePlan } from '../../../shared/gen/slipway/provisioner/v1/plan.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { counted } from '../../../shared/text.js';
 import type { Plan } from '../../connection/plan.js';
+import { adviceLine } from '../../presentation/describe/findings.js';
 import { editedPaths } from '../../presentation/describe/installation.js';
 import {
-  advice,
-  cloneAdvice,
   editNotes,
   effectNotes,
+  groupAdvice,
   grouped,
   isListed,
+  type PlanFinding,
   pathChanges,
+  planFindings,
+  planWarning,
   sectionOf,
   sections,
 } from '../../presentation/plan/groups.js';
+import { firstCause } from '../../presentation/status/extras.js';
 import { joinLines } from '../../presentation/text/multiline.js';
 import { sentence } from '../../presentation/text/sentence.js';
 import { formatClock } from '../../presentation/text/time.js';
 import type { View } from '../../presentation/text/view.js';
 import type { PlanGroup, PlanView, TonedText } from '../protocol.js';
-import { capitalise, toned } from './tones.js';
+import { capitalise, labelOf, severityTone, toned } from './tones.js';
 
 const limits = { groups: 50, nodes: 30, paths: 100 };
 const tones: Readonly<Record<string, TonedText['tone']>> = { added: 'good', removed: 'bad', refused: 'bad' };
 
-export function planView(id: string, plan: Plan, at: Date, view: View): PlanView {
+export interface ReviewedPlan extends Plan {
+  /** Nodes outside the plan whose update of one of its profiles has failed. */
+  readonly failedElsewhere: readonly string[];
+}
+
+export function planView(id: string, reviewed: ReviewedPlan, at: Date, view: View): PlanView {
+  const obstacle = planObstacle(reviewed);
+  // The results would describe the previous profiles, not those that the operator has edited.
+  const plan = reviewed.profilesProblem === '' ? reviewed : { ...reviewed, nodes: [] };
   const results = sections.map(([result, title, style]) => ({
     label: toned({ text: capitalise(title), style }),
     nodes: plan.nodes.filter((node) => sectionOf(node) === result),
@@ -42,21 +54,18 @@ export function planView(id: string, plan: Plan, at: Date, view: View): PlanView
     ),
     groups: groups
       .flatMap(({ label, all }) => all.slice(0, limits.groups).map((nodes) => groupOf(label, nodes)))
-      .concat(cloneGroup(plan)),
+      .concat(planFindings(plan.nodes).map(findingGroup)),
     moreGroups: groups.reduce((sum, { all }) => sum + Math.max(all.length - limits.groups, 0), 0),
     selected: nodesToApply(plan).length,
     operation: plan.updatesEnabled ? 'update' : 'reprovision',
-    obstacle: planObstacle(plan),
+    obstacle,
+    warning: obstacle === '' ? planWarning(plan.nodes, plan.failedElsewhere) : '',
   };
 }
 
-/** An update of an unknown node sends nothing if nothing has changed, but reprovisioning always does. */
-export function nodesToApply({ nodes, updatesEnabled }: Plan): string[] {
-  return nodes
-    .filter(
-      ({ result }) => result === PlanResult.CHANGED || (updatesEnabled && result === PlanResult.UNKNOWN),
-    )
-    .map(({ identity }) => identity);
+/** Returns the nodes that the provisioner has selected. */
+export function nodesToApply({ nodes }: Plan): string[] {
+  return nodes.filter(({ selected }) => selected).map(({ identity }) => identity);
 }
 
 /** Returns why the plan cannot be applied, or an empty string. */
@@ -68,10 +77,16 @@ export function planObstacle({ revisionChanged, profilesProblem }: Plan): string
   );
 }
 
-function cloneGroup(plan: Plan): PlanGroup[] {
-  const nodes = plan.nodes.filter(({ clone }) => clone !== undefined);
-  const group = groupOf({ text: 'Running clone', tone: 'bad' }, nodes);
-  return nodes.length === 0 ? [] : [{ ...group, paths: [], morePaths: 0, messages: [cloneAdvice] }];
+function findingGroup({ first, identities }: PlanFinding): PlanGroup {
+  return {
+    result: { text: labelOf(printable(first.code)), tone: severityTone(first.severity) },
+    count: identities.length,
+    identities: identities.slice(0, limits.nodes).map((identity) => printable(identity)),
+    profiles: [],
+    paths: [],
+    morePaths: 0,
+    messages: [firstCause({ identities, first }), adviceLine(first.advice)],
+  };
 }
 
 function groupOf(result: TonedText, nodes: readonly NodePlan[]): PlanGroup {
@@ -90,10 +105,6 @@ function groupOf(result: TonedText, nodes: readonly NodePlan[]): PlanGroup {
     profiles: [...new Set(nodes.map(({ profile }) => printable(profile)))].filter(Boolean),
     paths: paths.slice(0, limits.paths),
     morePaths: Math.max(paths.length - limits.paths, 0),
-    messages: (reason === '' ? [] : [cause]).concat(
-      advice.get(reason) ?? [],
-      editNotes(first),
-      effectNotes(first),
-    ),
+    messages: (reason === '' ? [] : [cause]).concat(groupAdvice(nodes), editNotes(first), effectNotes(first)),
   };
 }

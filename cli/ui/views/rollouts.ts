@@ -9,7 +9,13 @@ import {
 import { printable } from '../../../shared/telemetry/printable.js';
 import { counted } from '../../../shared/text.js';
 import { failedProfile } from '../../presentation/describe/attention.js';
-import { operationOf, resultOf, stateOf, totalsOf } from '../../presentation/describe/rollouts.js';
+import {
+  describeWaiting,
+  operationOf,
+  resultOf,
+  stateOf,
+  totalsOf,
+} from '../../presentation/describe/rollouts.js';
 import { joinLines } from '../../presentation/text/multiline.js';
 import { sentence } from '../../presentation/text/sentence.js';
 import { formatClock, formatTime } from '../../presentation/text/time.js';
@@ -71,6 +77,7 @@ export function rolloutRow(rollout: Rollout, view: View): RolloutRow {
     started: ago(rollout.startedAt, view),
     by: printable(rollout.startedBy),
     totals: totalsOf(rollout),
+    waiting: describeWaiting(rollout),
     parts: parts.filter(({ count }) => count > 0),
     percent: Math.floor((100 * finished) / Math.max(nodes, 1)),
   };
@@ -121,11 +128,13 @@ function toneOf(rollout: Rollout): Tone {
   return state === RolloutState.STOPPED ? stopTone(rollout) : 'active';
 }
 
-function nextStep({ state, stopReason, untouched, absent, catchUpUntil }: Rollout): RolloutDetails['next'] {
+function nextStep(rollout: Rollout): RolloutDetails['next'] {
+  const { state, stopReason, untouched, absent, catchUpUntil, canResume } = rollout;
   if (state === RolloutState.RUNNING) return 'stop';
   if (state !== RolloutState.STOPPED) return catchUpUntil ? 'cancel' : 'none';
   if (stopReason === 'PROFILES_CHANGED') return 'plan';
-  return untouched > 0 || absent ? 'resume' : 'none';
+  if (untouched === 0 && !absent) return 'none';
+  return canResume === false ? 'plan' : 'resume';
 }
 
 function resultRow(node: RolloutNode): RolloutResultRow {

@@ -1,5 +1,6 @@
 // Converts the CLI's styled text and fields for the page.
 
+import { severityStyle } from '../../presentation/describe/findings.js';
 import type { Field } from '../../presentation/text/fields.js';
 import { plainText, type Style, type StyledText } from '../../presentation/text/style.js';
 import { formatRoughSpan } from '../../presentation/text/time.js';
@@ -17,6 +18,10 @@ const tones: Readonly<Record<Style, Tone>> = {
 export function toned(styled: StyledText): TonedText {
   const style = typeof styled === 'string' ? undefined : styled.style;
   return { text: plainText(styled), tone: style === undefined ? 'neutral' : tones[style] };
+}
+
+export function severityTone(severity: string): Tone {
+  return toned({ text: '', style: severityStyle(severity) }).tone;
 }
 
 /** Omits empty lines, and fields without lines. */

@@ -108,7 +108,7 @@ export function App(): JSX.Element {
           )}
           {page === 'rollouts' && <RolloutsPage canPlan={onAction !== undefined} />}
           {page === 'rollout' && <RolloutPage key={id} id={id} onAction={onAction} />}
-          {page === 'plan' && <PlanPage query={query} onAction={onAction} />}
+          {page === 'plan' && <PlanPage query={query} overview={overview} onAction={onAction} />}
           {page === 'events' && <EventsPage query={query} live={live} />}
           {page === 'services' && <ServicesPage members={overview?.members ?? []} onAction={onAction} />}
         </div>

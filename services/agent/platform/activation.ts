@@ -5,6 +5,7 @@ import { rmSync } from 'node:fs';
 import { stagingDirectory } from '../../../shared/agent/state/layout.js';
 import {
   type CommittedConfiguration,
+  configurationIdOf,
   type NodeState,
   type PendingUpdate,
   withStage,
@@ -14,6 +15,7 @@ import { completeStart } from '../../../shared/agent/state/start.js';
 import { promoteUpdate } from '../../../shared/agent/state/update.js';
 import { messageOf } from '../../../shared/errors.js';
 import { rollbackFailedPrefix, rollbackIncompletePrefix } from '../../../shared/model/activation-failure.js';
+import { maxUnstoppedServices } from '../../../shared/model/installation.js';
 import { clip } from '../../../shared/text.js';
 import { removeDeliveredCredentials, withInstalled } from './delivered-credentials.js';
 import { describeFailure, halve, maxMessageBytes, maxSummaryBytes } from './failure-text.js';
@@ -148,11 +150,20 @@ export class Activation {
       const later = namesOf(due.slice(index + 1));
       this.#journal = { ...this.#journal, services_to_deactivate: later, dropped_services: later && dropped };
       this.#save(this.#journal.transaction);
-      await this.#runner.deactivate(
-        hooks,
-        dropped && name in dropped ? 'a dropped service may still be running' : undefined,
-      );
+      if (dropped !== undefined && Object.hasOwn(dropped, name)) await this.#stopDropped(name, hooks);
+      else await this.#runner.deactivate(hooks);
     }
+  }
+
+  /** Records a failure in the journal, so that the node reports it to its site. */
+  async #stopDropped(name: string, hooks: Hooks): Promise<void> {
+    const message = await this.#runner.deactivate(hooks, 'a dropped service may still be running');
+    const { configuration } = this.#store.state;
+    if (message === undefined || configuration === undefined) return;
+    const service = { name, run_id: configurationIdOf(configuration), message };
+    const unstopped = [...(this.#journal.unstopped_services ?? []), service];
+    this.#journal = { ...this.#journal, unstopped_services: unstopped.slice(-maxUnstoppedServices) };
+    this.#save(this.#journal.transaction);
   }
 
   async #activate(configuration: CommittedConfiguration | PendingUpdate): Promise<void> {
@@ -295,6 +306,7 @@ export class Activation {
       (path) => !transaction.changes.some((each) => each.path === path) && lstatIfExists(path),
     );
     const dropped = this.#options.services.dropped(this.#journal, transaction);
+    const defined = this.#options.services.next(this.#journal).map(({ name }) => name);
     this.#options.management?.commit(this.#journal.new_managed);
     const journal = {
       ...this.#journal,
@@ -303,6 +315,7 @@ export class Activation {
         dropped_services: dropped,
         services_to_deactivate: Object.keys(dropped),
       }),
+      unstopped_services: this.#journal.unstopped_services?.filter(({ name }) => !defined.includes(name)),
       secret_paths: this.#secretPaths(untouched),
       originals,
       replaced: this.#journal.replaced?.filter((path) => !restored.includes(path)),

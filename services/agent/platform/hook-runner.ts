@@ -67,19 +67,24 @@ export class HookRunner {
   }
 
   /**
-   * Stops a dropped service, or a workload that uses a former node's credentials. A failure is only logged.
+   * Stops a dropped service, or a workload that uses a former node's credentials.
    *
    * @param risk the consequence of a failure, for the log
+   * @returns a description of the failure without the hook's output, which can hold a secret; or undefined
    */
-  async deactivate(hooks: Hooks, risk = "a service may still be using the former node's key"): Promise<void> {
+  async deactivate(
+    hooks: Hooks,
+    risk = "a service may still be using the former node's key",
+  ): Promise<string | undefined> {
     const { signal, log } = this.#options;
     const hook = (['deactivate', 'rollback'] as const).find((name) => hooks.has(name)) ?? 'activate';
     const result = await hooks.run(hook, {}, signal);
-    if (result.failure === undefined) return;
+    if (result.failure === undefined) return undefined;
     log.error(
       { event: 'deactivation_failed', why: describeFailure(hooks, hook, result) },
       `${risk}; stop it, and set ${hooks.settingOf('deactivate')}`,
     );
+    return describeFailure(hooks, hook, { ...result, output: '' });
   }
 
   async #activateService(service: Service, runId: string): Promise<string | undefined> {

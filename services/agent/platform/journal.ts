@@ -87,6 +87,10 @@ const journalSchema = z.object({
   new_managed: storedSettingsSchema.optional(),
   /** The definitions of the site's former services that are in `services_to_deactivate`. */
   dropped_services: z.custom<ManagedServices>().optional(),
+  /** The dropped services whose hook failed, oldest first, with the run that dropped each. */
+  unstopped_services: z
+    .array(z.object({ name: z.string(), run_id: z.string(), message: z.string() }))
+    .optional(),
   transaction: transactionSchema.optional(),
 });
 

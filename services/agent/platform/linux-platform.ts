@@ -31,6 +31,7 @@ import {
   fileRulesSchema,
 } from '../../../shared/model/file-rules.js';
 import type { Identity } from '../../../shared/model/identity.js';
+import type { UnstoppedService } from '../../../shared/model/installation.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
 import { productVersion } from '../../../shared/telemetry/version.js';
 import { Activation } from './activation.js';
@@ -181,6 +182,17 @@ export class LinuxPlatform implements Platform {
         links: linksIn(links),
       } satisfies FileOrigins);
     } catch {
+      return undefined;
+    }
+  }
+
+  unstoppedServices(): UnstoppedService[] | undefined {
+    try {
+      const { unstopped_services: services = [] } = readJournal(this.#options.config.state_dir);
+      if (services.length === 0) return undefined;
+      return services.map(({ name, run_id: runId, message }) => ({ name, runId, message }));
+    } catch {
+      // The next activation reports the damaged journal.
       return undefined;
     }
   }

@@ -25,6 +25,7 @@ export function wireNode(node: Node): WireNode {
   return {
     identity: node.identity,
     address: node.address,
+    latestAddress: node.latestAddress,
     bootId: node.bootId,
     version: node.version,
     component: node.component,

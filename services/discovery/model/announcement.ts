@@ -61,6 +61,8 @@ export interface Announcement extends Statement {
   readonly source: NodeSource;
   /** IP address and port, IPv6 in brackets. */
   readonly address: string;
+  /** Set if the node calls home from another address than that of its boot's first report. */
+  readonly latestAddress?: string | undefined;
   /** The key for per-source limits. Empty for a probe response. */
   readonly origin: string;
   /** The response to send to the node. For a probe response, it only sets the lease duration. */

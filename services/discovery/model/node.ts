@@ -18,6 +18,8 @@ export interface Node extends Boot {
   readonly identity: Identity;
   /** IP address and port, IPv6 in brackets. */
   readonly address: string;
+  /** Set if the node calls home from another address than that of its boot's first report. */
+  readonly latestAddress?: string | undefined;
   readonly version: string;
   readonly component: string;
   readonly labels: Labels;

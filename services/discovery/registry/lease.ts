@@ -20,6 +20,7 @@ export interface Lease extends Expiring {
   bootId: BootId;
   certificateSha256: string;
   address: string;
+  latestAddress: Announcement['latestAddress'];
   source: NodeSource;
   /** The key for per-source limits. Empty for a probed node. */
   origin: string;
@@ -64,6 +65,7 @@ export function newLease(from: Announcement, phase: LeasePhase, now: number): Le
     bootId: from.bootId,
     certificateSha256: from.certificateSha256,
     address: from.address,
+    latestAddress: from.latestAddress,
     source: from.source,
     origin: from.origin,
     component: from.component,
@@ -115,6 +117,7 @@ export function refresh(lease: Lease, from: Announcement, now: number): void {
   if (from.source === 'PROBED') return;
   lease.source = 'REPORTED';
   lease.origin = from.origin;
+  lease.latestAddress = from.latestAddress;
   lease.component = component;
   lease.labels = labels;
   lease.activationFailure = activationFailure;
@@ -166,9 +169,10 @@ export function nodeOf(lease: Lease): Node {
     enrolled: lease.enrolled,
   };
   // Events retain their snapshots, so those of other nodes do not get the extra properties.
-  if (lease.checkIn === undefined) return node;
+  const { checkIn, latestAddress } = lease;
+  if (checkIn === undefined) return latestAddress === undefined ? node : { ...node, latestAddress };
   const hasEphemeralToken = lease.token?.ephemeralSeconds !== undefined;
-  return { ...node, checkIn: lease.checkIn, checkInIntervalMs: lease.reply.nextReportMs, hasEphemeralToken };
+  return { ...node, latestAddress, checkIn, checkInIntervalMs: lease.reply.nextReportMs, hasEphemeralToken };
 }
 
 /** Describes a node that holds no lease. `now` is in Unix milliseconds. */

@@ -83,10 +83,13 @@ export class Intake {
       const refused = { kind: 'REFUSED', reason: 'ADDRESS_REFUSED', message: target.message } as const;
       return target.kind === 'UNRESOLVED' ? { ...refused, retryAfterMs: defaultReply.nextReportMs } : refused;
     }
+    const latestAddress =
+      report.port === callHomePort ? formatHostPort(peerIp, callHomePort) : target.address;
     return registry.submit({
       source: 'REPORTED',
       ...report,
       address: target.address,
+      latestAddress: latestAddress === target.address ? undefined : latestAddress,
       origin,
       // A node that is shutting down needs no slot for a next report.
       reply: report.type === 'SHUTDOWN' ? defaultReply : this.#reserveNext(report, target.address),

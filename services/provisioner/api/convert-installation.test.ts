@@ -1,7 +1,10 @@
 import { expect, it } from 'vitest';
 import { NodeCondition } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
 import type { RunId } from '../../../shared/model/identity.js';
+import { quietSite } from '../../../test/support/diagnosis.js';
 import { nodeRecord } from '../../../test/support/node-records.js';
+import { diagnose } from '../diagnosis/diagnose.js';
+import type { NodeRecord } from '../model/node-record.js';
 import { toWireRecord } from './node-records.js';
 
 const runId = 'r1' as RunId;
@@ -22,18 +25,20 @@ const record = nodeRecord('n1', {
   conflict: { at: 0, address: 'a:1', newcomerAddress: 'b:1' },
 });
 
+const wireAt = (each: NodeRecord, now: number) => toWireRecord(each, diagnose(each, quietSite, now), now);
+
 it('converts the condition, the faults and a recent clone', () => {
-  expect(toWireRecord(record, 1)).toMatchObject({
+  expect(wireAt(record, 1)).toMatchObject({
     installation: { condition: NodeCondition.OUTDATED, reported: true, credentials: [{ fault: 'MISSING' }] },
     clone: { address: 'a:1', otherAddress: 'b:1' },
   });
-  expect(toWireRecord(record, 3_600_000).clone).toBeUndefined();
+  expect(wireAt(record, 3_600_000).clone).toBeUndefined();
 });
 
 it.each([{ source: 'ESTIMATE' as const }, { runId: 'r0' as RunId }])(
   'lists no credentials for %j',
   (over) => {
-    const wire = toWireRecord({ ...record, installation: { ...installation, ...over } }, 1);
+    const wire = wireAt({ ...record, installation: { ...installation, ...over } }, 1);
     expect(wire.installation).toMatchObject({ reported: false, credentials: [] });
   },
 );

@@ -8,12 +8,16 @@ import {
 } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { optionalTimestamp, toTimestamp } from '../../../shared/grpc/time.js';
 import { currentInstallation, knownCredentials } from '../model/credential-lifetime.js';
-import { conditionOf, faultOf, renewalFailureOf } from '../model/node-condition.js';
+import type { Diagnosis } from '../model/finding.js';
+import { faultOf, renewalFailureOf } from '../model/node-condition.js';
 import type { NodeRecord } from '../model/node-record.js';
 
 /** Returns undefined unless the node is confirmed and checks in. */
-export function toInstallationStatus(record: NodeRecord, now: number): InstallationStatus | undefined {
-  const assessment = conditionOf(record, now);
+export function toInstallationStatus(
+  record: NodeRecord,
+  { condition: assessment }: Diagnosis,
+  now: number,
+): InstallationStatus | undefined {
   if (assessment === undefined) return undefined;
   const installation = currentInstallation(record);
   return {

@@ -1,48 +1,63 @@
 // Implements slipway.provisioner.v1.FleetService.
 
+import { status } from '@grpc/grpc-js';
 import {
   type CancelUpdateRequest,
   type FleetServiceServer,
   FleetServiceService,
   type GetFleetTotalsRequest,
-  type ListNodeRecordsRequest,
   type RestartNodeRequest,
   type ShutdownNodeRequest,
   type UpdateNodeRequest,
 } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
+import { RpcError } from '../../../shared/grpc/errors.js';
+import type { Authenticator } from '../../../shared/grpc/server/access.js';
 import { type CallContext, unary } from '../../../shared/grpc/server/handler.js';
 import type { ServedService } from '../../../shared/grpc/server/server.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
 import type { OperatorControl } from '../operator/operator-control.js';
+import { describeCaller } from './control-status.js';
 import { cancelUpdate, stopNode, type UpdateNodeOptions, updateNode } from './node-commands.js';
-import { getFleetTotals, listNodeRecords, type RecordReader } from './node-records.js';
+import { getFleetHealth, getFleetTotals, listNodeRecords, type RecordSources } from './node-records.js';
 import { served } from './rpcs.js';
 
-export interface FleetServiceOptions extends UpdateNodeOptions {
-  readonly records: RecordReader;
+export interface FleetServiceOptions extends UpdateNodeOptions, RecordSources {
+  /** Undefined without TLS. */
+  readonly authenticator?: Authenticator | undefined;
   readonly control: Pick<OperatorControl, 'stop'>;
   readonly log: Logger;
 }
 
 /** Creates the fleet service. */
-export function fleetService({ records, control, log, ...updates }: FleetServiceOptions): ServedService {
+export function fleetService(options: FleetServiceOptions): ServedService {
+  const { control, authenticator, log } = options;
+  const readHandler = <Request extends GetFleetTotalsRequest, Response extends object>(
+    read: (sources: RecordSources, request: Request) => Promise<Response>,
+  ) =>
+    unary(log, (request: Request, context: CallContext) => {
+      // A viewer could otherwise read each cell by guessing it.
+      if (request.filter?.data.length && !describeCaller(context, authenticator).roles.includes('operator'))
+        throw new RpcError(status.PERMISSION_DENIED, 'filtering by data requires the operator role', {
+          reason: 'ROLE_MISSING',
+        });
+      return read(options, request);
+    });
   const stopHandler = (action: 'RESTART' | 'SHUTDOWN') =>
     unary(log, async (request: RestartNodeRequest | ShutdownNodeRequest, context: CallContext) => {
       const { runId, message, boot } = await stopNode(control, action, request, context);
       return { runId, message, bootId: boot.bootId };
     });
   const implementation: FleetServiceServer = {
-    listNodeRecords: unary(log, (request: ListNodeRecordsRequest) =>
-      listNodeRecords(records, request, updates.clock),
-    ),
-    getFleetTotals: unary(log, (request: GetFleetTotalsRequest) => getFleetTotals(records, request)),
+    listNodeRecords: readHandler(listNodeRecords),
+    getFleetTotals: readHandler(getFleetTotals),
+    getFleetHealth: readHandler(getFleetHealth),
     restartNode: stopHandler('RESTART'),
     shutdownNode: stopHandler('SHUTDOWN'),
     updateNode: unary(log, (request: UpdateNodeRequest, context: CallContext) =>
-      updateNode(updates, request, context),
+      updateNode(options, request, context),
     ),
     cancelUpdate: unary(log, (request: CancelUpdateRequest, context: CallContext) =>
-      cancelUpdate(updates, request, context),
+      cancelUpdate(options, request, context),
     ),
   };
   return served(FleetServiceService, implementation);

@@ -7,13 +7,16 @@ import type { Binding as WireBinding } from '../../../shared/gen/slipway/provisi
 import type {
   GetHostRequest,
   GetHostResponse,
+  NodeProblem,
 } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { RpcError } from '../../../shared/grpc/errors.js';
 import { toTimestamp } from '../../../shared/grpc/time.js';
 import type { Identity } from '../../../shared/model/identity.js';
+import type { NodeDiagnosis } from '../diagnosis/diagnose.js';
+import { problemOf } from '../diagnosis/problems.js';
+import type { SiteWatch } from '../diagnosis/site-watch.js';
 import type { HistoryLoader } from '../history/records/history.js';
 import { retiredMessage } from '../model/binding.js';
-import { problemsOf } from '../monitoring/status/node-problems.js';
 import type { Overview } from '../monitoring/status/overview.js';
 import type { ProvisionerStatus } from '../monitoring/status/status.js';
 import { identityArgument, parseRequest } from './arguments.js';
@@ -26,24 +29,35 @@ const requestSchema = z.object({ identity: identityArgument });
 export async function getHost(
   overview: Pick<Overview, 'hosts' | 'about' | 'status'>,
   loadHistory: HistoryLoader,
+  site: Pick<SiteWatch, 'current'>,
   request: GetHostRequest,
   bindingOf?: (identity: Identity) => WireBinding | undefined,
   clock: Clock = systemClock,
 ): Promise<GetHostResponse> {
   const { identity } = parseRequest(requestSchema, request);
-  const account = overview.hosts.of(identity, await loadHistory(identity));
+  const [history, diagnose] = await Promise.all([loadHistory(identity), site.current()]);
+  const account = overview.hosts.of(identity, history);
   const binding = bindingOf?.(identity);
   if (account === undefined) throw notFoundError(identity, overview.status(), binding);
   const { host, waits, runs, record } = account;
+  const diagnosis = record && diagnose(record);
   return {
     host: toHost(host),
     waits: waits.map(toWait),
     runs: runs.map(toRun),
-    record: record && toWireRecord(record, clock.now()),
+    record: record && diagnosis && toWireRecord(record, diagnosis, clock.now()),
     ...(binding && { binding }),
-    problems: record === undefined ? [] : problemsOf(record, Boolean(binding?.nodeKey), clock.now()),
+    problems: diagnosis && record?.state === 'CONFIRMED' ? toProblems(diagnosis) : [],
     provisionerStartedAt: toTimestamp(overview.about.startedAt),
   };
+}
+
+function toProblems({ findings }: NodeDiagnosis): NodeProblem[] {
+  return findings.flatMap((finding) => {
+    const reason = problemOf(finding);
+    const { cause, details, advice } = finding;
+    return reason === undefined ? [] : { reason, summary: cause, message: details, advice };
+  });
 }
 
 /** Builds the NOT_FOUND error. The node may exist, so the message lists anything that blocks admission. */

@@ -20,20 +20,22 @@ import type { ServedService } from '../../../shared/grpc/server/server.js';
 import { toDuration } from '../../../shared/grpc/time.js';
 import type { Identity } from '../../../shared/model/identity.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
+import { problemReasons } from '../diagnosis/problems.js';
+import type { SiteWatch } from '../diagnosis/site-watch.js';
+import type { NodeRecords } from '../history/records/node-records.js';
 import { tlsRequestsOf } from '../model/certificate-request.js';
 import type { Delivery } from '../model/delivery.js';
 import { matchRecord } from '../model/delivery-match.js';
-import { installedRun, type NodeRecord } from '../model/node-record.js';
-import { problemReasons } from '../monitoring/status/node-problems.js';
+import { installedRun } from '../model/node-record.js';
 import { includesServerToken, pathsOf } from '../updates/deliveries/digests.js';
 import { unpackInput } from '../updates/deliveries/stored-input.js';
 import { identityArgument, pageSizeArgument, parseRequest } from './arguments.js';
-import type { RecordReader } from './node-records.js';
 import { listProfileInputs, type ProfileInputSources } from './profile-inputs.js';
 import { served } from './rpcs.js';
 
 export interface InspectionServiceOptions extends ProfileInputSources {
-  readonly records: Pick<RecordReader, 'list'> & { all(): Iterable<NodeRecord> };
+  readonly records: Pick<NodeRecords, 'list' | 'all'>;
+  readonly site: Pick<SiteWatch, 'current'>;
   readonly log: Logger;
 }
 
@@ -42,14 +44,16 @@ const deliverySchema = z.object({ identity: identityArgument });
 
 /** Creates the inspection service. ListNodeProblems covers the nodes that this process owns. */
 export function inspectionService(options: InspectionServiceOptions): ServedService {
-  const { records, clock, log } = options;
+  const { records, site, log } = options;
   const implementation: InspectionServiceServer = {
     listNodeProblems: unary(log, async (request: ListNodeProblemsRequest) => {
-      const now = clock.now();
+      const diagnose = await site.current();
       const groups: ProblemGroup[] = [];
-      for (const record of records.all())
-        for (const reason of problemReasons(record, now))
+      for (const record of records.all()) {
+        if (record.state !== 'CONFIRMED') continue;
+        for (const reason of problemReasons(diagnose(record).findings))
           groups.push({ reason, count: 1, identities: [record.identity] });
+      }
       return mergeProblems([{ groups, unavailable: [] }], request);
     }),
     getDelivery: unary(log, async (request: GetDeliveryRequest) => {

@@ -1,18 +1,50 @@
-// Schema for the filter of ListNodeRecords and GetFleetTotals.
+// Validates the node filter of every list, count and plan, and converts the failures of a selection to gRPC statuses.
 
+import { status } from '@grpc/grpc-js';
 import { z } from 'zod';
+import { suggestion } from '../../../shared/config/nearest.js';
+import { messageOf } from '../../../shared/errors.js';
+import { NodeHealth } from '../../../shared/gen/slipway/provisioner/v1/findings.js';
 import { NodeState } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
-import { type NodeFilter, nodeStates } from '../model/node-record.js';
+import { RpcError } from '../../../shared/grpc/errors.js';
+import { quote } from '../../../shared/text.js';
+import { findingCodes } from '../diagnosis/rules.js';
+import { healths } from '../model/finding.js';
+import { nodeStates } from '../model/node-record.js';
+import type { NodeSelection } from '../model/node-selection.js';
+import { SelectionError } from '../selection/selector.js';
 import { choices, identityArgument, identityPrefixArgument } from './arguments.js';
 
 const maxLabels = 16;
 const maxIdentities = 1_000;
+const maxDataFilters = 16;
 
 const state = z.number().transform((number, context) => {
   const found = nodeStates.find((name) => NodeState[name] === number);
   if (found !== undefined) return found;
   context.addIssue({ code: 'custom', message: `${number} is not a valid state` });
   return z.NEVER;
+});
+
+const health = z.number().transform((number, context) => {
+  const found = healths.find((name) => NodeHealth[name] === number);
+  if (found !== undefined) return found;
+  context.addIssue({ code: 'custom', message: `${number} is not a valid health` });
+  return z.NEVER;
+});
+
+const findingCode = z.string().transform((text, context) => {
+  const found = findingCodes.find((code) => code === text.toUpperCase());
+  if (found !== undefined) return found;
+  const hint = suggestion(text.slice(0, 100), findingCodes) || `; the codes are ${findingCodes.join(', ')}`;
+  context.addIssue({ code: 'custom', message: `${quote(text)} is not the code of a finding${hint}` });
+  return z.NEVER;
+});
+
+const shortText = z.string().max(253, 'is too long: expected at most 253 characters');
+const dataFilter = z.object({
+  column: shortText.regex(/\S/, 'is missing'),
+  pattern: shortText.min(1, 'is missing'),
 });
 
 const reason = z
@@ -47,10 +79,15 @@ export const nodeFilterArgument = z
     labels,
     identities: choices(identityArgument, maxIdentities),
     expiresBy: z.date('is not a valid time').optional(),
+    profiles: choices(z.string().max(4_096, 'is too long: expected at most 4096 characters')),
+    findings: choices(findingCode),
+    health: choices(health),
+    data: choices(dataFilter, maxDataFilters),
+    exclude: choices(glob.refine((text) => text !== '', 'is empty')),
   })
   .optional()
   .transform(
-    (filter): NodeFilter =>
+    (filter): NodeSelection =>
       filter === undefined
         ? {}
         : {
@@ -60,8 +97,33 @@ export const nodeFilterArgument = z
             labels: filter.labels,
             identities: unlessEmpty(filter.identities),
             expiresBy: filter.expiresBy?.getTime(),
+            profiles: unlessEmpty(filter.profiles),
+            findings: unlessEmpty(filter.findings),
+            health: unlessEmpty(filter.health),
+            data: unlessEmpty(filter.data),
+            exclude: unlessEmpty(filter.exclude),
           },
   );
+
+const statusOfReason: Readonly<Record<SelectionError['reason'], status>> = {
+  UNKNOWN_PROFILE: status.INVALID_ARGUMENT,
+  UNKNOWN_COLUMN: status.INVALID_ARGUMENT,
+  MEMBER_TOO_OLD: status.FAILED_PRECONDITION,
+  PROFILES_DIFFER: status.FAILED_PRECONDITION,
+  MEMBER_UNREACHABLE: status.UNAVAILABLE,
+};
+
+/**
+ * Converts the error of a selection, or of the store.
+ *
+ * @param action completes "cannot …"
+ */
+export function selectionFailure(action: string, cause: unknown): RpcError {
+  if (cause instanceof SelectionError)
+    return new RpcError(statusOfReason[cause.reason], cause.message, { reason: cause.reason, cause });
+  const message = `cannot ${action}: ${messageOf(cause)}`;
+  return new RpcError(status.UNAVAILABLE, message, { reason: 'STORE_UNAVAILABLE', cause });
+}
 
 function isLabelText(text: string, min: number, max: number): boolean {
   return text.length >= min && text.length <= max && !/\p{Cc}/u.test(text);

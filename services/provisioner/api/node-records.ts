@@ -1,10 +1,11 @@
-// ListNodeRecords and GetFleetTotals handlers.
+// ListNodeRecords, GetFleetTotals and GetFleetHealth handlers.
 
-import { status } from '@grpc/grpc-js';
 import { z } from 'zod';
-import { type Clock, systemClock } from '../../../shared/async/clock.js';
-import { messageOf } from '../../../shared/errors.js';
+import type { Clock } from '../../../shared/async/clock.js';
+import { NodeHealth } from '../../../shared/gen/slipway/provisioner/v1/findings.js';
 import {
+  type GetFleetHealthRequest,
+  type GetFleetHealthResponse,
   type GetFleetTotalsRequest,
   type GetFleetTotalsResponse,
   type ListNodeRecordsRequest,
@@ -14,61 +15,51 @@ import {
   NodeRecord as WireRecord,
 } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { Outcome, UpdateState } from '../../../shared/gen/slipway/provisioner/v1/host.js';
-import { RpcError } from '../../../shared/grpc/errors.js';
 import { countFitting } from '../../../shared/grpc/pages.js';
 import { optionalTimestamp, toTimestamp } from '../../../shared/grpc/time.js';
+import { adviceFor } from '../diagnosis/remediation.js';
+import type { SiteWatch } from '../diagnosis/site-watch.js';
+import type { Diagnosis } from '../model/finding.js';
 import { runningClone } from '../model/node-condition.js';
 import {
   lastFinishedRun,
+  latestAddressOf,
   type NodeRecord,
   nodeStates,
   type RecordedUpdate,
-  type RecordReason,
 } from '../model/node-record.js';
-import { adviceFor } from '../monitoring/status/waits/format.js';
-import type { NodeRecordStore } from '../store/node-record-store.js';
+import { ownerFiltersOf } from '../model/node-selection.js';
+import type { NodeSelector } from '../selection/selector.js';
 import { pageSizeArgument, parseRequest } from './arguments.js';
+import { toFleetHealth, toWireFinding } from './convert-findings.js';
 import { toInstallationStatus, toWireClone } from './convert-installation.js';
-import { nodeFilterArgument } from './node-filter-argument.js';
+import { nodeFilterArgument, selectionFailure } from './node-filter-argument.js';
 import { isDefaultOrder, pageTokenAfter, parseOrder, parsePageToken } from './node-order-argument.js';
 
-export type RecordReader = Pick<NodeRecordStore, 'list' | 'listSorted' | 'count'>;
+export interface RecordSources {
+  readonly nodes: Pick<NodeSelector, 'list' | 'listSorted' | 'count' | 'summarise'>;
+  readonly site: Pick<SiteWatch, 'current'>;
+  readonly clock: Clock;
+}
 
 const totalsSchema = z.object({ filter: nodeFilterArgument });
 
 const listSchema = totalsSchema.extend({ pageSize: pageSizeArgument });
 
-const recordAdvice: ReadonlyMap<string, string> = new Map<RecordReason, string>([
-  [
-    'CONFIRMATION_MISSED',
-    "Check the node's log. If the node is up, check that its agent can reach discovery",
-  ],
-  [
-    'ACTIVATION_FAILED',
-    "Fix the helper's reply or the node's hooks, then run slipway provision to retry at once",
-  ],
-  [
-    'ROLLBACK_FAILED',
-    "Check the node's workload now, because it may be down. Then fix the cause and run slipway provision",
-  ],
-  ['NODE_GONE', 'Check that the node is running and that its agent can reach discovery'],
-]);
-
-/** @throws RpcError INVALID_ARGUMENT, UNAVAILABLE */
+/** @throws RpcError */
 export async function listNodeRecords(
-  reader: RecordReader,
+  { nodes, site, clock }: RecordSources,
   request: ListNodeRecordsRequest,
-  clock: Clock = systemClock,
 ): Promise<ListNodeRecordsResponse> {
   const { filter, pageSize } = parseRequest(listSchema, request);
   const order = parseOrder(request);
   const after = parsePageToken(request.pageToken, order);
   const sorted = !isDefaultOrder(order);
   const listing = sorted
-    ? reader.listSorted(filter, order, after, pageSize + 1)
-    : reader.list(filter, after?.identity ?? '', pageSize + 1);
-  const found = await listing.catch(throwUnavailable);
-  const page = found.slice(0, pageSize).map((record) => toWireRecord(record, clock.now()));
+    ? nodes.listSorted(filter, order, after, pageSize + 1)
+    : nodes.list(filter, after?.identity ?? '', pageSize + 1);
+  const [found, diagnose] = await Promise.all([listing.catch(throwFailure), site.current()]);
+  const page = found.slice(0, pageSize).map((record) => toWireRecord(record, diagnose(record), clock.now()));
   const records = page.slice(
     0,
     countFitting(page, (record) => WireRecord.encode(record).finish().length),
@@ -79,16 +70,17 @@ export async function listNodeRecords(
     nextPageToken: last === undefined ? '' : pageTokenAfter(last, order),
     ...(filter.expiresBy !== undefined && { expiryFiltered: true }),
     ...(sorted && { sorted }),
+    appliedFilters: ownerFiltersOf(filter),
   };
 }
 
-/** @throws RpcError INVALID_ARGUMENT, UNAVAILABLE */
+/** @throws RpcError */
 export async function getFleetTotals(
-  reader: RecordReader,
+  { nodes }: Pick<RecordSources, 'nodes'>,
   request: GetFleetTotalsRequest,
 ): Promise<GetFleetTotalsResponse> {
   const { filter } = parseRequest(totalsSchema, request);
-  const counts = await reader.count(filter).catch(throwUnavailable);
+  const counts = await nodes.count(filter).catch(throwFailure);
   const sum = (isIncluded: (entry: (typeof counts)[number]) => boolean) =>
     counts.filter(isIncluded).reduce((total, { count }) => total + count, 0);
   const reasons = [...new Set(counts.map(({ reason }) => reason))]
@@ -97,7 +89,7 @@ export async function getFleetTotals(
     .map((reason) => ({
       reason,
       count: sum((entry) => entry.reason === reason),
-      advice: recordAdvice.get(reason) ?? adviceFor(reason) ?? '',
+      advice: adviceFor(reason) ?? '',
     }));
   return {
     total: sum(() => true),
@@ -107,19 +99,30 @@ export async function getFleetTotals(
     })),
     reasons: reasons.sort((a, b) => b.count - a.count),
     ...(filter.expiresBy !== undefined && { expiryFiltered: true }),
+    appliedFilters: ownerFiltersOf(filter),
   };
 }
 
-function throwUnavailable(cause: unknown): never {
-  const why = messageOf(cause);
-  throw new RpcError(status.UNAVAILABLE, `cannot read the node records: ${why}`, {
-    reason: 'STORE_UNAVAILABLE',
-    cause,
-  });
+/** @throws RpcError */
+export async function getFleetHealth(
+  { nodes }: Pick<RecordSources, 'nodes'>,
+  request: GetFleetHealthRequest,
+): Promise<GetFleetHealthResponse> {
+  const { filter } = parseRequest(totalsSchema, request);
+  const summary = await nodes.summarise(filter).catch(throwFailure);
+  return {
+    ...toFleetHealth(summary),
+    unavailable: summary.unavailable,
+    appliedFilters: ownerFiltersOf(filter),
+  };
 }
 
-export function toWireRecord(record: NodeRecord, now: number): WireRecord {
-  const { identity, state, run, reason, address, bootId, version, labels } = record;
+function throwFailure(cause: unknown): never {
+  throw selectionFailure('read the node records', cause);
+}
+
+export function toWireRecord(record: NodeRecord, diagnosis: Diagnosis, now: number): WireRecord {
+  const { identity, state, run, reason, bootId, version, labels } = record;
   const lastRun = lastFinishedRun(record);
   const wasInterrupted =
     state === 'WAITING' && run !== undefined && (run.outcome ?? run.confirmation) === undefined;
@@ -138,7 +141,7 @@ export function toWireRecord(record: NodeRecord, now: number): WireRecord {
     confirmedRunId: record.confirmed?.runId ?? '',
     consecutiveFailures: record.failures,
     nextRetryAt: optionalTimestamp(record.nextRetryAt),
-    address,
+    address: latestAddressOf(record),
     bootId,
     version,
     labels,
@@ -151,9 +154,11 @@ export function toWireRecord(record: NodeRecord, now: number): WireRecord {
     caStatement: record.checkIn?.caStatement,
     update: record.update && toWireUpdate(record.update),
     renewal: record.renewal && toWireUpdate(record.renewal),
-    installation: toInstallationStatus(record, now),
+    installation: toInstallationStatus(record, diagnosis, now),
     rollbackFailedAt: optionalTimestamp(record.rollbackFailedAt),
     clone: toWireClone(runningClone(record, now)),
+    health: NodeHealth[diagnosis.health],
+    findings: diagnosis.findings.map(toWireFinding),
   };
 }
 

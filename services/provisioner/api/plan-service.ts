@@ -2,7 +2,6 @@
 
 import { status } from '@grpc/grpc-js';
 import { z } from 'zod';
-import { messageOf } from '../../../shared/errors.js';
 import {
   NodePlan,
   type PlanNodesRequest,
@@ -19,10 +18,12 @@ import type { Logger } from '../../../shared/telemetry/logger.js';
 import type { PeerSettings } from '../cluster/peer-settings.js';
 import { maxReloadWaitMs } from '../configuration/profiles/profile-source.js';
 import { formatFingerprint } from '../model/fingerprint.js';
+import { ownerFiltersOf } from '../model/node-selection.js';
 import type { Planner } from '../updates/plan/planner.js';
 import { identityPageToken, pageSizeArgument, parseRequest } from './arguments.js';
+import { toWireFinding } from './convert-findings.js';
 import { toWireClone } from './convert-installation.js';
-import { nodeFilterArgument } from './node-filter-argument.js';
+import { nodeFilterArgument, selectionFailure } from './node-filter-argument.js';
 import { served } from './rpcs.js';
 
 const schema = z.object({
@@ -44,13 +45,13 @@ export function planService(
     unary(log, async (request: PlanNodesRequest, { signal }): Promise<PlanNodesResponse> => {
       const { filter, pageSize: limit, pageToken: after } = parseRequest(schema, request);
       const leftMs = () => Math.min(Number(call.getDeadline()) - Date.now(), maxTimeoutMs);
+      const { allowRemoval, force } = request;
       const timeoutMs = leftMs();
       const { nodes, isLast, ...page } = await planner
-        .page({ filter, after, limit, timeoutMs, allowRemoval: request.allowRemoval }, signal)
+        .page({ filter, after, limit, timeoutMs, allowRemoval, force }, signal)
         .catch((cause: unknown) => {
           signal.throwIfAborted();
-          const message = `cannot compute the plan: ${messageOf(cause)}`;
-          throw new RpcError(status.UNAVAILABLE, message, { reason: 'STORE_UNAVAILABLE', cause });
+          throw selectionFailure('compute the plan', cause);
         });
       // This member has now reloaded a recent edit, and the others get the same time for that.
       if (after === '')
@@ -69,8 +70,12 @@ export function planService(
             modifiedCount: rest.modifiedCount || undefined,
             clone: toWireClone(rest.clone),
             fingerprint: rest.fingerprint && formatFingerprint(rest.fingerprint),
+            selected: rest.leftOutReason === undefined,
+            leftOutReason: rest.leftOutReason ?? '',
+            findings: rest.findings.map(toWireFinding),
           }),
         ),
+        appliedFilters: ownerFiltersOf(filter),
         nextPageToken: isLast ? '' : encodePageToken(nodes.at(-1)?.identity ?? ''),
       };
     })(call, callback);

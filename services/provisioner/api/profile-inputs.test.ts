@@ -28,7 +28,7 @@ async function pagesFor(length: number, list: ProfileInputSources['deliveries'][
     nodeRecord(`n${10_000 + index}`, { updatedBy: runId, labels: { zone: 'eu' } }),
   );
   const sources: ProfileInputSources = {
-    records: {
+    nodes: {
       list: async (_, after, limit) => all.filter(({ identity }) => identity > after).slice(0, limit),
     },
     deliveries: { list },

@@ -1,31 +1,29 @@
 // ListProfileInputs handler: returns the part of each node's stored input that profiles read.
 
 import { setImmediate } from 'node:timers/promises';
-import { status } from '@grpc/grpc-js';
 import { z } from 'zod';
 import type { Clock } from '../../../shared/async/clock.js';
 import { isMap } from '../../../shared/config/freeze.js';
-import { messageOf } from '../../../shared/errors.js';
 import {
   type ListProfileInputsRequest,
   type ListProfileInputsResponse,
   NodeProfileInput,
 } from '../../../shared/gen/slipway/provisioner/v1/inspection.js';
-import { RpcError } from '../../../shared/grpc/errors.js';
 import { encodePageToken } from '../../../shared/grpc/pages.js';
 import { readJson } from '../configuration/profiles/profile-set.js';
 import { readBinding } from '../identity/bindings/bindings.js';
 import type { Deliveries } from '../model/delivery.js';
 import { matchRecord } from '../model/delivery-match.js';
 import type { NodeRecord } from '../model/node-record.js';
+import { ownerFiltersOf } from '../model/node-selection.js';
+import type { NodeSelector } from '../selection/selector.js';
 import type { KeyedStore } from '../store/keyed-store.js';
 import { unpackInput } from '../updates/deliveries/stored-input.js';
 import { identityPageToken, pageSizeArgument, parseRequest } from './arguments.js';
-import { nodeFilterArgument } from './node-filter-argument.js';
-import type { RecordReader } from './node-records.js';
+import { nodeFilterArgument, selectionFailure } from './node-filter-argument.js';
 
 export interface ProfileInputSources {
-  readonly records: Pick<RecordReader, 'list'>;
+  readonly nodes: Pick<NodeSelector, 'list'>;
   readonly deliveries: Pick<Deliveries, 'list'>;
   /** If set, a node's TPM comes from its binding, because a node can be adopted with a TPM after its delivery. */
   readonly tpmBindings?: KeyedStore | undefined;
@@ -42,7 +40,7 @@ const schema = z.object({
 const maxPageMs = 2_000;
 const maxPageBytes = 1 << 20;
 
-/** @throws RpcError INVALID_ARGUMENT, UNAVAILABLE */
+/** @throws RpcError */
 export async function listProfileInputs(
   sources: ProfileInputSources,
   request: ListProfileInputsRequest,
@@ -50,7 +48,7 @@ export async function listProfileInputs(
   const { filter, pageSize, pageToken } = parseRequest(schema, request);
   const endsAt = sources.clock.monotonic() + maxPageMs;
   try {
-    const found = await sources.records.list(filter, pageToken, pageSize + 1);
+    const found = await sources.nodes.list(filter, pageToken, pageSize + 1);
     const nodes: NodeProfileInput[] = [];
     let bytes = 0;
     for (const record of found.slice(0, pageSize)) {
@@ -62,10 +60,10 @@ export async function listProfileInputs(
       if (bytes > maxPageBytes || sources.clock.monotonic() >= endsAt) break;
     }
     const isLast = nodes.length === found.length;
-    return { nodes, nextPageToken: isLast ? '' : encodePageToken(nodes.at(-1)?.identity ?? '') };
+    const nextPageToken = isLast ? '' : encodePageToken(nodes.at(-1)?.identity ?? '');
+    return { nodes, nextPageToken, appliedFilters: ownerFiltersOf(filter) };
   } catch (cause) {
-    const message = `cannot read the stored inputs: ${messageOf(cause)}`;
-    throw new RpcError(status.UNAVAILABLE, message, { reason: 'STORE_UNAVAILABLE', cause });
+    throw selectionFailure('read the stored inputs', cause);
   }
 }
 

@@ -24,6 +24,7 @@ import { toDuration } from '../../../shared/grpc/time.js';
 import type { Identity } from '../../../shared/model/identity.js';
 import type { RefusalReader } from '../../../shared/refusals/refusal-service.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
+import type { SiteWatch } from '../diagnosis/site-watch.js';
 import { type OperatorPause, PauseNotKeptError, PauseNotSharedError } from '../fleet/pause.js';
 import type { HistoryLoader } from '../history/records/history.js';
 import type { NodeKeys } from '../identity/bindings/node-keys.js';
@@ -56,6 +57,7 @@ export interface ProvisionerServiceOptions {
   readonly overview: Overview;
   readonly control: OperatorControl;
   readonly loadHistory: HistoryLoader;
+  readonly site: Pick<SiteWatch, 'current'>;
   /** Undefined without TLS. */
   readonly authenticator?: Authenticator | undefined;
   readonly refusals?: RefusalReader;
@@ -92,7 +94,7 @@ export function provisionerService(options: ProvisionerServiceOptions): ServedSe
     ),
     getHost: unary(log, (request: GetHostRequest) =>
       hostWithRefusals(options.refusals, request.identity, () =>
-        getHost(overview, loadHistory, request, bindingOf, clock),
+        getHost(overview, loadHistory, options.site, request, bindingOf, clock),
       ),
     ),
     pause: pauseHandler((by, message) => pause.pause(by, message)),

@@ -2,6 +2,7 @@
 
 import { status } from '@grpc/grpc-js';
 import { z } from 'zod';
+import { TtlCache } from '../../../shared/async/ttl-cache.js';
 import { messageOf } from '../../../shared/errors.js';
 import type { Duration } from '../../../shared/gen/google/protobuf/duration.js';
 import {
@@ -25,6 +26,7 @@ import type { RolloutContext, RolloutSite } from '../updates/rollouts/context.js
 import {
   absentPositions,
   catchUpDeadline,
+  isActive,
   operationNames,
   type Rollout,
   untouchedCount,
@@ -32,6 +34,7 @@ import {
 } from '../updates/rollouts/rollout.js';
 import { entriesPerPage } from '../updates/rollouts/rollout-store.js';
 import { Rollouts } from '../updates/rollouts/rollouts.js';
+import { describeWait } from '../updates/rollouts/waits.js';
 import { choices, fingerprintArgument, identityArgument, parseRequest } from './arguments.js';
 import { callerOf, withRpcErrors } from './control-status.js';
 import { rolloutFleet } from './rollout-fleet.js';
@@ -76,6 +79,9 @@ const startSchema = z
     error: 'must be empty, or have one item for each identity',
   });
 
+/** A follower polls five times a second. */
+const waitCache = { maxEntries: 200, ttlMs: 2_000 };
+
 const idSchema = z.object({
   id: z.guid('is not the full ID of a rollout; "slipway rollout list" shows them').toLowerCase(),
 });
@@ -87,9 +93,19 @@ export function rolloutService(
 ): ServedService & { readonly rollouts: Rollouts; readonly attention: RolloutAttention } {
   const { site, services, membership, log } = options;
   const { store } = site;
-  const rollouts = new Rollouts({ ...site, membership, log, fleet: rolloutFleet(services) });
+  const fleet = rolloutFleet(services);
+  const rollouts = new Rollouts({ ...site, membership, log, fleet });
   const attention = new RolloutAttention(site);
   const toWire = (rollout: Rollout) => toWireRollout(rollout, site);
+  const waits = new TtlCache<string, { readonly waitingFor: string | undefined }>(site.clock, waitCache);
+  const withWait = async (rollout: Rollout): Promise<WireRollout> => {
+    const key = `${rollout.id} ${rollout.state}`;
+    const wait = waits.get(key) ?? { waitingFor: await describeWait({ ...site, fleet }, rollout) };
+    if (isActive(rollout) && waits.get(key) === undefined) waits.set(key, wait);
+    // Reads drop expired entries and the size is bounded, so no timer is needed.
+    waits.stopPurging();
+    return { ...toWire(rollout), ...wait };
+  };
   const handler = <Args, Response>(
     schema: z.ZodType<Args>,
     handle: (args: Args, by: string) => Promise<Response>,
@@ -112,10 +128,11 @@ export function rolloutService(
       }));
       const servesFailedProfile =
         rollout.endedAt === undefined ? undefined : await attention.servesFailedProfile(rollout);
-      return { rollout: { ...toWire(rollout), servesFailedProfile }, entries };
+      const canResume = await attention.canResume(rollout);
+      return { rollout: { ...(await withWait(rollout)), servesFailedProfile, canResume }, entries };
     }),
     listRollouts: handler(z.unknown(), async () => ({
-      rollouts: (await attention.list()).map(toWire),
+      rollouts: await Promise.all((await attention.list()).map(withWait)),
     })),
     listUntouchedNodes: handler(pageSchema, async ({ id, offset }) => {
       const positions = untouchedPositions(found(id, await store.get(id)), offset, maxPageSize);

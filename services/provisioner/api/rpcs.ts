@@ -101,6 +101,7 @@ export const rpcs: ReadonlyMap<string, Rpc> = new Map([
   ...declare(FleetServiceService, {
     listNodeRecords: { access: readers, limits: paged, route: any },
     getFleetTotals: { access: readers, limits: paged, route: any },
+    getFleetHealth: { access: readers, limits: paged, route: any },
     restartNode: { access: operators, limits: dialling, route: change },
     shutdownNode: { access: operators, limits: dialling, route: change },
     updateNode: { access: operators, limits: dialling, route: change },
@@ -155,6 +156,11 @@ export const rpcs: ReadonlyMap<string, Rpc> = new Map([
     // The member that forwards a call has applied that RPC's own limits.
     forward: { access: ['provisioner'], limits: { maxCalls: 1024, maxRequestBytes: 128 << 10 }, route: any },
     getSettings: { access: ['provisioner'], route: any },
+    surveyNodes: {
+      access: ['provisioner'],
+      limits: { maxCalls: 1024, maxRequestBytes: 2 << 20 },
+      route: any,
+    },
   }),
 ]);
 

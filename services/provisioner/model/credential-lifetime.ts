@@ -8,13 +8,6 @@ import { createdAt } from './run-id.js';
 /** A renewal is due by two thirds of the lifetime, so it has had half of the remaining time by then. */
 const expiringShare = 5 / 6;
 
-/** Returns undefined if the credentials need no attention, or the node has none. */
-export function credentialAlarm(record: NodeRecord, now: number): 'EXPIRED' | 'EXPIRING' | undefined {
-  const expiresAt = overdueExpiry(record, now);
-  if (expiresAt === undefined) return undefined;
-  return expiresAt <= now ? 'EXPIRED' : 'EXPIRING';
-}
-
 /** Returns the first expiry, in Unix milliseconds, among the credentials that are expiring or have expired. */
 export function overdueExpiry(record: NodeRecord, now: number): number | undefined {
   const isOverdue = (expiresAt: number | undefined, start = lifetimeStart(record)) =>
@@ -37,7 +30,7 @@ export function knownCredentials(record: NodeRecord): readonly Credential[] {
   return installation === undefined || installation.source === 'ESTIMATE' ? [] : installation.credentials;
 }
 
-/** Returns the credentials with a fault other than expiry, which {@link credentialAlarm} covers. */
+/** Returns the credentials with a fault other than expiry, which {@link overdueExpiry} covers. */
 export function unusableCredentials(
   record: NodeRecord,
   now: number,

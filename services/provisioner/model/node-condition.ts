@@ -8,6 +8,7 @@ import {
   isBroken,
   isNotYetValid,
 } from '../../../shared/model/installation.js';
+import { hasUncertainFiles, uncertainFilesMessage } from './failed-update.js';
 import { isWithin } from './node-past.js';
 import { type Assessment, installedRun, type NodeRecord, type RenewalFailure } from './node-record.js';
 
@@ -54,6 +55,7 @@ export function renewalFailureOf(
 export function conditionOf(record: NodeRecord, now: number): Assessment | undefined {
   const { state, checkIn, installation, assessment } = record;
   if (state !== 'CONFIRMED' || checkIn === undefined) return undefined;
+  if (hasUncertainFiles(record)) return { condition: 'UNKNOWN', message: uncertainFilesMessage };
   if (installation === undefined || installation.runId !== installedRun(record))
     return { condition: 'UNKNOWN', message: "the node's next check-in will show what it has" };
   if (assessment === undefined) return { condition: 'UNKNOWN', message: 'the node is being evaluated' };

@@ -14,6 +14,8 @@ export interface SightedNode {
   readonly bootId: BootId;
   /** IP address and port, IPv6 in brackets. */
   readonly address: string;
+  /** Set if the node calls home from another address than that of its boot's first report. */
+  readonly latestAddress?: string | undefined;
   /** Hex SHA-256 of the boot certificate (DER); empty if the node has none. */
   readonly certificateSha256: string;
   readonly source: NodeSource;

@@ -1,6 +1,6 @@
 // Defines the orders in which node records can be listed.
 
-import type { NodeRecord } from './node-record.js';
+import { latestAddressOf, type NodeRecord } from './node-record.js';
 
 /** The record's properties that a list can be sorted by, and the type of each. */
 export const sortKeys = {
@@ -32,6 +32,6 @@ export interface SortCursor {
 }
 
 export function cursorOf(record: NodeRecord, key: SortKey): SortCursor {
-  const value = record[key] ?? '';
+  const value = key === 'address' ? latestAddressOf(record) : (record[key] ?? '');
   return { value: value === '' ? null : value, identity: record.identity };
 }

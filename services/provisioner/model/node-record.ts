@@ -79,6 +79,16 @@ export interface RecordedInstallation extends Installation {
   readonly awaitsInspection?: true | undefined;
 }
 
+/** When a node last checked in, and which site CAs it then trusted. */
+export interface RecordedCheckIn extends Pick<CheckIn, 'trustedCas' | 'caStatement'> {
+  readonly at: number;
+  /** The time until its next check-in. Undefined if discovery did not send it. */
+  readonly intervalMs?: number | undefined;
+}
+
+/** Check-ins that come sooner than this after the recorded one cause no write. */
+export const checkInResolutionMs = 30_000;
+
 export const nodeConditions = ['CURRENT', 'OUTDATED', 'MODIFIED', 'UNKNOWN'] as const;
 
 /** How an installation compares with what the site would deliver. */
@@ -87,6 +97,20 @@ export interface Assessment {
   /** Set if that is why the condition is unknown. */
   readonly isProfileLost?: true;
   readonly message: string;
+  /** For UNKNOWN: the reason in the node's plan. */
+  readonly reason?: string | undefined;
+  /** True if an update would fail, be refused or be deferred. */
+  readonly isBlocked?: true | undefined;
+  /** The node's failed update, if the site would now deliver other content. */
+  readonly supersedes?: RunId | undefined;
+}
+
+/** An update that a rollout could not deliver, because the node was absent. */
+export interface MissedUpdate {
+  readonly rollout: string;
+  /** When the rollout started. */
+  readonly at: number;
+  readonly force: boolean;
 }
 
 /** The last failed renewal that included a credential. */
@@ -162,7 +186,10 @@ export interface NodeRecord {
     | undefined;
   /** The end of the backoff or deferral. */
   readonly nextRetryAt?: number | undefined;
+  /** The address that identifies the boot. People and other tools need `latestAddressOf`. */
   readonly address: string;
+  /** Set if the boot has since called home from another address. */
+  readonly latestAddress?: string | undefined;
   readonly bootId: BootId | '';
   /** Hex SHA-256 of the certificate of `bootId`. */
   readonly certificateSha256: string;
@@ -177,6 +204,12 @@ export interface NodeRecord {
   /** The last update that an operator requested, and the last renewal, since the node was provisioned. */
   readonly update?: RecordedUpdate | undefined;
   readonly renewal?: RecordedUpdate | undefined;
+  /** The failed update that was unresolved when `update` started. Read it through `lastFailedUpdate`. */
+  readonly earlierFailure?: RecordedUpdate | undefined;
+  /** The last missed update that its rollout has given up, although the node returned. */
+  readonly missedUpdate?: MissedUpdate | undefined;
+  /** The last forced update that the node has activated since it was provisioned. */
+  readonly forcedBy?: RunId | undefined;
   /** The last update or renewal that the node has activated since it was provisioned. */
   readonly updatedBy?: RunId | undefined;
   /** The ID of the configuration that the site delivered last. Unlike the node's, it never goes back in time. */
@@ -187,8 +220,7 @@ export interface NodeRecord {
   readonly renewalFailures?: readonly RenewalFailure[] | undefined;
   /** When the rollback of an update or renewal failed. It outlasts later attempts, until the node activates one. */
   readonly rollbackFailedAt?: number | undefined;
-  /** When the node last checked in, and which site CAs it then trusted. */
-  readonly checkIn?: (Pick<CheckIn, 'trustedCas' | 'caStatement'> & { readonly at: number }) | undefined;
+  readonly checkIn?: RecordedCheckIn | undefined;
   readonly admittedAt?: number | undefined;
   /** Updated when the host is queued or released, not at every sighting. */
   readonly lastSightedAt?: number | undefined;
@@ -220,6 +252,11 @@ export function installedRun({ updatedBy, confirmed }: NodeRecord): RunId | unde
 export function lastDeliveredRun(record: NodeRecord): RunId | undefined {
   // A record without a run was built from a report, which may be that of an old snapshot.
   return record.lastDelivered ?? (record.run && installedRun(record));
+}
+
+/** Returns the address from which the node last reported. */
+export function latestAddressOf({ address, latestAddress }: NodeRecord): string {
+  return latestAddress ?? address;
 }
 
 /** Returns true if the update or renewal has no result yet. */

@@ -8,16 +8,17 @@ import type { ServedService } from '../../../shared/grpc/server/server.js';
 import { formatHostPort, parseHostPort, parseIp } from '../../../shared/net/addresses.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
 import type { Metrics } from '../../../shared/telemetry/metrics.js';
-import { clusterApi } from '../api/cluster/cluster-api.js';
+import { clusterApi, type MemberParts } from '../api/cluster/cluster-api.js';
 import { peerService } from '../api/cluster/peer-service.js';
 import { Peers } from '../api/cluster/peers.js';
+import { peerSurveyor } from '../api/cluster/surveys.js';
 import { Membership, type MemberWork } from '../cluster/membership.js';
 import { registerClusterMetrics } from '../cluster/metrics.js';
 import { PeerSettings } from '../cluster/peer-settings.js';
 import { WebhookOwners } from '../cluster/webhook-owners.js';
 import type { ProvisionerConfig } from '../config.js';
 import type { ProfileSource } from '../configuration/profiles/profile-source.js';
-import type { OperatorPause } from '../fleet/pause.js';
+import type { SurveyPeers } from '../selection/selector.js';
 import type { OwnershipStore } from '../store/ownership-store.js';
 import { digestSettings } from './shared-settings.js';
 import type { Trust } from './trust.js';
@@ -36,8 +37,9 @@ export interface OpenCluster {
   readonly membership: Membership;
   readonly webhooks: WebhookOwners;
   readonly peerSettings: PeerSettings;
+  readonly surveyPeers: SurveyPeers;
   /** Returns the services to serve, so that they answer for the whole cluster. */
-  serve(services: readonly ServedService[], pause: OperatorPause): ServedService[];
+  serve(services: readonly ServedService[], parts: MemberParts): ServedService[];
   /**
    * @param bound the address on which the API listens
    * @throws StartError if a live instance has the same name, or the store fails
@@ -80,10 +82,11 @@ export function openCluster(config: ProvisionerConfig, context: ClusterContext):
     membership,
     webhooks,
     peerSettings,
-    serve: (services, pause) =>
+    surveyPeers: peerSurveyor(membership, peers),
+    serve: (services, parts) =>
       membership.isShared
-        ? clusterApi(services, cluster, pause, log)
-        : [...services, peerService(new Map(), cluster, log)],
+        ? clusterApi(services, cluster, parts, log)
+        : [...services, peerService(new Map(), cluster, parts.nodes, log)],
     join: (bound, work) => membership.join(config.member?.advertise ?? reachableAddress(bound), work),
     close: async () => {
       await membership.close();

@@ -3,6 +3,7 @@
 import { type Clock, sleep } from '../../../shared/async/clock.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
 import type { ProvisionerConfig } from '../config.js';
+import type { SiteWatch } from '../diagnosis/site-watch.js';
 import type { EventSink } from '../model/event.js';
 import { ProblemAnnouncer } from '../monitoring/problems/announcer.js';
 import type { ExpiryProbe } from '../monitoring/problems/expiry-probe.js';
@@ -14,7 +15,7 @@ import type { OpenCluster } from './open-cluster.js';
 import type { Trust } from './trust.js';
 
 export interface ProblemContext {
-  readonly provisioner: { readonly overview: Overview; readonly events: EventSink };
+  readonly provisioner: { readonly overview: Overview; readonly events: EventSink; readonly site: SiteWatch };
   readonly expiries: ExpiryProbe;
   readonly storeProbe: StoreProbe;
   readonly webhooks: Webhooks;
@@ -52,6 +53,8 @@ export function watchProblems(config: ProvisionerConfig, context: ProblemContext
     void every(15_000, () => expiries.readDiscoveries(overview.status().discoveries, tls.files.current));
   void every(5_000, () => expiries.readFiles(files, log));
   void every(2_000, () => storeProbe.poll());
+  // A scrape of the metrics cannot wait for this.
+  void every(5_000, () => provisioner.site.current());
   void every(5_000, () => announcer.announce());
   void every(5_000, async () => {
     announcer.observe(overview.status().problems);

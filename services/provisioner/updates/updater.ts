@@ -128,7 +128,9 @@ export class Updater {
 
     const now = clock.now();
     const at = event.isReplayed ? Math.min(event.at ?? now, now) : now;
-    records.update(identity, (current) => checkedIn(current, checkIn, at, now));
+    const { trustedCas, caStatement } = checkIn;
+    const recorded = { at, trustedCas, caStatement, intervalMs: event.node.checkInIntervalMs };
+    records.update(identity, (current) => checkedIn(current, recorded, now));
     this.#noteRollback(record, event.updateFailure);
     const runId = checkIn.updateRunId ?? event.runId;
     // A replayed report may be older than the record, so it can only move the record forwards.

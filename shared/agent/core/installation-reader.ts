@@ -9,7 +9,7 @@ import type { Platform } from './platform.js';
 
 type Disk = Pick<
   Platform,
-  'driftedPaths' | 'fileOrigins' | 'hashFile' | 'readCredentialFile' | 'readSshHostKey'
+  'driftedPaths' | 'fileOrigins' | 'hashFile' | 'readCredentialFile' | 'readSshHostKey' | 'unstoppedServices'
 >;
 type Hashes = ReadonlyMap<string, string | undefined>;
 
@@ -17,6 +17,7 @@ export class InstallationReader {
   readonly #configuration: CommittedConfiguration;
   readonly #disk: Disk;
   readonly #origins: Installation['origins'];
+  readonly #unstoppedServices: Installation['unstoppedServices'];
   /** Each credential by its path, with the state of its files when it was parsed. */
   readonly #cache = new Map<string, { readonly version: string; readonly credential: Credential }>();
 
@@ -24,6 +25,7 @@ export class InstallationReader {
     this.#configuration = configuration;
     this.#disk = disk;
     this.#origins = disk.fileOrigins(configuration);
+    this.#unstoppedServices = disk.unstoppedServices?.();
   }
 
   /** Never rejects. A file that the agent cannot read counts neither as edited nor as missing. */
@@ -48,6 +50,7 @@ export class InstallationReader {
       modifiedPaths: modified.slice(0, maxModifiedPaths),
       modifiedCount: modified.length,
       origins: this.#origins,
+      unstoppedServices: this.#unstoppedServices,
     };
   }
 

@@ -2,6 +2,7 @@
 // upgrades. The real agent and the mock node each implement it.
 
 import type { FileOrigins, FileRules } from '../../model/file-rules.js';
+import type { UnstoppedService } from '../../model/installation.js';
 import type { NodeDirectory, NodeFile } from '../../model/node-files.js';
 import type { DirectoryPlan, FileContent } from '../state/files.js';
 import type { OwnKeys } from '../state/key-files.js';
@@ -32,6 +33,9 @@ export interface Platform {
 
   /** Returns the paths, besides the delivered files, at which the node differs from its configuration. */
   driftedPaths?(): readonly string[];
+
+  /** Returns the dropped services that a hook failed to stop, or undefined if there are none. */
+  unstoppedServices?(): readonly UnstoppedService[] | undefined;
 
   /** How often an enrolled node checks its installed files. */
   readonly scanIntervalMs: number;

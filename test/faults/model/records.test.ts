@@ -16,6 +16,7 @@ import { ListNodeRecordsRequest, NodeState } from '../../../shared/gen/slipway/p
 import { HostState } from '../../../shared/gen/slipway/provisioner/v1/host.js';
 import { earliestExpiry } from '../../../shared/model/installation.js';
 import { silentLogger } from '../../../shared/telemetry/logger.js';
+import { sourcesOf } from '../../support/diagnosis.js';
 import { identity } from '../../support/node-events.js';
 import type { SimulatedProvisioner } from '../simulation/provisioner.js';
 import type { Simulation } from '../simulation/simulation.js';
@@ -67,9 +68,17 @@ async function checkViews(
   simulation: Simulation,
 ) {
   const loadHistory = createHistoryLoader(storage, simulation.clock, silentLogger());
-  const listed = await listNodeRecords(records, ListNodeRecordsRequest.create());
+  const sources = sourcesOf(records, [], simulation.clock);
+  const listed = await listNodeRecords(sources, ListNodeRecordsRequest.create());
   for (const record of listed.records) {
-    const response = await getHost(overview, loadHistory, { identity: record.identity });
+    const response = await getHost(
+      overview,
+      loadHistory,
+      sources.site,
+      { identity: record.identity },
+      undefined,
+      simulation.clock,
+    );
     expect(response.record).toEqual(record);
     expect(response.host).toMatchObject({
       failuresInARow: record.consecutiveFailures,

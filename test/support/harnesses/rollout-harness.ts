@@ -82,6 +82,8 @@ export class RolloutSite {
       fleet,
       records: async (identities) => identities.flatMap((identity) => this.records.get(identity) ?? []),
       ownRecord: (identity) => this.records.get(identity),
+      isGone: (identity) => !this.records.has(identity),
+      noteMissed: (identity, missedUpdate) => this.change(identity, { missedUpdate }),
       presence: this.probe,
       planner: { fingerprint: async () => parseFingerprint(this.fingerprint) },
       revision: () => this.revision,

@@ -1,7 +1,7 @@
 // Small building blocks that several pages use.
 
 import type { ComponentChildren, JSX } from 'preact';
-import type { Fact, StateName, TonedText } from '../../protocol.js';
+import type { Fact, HealthName, StateName, TonedText } from '../../protocol.js';
 import { href } from '../route.js';
 import { asSentence } from '../text.js';
 import { Icon, type IconName } from './icon.js';
@@ -33,6 +33,15 @@ export function StateBadge({ state }: { readonly state: StateName }): JSX.Elemen
     <span class="badge" data-state={state.key}>
       <span class="dot" />
       {state.label}
+    </span>
+  );
+}
+
+export function HealthBadge({ health }: { readonly health: HealthName }): JSX.Element {
+  return (
+    <span class="badge" data-health={health.key}>
+      <span class="dot" />
+      {health.label}
     </span>
   );
 }

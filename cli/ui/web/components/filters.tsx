@@ -2,7 +2,7 @@
 
 import type { JSX } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
-import type { PageName } from '../../protocol.js';
+import type { Choice, PageName } from '../../protocol.js';
 import { href, setFilters } from '../route.js';
 import { Icon } from './icon.js';
 
@@ -56,7 +56,7 @@ export function Search({ name, label, query }: FilterProps): JSX.Element {
 interface SelectProps extends FilterProps {
   /** The text of the option that disables the filter. */
   readonly all: string;
-  readonly options: readonly (readonly [value: string, text: string])[];
+  readonly options: readonly Choice[];
 }
 
 export function Select({ name, label, query, all, options }: SelectProps): JSX.Element {
@@ -93,35 +93,41 @@ export function RemovableChip({
   );
 }
 
-/** An input that adds a label to the filters, and a chip for each one. */
-export function LabelFilter({ query }: Pick<FilterProps, 'query'>): JSX.Element {
+interface ListFilterProps extends FilterProps {
+  /** Describes a valid value, which must match `pattern`. */
+  readonly form: string;
+  readonly pattern: string;
+}
+
+/** An input that adds a value to a repeatable filter, and a chip for each one. */
+export function ListFilter({ name, label, form, pattern, query }: ListFilterProps): JSX.Element {
   const [text, setText] = useState('');
-  const labels = query.getAll('label');
+  const values = query.getAll(name);
   return (
     <>
       <form
         onSubmit={(event) => {
           event.preventDefault();
-          setFilters({ label: [...new Set([...labels, text.trim()])] });
+          setFilters({ [name]: [...new Set([...values, text.trim()])] });
           setText('');
         }}
       >
         <input
-          aria-label="Label"
-          placeholder="Label: name=value"
-          title="Type name=value and press Enter"
-          pattern="[^=]+=.*"
+          aria-label={label}
+          placeholder={`${label}: ${form}`}
+          title={`Type ${form} and press Enter`}
+          pattern={pattern}
           required
           spellcheck={false}
           value={text}
           onInput={(event) => setText(event.currentTarget.value)}
         />
       </form>
-      {labels.map((label) => (
+      {values.map((value) => (
         <RemovableChip
-          key={label}
-          text={label}
-          onRemove={() => setFilters({ label: labels.filter((each) => each !== label) })}
+          key={value}
+          text={value}
+          onRemove={() => setFilters({ [name]: values.filter((each) => each !== value) })}
         />
       ))}
     </>

@@ -3,7 +3,7 @@
 import type { ComponentChildren, JSX } from 'preact';
 import type { NodeRow } from '../../protocol.js';
 import { setFilters } from '../route.js';
-import { Checkbox, Labels, NodeLink, StateBadge } from './basics.js';
+import { Checkbox, HealthBadge, Labels, NodeLink, StateBadge } from './basics.js';
 import { Icon } from './icon.js';
 
 interface Column {
@@ -29,22 +29,29 @@ export const columns: readonly Column[] = [
     title: 'State',
     sort: 'state',
     classes: 'state',
-    cell: ({ state, condition: { text, tone } }) => (
-      <>
-        <StateBadge state={state} /> {text !== '' && <small class={`toned ${tone}`}>{text}</small>}
-      </>
-    ),
+    cell: ({ state, health }) =>
+      health === null ? (
+        <StateBadge state={state} />
+      ) : (
+        <>
+          <HealthBadge health={health} />
+          {state.key !== 'confirmed' && <small class="muted">{state.label}</small>}
+        </>
+      ),
   },
   {
-    title: 'Last result',
+    title: 'Details',
     sort: 'reason',
     classes: 'detail muted',
-    cell: ({ returnedUnrequested, isCloned, credentialProblems, reason, detail }) => (
-      <span title={credentialProblems || detail}>
-        {isCloned && <span class="badge bad">Cloned</span>}{' '}
-        {credentialProblems !== '' && <span class="toned bad">{credentialProblems}.</span>}{' '}
+    cell: ({ returnedUnrequested, findings, detail }) => (
+      <span title={detail}>
         {returnedUnrequested && <span class="badge warning">Returned unrequested</span>}{' '}
-        {reason !== '' && <code class="toned bad">{reason}</code>} {detail}
+        {findings.map(({ text, tone }) => (
+          <code key={text} class={`toned ${tone}`}>
+            {text}{' '}
+          </code>
+        ))}
+        {findings.length > 0 ? <small>{detail}</small> : detail}
       </span>
     ),
   },

@@ -30,6 +30,7 @@ export function RolloutList({ rollouts }: { readonly rollouts: readonly RolloutR
           <div class="rollout-progress">
             <RolloutBar rollout={rollout} />
             <p class="muted">{rollout.totals}</p>
+            {rollout.waiting !== '' && <p class="muted">{rollout.waiting}</p>}
           </div>
         </li>
       ))}

@@ -3,7 +3,7 @@
 import type { JSX } from 'preact';
 import type { Fact, NodeDetails } from '../../protocol.js';
 import { apiUrl, useResource } from '../api.js';
-import { Badge, Card, Empty, Facts, Labels, Pending, StateBadge } from '../components/basics.js';
+import { Badge, Card, Empty, Facts, HealthBadge, Labels, Pending, StateBadge } from '../components/basics.js';
 import { Run } from '../components/run-timeline.js';
 import { nodePrompt, type OnAction } from '../prompts.js';
 import { href } from '../route.js';
@@ -23,6 +23,7 @@ export function NodePage({
         <h1>
           <a href={href('nodes')}>Nodes</a> <span class="muted">/</span> {node?.identity ?? identity}
         </h1>
+        {node?.health && <HealthBadge health={node.health} />}
         {node?.state && <StateBadge state={node.state} />}
         {node !== undefined && (
           <div class="buttons">
@@ -93,14 +94,18 @@ export function NodePage({
 }
 
 function Why({ node }: { readonly node: NodeDetails }): JSX.Element {
-  const { headline, summary, activationFailure, waits, advice, state } = node;
+  const { health, verdict, findings, headline, summary, activationFailure, waits } = node;
   return (
-    <section
-      class="card why"
-      aria-label="Explanation"
-      data-state={node.hasProblems ? 'deferred' : state?.key}
-    >
-      <h2>{headline}</h2>
+    <section class="card why" aria-label="Explanation" data-health={health?.key}>
+      <h2>{verdict || headline}</h2>
+      {findings.map(({ heading, details, advice }, index) => (
+        <div key={index} class="reason finding">
+          <strong class={`toned ${heading.tone}`}>{heading.text}</strong>
+          {details.length > 0 && <pre>{details.join('\n')}</pre>}
+          {advice !== '' && <p>{advice}</p>}
+        </div>
+      ))}
+      {verdict !== '' && <p>{headline}</p>}
       {summary !== '' && <p class="muted">{summary}</p>}
       {activationFailure !== null && (
         <div class="reason">
@@ -116,7 +121,6 @@ function Why({ node }: { readonly node: NodeDetails }): JSX.Element {
           ))}
         </div>
       ))}
-      {advice !== '' && <p class="reason">{advice}</p>}
     </section>
   );
 }

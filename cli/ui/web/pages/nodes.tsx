@@ -8,14 +8,14 @@ import {
   maxNamedNodes,
   type NodePage,
   type Overview,
-  problemLabels,
   rolloutOperations,
   type Selection,
 } from '../../protocol.js';
 import { apiUrl, download, selectAll, useResource } from '../api.js';
 import { Empty, Pending } from '../components/basics.js';
-import { LabelFilter, Pager, Search, Select } from '../components/filters.js';
+import { Pager, Select } from '../components/filters.js';
 import { Icon } from '../components/icon.js';
+import { filtersIn, NodeFilters } from '../components/node-filters.js';
 import { columns, NodeTable } from '../components/node-table.js';
 import {
   type OnAction,
@@ -25,10 +25,8 @@ import {
   rolloutPrompt,
   sizeOf,
 } from '../prompts.js';
-import { href } from '../route.js';
 import { count, formatNumber } from '../text.js';
 
-const filterNames = ['search', 'state', 'reason', 'problem', 'label'];
 const sortOptions = columns
   .slice(1)
   .flatMap(({ sort, title }) => (sort ? [[sort, `Sort by ${title.toLowerCase()}`] as const] : []));
@@ -44,7 +42,7 @@ const nothing: Selection = { identities: [] };
 
 export function NodesPage({ query, overview, onAction, onNotice }: NodesPageProps): JSX.Element {
   const { data, error, loading } = useResource<NodePage>(apiUrl('nodes', query));
-  const filters = String(new URLSearchParams([...query].filter(([name]) => filterNames.includes(name))));
+  const filters = filtersIn(query);
   // A selection applies only while the filters stay the same.
   const [checked, setChecked] = useState({ filters, selection: nothing });
   const selection = checked.filters === filters ? checked.selection : nothing;
@@ -63,7 +61,7 @@ export function NodesPage({ query, overview, onAction, onNotice }: NodesPageProp
     selectAll(filters).then(select, ({ message }: Error) => onNotice(`Cannot select all: ${message}`));
   const total = data?.total ?? 0;
   const ask = onAction && ((prompt: Prompt) => onAction({ ...prompt, onDone: () => select(nothing) }));
-  const states = (overview?.totals ?? []).map(({ key, label }) => [key, label] as const);
+  const states = (overview?.states ?? []).map(({ key, label }) => [key, label] as const);
   const reasons = (overview?.failures ?? []).map(({ reason }) => [reason, reason] as const);
   const size = sizeOf(selection);
   return (
@@ -74,8 +72,7 @@ export function NodesPage({ query, overview, onAction, onNotice }: NodesPageProp
           {total > 0 && size === 0 && <Export selection={{ query: filters }} onNotice={onNotice} />}
         </div>
       </div>
-      <div class="toolbar">
-        <Search name="search" label="Search by name or glob" query={query} />
+      <NodeFilters page="nodes" query={query} overview={overview}>
         <Select name="state" label="State" all="All states" options={states} query={query} />
         <Select
           name="reason"
@@ -84,19 +81,10 @@ export function NodesPage({ query, overview, onAction, onNotice }: NodesPageProp
           options={[[anyFailure, 'Any failure'], ...reasons]}
           query={query}
         />
-        <Select
-          name="problem"
-          label="Health"
-          all="Any health"
-          options={Object.entries(problemLabels)}
-          query={query}
-        />
         <span class="narrow-only">
           <Select name="sort" label="Order" all="Sort by name" options={sortOptions} query={query} />
         </span>
-        <LabelFilter query={query} />
-        {filters !== '' && <a href={href('nodes')}>Clear filters</a>}
-      </div>
+      </NodeFilters>
       {data?.note && <p class="banner warning">{data.note}</p>}
       <div class="card" aria-busy={loading}>
         {data === undefined ? (

@@ -1,10 +1,11 @@
-// The overview page: what needs attention, progress, charts, failures, refused nodes and the provisioner's status.
+// The overview page: what needs attention, the fleet's health, progress, charts, failures, refused nodes and the provisioner's status.
 
 import type { JSX } from 'preact';
 import type { Overview } from '../../protocol.js';
 import { Attention } from '../components/attention.js';
 import { Card, Empty, Facts, Pending } from '../components/basics.js';
 import { Chart, type Series } from '../components/chart.js';
+import { Expiries, HealthByProfile, HealthSummary } from '../components/fleet-health.js';
 import { Members } from '../components/members.js';
 import { RolloutList } from '../components/rollout-progress.js';
 import type { Live } from '../live.js';
@@ -35,12 +36,9 @@ export function OverviewPage({ live, theme }: { readonly live: Live; readonly th
     <>
       <h1 class="visually-hidden">Overview</h1>
       <Attention overview={overview} />
-      <FleetProgress overview={overview} />
+      <Fleet overview={overview} />
       {overview.runningRollouts.length > 0 && (
-        <Card
-          title="Rollouts in progress"
-          aside={<span class="muted">A node stays confirmed during an update</span>}
-        >
+        <Card title="Rollouts in progress">
           <RolloutList rollouts={overview.runningRollouts} />
         </Card>
       )}
@@ -64,9 +62,9 @@ export function OverviewPage({ live, theme }: { readonly live: Live; readonly th
   );
 }
 
-function FleetProgress({ overview: { progress, totals } }: { readonly overview: Overview }): JSX.Element {
-  const { done, total, estimate } = progress;
-  if (total === 0) {
+function Fleet({ overview }: { readonly overview: Overview }): JSX.Element {
+  const { progress, health } = overview;
+  if (progress.total === 0) {
     return (
       <div class="card">
         <Empty icon="server" title="No nodes yet">
@@ -75,6 +73,22 @@ function FleetProgress({ overview: { progress, totals } }: { readonly overview: 
       </div>
     );
   }
+  if (health === null) return <FleetProgress progress={progress} />;
+  const hasCredentials = health.nextExpiry !== '' || health.expiries.some(({ count }) => count > 0);
+  return (
+    <>
+      {progress.isArriving && <FleetProgress progress={progress} />}
+      <HealthSummary health={health} />
+      <div class="breakdown">
+        {health.profiles.length > 0 && <HealthByProfile health={health} />}
+        {hasCredentials && <Expiries health={health} />}
+      </div>
+    </>
+  );
+}
+
+function FleetProgress({ progress }: Pick<Overview, 'progress'>): JSX.Element {
+  const { done, total, estimate } = progress;
   // Rounded down, so that 100% means every node.
   const percent = Math.floor((100 * done) / total);
   return (
@@ -87,25 +101,8 @@ function FleetProgress({ overview: { progress, totals } }: { readonly overview: 
         <p class="muted">{estimate}</p>
       </div>
       <div class="progress" role="progressbar" aria-label="Nodes done" aria-valuenow={percent}>
-        {totals.map(
-          ({ key, count }) => count > 0 && <span key={key} data-state={key} style={{ flexGrow: count }} />,
-        )}
-      </div>
-      <div class="totals">
-        {totals.map(({ key, label, count }) => (
-          <a
-            key={key}
-            href={href('nodes', { state: key })}
-            data-state={key}
-            class={count === 0 ? 'zero' : undefined}
-          >
-            <span>
-              <span class="dot" />
-              {label}
-            </span>{' '}
-            <b>{formatNumber(count)}</b>
-          </a>
-        ))}
+        <span data-state="confirmed" style={{ flexGrow: done }} />
+        {done < total && <span class="remaining" style={{ flexGrow: total - done }} />}
       </div>
     </section>
   );

@@ -2,22 +2,23 @@
 
 import type { JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
-import type { PlanGroup, PlanView } from '../../protocol.js';
+import type { Overview, PlanGroup, PlanView } from '../../protocol.js';
 import { apiUrl, useResource } from '../api.js';
 import { Badge, Empty, NodeLink, Pending } from '../components/basics.js';
-import { LabelFilter, Search } from '../components/filters.js';
+import { NodeFilters } from '../components/node-filters.js';
 import { type OnAction, planPrompt } from '../prompts.js';
 import { href } from '../route.js';
 import { count, formatNumber } from '../text.js';
 
 interface PlanPageProps {
   readonly query: URLSearchParams;
+  readonly overview: Overview | undefined;
   readonly onAction: OnAction;
 }
 
 const newRun = () => String(Math.random());
 
-export function PlanPage({ query, onAction }: PlanPageProps): JSX.Element {
+export function PlanPage({ query, overview, onAction }: PlanPageProps): JSX.Element {
   const [run, setRun] = useState(newRun);
   const url = apiUrl('plan', new URLSearchParams([...query, ['run', run]]));
   // Polling a finished plan would start it again after the server has dropped it.
@@ -39,7 +40,7 @@ export function PlanPage({ query, onAction }: PlanPageProps): JSX.Element {
           {onAction && plan && plan.selected > 0 && plan.obstacle === '' && (
             <button
               type="button"
-              class="button primary"
+              class={plan.warning === '' ? 'button primary' : 'button'}
               onClick={() => onAction(planPrompt(plan.id, plan.operation, plan.selected))}
             >
               Roll out to {count(plan.selected, 'node')}
@@ -47,10 +48,7 @@ export function PlanPage({ query, onAction }: PlanPageProps): JSX.Element {
           )}
         </div>
       </div>
-      <div class="toolbar">
-        <Search name="search" label="Search by name or glob" query={query} />
-        <LabelFilter query={query} />
-      </div>
+      <NodeFilters page="plan" query={query} overview={overview} />
       {plan === undefined ? (
         <div class="card">
           <Pending
@@ -65,7 +63,12 @@ export function PlanPage({ query, onAction }: PlanPageProps): JSX.Element {
       ) : (
         <>
           {plan.obstacle !== '' && <p class="banner bad">{plan.obstacle}</p>}
-          <section class="card" aria-label="Summary">
+          {plan.warning !== '' && <p class="banner warning">{plan.warning}</p>}
+          <section
+            class="card"
+            aria-label="Summary"
+            hidden={plan.obstacle !== '' && plan.totals.length === 0}
+          >
             <p class="card-head muted">{plan.summary}</p>
             <div class="totals">
               {plan.totals.map(({ text, tone, count }) => (
@@ -79,7 +82,7 @@ export function PlanPage({ query, onAction }: PlanPageProps): JSX.Element {
               ))}
             </div>
           </section>
-          {plan.groups.length === 0 && (
+          {plan.groups.length === 0 && plan.obstacle === '' && (
             <div class="card">
               <Empty icon="check" title="Nothing would change" />
             </div>

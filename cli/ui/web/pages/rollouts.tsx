@@ -91,6 +91,7 @@ export function RolloutPage({
               <p>
                 <span class="percent">{rollout.percent}%</span> {rollout.totals}
               </p>
+              <p class="muted">{rollout.waiting}</p>
             </div>
             <RolloutBar rollout={rollout} />
           </section>

@@ -5,6 +5,7 @@ import { unary } from '../../../../shared/grpc/server/handler.js';
 import type { ServedService } from '../../../../shared/grpc/server/server.js';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
 import type { OperatorPause } from '../../fleet/pause.js';
+import type { NodeSelector } from '../../selection/selector.js';
 import { type Route, rpcs } from '../rpcs.js';
 import { listClusterHosts } from './cluster-hosts.js';
 import { listClusterPending, listClusterProblems } from './cluster-lists.js';
@@ -27,11 +28,17 @@ const mergers = {
   PROBLEMS: listClusterProblems,
 } as const;
 
+/** The components that other members call directly. */
+export interface MemberParts {
+  readonly pause: OperatorPause;
+  readonly nodes: Pick<NodeSelector, 'surveyOwnNodes'>;
+}
+
 /** Returns the services with routing added, and the service through which members call each other. */
 export function clusterApi(
   services: readonly ServedService[],
   cluster: Cluster,
-  pause: OperatorPause,
+  { pause, nodes }: MemberParts,
   log: Logger,
 ): ServedService[] {
   const methods = new Map<string, LocalMethod>();
@@ -47,7 +54,7 @@ export function clusterApi(
     }
     return { ...service, implementation };
   });
-  return [...routed, peerService(methods, cluster, log)];
+  return [...routed, peerService(methods, cluster, nodes, log)];
 }
 
 function routingHandler(

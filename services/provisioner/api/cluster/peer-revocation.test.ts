@@ -25,7 +25,17 @@ it.each([
     } as LocalMethod;
     const revoked = new RevokedKeys({ entries: new Set(['sha256:aa']) });
     const cluster = { membership: { self: { peerToken: 't' } }, revoked } as Cluster;
-    const call = callOwnApi([peerService(new Map([[definition.path, method]]), cluster, log)], 'm1');
+    const call = callOwnApi(
+      [
+        peerService(
+          new Map([[definition.path, method]]),
+          cluster,
+          { surveyOwnNodes: () => Promise.reject() },
+          log,
+        ),
+      ],
+      'm1',
+    );
     const request = {
       peerToken: 't',
       caller: 'ops-2',

@@ -8,6 +8,7 @@ import {
   type GetSettingsRequest,
   type PeerServiceServer,
   PeerServiceService,
+  type SurveyNodesRequest,
 } from '../../../../shared/gen/slipway/provisioner/v1/cluster.js';
 import { invalidField, RpcError } from '../../../../shared/grpc/errors.js';
 import { certificateRevoked } from '../../../../shared/grpc/server/certificate-authenticator.js';
@@ -17,10 +18,12 @@ import { encodeDetails } from '../../../../shared/grpc/status-details.js';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
 import { printable } from '../../../../shared/telemetry/printable.js';
 import { clip } from '../../../../shared/text.js';
+import type { NodeSelector } from '../../selection/selector.js';
 import { served } from '../rpcs.js';
 import { type Carrier, callLocally, type LocalMethod } from './local-method.js';
 import { isExecutableHere, keyOf } from './owner-call.js';
 import type { Cluster } from './routed-call.js';
+import { parseQuery } from './surveys.js';
 
 const maxCallerBytes = 1024;
 
@@ -28,6 +31,7 @@ const maxCallerBytes = 1024;
 export function peerService(
   methods: ReadonlyMap<string, LocalMethod>,
   cluster: Cluster,
+  nodes: Pick<NodeSelector, 'surveyOwnNodes'>,
   log: Logger,
 ): ServedService {
   const { membership } = cluster;
@@ -69,6 +73,10 @@ export function peerService(
     getSettings: unary(log, async ({ peerToken }: GetSettingsRequest) => {
       checkToken(peerToken);
       return { digests: await cluster.digestSettings(peerToken) };
+    }),
+    surveyNodes: unary(log, async ({ peerToken, queryJson }: SurveyNodesRequest) => {
+      checkToken(peerToken);
+      return { resultJson: JSON.stringify(await nodes.surveyOwnNodes(parseQuery(queryJson))) };
     }),
   };
   return served(PeerServiceService, implementation);

@@ -101,6 +101,13 @@ export class Peers {
       .digests;
   }
 
+  /** Returns the member's survey as JSON text. @throws RpcError */
+  async survey(member: Member, queryJson: string, timeoutMs: number): Promise<string> {
+    const { client } = this.#peerOf(member);
+    const request = { peerToken: member.peerToken, queryJson };
+    return (await callUnary(client.surveyNodes.bind(client), request, { timeoutMs })).resultJson;
+  }
+
   close(): void {
     for (const instance of this.#peers.keys()) this.#drop(instance);
   }

@@ -1,18 +1,21 @@
 // Computes how updates, renewals and check-ins change a node's record. They never change its state.
 
-import type { CheckIn } from '../../../../shared/model/check-in.js';
 import type { RunId } from '../../../../shared/model/identity.js';
 import { credentialId } from '../../../../shared/model/installation.js';
 import type { EventOf } from '../../model/event.js';
+import { lastFailedUpdate, unansweredUpdate } from '../../model/failed-update.js';
 import { isRenewable } from '../../model/node-condition.js';
-import type { NodeRecord, RecordedUpdate, UpdateState } from '../../model/node-record.js';
-import { concernsWholeNode, isOpen, lastDeliveredRun, type RenewalFailure } from '../../model/node-record.js';
+import type { NodeRecord, RecordedCheckIn, RecordedUpdate, UpdateState } from '../../model/node-record.js';
+import {
+  checkInResolutionMs,
+  concernsWholeNode,
+  isOpen,
+  lastDeliveredRun,
+  type RenewalFailure,
+} from '../../model/node-record.js';
 import { maxMessageLength } from './apply-to-run.js';
 import type { Change } from './record-change.js';
 import { storableText } from './storable-text.js';
-
-/** Check-ins that come sooner than this after the recorded one cause no write. */
-const lastSeenResolutionMs = 30_000;
 
 export function updated(
   record: NodeRecord,
@@ -44,7 +47,10 @@ export function updated(
         reason: '',
         message: '',
       };
-      return run === undefined ? { [slot]: pending } : undefined;
+      if (run !== undefined) return undefined;
+      return event.renewal
+        ? { renewal: pending }
+        : { update: pending, earlierFailure: lastFailedUpdate(record) };
     }
     case 'UPDATE_FINISHED':
       // The node's report can arrive before the run ends.
@@ -68,6 +74,7 @@ export function updated(
         ...source(event),
         updatedBy: runId,
         ...(!event.renewal && { lastDelivered: runId }),
+        ...(run?.force && { forcedBy: runId }),
         // The service of a credential that still fails has not been activated.
         ...(!record.renewalFailures?.some(
           (each) => run?.credentials?.includes(credentialId(each)) === false,
@@ -134,6 +141,9 @@ function source({ profile, revision }: { readonly profile: string; readonly revi
 export function updatesEnded({ update, renewal }: NodeRecord): Change {
   return {
     updatedBy: undefined,
+    earlierFailure: undefined,
+    missedUpdate: undefined,
+    forcedBy: undefined,
     rollbackFailedAt: undefined,
     checkIn: undefined,
     installation: undefined,
@@ -144,16 +154,14 @@ export function updatesEnded({ update, renewal }: NodeRecord): Change {
   };
 }
 
-/** @param at when discovery received the report */
-export function checkedIn(
-  { checkIn: last }: NodeRecord,
-  { trustedCas, caStatement }: CheckIn,
-  at: number,
-  now: number,
-): Change {
-  const isSame = last?.caStatement === caStatement && last.trustedCas.join() === trustedCas.join();
+/** @param checkIn its time is when discovery received the report */
+export function checkedIn(record: NodeRecord, checkIn: RecordedCheckIn, now: number): Change {
+  const last = record.checkIn;
   // A time in the future comes from a clock that has since been corrected.
-  if (last !== undefined && last.at <= now && at < last.at + (isSame ? lastSeenResolutionMs : 0))
-    return undefined;
-  return { checkIn: { at, trustedCas, caStatement } };
+  if (last === undefined || last.at > now) return { checkIn };
+  const isSame =
+    last.caStatement === checkIn.caStatement && last.trustedCas.join() === checkIn.trustedCas.join();
+  const isSlower = (checkIn.intervalMs ?? 0) > (last.intervalMs ?? 0);
+  const isRoutine = isSame && !isSlower && unansweredUpdate(record) === undefined;
+  return checkIn.at < last.at + (isRoutine ? checkInResolutionMs : 0) ? undefined : { checkIn };
 }

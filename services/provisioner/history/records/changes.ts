@@ -11,10 +11,11 @@ const limits = { labels: 16, name: 63, value: 255, version: 255 } as const;
 
 /** Stores the address, certificate, version and labels of a sighting that the fleet has accepted. */
 export function sighted(record: NodeRecord, node: SightedNode): Change {
-  const { address, bootId, certificateSha256, source, discovery, reported } = node;
+  const { address, latestAddress, bootId, certificateSha256, source, discovery, reported } = node;
   const { version, labels } = reported ?? record;
   const isSameBoot = record.bootId === bootId && record.certificateSha256 === certificateSha256;
-  const isSameRoute = record.address === address && record.source === source;
+  const isSameRoute =
+    record.address === address && record.latestAddress === latestAddress && record.source === source;
   const isSameReport =
     (version === '' || version === record.version) && haveSameEntries(labels, record.labels);
   // Most sightings change nothing, and must not cause a write.
@@ -24,6 +25,7 @@ export function sighted(record: NodeRecord, node: SightedNode): Change {
     .map(([name, value]) => [storableText(name, limits.name), storableText(value, limits.value)]);
   return {
     address,
+    latestAddress,
     bootId,
     certificateSha256,
     source,

@@ -79,6 +79,16 @@ export class NodeRecords implements EventSink {
     return this.#records.size;
   }
 
+  /** The partitions whose records this process has. */
+  get partitions(): number[] {
+    return [...this.#partitions];
+  }
+
+  /** Returns true if this process has the node's record, or would have it if there were one. */
+  holds(identity: Identity): boolean {
+    return this.#partitions.size === partitionCount || this.#partitions.has(partitionOf(identity));
+  }
+
   /** Why the last write failed, or undefined if it succeeded. */
   get writeError(): string | undefined {
     return this.#writeError;
@@ -92,7 +102,7 @@ export class NodeRecords implements EventSink {
   publish(event: ProvisioningEvent): void {
     if (!isRecorded(event)) return;
     const before = this.#records.get(event.identity);
-    if (before === undefined && !this.#owns(event.identity)) return;
+    if (before === undefined && !this.holds(event.identity)) return;
     this.#store(before, applyEvent(before, event, this.#options.clock.now()));
     if (!isForgotten(event)) return;
     this.#records.delete(event.identity);
@@ -109,7 +119,7 @@ export class NodeRecords implements EventSink {
 
   /** Like {@link update}, but creates the record if necessary. */
   upsert(identity: Identity, changeOf: (record: NodeRecord) => Change): void {
-    if (!this.#records.has(identity) && this.#owns(identity)) {
+    if (!this.#records.has(identity) && this.holds(identity)) {
       this.#store(undefined, newRecord(identity, this.#options.clock.now()));
     }
     this.update(identity, changeOf);
@@ -207,10 +217,6 @@ export class NodeRecords implements EventSink {
     this.#schedule(0);
   }
 
-  #owns(identity: Identity): boolean {
-    return this.#partitions.size === partitionCount || this.#partitions.has(partitionOf(identity));
-  }
-
   #store(before: NodeRecord | undefined, record: NodeRecord | undefined): void {
     if (record === undefined || record === before) return;
     this.#records.set(record.identity, record);
@@ -285,7 +291,7 @@ export class NodeRecords implements EventSink {
         const owned = records.filter(({ identity }) => this.#records.has(identity));
         await store.write({
           records: owned,
-          deleted: [...identities].filter((identity) => !this.#records.has(identity) && this.#owns(identity)),
+          deleted: [...identities].filter((identity) => !this.#records.has(identity) && this.holds(identity)),
           position,
           partitions: partitions.filter((each) => this.#partitions.has(each)),
         });

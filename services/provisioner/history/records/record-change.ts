@@ -38,6 +38,7 @@ export function newRecord(identity: Identity, at: number): NodeRecord {
     upgrades: undefined,
     nextRetryAt: undefined,
     address: '',
+    latestAddress: undefined,
     bootId: '',
     certificateSha256: '',
     source: undefined,
@@ -49,6 +50,9 @@ export function newRecord(identity: Identity, at: number): NodeRecord {
     revision: undefined,
     update: undefined,
     renewal: undefined,
+    earlierFailure: undefined,
+    missedUpdate: undefined,
+    forcedBy: undefined,
     updatedBy: undefined,
     lastDelivered: undefined,
     installation: undefined,
@@ -82,12 +86,13 @@ export function idleState({ expectConfigured, reason }: NodeRecord): NodeState {
   return reason === '' ? 'WAITING' : 'FAILED';
 }
 
-/** Events lack the certificate, so that of another boot is dropped. */
+/** Events lack the certificate and the latest address, so those of another boot are dropped. */
 export function atBoot(
   record: NodeRecord,
   { address, bootId }: Pick<NodeRecord, 'address' | 'bootId'>,
 ): Change {
-  return { address, bootId, certificateSha256: bootId === record.bootId ? record.certificateSha256 : '' };
+  if (bootId === record.bootId) return { address };
+  return { address, bootId, certificateSha256: '', latestAddress: undefined };
 }
 
 /** Counts a return to provisioning mode, at most once for the run that it follows. */

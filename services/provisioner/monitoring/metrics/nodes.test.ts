@@ -1,6 +1,7 @@
 import { expect, it, vi } from 'vitest';
 import type { RunId } from '../../../../shared/model/identity.js';
 import { Metrics } from '../../../../shared/telemetry/metrics.js';
+import { watchOf } from '../../../../test/support/diagnosis.js';
 import { FakeClock } from '../../../../test/support/fakes/fake-clock.js';
 import { nodeRecord } from '../../../../test/support/node-records.js';
 import type { ProvisioningEvent } from '../../model/event.js';
@@ -19,7 +20,13 @@ function started(nodes: readonly [NodeRecord['state'], number?][]) {
   );
   const metrics = new Metrics({ site: 'lab', service: 'provisioner', processMetrics: false });
   const [all, warn] = [vi.fn(() => records), vi.fn()];
-  const { close, publish } = createNodeMetrics({ metrics, records: { all }, clock, log: { warn } });
+  const { close, publish } = createNodeMetrics({
+    metrics,
+    records: { all },
+    site: watchOf(clock),
+    clock,
+    log: { warn },
+  });
   const scrape = async () =>
     (await metrics.registry.metrics())
       .replaceAll(/slipway_provisioner_|,site="lab"|\{site="lab"\}/g, '')

@@ -5,15 +5,18 @@ import { isWithdrawn } from '../../../../shared/model/withdrawn-update.js';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
 import type { Metrics } from '../../../../shared/telemetry/metrics.js';
 import { ThrottledWarning } from '../../../../shared/telemetry/throttled-warning.js';
-import { credentialAlarm, unusableCredentials } from '../../model/credential-lifetime.js';
+import type { Diagnose } from '../../diagnosis/diagnose.js';
+import { driftOf, driftReasons } from '../../diagnosis/problems.js';
+import { type FindingCode, findingCodes } from '../../diagnosis/rules.js';
+import type { SiteWatch } from '../../diagnosis/site-watch.js';
 import type { EventSink } from '../../model/event.js';
-import { conditionOf, runningClone } from '../../model/node-condition.js';
-import { type NodeRecord, type NodeState, nodeConditions, nodeStates } from '../../model/node-record.js';
-import { driftOf, driftReasons, isSilent } from '../status/node-problems.js';
+import { healths } from '../../model/finding.js';
+import { type NodeRecord, nodeConditions, nodeStates } from '../../model/node-record.js';
 
 export interface NodeMetricsOptions {
   readonly metrics: Metrics;
   readonly records: { all(): Iterable<NodeRecord> };
+  readonly site: Pick<SiteWatch, 'cached'>;
   readonly clock: Clock;
   readonly log: Pick<Logger, 'warn'>;
 }
@@ -29,17 +32,17 @@ const cacheMs = 1_000;
 const checkIntervalMs = 60_000;
 
 /** Registers the metrics, and checks for expired credentials until it is closed. */
-export function createNodeMetrics({ metrics, records, clock, log }: NodeMetricsOptions): NodeMetrics {
+export function createNodeMetrics({ metrics, records, site, clock, log }: NodeMetricsOptions): NodeMetrics {
   const warning = new ThrottledWarning(clock, (message) =>
-    log.warn({ event: 'node_credentials_expired', count: cached?.EXPIRED }, message),
+    log.warn({ event: 'node_credentials_expired', count: cached?.findings.CREDENTIALS_EXPIRED }, message),
   );
   let cached: Tally | undefined;
   let cachedAt = 0;
   const current = (maxAgeMs = cacheMs): Tally => {
     if (cached !== undefined && clock.monotonic() - cachedAt < maxAgeMs) return cached;
-    cached = tally(records.all(), clock.now());
+    cached = tally(records.all(), site.cached());
     cachedAt = clock.monotonic();
-    if (cached.EXPIRED > 0)
+    if (cached.findings.CREDENTIALS_EXPIRED > 0)
       warning.record(() => 'nodes have expired credentials; slipway fleet --expires-within 0s lists them');
     return cached;
   };
@@ -48,7 +51,23 @@ export function createNodeMetrics({ metrics, records, clock, log }: NodeMetricsO
     help: 'Nodes that this provisioner owns, by state.',
     labels: { state: nodeStates },
     read: (set) => {
-      for (const [state, count] of current().states) set({ state }, count);
+      for (const state of nodeStates) set({ state }, current().states[state]);
+    },
+  });
+  metrics.gauge({
+    name: 'nodes_by_health',
+    help: 'Nodes that this provisioner owns, by health.',
+    labels: { health: healths },
+    read: (set) => {
+      for (const health of healths) set({ health }, current().healths[health]);
+    },
+  });
+  metrics.gauge({
+    name: 'nodes_with_finding',
+    help: 'Nodes that have a finding, by its code.',
+    labels: { code: findingCodes },
+    read: (set) => {
+      for (const code of findingCodes) set({ code }, current().findings[code]);
     },
   });
   metrics.gauge({
@@ -59,12 +78,12 @@ export function createNodeMetrics({ metrics, records, clock, log }: NodeMetricsO
   metrics.gauge({
     name: 'nodes_expiring',
     help: 'Nodes whose credentials are past five sixths of their lifetime and have not expired.',
-    read: () => current().EXPIRING,
+    read: () => current().findings.CREDENTIALS_EXPIRING,
   });
   metrics.gauge({
     name: 'nodes_expired',
     help: 'Nodes whose credentials have expired.',
-    read: () => current().EXPIRED,
+    read: () => current().findings.CREDENTIALS_EXPIRED,
   });
   metrics.gauge({
     name: 'nodes_by_condition',
@@ -85,12 +104,12 @@ export function createNodeMetrics({ metrics, records, clock, log }: NodeMetricsO
   metrics.gauge({
     name: 'nodes_cloned',
     help: 'Confirmed nodes whose name a second machine has used in the last 16 minutes.',
-    read: () => current().cloned,
+    read: () => current().findings.CLONE_RUNNING,
   });
   metrics.gauge({
     name: 'nodes_with_unusable_credentials',
     help: 'Nodes with a credential that is missing, for another key or not yet valid.',
-    read: () => current().unusable,
+    read: () => current().findings.CREDENTIALS_UNUSABLE,
   });
   const schedule = (): Timer =>
     clock.setTimer(checkIntervalMs, () => {
@@ -98,7 +117,11 @@ export function createNodeMetrics({ metrics, records, clock, log }: NodeMetricsO
       timer = schedule();
     });
   let timer = schedule();
-  return { publish: updateCounter(metrics), alarms: current, close: () => timer.cancel() };
+  const alarms = (maxAgeMs: number) => {
+    const { findings } = current(maxAgeMs);
+    return { EXPIRING: findings.CREDENTIALS_EXPIRING, EXPIRED: findings.CREDENTIALS_EXPIRED };
+  };
+  return { publish: updateCounter(metrics), alarms, close: () => timer.cancel() };
 }
 
 function updateCounter(metrics: Metrics): EventSink['publish'] {
@@ -123,31 +146,32 @@ function updateCounter(metrics: Metrics): EventSink['publish'] {
 
 type Tally = ReturnType<typeof tally>;
 
-function tally(records: Iterable<NodeRecord>, now: number) {
+function tally(records: Iterable<NodeRecord>, diagnose: Diagnose) {
   const totals = {
-    states: new Map<NodeState, number>(),
+    states: zeroCounts(nodeStates),
+    healths: zeroCounts(healths),
+    findings: zeroCounts(findingCodes),
+    conditions: zeroCounts(nodeConditions),
+    drift: zeroCounts(driftReasons),
     earliest: Infinity,
-    EXPIRING: 0,
-    EXPIRED: 0,
-    conditions: { CURRENT: 0, OUTDATED: 0, MODIFIED: 0, UNKNOWN: 0 },
-    drift: { OUTDATED: 0, PROFILE_LOST: 0, CONDITION_UNKNOWN: 0 },
-    cloned: 0,
-    unusable: 0,
   };
   for (const record of records) {
-    const { state, credentialExpiresAt } = record;
-    totals.states.set(state, (totals.states.get(state) ?? 0) + 1);
-    const condition = conditionOf(record, now)?.condition;
-    if (condition !== undefined) totals.conditions[condition] += 1;
-    const drift = driftOf(record, now);
-    if (drift !== undefined && !isSilent(record, now)) totals.drift[drift] += 1;
-    if (runningClone(record, now) !== undefined) totals.cloned += 1;
-    if (unusableCredentials(record, now).length > 0) totals.unusable += 1;
+    const { state, credentialExpiresAt = Infinity } = record;
+    const { health, findings, condition } = diagnose(record);
+    totals.states[state] += 1;
+    totals.healths[health] += 1;
+    if (condition !== undefined) totals.conditions[condition.condition] += 1;
     // Retired nodes have this state too.
-    if (state === 'SHUT_DOWN' || credentialExpiresAt === undefined) continue;
-    totals.earliest = Math.min(totals.earliest, credentialExpiresAt);
-    const alarm = credentialAlarm(record, now);
-    if (alarm !== undefined) totals[alarm] += 1;
+    if (state !== 'SHUT_DOWN') totals.earliest = Math.min(totals.earliest, credentialExpiresAt);
+    if (findings.length === 0) continue;
+    const codes = new Set<FindingCode>(findings.map(({ code }) => code));
+    for (const code of codes) totals.findings[code] += 1;
+    const drift = driftOf(findings);
+    if (drift !== undefined && !codes.has('NOT_CHECKING_IN')) totals.drift[drift] += 1;
   }
   return totals;
+}
+
+function zeroCounts<Key extends string>(keys: readonly Key[]): Record<Key, number> {
+  return Object.fromEntries(keys.map((key) => [key, 0])) as Record<Key, number>;
 }

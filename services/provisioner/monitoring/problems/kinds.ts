@@ -27,10 +27,7 @@ export const problemKinds = {
   LEASE_LAPSED: ['CRITICAL', "Check the member's load and its connection to the database."],
   MEMBER_DOWN: ['WARNING', 'Start the member or check its log. `slipway cluster` has the details.'],
   MEMBERS_DIFFER: ['WARNING', 'Give all members the same settings and files.'],
-  ROLLOUT_UNRESOLVED: [
-    'WARNING',
-    'Resume the rollout, or fix or revert the change. `slipway status` has the cause.',
-  ],
+  ROLLOUT_UNRESOLVED: ['WARNING', '`slipway rollout show ID` has the cause and the next step.'],
   WEBHOOK_FAILING: [
     'WARNING',
     '`slipway webhooks` has the error. Fix the receiver. If it rejects one event, run `slipway webhooks skip NAME`.',

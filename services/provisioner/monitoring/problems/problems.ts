@@ -27,6 +27,7 @@ export interface PolledSources {
     readonly id: string;
     readonly needsFollowUp: boolean;
     readonly servesFailedProfile: boolean;
+    readonly advice?: string | undefined;
   }[];
 }
 
@@ -173,11 +174,16 @@ function provisioningProblems(sources: ProblemSources): FoundProblem[] {
     ),
     ...problem('HELPER_FAILING', 'helper', open && `the helper fails for every node: ${reason}`),
     ...problem('ENROLMENT_CLOSED', 'enrolment', closed),
-    ...(sources.rollouts ?? []).flatMap(({ id, needsFollowUp, servesFailedProfile }) => {
+    ...(sources.rollouts ?? []).flatMap(({ id, needsFollowUp, servesFailedProfile, advice }) => {
       const message = servesFailedProfile
         ? `new machines still receive the profile with which rollout ${id} failed`
         : needsFollowUp && `rollout ${id} has stopped with work left to do`;
-      return problem('ROLLOUT_UNRESOLVED', id, message);
+      return problem(
+        'ROLLOUT_UNRESOLVED',
+        id,
+        message,
+        advice ? { advice: `${advice.replaceAll('"', '`')}.` } : {},
+      );
     }),
   ];
 }

@@ -19,6 +19,7 @@ import type { Dial, FirstContact } from '../../model/node-agent.js';
 import type { Tracer } from '../../model/trace.js';
 import { createMeters, type Meters } from '../../monitoring/metrics/metrics.js';
 import type { PolledSources } from '../../monitoring/problems/problems.js';
+import type { SurveyPeers } from '../../selection/selector.js';
 import type { DatabaseHealth } from '../../store/database-health.js';
 import type { KeyedStore } from '../../store/keyed-store.js';
 import type { NodeRecordStore } from '../../store/node-record-store.js';
@@ -48,6 +49,8 @@ export interface Dependencies {
   readonly recordedEvents: RecordedEventSource;
   /** Set in a cluster. Without it, this provisioner is responsible for every node. */
   readonly membership?: Membership | undefined;
+  /** Asks the cluster's other members for their nodes. */
+  readonly surveyPeers?: SurveyPeers;
   /** Returns the number of open WatchEvents streams. */
   readonly subscribers: () => number;
   readonly problemSources?: () => PolledSources;

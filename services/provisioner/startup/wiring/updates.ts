@@ -1,8 +1,10 @@
-// Builds the updater, the planner, the tracking of installations and the delivery of CA statements.
+// Builds the updater, the planner, the tracking of installations and rollouts, and the delivery of CA statements.
 
 import type { Identity } from '../../../../shared/model/identity.js';
+import { SiteWatch } from '../../diagnosis/site-watch.js';
 import type { UpdateChecks } from '../../run/run-context.js';
 import { createUpdateRunner } from '../../run/runner.js';
+import type { NodeSelector } from '../../selection/selector.js';
 import { PresenceProbe } from '../../transport/presence.js';
 import { CaApproval } from '../../updates/ca-approval.js';
 import { Assessor } from '../../updates/installations/assessor.js';
@@ -11,6 +13,7 @@ import { InstallationTracker } from '../../updates/installations/tracker.js';
 import { recheckHelper } from '../../updates/plan/helper-change.js';
 import { Planner } from '../../updates/plan/planner.js';
 import type { RolloutSite } from '../../updates/rollouts/context.js';
+import { PendingUpdates } from '../../updates/rollouts/pending-updates.js';
 import { RolloutStore } from '../../updates/rollouts/rollout-store.js';
 import { CaDistribution } from '../../updates/site-ca/distribution.js';
 import { Updater } from '../../updates/updater.js';
@@ -69,6 +72,11 @@ export function createRolloutSite(
     store: new RolloutStore(base.keyedStore),
     records: (identities) => records.list({ identities }, '', identities.length),
     ownRecord: (identity) => records.get(identity as Identity),
+    isGone: (identity) => {
+      const record = records.get(identity as Identity);
+      return record === undefined ? records.holds(identity as Identity) : record.retiredAt !== undefined;
+    },
+    noteMissed: (identity, missedUpdate) => records.update(identity as Identity, () => ({ missedUpdate })),
     presence: new PresenceProbe({ ...timeouts, dial, tunnels, clock }),
     planner,
     revision: () => profiles?.current.revision ?? '',
@@ -109,9 +117,42 @@ export function createTracking(
   return { tracker, inspector, assessor };
 }
 
-export function createPlanner(base: Base, { deliveries, helper, siteHelper }: Runs): Planner {
-  const { config, trust, keyedStore, records, profiles, clock } = base;
-  return new Planner({ config, trust, keyedStore, records, deliveries, profiles, helper, siteHelper, clock });
+export function createSiteWatch(base: Base, { refusals }: Network, isPaused: () => boolean): SiteWatch {
+  const { config, keyedStore, profiles, clock } = base;
+  const pending = new PendingUpdates({
+    store: new RolloutStore(keyedStore),
+    storeId: () => storeIdOf(base),
+    catchUpMs: config.update_catch_up,
+    clock,
+  });
+  return new SiteWatch({
+    listRefusals: (query) => refusals.list(query),
+    loadRollouts: () => pending.load(),
+    areProfilesInvalid: () => Boolean(profiles?.status.problem),
+    isPaused,
+    clock,
+  });
+}
+
+export function createPlanner(
+  base: Base,
+  { deliveries, helper, siteHelper }: Runs,
+  nodes: NodeSelector,
+  site: SiteWatch,
+): Planner {
+  const { config, trust, keyedStore, profiles, clock } = base;
+  return new Planner({
+    config,
+    trust,
+    keyedStore,
+    nodes,
+    site,
+    deliveries,
+    profiles,
+    helper,
+    siteHelper,
+    clock,
+  });
 }
 
 export function createCaApproval({ keyedStore: store, trust, overrides, clock }: Base): CaApproval {

@@ -3,12 +3,17 @@
 import { cursorOf, type RecordOrder, type SortCursor } from '../../model/node-order.js';
 import type { NodeRecord } from '../../model/node-record.js';
 
-/** Returns the first `limit` records after the cursor. It takes one pass, and keeps at most twice that many. */
+/**
+ * Returns the first `limit` records after the cursor. It takes one pass, and keeps at most twice that many.
+ *
+ * @param matches is called only for the records that could be among the first
+ */
 export function firstInOrder(
   records: Iterable<NodeRecord>,
   { key, descending }: RecordOrder,
   after: SortCursor | undefined,
   limit: number,
+  matches: (record: NodeRecord) => boolean = () => true,
 ): NodeRecord[] {
   const compare = (a: SortCursor, b: SortCursor): number => {
     if (a.value === b.value) return Number(a.identity > b.identity) - Number(a.identity < b.identity);
@@ -22,7 +27,7 @@ export function firstInOrder(
   for (const record of records) {
     const cursor = comparable(cursorOf(record, key));
     if ((start && compare(cursor, start) <= 0) || (end && compare(cursor, end) > 0)) continue;
-    if (kept.push({ cursor, record }) < 2 * limit) continue;
+    if (!matches(record) || kept.push({ cursor, record }) < 2 * limit) continue;
     kept = best();
     end = kept.at(-1)?.cursor;
   }

@@ -19,7 +19,7 @@ function timeColumn(key: 'stateSince' | 'credentialExpiresAt'): string {
 }
 
 /** Like {@link timeColumn}, but also parses the record if a nested object has the key or the value has an escape. */
-function textColumn(key: 'profile' | 'version' | 'address'): string {
+function textColumn(key: 'profile' | 'version' | 'address' | 'latestAddress'): string {
   const part = (index: number) => `split_part(record, ',"${key}":"', ${index})`;
   const found = `split_part(${part(2)}, '"', 1)`;
   return `nullif(case when labels ? '${key}' or ${part(3)} <> '' or strpos(${found}, chr(92)) > 0
@@ -37,7 +37,7 @@ export const sortColumns: Readonly<Record<SortKey, string>> = {
   profile: textColumn('profile'),
   credentialExpiresAt: expiryColumn,
   version: textColumn('version'),
-  address: textColumn('address'),
+  address: `coalesce(${textColumn('latestAddress')}, ${textColumn('address')})`,
 };
 
 const substituteSteps: Partial<Record<StepName, StepName>> = {

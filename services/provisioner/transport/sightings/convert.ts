@@ -89,7 +89,7 @@ function toNode({ node, epoch }: WireEvent, discovery: string, discoveryAddress?
   if (!isIpAndPort(node.address, node.callHome === true)) {
     throw new InvalidEventError(`${quote(node.address)} is not an IP address and port`);
   }
-  const hash = node.certificateSha256;
+  const { latestAddress, certificateSha256: hash } = node;
   if (hash.length !== 0 && hash.length !== 32) {
     throw new InvalidEventError(`certificate_sha256 has ${hash.length} bytes, not 32`);
   }
@@ -97,6 +97,7 @@ function toNode({ node, epoch }: WireEvent, discovery: string, discoveryAddress?
     identity,
     bootId,
     address: node.address,
+    ...(latestAddress !== undefined && isIpAndPort(latestAddress, true) && { latestAddress }),
     certificateSha256: hex(hash),
     source: node.source === WireSource.PROBED ? 'PROBED' : 'REPORTED',
     discovery,

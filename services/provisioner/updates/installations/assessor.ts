@@ -1,6 +1,7 @@
 // Keeps the assessment in each record current, so that lists and metrics need no plan. It evaluates a node when its
 // installation changes, and all nodes when the profiles, the CAs or the store change.
 
+import { isDeepStrictEqual } from 'node:util';
 import type { Clock, Timer } from '../../../../shared/async/clock.js';
 import { messageOf } from '../../../../shared/errors.js';
 import type { Identity } from '../../../../shared/model/identity.js';
@@ -103,11 +104,10 @@ export class Assessor {
     const record = records.get(identity);
     if (record?.installation === undefined) return;
     const found = await planner.assess(record, this.#closed.signal);
-    const message = storableText(found.message, maxMessageLength);
+    const next = { ...found, message: storableText(found.message, maxMessageLength) };
     const { installation, lastDelivered, assessment } = records.get(identity) ?? {};
     if (installation !== record.installation || lastDelivered !== record.lastDelivered)
       this.#changed.add(identity);
-    else if (assessment?.condition !== found.condition || assessment.message !== message)
-      records.update(identity, () => ({ assessment: { ...found, message } }));
+    else if (!isDeepStrictEqual(assessment, next)) records.update(identity, () => ({ assessment: next }));
   }
 }

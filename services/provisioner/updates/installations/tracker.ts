@@ -154,6 +154,7 @@ export class InstallationTracker {
       modifiedPaths: installation?.modifiedPaths ?? [],
       modifiedCount: installation?.modifiedCount ?? 0,
       ...(installation?.origins && { origins: installation.origins }),
+      ...(installation?.unstoppedServices && { unstoppedServices: installation.unstoppedServices }),
       ...(superseded.length > 0 && { superseded }),
       ...(lacksDetails || lacksFacts ? { awaitsInspection: true } : { reportKey: report.key }),
     });

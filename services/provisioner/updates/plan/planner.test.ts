@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { expect, test } from 'vitest';
 import { type Clock, sleep, systemClock } from '../../../../shared/async/clock.js';
 import type { RunId } from '../../../../shared/model/identity.js';
+import { watchOf } from '../../../../test/support/diagnosis.js';
 import { identity } from '../../../../test/support/node-events.js';
 import { nodeRecord } from '../../../../test/support/node-records.js';
 import { inputFor, memoryDeliveries } from '../../../../test/support/plans.js';
@@ -49,7 +50,9 @@ async function setUp({
     config: { features, node_keys: 'optional', helper_dry_run: dryRun, upgrades_optional: optional },
     trust: { enrolment: { serverJwtValidityMs: 3_600_000 }, tpms },
     helper: new ProfileHelper({ profiles, helper: siteHelper, labelsOf: () => ({}), clock }),
-    ...{ records, deliveries, keyedStore, profiles, siteHelper, clock },
+    nodes: records,
+    site: watchOf(clock),
+    ...{ deliveries, keyedStore, profiles, siteHelper, clock },
   });
   const add = async (
     name: string,

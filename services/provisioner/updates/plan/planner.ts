@@ -2,17 +2,18 @@
 
 import { setImmediate } from 'node:timers/promises';
 import type { Clock } from '../../../../shared/async/clock.js';
-import type { Identity } from '../../../../shared/model/identity.js';
 import type { CredentialId } from '../../../../shared/model/installation.js';
 import type { HelperDryRunner } from '../../configuration/helper/dry-run.js';
 import { encodeInput } from '../../configuration/helper/input.js';
 import type { ProfileHelper } from '../../configuration/profiles/profile-helper.js';
 import { RenderError } from '../../configuration/profiles/profile-set.js';
 import { maxReloadWaitMs, type ProfileSource } from '../../configuration/profiles/profile-source.js';
+import type { SiteWatch } from '../../diagnosis/site-watch.js';
 import { readBinding } from '../../identity/bindings/bindings.js';
 import type { NodeKeysMode } from '../../model/binding.js';
-import { hasKnownFiles } from '../../model/delivery.js';
+import { type Delivery, hasKnownFiles } from '../../model/delivery.js';
 import { type DeliveryMatch, matchRecord, reportedFiles } from '../../model/delivery-match.js';
+import { hasUncertainFiles } from '../../model/failed-update.js';
 import {
   type Fingerprint,
   failedDryRun,
@@ -22,9 +23,9 @@ import {
   unknownHelperContent,
 } from '../../model/fingerprint.js';
 import type { HelperInput, HelperReply } from '../../model/helper.js';
-import { runningClone } from '../../model/node-condition.js';
 import type { Assessment } from '../../model/node-record.js';
-import { installedRun, type NodeFilter, type NodeRecord } from '../../model/node-record.js';
+import { installedRun, type NodeRecord } from '../../model/node-record.js';
+import type { NodeSelection } from '../../model/node-selection.js';
 import { ProfileError } from '../../model/profile.js';
 import { profileLoss, removedCertificates } from '../../model/removals.js';
 import type { TpmPolicy } from '../../model/tpm.js';
@@ -32,18 +33,24 @@ import {
   type Authorities,
   changedPaths,
   changesOf,
-  hasOtherAuthority,
-  type PathChanges,
   replacedName,
   type UpdateContext,
 } from '../../model/update-changes.js';
 import type { Enrolment } from '../../run/run-context.js';
+import type { NodeSelector } from '../../selection/selector.js';
 import type { KeyedStore } from '../../store/keyed-store.js';
-import type { NodeRecordStore } from '../../store/node-record-store.js';
 import type { StoredDeliveries } from '../deliveries/deliveries.js';
 import { unpackInput } from '../deliveries/stored-input.js';
-import { type Effects, effectsOf, refusedPaths } from './effects.js';
-import { type PredictedFailure, type PredictionContext, predictFailure } from './predict-failure.js';
+import { effectsOf, refusedPaths } from './effects.js';
+import { type PredictionContext, predictFailure } from './predict-failure.js';
+import {
+  assessmentOf,
+  type NodePlan,
+  nodePlanOf,
+  supersededUpdate,
+  unknown,
+  type Verdict,
+} from './verdict.js';
 
 export interface PlannerOptions {
   readonly config: Pick<PredictionContext, 'features'> & {
@@ -57,7 +64,8 @@ export interface PlannerOptions {
     readonly tpms?: TpmPolicy | undefined;
   };
   readonly keyedStore: KeyedStore;
-  readonly records: Pick<NodeRecordStore, 'list'>;
+  readonly nodes: Pick<NodeSelector, 'list'>;
+  readonly site: Pick<SiteWatch, 'current'>;
   readonly deliveries: Pick<StoredDeliveries, 'list' | 'digest' | 'isEnabled'>;
   readonly profiles?: Pick<ProfileSource, 'status' | 'awaitReload'> | undefined;
   readonly helper: Pick<ProfileHelper, 'askProfiles'>;
@@ -65,24 +73,6 @@ export interface PlannerOptions {
   readonly siteHelper: HelperDryRunner | undefined;
   readonly clock: Clock;
 }
-
-type Verdict = Partial<PathChanges> & {
-  readonly result: PredictedFailure['result'] | 'UNCHANGED' | 'CHANGED' | 'UNKNOWN';
-  readonly reason?: string;
-  readonly message?: string;
-  readonly profile?: string | undefined;
-  readonly fingerprint?: Fingerprint;
-  readonly effects?: Effects;
-  readonly refusedPaths?: string[];
-  readonly previousProfile?: string | undefined;
-};
-
-export type NodePlan = Verdict & {
-  readonly identity: Identity;
-  readonly modifiedPaths?: readonly string[];
-  readonly modifiedCount?: number;
-  readonly clone?: NodeRecord['conflict'];
-};
 
 interface Evaluation {
   /** An assessment never calls the helper, and ignores the credentials' faults. */
@@ -102,13 +92,14 @@ interface Evaluated {
 }
 
 export interface PlanRequest {
-  readonly filter: NodeFilter;
+  readonly filter: NodeSelection;
   /** The page starts after this identity. */
   readonly after: string;
   readonly limit: number;
   /** The time until the caller's deadline. */
   readonly timeoutMs: number;
   readonly allowRemoval?: boolean | undefined;
+  readonly force?: boolean | undefined;
 }
 
 export interface PlanPage {
@@ -118,16 +109,6 @@ export interface PlanPage {
   readonly profilesProblem: string;
   readonly updatesEnabled: boolean;
 }
-
-const unknownMessages = {
-  NO_DELIVERY: "the provisioner has not stored the node's last configuration",
-  INPUT_TOO_LARGE: "the node's inventory was too large to store",
-  DIGEST_KEY_CHANGED: "the digests of the node's last configuration have another key",
-  HELPER_NOT_CALLED: 'the node matches no profile, and helper_dry_run is off',
-  INSPECTION_PENDING: "the node's facts or files have changed, and have not been fetched yet",
-  NODE_REVERTED: "the node has an earlier configuration than the helper's last delivery",
-  PLAN_TIMEOUT: "the node's evaluation did not finish before the call's deadline",
-} as const;
 
 /** A page ends with the node that exceeds one of these. One node's paths have about 160 KiB at most. */
 const maxPageMs = 2_000;
@@ -145,13 +126,13 @@ export class Planner {
   /**
    * Returns a page whose nodes all used one revision. Only the last page can be empty.
    *
-   * @throws the store's error; the signal's reason if it is aborted
+   * @throws SelectionError; the store's error; the signal's reason if it is aborted
    */
   async page(
-    { filter, after, limit, timeoutMs, allowRemoval }: PlanRequest,
+    { filter, after, limit, timeoutMs, allowRemoval, force }: PlanRequest,
     signal: AbortSignal,
   ): Promise<PlanPage> {
-    const { config, trust, records, profiles, clock } = this.#options;
+    const { config, trust, site, profiles, clock } = this.#options;
     const late = new AbortController();
     const timer = clock.setTimer(timeoutMs * 0.8, () => late.abort());
     const stop = AbortSignal.any([signal, late.signal]);
@@ -163,8 +144,10 @@ export class Planner {
           trust.enrolment.issuer?.reload(),
         ]);
       const states = (filter.states ?? ['CONFIRMED' as const]).filter((state) => state === 'CONFIRMED');
-      const found = await records.list({ ...filter, states }, after, limit + 1);
+      const found = await this.#options.nodes.list({ ...filter, states }, after, limit + 1);
       const authorities = (await trust.enrolment.issuer?.authorities()) ?? {};
+      const diagnose = await site.current();
+      const updatesEnabled = config.node_keys !== 'off';
       const endsAt = clock.monotonic() + Math.min(maxPageMs, timeoutMs * 0.2);
       const nodes: NodePlan[] = [];
       let status = profiles?.status;
@@ -179,14 +162,9 @@ export class Planner {
         if (nodes.length > 0 && (late.signal.aborted || profiles?.status.revision !== status?.revision))
           break;
         status = profiles?.status;
-        const { modifiedPaths = [], modifiedCount = 0 } = reportedFiles(record, installedRun(record)) ?? {};
-        const clone = runningClone(record, clock.now());
-        nodes.push({
-          identity: record.identity,
-          ...verdict,
-          ...(modifiedCount > 0 && { modifiedPaths, modifiedCount }),
-          ...(clone && { clone }),
-        });
+        nodes.push(
+          nodePlanOf(record, verdict, { diagnose, authorities, force, updatesEnabled, now: clock.now() }),
+        );
         bytes += Buffer.byteLength(JSON.stringify(nodes.at(-1)));
         if (bytes > maxPageBytes || clock.monotonic() >= endsAt) break;
       }
@@ -195,7 +173,7 @@ export class Planner {
         isLast: nodes.length === found.length,
         revision: status?.revision ?? '',
         profilesProblem: status?.problem ?? '',
-        updatesEnabled: config.node_keys !== 'off',
+        updatesEnabled,
       };
     } finally {
       timer.cancel();
@@ -219,26 +197,7 @@ export class Planner {
   async assess(record: NodeRecord, signal: AbortSignal): Promise<Assessment> {
     const authorities = (await this.#options.trust.enrolment.issuer?.authorities(authorityTtlMs)) ?? {};
     const verdict = await this.#plan(record, { purpose: 'ASSESSMENT', authorities, signal });
-    const { result, reason, message = '' } = verdict;
-    switch (result) {
-      case 'UNCHANGED':
-        return { condition: record.installation?.modifiedCount ? 'MODIFIED' : 'CURRENT', message };
-      case 'CHANGED': {
-        const [first, ...others] = changedPaths(verdict);
-        const more = others.length > 0 ? ` and ${others.length} more` : '';
-        const hasOldCa = record.installation?.credentials.some((each) =>
-          hasOtherAuthority(each, authorities),
-        );
-        const cause = hasOldCa ? 'the CAs have changed; ' : '';
-        return { condition: 'OUTDATED', message: `${cause}an update would change ${first}${more}` };
-      }
-      case 'UNKNOWN':
-        return { condition: 'UNKNOWN', message };
-      default:
-        if (reason === 'PROFILE_LOST') return { condition: 'UNKNOWN', isProfileLost: true, message };
-        // Viewers can read records, but only operators may see a plan's messages.
-        return { condition: 'UNKNOWN', message: `an update would end with ${reason}` };
-    }
+    return assessmentOf(record, verdict, authorities);
   }
 
   /**
@@ -267,14 +226,14 @@ export class Planner {
     if (stored === undefined) return whyIncomparable(match, record) ?? unknown('NO_DELIVERY');
     // A configured node can be adopted with a TPM after its delivery.
     const tpm = trust.tpms && ((await readBinding(keyedStore, record.identity))?.tpm ?? null);
-    const { fingerprint = noContent, ...verdict } = await this.#evaluate(
-      record,
-      match,
-      { ...stored, tpm },
-      evaluation,
-    );
+    const {
+      fingerprint = noContent,
+      digests,
+      ...verdict
+    } = await this.#evaluate(record, match, { ...stored, tpm }, evaluation);
     const input = inputDigest(factsDigest ?? stored.inventory.factsJson, record.labels);
-    return { ...verdict, fingerprint: { ...fingerprint, input } };
+    const supersedes = supersededUpdate(record, all, { ...verdict, fingerprint }, digests);
+    return { ...verdict, fingerprint: { ...fingerprint, input }, supersedes };
   }
 
   async #evaluate(
@@ -282,7 +241,7 @@ export class Planner {
     match: DeliveryMatch,
     input: HelperInput,
     evaluation: Evaluation,
-  ): Promise<Verdict> {
+  ): Promise<Verdict & { readonly digests?: Delivery['digests'] }> {
     const { deliveries, profiles } = this.#options;
     const { purpose, allowRemoval, signal } = evaluation;
     const obstacle = whyIncomparable(match, record);
@@ -291,16 +250,32 @@ export class Planner {
     if (reply !== undefined && 'result' in reply) return reply;
     if (loss && !reply?.profile?.name)
       return { result: 'FAILED', ...loss, fingerprint: unknownHelperContent };
-    const [previousProfile, profile] = [match.profile ?? record.profile, reply?.profile?.name];
-    const move = previousProfile !== undefined &&
-      previousProfile !== (profile ?? '') && { previousProfile, profile };
+    const previousProfile = match.profile ?? record.profile;
+    const profile = reply?.profile?.name;
+    const hasMoved = previousProfile !== undefined && previousProfile !== (profile ?? '');
+    const move = hasMoved ? { previousProfile, profile } : {};
+    // An assessment is stored, so `conditionOf` applies this to it for only as long as it holds.
+    const unanswered =
+      purpose === 'PLAN' && hasUncertainFiles(record) ? unknown('UPDATE_UNANSWERED') : undefined;
     if (reply === undefined)
-      return { ...(obstacle ?? withoutReply(match, evaluation)), ...move, fingerprint: unknownHelperContent };
+      return {
+        ...(obstacle ?? unanswered ?? withoutReply(match, evaluation)),
+        ...move,
+        fingerprint: unknownHelperContent,
+      };
 
     const next = await deliveries.digest(record.identity, reply);
-    const verdict = obstacle ?? this.#predict({ record, match, input, reply, next }, evaluation);
+    const predicted = obstacle ?? this.#predict({ record, match, input, reply, next }, evaluation);
+    // A predicted failure holds whichever files the node has.
+    const isComparison = predicted.result === 'CHANGED' || predicted.result === 'UNCHANGED';
+    const verdict = unanswered && isComparison ? { ...unanswered, profile } : predicted;
     const changes = verdict.result === 'UNKNOWN' ? undefined : verdict;
-    return { ...verdict, ...move, fingerprint: fingerprintOf(reply, next.digests, changes) };
+    return {
+      ...verdict,
+      ...move,
+      fingerprint: fingerprintOf(reply, next.digests, changes),
+      digests: next.digests,
+    };
   }
 
   #predict({ record, match, input, reply, next }: Evaluated, { purpose, authorities }: Evaluation): Verdict {
@@ -408,8 +383,4 @@ function compare(
   const removed = [...new Set([...found.removed, ...dropped.map(replacedName)])].sort();
   const changes = { ...found, removed };
   return { result: changedPaths(changes).length > 0 ? 'CHANGED' : 'UNCHANGED', ...changes };
-}
-
-function unknown(reason: keyof typeof unknownMessages): Verdict {
-  return { result: 'UNKNOWN', reason, message: unknownMessages[reason] };
 }

@@ -7,12 +7,16 @@ import { lastDeliveredRun, type NodeRecord } from '../../model/node-record.js';
 import type { RolloutSite } from './context.js';
 import { endingOf } from './endings.js';
 import { failed } from './operations.js';
-import { checkProfiles } from './planned.js';
+import { checkProfiles, hasEditedNextNode } from './planned.js';
 import { absentPositions, type Rollout, untouchedCount, untouchedPositions } from './rollout.js';
 
 export interface ListedRollout extends Rollout {
   readonly needsFollowUp: boolean;
   readonly servesFailedProfile: boolean;
+  /** Undefined unless it needs a follow-up. */
+  readonly canResume: boolean | undefined;
+  /** Undefined unless it needs an operator. */
+  readonly advice: string | undefined;
 }
 
 const followUpMs = 7 * 86_400_000;
@@ -36,11 +40,10 @@ export class RolloutAttention {
     for (const rollout of await this.#site.store.list()) {
       if (rollout.state === 'HIDDEN') continue;
       const needsFollowUp = await this.#needsFollowUp(rollout, listed);
-      listed.push({
-        ...rollout,
-        needsFollowUp,
-        servesFailedProfile: await this.servesFailedProfile(rollout),
-      });
+      const servesFailedProfile = await this.servesFailedProfile(rollout);
+      const canResume = needsFollowUp ? await this.canResume(rollout) : undefined;
+      const found = { ...rollout, needsFollowUp, servesFailedProfile, canResume };
+      listed.push({ ...found, advice: adviceFor(found) });
     }
     this.lastListed = listed;
     return listed;
@@ -65,6 +68,12 @@ export class RolloutAttention {
     return false;
   }
 
+  /** Returns undefined unless the rollout is stopped. */
+  async canResume(rollout: Rollout): Promise<boolean | undefined> {
+    if (rollout.state !== 'STOPPED') return undefined;
+    return !(await hasEditedNextNode(this.#site, rollout));
+  }
+
   async #needsFollowUp(rollout: Rollout, later: readonly Rollout[]): Promise<boolean> {
     const { store, clock } = this.#site;
     const { id, state, operation, stop, force, endedAt = 0 } = rollout;
@@ -73,8 +82,9 @@ export class RolloutAttention {
     const minNodes = stop?.reason === 'PROFILES_CHANGED' ? 0 : untouchedCount(rollout);
     if (later.some((each) => each.operation === operation && each.nodes >= minNodes)) return false;
     const left = [...untouchedPositions(rollout, 0, rollout.nodes), ...absentPositions(rollout)];
-    if (operation !== 'UPDATE' || force) return left.length > 0;
-    return !(await this.#confirmed(await store.identities(id, sample(left)))).every(hasCurrentProfile);
+    const remaining = await this.#records(await store.identities(id, sample(left)));
+    if (operation !== 'UPDATE' || force) return remaining.some(({ retiredAt }) => retiredAt === undefined);
+    return remaining.some((record) => record.state === 'CONFIRMED' && !hasCurrentProfile(record));
   }
 
   /** Returns a sample of the failed nodes, with their planned fingerprints. */
@@ -112,9 +122,26 @@ export class RolloutAttention {
   }
 
   async #confirmed(identities: readonly string[]): Promise<NodeRecord[]> {
-    const records = identities.length === 0 ? [] : await this.#site.records(identities);
-    return records.filter(({ state }) => state === 'CONFIRMED');
+    return (await this.#records(identities)).filter(({ state }) => state === 'CONFIRMED');
   }
+
+  async #records(identities: readonly string[]): Promise<readonly NodeRecord[]> {
+    return identities.length === 0 ? [] : await this.#site.records(identities);
+  }
+}
+
+function adviceFor(rollout: Omit<ListedRollout, 'advice'>): string | undefined {
+  const { id, counts, stop, needsFollowUp, servesFailedProfile, canResume } = rollout;
+  const failures = `"slipway rollout show ${id}" lists the failures`;
+  if (servesFailedProfile)
+    return `Fix or revert the profile, or repair the failed nodes and update them. ${failures}`;
+  if (!needsFollowUp) return undefined;
+  if (!canResume)
+    return 'The profiles have changed since. Run "slipway plan", which shows what is left to do';
+  const resume = `run "slipway rollout resume ${id}"`;
+  if (counts.FAILED > 0) return `${failures}. Fix their cause, then ${resume}`;
+  const hasSiteStopped = stop?.reason !== 'OPERATOR' && stop?.reason !== 'RESTORED';
+  return hasSiteStopped ? `Once the site is ready and not paused, ${resume}` : `To continue, ${resume}`;
 }
 
 function sample<T>(items: readonly T[]): T[] {

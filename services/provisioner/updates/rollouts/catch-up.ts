@@ -1,9 +1,11 @@
-// Returns absent nodes to their rollouts when they check in again. Each member does this for the nodes that it owns.
+// Returns absent nodes to their rollouts when they check in again, and stops waiting for those that are gone. Each member
+// does this for the nodes that it owns.
 
 import { type Fingerprint, failedDryRun, isPlanned, parseFingerprint } from '../../model/fingerprint.js';
 import { isOpen, type NodeRecord } from '../../model/node-record.js';
 import type { RolloutContext } from './context.js';
 import { lookaheadSize } from './lookahead.js';
+import { missedUpdateOf } from './pending-updates.js';
 import {
   absentPositions,
   catchUpDeadline,
@@ -45,16 +47,31 @@ export class CatchUp {
       const later = rollouts
         .slice(0, rollouts.indexOf(rollout))
         .filter(({ operation, state }) => operation === 'UPDATE' && state !== 'HIDDEN');
-      for (const [record, node] of await this.#reachable(absent)) {
+      const awaited: SelectedNode[] = [];
+      for (const node of absent) {
+        const result = this.#resultWithoutNode(rollout, node);
+        if (result === undefined) awaited.push(node);
+        else await this.#readmit(rollout.id, node, result, onReopened);
+      }
+      for (const [record, node] of await this.#reachable(awaited)) {
         const decision = await this.#decide(rollout, later, node, record);
         if (decision === 'WAIT') continue;
         const result =
           decision === 'UPDATE'
             ? undefined
             : ({ result: 'UNFINISHED', reason: decision, message: refusals[decision] } as const);
-        if (await this.#readmit(rollout.id, node, result)) onReopened(rollout.id);
+        if (decision === 'PLAN_CHANGED') this.#context.noteMissed(node.identity, missedUpdateOf(rollout));
+        await this.#readmit(rollout.id, node, result, onReopened);
       }
     }
+  }
+
+  /** Returns the result of an absent node that can never receive the update, even if it returns. */
+  #resultWithoutNode({ startedAt }: Rollout, { identity }: SelectedNode): NodeResult | undefined {
+    if (this.#context.isGone(identity))
+      return { result: 'SKIPPED', reason: 'NAME_GONE', message: 'the name was retired or forgotten' };
+    if ((this.#context.ownRecord(identity)?.confirmed?.at ?? 0) <= startedAt) return undefined;
+    return { result: 'UNFINISHED', reason: 'SUPERSEDED', message: refusals.SUPERSEDED };
   }
 
   #isWaiting(rollout: Rollout): boolean {
@@ -87,10 +104,9 @@ export class CatchUp {
     record: NodeRecord,
   ): Promise<'UPDATE' | 'WAIT' | keyof typeof refusals> {
     const { store, planner } = this.#context;
-    const { identity, update, confirmed } = record;
+    const { identity, update } = record;
     const isOther = update?.rollout !== rollout.id && update?.reason !== 'UNREACHABLE';
-    if (Math.max((isOther && update?.requestedAt) || 0, confirmed?.at ?? 0) > rollout.startedAt)
-      return 'SUPERSEDED';
+    if (isOther && (update?.requestedAt ?? 0) > rollout.startedAt) return 'SUPERSEDED';
     const planned = parseFingerprint((await store.fingerprints(rollout, [position]))[0]);
     if (await this.#isRepeated(later, identity, planned)) return 'SUPERSEDED';
     if (planned?.digest === '' || planned?.digest === failedDryRun.digest) return 'PLAN_CHANGED';
@@ -115,8 +131,13 @@ export class CatchUp {
     return false;
   }
 
-  /** Returns true if the rollout had finished, and now runs again. */
-  async #readmit(id: string, node: SelectedNode, result: NodeResult | undefined): Promise<boolean> {
+  /** Gives an absent node its result or, without one, returns it to the rollout. */
+  async #readmit(
+    id: string,
+    node: SelectedNode,
+    result: NodeResult | undefined,
+    onReopened: (id: string) => void,
+  ): Promise<void> {
     const { store, membership } = this.#context;
     let isReopened = false;
     await store.change(id, (current) => {
@@ -126,6 +147,6 @@ export class CatchUp {
         ? { ...next, state: 'RUNNING', driver: membership.self.instance, endedAt: undefined }
         : next;
     });
-    return isReopened;
+    if (isReopened) onReopened(id);
   }
 }

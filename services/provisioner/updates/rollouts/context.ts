@@ -5,7 +5,7 @@ import type { Obstacle } from '../../../../shared/grpc/obstacle.js';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
 import type { Membership } from '../../cluster/membership.js';
 import type { EventSink } from '../../model/event.js';
-import type { NodeRecord } from '../../model/node-record.js';
+import type { MissedUpdate, NodeRecord } from '../../model/node-record.js';
 import type { PresenceProbe } from '../../transport/presence.js';
 import type { Planner } from '../plan/planner.js';
 import type { Rollout } from './rollout.js';
@@ -17,6 +17,10 @@ export interface RolloutSite {
   records(identities: readonly string[]): Promise<readonly NodeRecord[]>;
   /** Reads no store. Returns undefined if another member owns the node. */
   ownRecord(identity: string): NodeRecord | undefined;
+  /** Returns true if this member owns the name, and it is retired or has no record. */
+  isGone(identity: string): boolean;
+  /** Records for an own node that no rollout will deliver its missed update. */
+  noteMissed(identity: string, missed: MissedUpdate): void;
   readonly presence: Pick<PresenceProbe, 'probe'>;
   readonly planner: Pick<Planner, 'fingerprint'>;
   /** Returns the revision of the profiles, which is empty if there are none. */

@@ -3,7 +3,7 @@
 import { type Comparison, comparePlans, parseFingerprint } from '../../model/fingerprint.js';
 import type { NodeRecord } from '../../model/node-record.js';
 import type { RolloutSite } from './context.js';
-import type { Rollout } from './rollout.js';
+import { type Rollout, untouchedPositions } from './rollout.js';
 
 /** Finds out whether an edit of the profiles has changed the node's content. @throws the store's error */
 export async function checkProfiles(
@@ -18,4 +18,24 @@ export async function checkProfiles(
   // The owner refuses the update of a node that is not confirmed.
   if (planned && record?.state !== 'CONFIRMED') return 'PLANNED';
   return comparePlans(planned, record && (await site.planner.fingerprint(record, false)));
+}
+
+/** Returns true if an edit has changed this node's content, so that its rollout must not run. @throws the store's error */
+export async function isEdited(
+  site: RolloutSite,
+  rollout: Rollout,
+  identity: string | undefined,
+  fingerprint: string | undefined,
+): Promise<boolean> {
+  if (identity === undefined) return false;
+  const [record] = fingerprint ? await site.records([identity]) : [];
+  return (await checkProfiles(site, rollout, fingerprint, record)) === 'EDITED';
+}
+
+/** Like {@link isEdited}, for the first untouched node of a stored rollout. */
+export async function hasEditedNextNode(site: RolloutSite, rollout: Rollout): Promise<boolean> {
+  const next = untouchedPositions(rollout, 0, 1);
+  const [identity] = await site.store.identities(rollout.id, next);
+  const [fingerprint] = await site.store.fingerprints(rollout, next);
+  return await isEdited(site, rollout, identity, fingerprint);
 }

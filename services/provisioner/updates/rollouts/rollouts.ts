@@ -8,15 +8,8 @@ import { ControlError } from '../../operator/control-error.js';
 import { CatchUp } from './catch-up.js';
 import type { RolloutContext } from './context.js';
 import { Driver } from './driver.js';
-import { checkProfiles } from './planned.js';
-import {
-  catchUpDeadline,
-  isActive,
-  isRestored,
-  profilesChanged,
-  type Rollout,
-  untouchedPositions,
-} from './rollout.js';
+import { hasEditedNextNode, isEdited } from './planned.js';
+import { catchUpDeadline, isActive, isRestored, profilesChanged, type Rollout } from './rollout.js';
 import { stopping } from './transitions.js';
 
 export interface RolloutRequest
@@ -79,7 +72,7 @@ export class Rollouts {
       pages: 0,
       recent: [],
     };
-    await this.#checkMayRun(rollout, identities[0], fingerprints[0]);
+    await this.#checkMayRun(await isEdited(this.#context, rollout, identities[0], fingerprints[0]));
     await store.create(rollout, identities, fingerprints);
     this.#audit('START', rollout, by);
     this.#drive(rollout.id, true);
@@ -106,12 +99,7 @@ export class Rollouts {
       const problem = found.state === 'FINISHED' ? 'has finished' : 'is still stopping; try again';
       throw new ControlError('NOT_NOW', 'ROLLOUT_NOT_STOPPED', `rollout ${id} ${problem}`);
     }
-    const next = untouchedPositions(found, 0, 1);
-    const [[identity], [fingerprint]] = [
-      await store.identities(id, next),
-      await store.fingerprints(found, next),
-    ];
-    await this.#checkMayRun(found, identity, fingerprint);
+    await this.#checkMayRun(await hasEditedNextNode(this.#context, found));
     const storeId = this.#context.storeId();
     const fresh = {
       storeId,
@@ -212,16 +200,9 @@ export class Rollouts {
     return catchUpDeadline(rollout, this.#context) !== undefined;
   }
 
-  /** @param identity the next node, if there is one */
-  async #checkMayRun(
-    rollout: Rollout,
-    identity: string | undefined,
-    fingerprint: string | undefined,
-  ): Promise<void> {
+  async #checkMayRun(hasEditedNode: boolean): Promise<void> {
     const { store } = this.#context;
-    const [record] = identity && fingerprint ? await this.#context.records([identity]) : [];
-    if (identity && (await checkProfiles(this.#context, rollout, fingerprint, record)) === 'EDITED')
-      throw new ControlError('NOT_NOW', profilesChanged.reason, profilesChanged.message);
+    if (hasEditedNode) throw new ControlError('NOT_NOW', profilesChanged.reason, profilesChanged.message);
     if ((await store.list()).filter(isActive).length < maxActive) return;
     const message = `${maxActive} rollouts are running; wait for one, or stop one with "slipway rollout stop ID"`;
     throw new ControlError('QUEUE_FULL', 'ROLLOUTS_LIMIT', message);

@@ -86,9 +86,7 @@ export class Operator {
     const watch = this.#monitor.beforePlan();
     const { nodes, revision } = await this.plan(over.allowRemoval);
     const selected = nodes
-      .filter(
-        ({ result, reason }) => result !== 'UNCHANGED' && result !== 'REFUSED' && reason !== 'PROFILE_LOST',
-      )
+      .filter(({ leftOutReason }) => leftOutReason === undefined)
       .filter(({ identity }) => this.provisioner.records.get(identity)?.reason !== 'NODE_RETIRED');
     if (selected.length === 0) return '';
     const identities = selected.map(({ identity }) => identity);

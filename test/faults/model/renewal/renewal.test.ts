@@ -6,7 +6,7 @@ import { generateKeyPairSync } from 'node:crypto';
 import { expect, test } from 'vitest';
 import { conditionOf } from '../../../../services/provisioner/model/node-condition.js';
 import { isOpen, type NodeRecord } from '../../../../services/provisioner/model/node-record.js';
-import type { NodePlan } from '../../../../services/provisioner/updates/plan/planner.js';
+import type { NodePlan } from '../../../../services/provisioner/updates/plan/verdict.js';
 import { oneOf, seededRandom } from '../../../fleets/personas/seeded-random.js';
 import { newAuthority } from '../../simulation/issuer.js';
 import { type DiskTruth, readDisk } from './disk.js';

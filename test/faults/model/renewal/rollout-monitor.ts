@@ -4,7 +4,7 @@
 import { hash, X509Certificate } from 'node:crypto';
 import { decodeJwt } from 'jose';
 import type { ProvisioningEvent } from '../../../../services/provisioner/model/event.js';
-import type { NodePlan } from '../../../../services/provisioner/updates/plan/planner.js';
+import type { NodePlan } from '../../../../services/provisioner/updates/plan/verdict.js';
 import type { Rollout } from '../../../../services/provisioner/updates/rollouts/rollout.js';
 import type { Report } from '../../../../shared/agent/reports/report.js';
 import type { ConfigureRequest } from '../../../../shared/gen/slipway/node/v1/node.js';

@@ -2,7 +2,14 @@
 // confirmation.
 
 import { count } from '../../../../../shared/text.js';
-import { adviceFor, colon, formatAdvice, formatSpan, formatTimestamp, joinSentences } from './format.js';
+import {
+  colon,
+  formatAdvice,
+  formatSpan,
+  formatTimestamp,
+  joinSentences,
+} from '../../../diagnosis/format.js';
+import { adviceFor } from '../../../diagnosis/remediation.js';
 import type { HostFacts, Wait, WaitContext } from './wait.js';
 
 /** Empty unless the provisioner is paused. */

@@ -12,9 +12,9 @@ import {
   until,
   waits,
 } from '../../../../../test/support/harnesses/waits-harness.js';
+import { adviceByReason } from '../../../diagnosis/remediation.js';
 import type { ReleaseCause } from '../../../model/event.js';
 import type { OutcomeKind } from '../../../model/outcome.js';
-import { adviceByReason } from './remediation.js';
 import type { HostSituation, ShownRun } from './wait.js';
 
 describe('a held host', () => {

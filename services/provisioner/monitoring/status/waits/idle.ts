@@ -1,6 +1,9 @@
 // Computes the waits of a host that is held, backing off or released.
 
 import { count } from '../../../../../shared/text.js';
+import { formatAdvice, formatSpan, joinSentences } from '../../../diagnosis/format.js';
+import { deferredByHelper, describeLastRun } from '../../../diagnosis/last-run.js';
+import { loopAdvice } from '../../../diagnosis/provisioning.js';
 import { staleAfterIntervals } from '../../../fleet/staleness.js';
 import { backoffLeftMs } from '../../../model/node-past.js';
 import type { RecordedRun } from '../../../model/node-record.js';
@@ -13,8 +16,6 @@ import {
   sightingWait,
   staleWait,
 } from './blockers.js';
-import { formatAdvice, formatSpan, joinSentences } from './format.js';
-import { deferredByHelper, describeLastRun } from './last-run.js';
 import type { HostFacts, Wait, WaitContext } from './wait.js';
 
 export function heldWaits(subject: HostFacts, until: number, context: WaitContext): Wait[] {
@@ -83,8 +84,6 @@ function describeBackoff(
   if (loop !== undefined) {
     const frequency = `${count(loop.times, 'time', 'times')} within ${formatSpan(loop.withinMs)}`;
     const situation = `The node is looping: it returned to provisioning mode, or reported that it would, ${frequency}`;
-    const loopAdvice =
-      "Check plugin.choria.server.provision in its configuration, and check the node's log and disk";
     return joinSentences(situation, summary, next, formatAdvice(loopAdvice));
   }
   const isStreak =

@@ -1,8 +1,9 @@
 // Computes the wait of a running host: for the node, the helper, a helper slot or signing credentials.
 
 import { count } from '../../../../../shared/text.js';
+import { colon, formatAdvice, formatSpan, joinSentences } from '../../../diagnosis/format.js';
+import { adviceFor } from '../../../diagnosis/remediation.js';
 import type { LastAttemptError, RunProgress, RunWait } from '../../../run/progress.js';
-import { adviceFor, colon, formatAdvice, formatSpan, joinSentences } from './format.js';
 import type { Wait, WaitContext } from './wait.js';
 
 /** @param progress with times in Unix milliseconds */

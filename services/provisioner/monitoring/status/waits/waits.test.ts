@@ -7,7 +7,7 @@ import {
   pause,
   waits,
 } from '../../../../../test/support/harnesses/waits-harness.js';
-import { adviceByReason } from './remediation.js';
+import { adviceByReason } from '../../../diagnosis/remediation.js';
 import type { HostSituation } from './wait.js';
 
 describe('a queued host', () => {

@@ -1,8 +1,8 @@
 // Computes what a host is waiting for, until when, and what the operator can do. All functions are pure.
 
 import { count } from '../../../../../shared/text.js';
+import { formatAdvice, formatTimestamp, joinSentences } from '../../../diagnosis/format.js';
 import { globalWaits, staleWait } from './blockers.js';
-import { formatAdvice, formatTimestamp, joinSentences } from './format.js';
 import { backingOffWaits, heldWaits, releasedWaits } from './idle.js';
 import { runWaits } from './running.js';
 import type { HostFacts, Wait, WaitContext } from './wait.js';

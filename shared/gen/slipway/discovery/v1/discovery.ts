@@ -194,7 +194,14 @@ export interface Node {
     | Duration
     | undefined;
   /** Set with check_in, if discovery has verified an ephemeral token of this boot. */
-  ephemeralToken?: boolean | undefined;
+  ephemeralToken?:
+    | boolean
+    | undefined;
+  /**
+   * For a node that calls home, `address` is that of the boot's first report. This is the address of its last report,
+   * with port 0, if the two differ.
+   */
+  latestAddress?: string | undefined;
 }
 
 export interface Node_LabelsEntry {
@@ -723,6 +730,7 @@ function createBaseNode(): Node {
     checkIn: undefined,
     checkInInterval: undefined,
     ephemeralToken: undefined,
+    latestAddress: undefined,
   };
 }
 
@@ -781,6 +789,9 @@ export const Node: MessageFns<Node> = {
     }
     if (message.ephemeralToken !== undefined) {
       writer.uint32(328).bool(message.ephemeralToken);
+    }
+    if (message.latestAddress !== undefined) {
+      writer.uint32(338).string(message.latestAddress);
     }
     return writer;
   },
@@ -945,6 +956,14 @@ export const Node: MessageFns<Node> = {
             message.ephemeralToken = reader.bool();
             continue;
           }
+          case 42: {
+            if (tag !== 338) {
+              break;
+            }
+
+            message.latestAddress = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -994,6 +1013,7 @@ export const Node: MessageFns<Node> = {
       ? Duration.fromPartial(object.checkInInterval)
       : undefined;
     message.ephemeralToken = object.ephemeralToken ?? undefined;
+    message.latestAddress = object.latestAddress ?? undefined;
     return message;
   },
 };

@@ -77,7 +77,24 @@ export interface Installation {
   /** The number of such files. */
   modifiedCount: number;
   /** Not set if the agent does not know it. */
-  origins?: FileOrigins | undefined;
+  origins?:
+    | FileOrigins
+    | undefined;
+  /**
+   * The last 16 services that the site dropped from a managed node, and whose hook failed to stop them. A service
+   * leaves the list if the site adds it again.
+   */
+  unstoppedServices: UnstoppedService[];
+}
+
+/** A dropped service that may still be running. */
+export interface UnstoppedService {
+  /** The service's name. At most 200 bytes. */
+  name: string;
+  /** The run that dropped it (UUID). */
+  runId: string;
+  /** The hook and how it failed, without its output. At most 200 bytes. */
+  message: string;
 }
 
 /**
@@ -208,7 +225,14 @@ export interface NamedCertificate {
 }
 
 function createBaseInstallation(): Installation {
-  return { configurationId: "", credentials: [], modifiedPaths: [], modifiedCount: 0, origins: undefined };
+  return {
+    configurationId: "",
+    credentials: [],
+    modifiedPaths: [],
+    modifiedCount: 0,
+    origins: undefined,
+    unstoppedServices: [],
+  };
 }
 
 export const Installation: MessageFns<Installation> = {
@@ -227,6 +251,9 @@ export const Installation: MessageFns<Installation> = {
     }
     if (message.origins !== undefined) {
       FileOrigins.encode(message.origins, writer.uint32(42).fork()).join();
+    }
+    for (const v of message.unstoppedServices ?? []) {
+      UnstoppedService.encode(v!, writer.uint32(50).fork()).join();
     }
     return writer;
   },
@@ -284,6 +311,14 @@ export const Installation: MessageFns<Installation> = {
             message.origins = FileOrigins.decode(reader, reader.uint32());
             continue;
           }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.unstoppedServices.push(UnstoppedService.decode(reader, reader.uint32()));
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -308,6 +343,86 @@ export const Installation: MessageFns<Installation> = {
     message.origins = (object.origins !== undefined && object.origins !== null)
       ? FileOrigins.fromPartial(object.origins)
       : undefined;
+    message.unstoppedServices = object.unstoppedServices?.map((e) => UnstoppedService.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseUnstoppedService(): UnstoppedService {
+  return { name: "", runId: "", message: "" };
+}
+
+export const UnstoppedService: MessageFns<UnstoppedService> = {
+  encode(message: UnstoppedService, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== undefined && message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.runId !== undefined && message.runId !== "") {
+      writer.uint32(18).string(message.runId);
+    }
+    if (message.message !== undefined && message.message !== "") {
+      writer.uint32(26).string(message.message);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): UnstoppedService {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseUnstoppedService();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.runId = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.message = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<UnstoppedService>): UnstoppedService {
+    return UnstoppedService.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<UnstoppedService>): UnstoppedService {
+    const message = createBaseUnstoppedService();
+    message.name = object.name ?? "";
+    message.runId = object.runId ?? "";
+    message.message = object.message ?? "";
     return message;
   },
 };

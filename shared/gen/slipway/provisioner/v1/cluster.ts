@@ -52,6 +52,20 @@ export namespace MemberState {
   export type UNRECOGNIZED = typeof MemberState.UNRECOGNIZED;
 }
 
+/** The request for SurveyNodes. */
+export interface SurveyNodesRequest {
+  /** The receiving member's token, which other members read from the database. */
+  peerToken: string;
+  /** The query as JSON text. */
+  queryJson: string;
+}
+
+/** The response to SurveyNodes. */
+export interface SurveyNodesResponse {
+  /** The result as JSON text. Its records have the format in which members store them. */
+  resultJson: string;
+}
+
 /** The request for GetSettings. */
 export interface GetSettingsRequest {
   /** The receiving member's token, which other members read from the database. */
@@ -164,6 +178,128 @@ export interface MemberStatus {
   /** True if its helper's circuit breaker is open. */
   breakerOpen: boolean;
 }
+
+function createBaseSurveyNodesRequest(): SurveyNodesRequest {
+  return { peerToken: "", queryJson: "" };
+}
+
+export const SurveyNodesRequest: MessageFns<SurveyNodesRequest> = {
+  encode(message: SurveyNodesRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.peerToken !== undefined && message.peerToken !== "") {
+      writer.uint32(10).string(message.peerToken);
+    }
+    if (message.queryJson !== undefined && message.queryJson !== "") {
+      writer.uint32(18).string(message.queryJson);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SurveyNodesRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSurveyNodesRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.peerToken = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.queryJson = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<SurveyNodesRequest>): SurveyNodesRequest {
+    return SurveyNodesRequest.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<SurveyNodesRequest>): SurveyNodesRequest {
+    const message = createBaseSurveyNodesRequest();
+    message.peerToken = object.peerToken ?? "";
+    message.queryJson = object.queryJson ?? "";
+    return message;
+  },
+};
+
+function createBaseSurveyNodesResponse(): SurveyNodesResponse {
+  return { resultJson: "" };
+}
+
+export const SurveyNodesResponse: MessageFns<SurveyNodesResponse> = {
+  encode(message: SurveyNodesResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.resultJson !== undefined && message.resultJson !== "") {
+      writer.uint32(10).string(message.resultJson);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SurveyNodesResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSurveyNodesResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.resultJson = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<SurveyNodesResponse>): SurveyNodesResponse {
+    return SurveyNodesResponse.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<SurveyNodesResponse>): SurveyNodesResponse {
+    const message = createBaseSurveyNodesResponse();
+    message.resultJson = object.resultJson ?? "";
+    return message;
+  },
+};
 
 function createBaseGetSettingsRequest(): GetSettingsRequest {
   return { peerToken: "" };
@@ -1008,6 +1144,21 @@ export const PeerServiceService = {
     responseSerialize: (value: GetSettingsResponse): Buffer => Buffer.from(GetSettingsResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): GetSettingsResponse => GetSettingsResponse.decode(value),
   },
+  /**
+   * Lists or counts the nodes that this member owns. Requires the provisioner role and the peer token.
+   *
+   * Fails with UNAVAILABLE and the reason WRONG_MEMBER if the token is not this process's, and with UNIMPLEMENTED if this
+   * release would ignore a part of the query.
+   */
+  surveyNodes: {
+    path: "/slipway.provisioner.v1.PeerService/SurveyNodes" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: SurveyNodesRequest): Buffer => Buffer.from(SurveyNodesRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): SurveyNodesRequest => SurveyNodesRequest.decode(value),
+    responseSerialize: (value: SurveyNodesResponse): Buffer => Buffer.from(SurveyNodesResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): SurveyNodesResponse => SurveyNodesResponse.decode(value),
+  },
 } as const;
 
 export interface PeerServiceServer extends UntypedServiceImplementation {
@@ -1026,6 +1177,13 @@ export interface PeerServiceServer extends UntypedServiceImplementation {
    * Fails with UNAVAILABLE and the reason WRONG_MEMBER if the token is not this process's.
    */
   getSettings: handleUnaryCall<GetSettingsRequest, GetSettingsResponse>;
+  /**
+   * Lists or counts the nodes that this member owns. Requires the provisioner role and the peer token.
+   *
+   * Fails with UNAVAILABLE and the reason WRONG_MEMBER if the token is not this process's, and with UNIMPLEMENTED if this
+   * release would ignore a part of the query.
+   */
+  surveyNodes: handleUnaryCall<SurveyNodesRequest, SurveyNodesResponse>;
 }
 
 export interface PeerServiceClient extends Client {
@@ -1071,6 +1229,27 @@ export interface PeerServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: GetSettingsResponse) => void,
+  ): ClientUnaryCall;
+  /**
+   * Lists or counts the nodes that this member owns. Requires the provisioner role and the peer token.
+   *
+   * Fails with UNAVAILABLE and the reason WRONG_MEMBER if the token is not this process's, and with UNIMPLEMENTED if this
+   * release would ignore a part of the query.
+   */
+  surveyNodes(
+    request: SurveyNodesRequest,
+    callback: (error: ServiceError | null, response: SurveyNodesResponse) => void,
+  ): ClientUnaryCall;
+  surveyNodes(
+    request: SurveyNodesRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: SurveyNodesResponse) => void,
+  ): ClientUnaryCall;
+  surveyNodes(
+    request: SurveyNodesRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: SurveyNodesResponse) => void,
   ): ClientUnaryCall;
 }
 

@@ -18,6 +18,7 @@ import {
 import { Duration } from "../../../google/protobuf/duration.js";
 import { Timestamp } from "../../../google/protobuf/timestamp.js";
 import { CredentialKind } from "../../node/v1/installation.js";
+import { Finding, FindingGroup, HealthCounts, NodeHealth } from "./findings.js";
 import { Outcome, UpdateState } from "./host.js";
 
 export const protobufPackage = "slipway.provisioner.v1";
@@ -131,7 +132,13 @@ export namespace NodeOrder {
   export type UNRECOGNIZED = typeof NodeOrder.UNRECOGNIZED;
 }
 
-/** Selects records. A record must match every field that is set. */
+/**
+ * Selects records. A record must match every field that is set.
+ *
+ * An older provisioner ignores the fields from `profiles` on, so check `applied_filters` in each response. In a cluster,
+ * each node's owner evaluates them. The call then fails with UNAVAILABLE if an owner does not answer, and with
+ * FAILED_PRECONDITION and the reason MEMBER_TOO_OLD or PROFILES_DIFFER if one would give another result.
+ */
 export interface NodeFilter {
   /** The record's state must be one of these. At most 100. */
   states: NodeState[];
@@ -150,12 +157,35 @@ export interface NodeFilter {
    * The node's credentials must expire, or have expired, at or before this time, and the node must not be retired.
    * An older provisioner ignores this field, so check `expiry_filtered` in the response.
    */
-  expiresBy?: Date | undefined;
+  expiresBy?:
+    | Date
+    | undefined;
+  /**
+   * The record's profile must be one of these. Empty text selects the nodes without one. A name that neither the profiles
+   * nor a record has is an invalid argument. At most 100.
+   */
+  profiles: string[];
+  /** The node must have a finding with one of these codes. An unknown code is an invalid argument. At most 100. */
+  findings: string[];
+  /** The node's health must be one of these. At most 100. */
+  health: NodeHealth[];
+  /** The node's row in the data file must match all of these. Requires the operator role. At most 16. */
+  data: DataFilter[];
+  /** The identity must match none of these globs, which have the form of `match`. At most 100. */
+  exclude: string[];
 }
 
 export interface NodeFilter_LabelsEntry {
   key: string;
   value: string;
+}
+
+/** A condition on one cell of the profiles' data file. */
+export interface DataFilter {
+  /** The column. An unknown one is an invalid argument. */
+  column: string;
+  /** A glob that the whole cell must match, as in a profile's `match`. From 1 to 253 characters. */
+  pattern: string;
 }
 
 /** The persistent record of one node. It outlives the node's events. */
@@ -210,7 +240,7 @@ export interface NodeRecord {
   nextRetryAt:
     | Date
     | undefined;
-  /** The agent's last known address. Empty if it is unknown. */
+  /** The agent's last known address. Its port is 0 if the node calls home. Empty if it is unknown. */
   address: string;
   /** The ID of the last known boot (UUID). Empty if it is unknown. */
   bootId: string;
@@ -267,7 +297,13 @@ export interface NodeRecord {
     | RunningClone
     | undefined;
   /** When the rollback of an update or a renewal failed, so that the workload may be down. Cleared by a later activation. */
-  rollbackFailedAt?: Date | undefined;
+  rollbackFailedAt?:
+    | Date
+    | undefined;
+  /** The summary of `findings`. */
+  health: NodeHealth;
+  /** The node's diagnosis, the most urgent finding first. Several can have the same code. */
+  findings: Finding[];
 }
 
 export interface NodeRecord_LabelsEntry {
@@ -390,7 +426,11 @@ export interface ListNodeRecordsResponse {
     | boolean
     | undefined;
   /** True if the request's `order` or `descending` was applied. Not set for the default order. */
-  sorted?: boolean | undefined;
+  sorted?:
+    | boolean
+    | undefined;
+  /** The names of the filter's fields from `profiles` on that were set and applied. */
+  appliedFilters: string[];
 }
 
 /** The request for GetFleetTotals. */
@@ -408,7 +448,57 @@ export interface GetFleetTotalsResponse {
   /** One entry for each reason that a matching record has, most frequent first. */
   reasons: NodeReasonCount[];
   /** True if the filter's `expires_by` was applied. */
-  expiryFiltered?: boolean | undefined;
+  expiryFiltered?:
+    | boolean
+    | undefined;
+  /** The names of the filter's fields from `profiles` on that were set and applied. */
+  appliedFilters: string[];
+}
+
+/** The request for GetFleetHealth. */
+export interface GetFleetHealthRequest {
+  /** Selects the nodes. Not set matches all. */
+  filter: NodeFilter | undefined;
+}
+
+/** The health of the matching nodes. */
+export interface GetFleetHealthResponse {
+  /** All matching nodes. */
+  nodes:
+    | HealthCounts
+    | undefined;
+  /** One entry for each profile that a matching node has, ordered by name. */
+  profiles: ProfileHealth[];
+  /** One entry for each code that a matching node has, the most urgent first. */
+  findings: FindingGroup[];
+  /** The nodes whose credentials have expired, or expire within one, seven and 30 days. Each count includes the earlier ones. */
+  expiries: ExpiryCount[];
+  /** The first expiry that is still to come. Not set if there is none. */
+  nextExpiryAt:
+    | Date
+    | undefined;
+  /** One message for each cause that leaves nodes out of the counts, such as a cluster member that does not answer. */
+  unavailable: string[];
+  /** The names of the filter's fields from `profiles` on that were set and applied. */
+  appliedFilters: string[];
+}
+
+/** The health of one profile's nodes. */
+export interface ProfileHealth {
+  /** The profile. Empty for the nodes without one. */
+  profile: string;
+  /** Its nodes. */
+  nodes: HealthCounts | undefined;
+}
+
+/** The number of nodes that NodeFilter.expires_by selects for a time from now. */
+export interface ExpiryCount {
+  /** That time. */
+  within:
+    | Duration
+    | undefined;
+  /** The number of nodes. */
+  count: number;
 }
 
 /** The number of records in one state. */
@@ -520,7 +610,19 @@ export interface CancelUpdateResponse {
 }
 
 function createBaseNodeFilter(): NodeFilter {
-  return { states: [], reasons: [], match: "", labels: {}, identities: [], expiresBy: undefined };
+  return {
+    states: [],
+    reasons: [],
+    match: "",
+    labels: {},
+    identities: [],
+    expiresBy: undefined,
+    profiles: [],
+    findings: [],
+    health: [],
+    data: [],
+    exclude: [],
+  };
 }
 
 export const NodeFilter: MessageFns<NodeFilter> = {
@@ -546,6 +648,25 @@ export const NodeFilter: MessageFns<NodeFilter> = {
     }
     if (message.expiresBy !== undefined) {
       Timestamp.encode(toTimestamp(message.expiresBy), writer.uint32(50).fork()).join();
+    }
+    for (const v of message.profiles ?? []) {
+      writer.uint32(58).string(v!);
+    }
+    for (const v of message.findings ?? []) {
+      writer.uint32(66).string(v!);
+    }
+    if (message.health !== undefined && message.health.length !== 0) {
+      writer.uint32(74).fork();
+      for (const v of message.health ?? []) {
+        writer.int32(v);
+      }
+      writer.join();
+    }
+    for (const v of message.data ?? []) {
+      DataFilter.encode(v!, writer.uint32(82).fork()).join();
+    }
+    for (const v of message.exclude ?? []) {
+      writer.uint32(90).string(v!);
     }
     return writer;
   },
@@ -624,6 +745,56 @@ export const NodeFilter: MessageFns<NodeFilter> = {
             message.expiresBy = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
             continue;
           }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.profiles.push(reader.string());
+            continue;
+          }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.findings.push(reader.string());
+            continue;
+          }
+          case 9: {
+            if (tag === 72) {
+              message.health.push(reader.int32() as any);
+
+              continue;
+            }
+
+            if (tag === 74) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.health.push(reader.int32() as any);
+              }
+
+              continue;
+            }
+
+            break;
+          }
+          case 10: {
+            if (tag !== 82) {
+              break;
+            }
+
+            message.data.push(DataFilter.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 11: {
+            if (tag !== 90) {
+              break;
+            }
+
+            message.exclude.push(reader.string());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -655,6 +826,11 @@ export const NodeFilter: MessageFns<NodeFilter> = {
     );
     message.identities = object.identities?.map((e) => e) || [];
     message.expiresBy = object.expiresBy ?? undefined;
+    message.profiles = object.profiles?.map((e) => e) || [];
+    message.findings = object.findings?.map((e) => e) || [];
+    message.health = object.health?.map((e) => e) || [];
+    message.data = object.data?.map((e) => DataFilter.fromPartial(e)) || [];
+    message.exclude = object.exclude?.map((e) => e) || [];
     return message;
   },
 };
@@ -726,6 +902,73 @@ export const NodeFilter_LabelsEntry: MessageFns<NodeFilter_LabelsEntry> = {
   },
 };
 
+function createBaseDataFilter(): DataFilter {
+  return { column: "", pattern: "" };
+}
+
+export const DataFilter: MessageFns<DataFilter> = {
+  encode(message: DataFilter, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.column !== undefined && message.column !== "") {
+      writer.uint32(10).string(message.column);
+    }
+    if (message.pattern !== undefined && message.pattern !== "") {
+      writer.uint32(18).string(message.pattern);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): DataFilter {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseDataFilter();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.column = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.pattern = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<DataFilter>): DataFilter {
+    return DataFilter.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<DataFilter>): DataFilter {
+    const message = createBaseDataFilter();
+    message.column = object.column ?? "";
+    message.pattern = object.pattern ?? "";
+    return message;
+  },
+};
+
 function createBaseNodeRecord(): NodeRecord {
   return {
     identity: "",
@@ -758,6 +1001,8 @@ function createBaseNodeRecord(): NodeRecord {
     installation: undefined,
     clone: undefined,
     rollbackFailedAt: undefined,
+    health: 0,
+    findings: [],
   };
 }
 
@@ -852,6 +1097,12 @@ export const NodeRecord: MessageFns<NodeRecord> = {
     }
     if (message.rollbackFailedAt !== undefined) {
       Timestamp.encode(toTimestamp(message.rollbackFailedAt), writer.uint32(274).fork()).join();
+    }
+    if (message.health !== undefined && message.health !== 0) {
+      writer.uint32(280).int32(message.health);
+    }
+    for (const v of message.findings ?? []) {
+      Finding.encode(v!, writer.uint32(290).fork()).join();
     }
     return writer;
   },
@@ -1112,6 +1363,22 @@ export const NodeRecord: MessageFns<NodeRecord> = {
             message.rollbackFailedAt = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
             continue;
           }
+          case 35: {
+            if (tag !== 280) {
+              break;
+            }
+
+            message.health = reader.int32() as any;
+            continue;
+          }
+          case 36: {
+            if (tag !== 290) {
+              break;
+            }
+
+            message.findings.push(Finding.decode(reader, reader.uint32()));
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1175,6 +1442,8 @@ export const NodeRecord: MessageFns<NodeRecord> = {
       ? RunningClone.fromPartial(object.clone)
       : undefined;
     message.rollbackFailedAt = object.rollbackFailedAt ?? undefined;
+    message.health = object.health ?? 0;
+    message.findings = object.findings?.map((e) => Finding.fromPartial(e)) || [];
     return message;
   },
 };
@@ -1842,7 +2111,7 @@ export const ListNodeRecordsRequest: MessageFns<ListNodeRecordsRequest> = {
 };
 
 function createBaseListNodeRecordsResponse(): ListNodeRecordsResponse {
-  return { records: [], nextPageToken: "", expiryFiltered: undefined, sorted: undefined };
+  return { records: [], nextPageToken: "", expiryFiltered: undefined, sorted: undefined, appliedFilters: [] };
 }
 
 export const ListNodeRecordsResponse: MessageFns<ListNodeRecordsResponse> = {
@@ -1858,6 +2127,9 @@ export const ListNodeRecordsResponse: MessageFns<ListNodeRecordsResponse> = {
     }
     if (message.sorted !== undefined) {
       writer.uint32(32).bool(message.sorted);
+    }
+    for (const v of message.appliedFilters ?? []) {
+      writer.uint32(42).string(v!);
     }
     return writer;
   },
@@ -1907,6 +2179,14 @@ export const ListNodeRecordsResponse: MessageFns<ListNodeRecordsResponse> = {
             message.sorted = reader.bool();
             continue;
           }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.appliedFilters.push(reader.string());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1928,6 +2208,7 @@ export const ListNodeRecordsResponse: MessageFns<ListNodeRecordsResponse> = {
     message.nextPageToken = object.nextPageToken ?? "";
     message.expiryFiltered = object.expiryFiltered ?? undefined;
     message.sorted = object.sorted ?? undefined;
+    message.appliedFilters = object.appliedFilters?.map((e) => e) || [];
     return message;
   },
 };
@@ -1990,7 +2271,7 @@ export const GetFleetTotalsRequest: MessageFns<GetFleetTotalsRequest> = {
 };
 
 function createBaseGetFleetTotalsResponse(): GetFleetTotalsResponse {
-  return { total: 0, states: [], reasons: [], expiryFiltered: undefined };
+  return { total: 0, states: [], reasons: [], expiryFiltered: undefined, appliedFilters: [] };
 }
 
 export const GetFleetTotalsResponse: MessageFns<GetFleetTotalsResponse> = {
@@ -2006,6 +2287,9 @@ export const GetFleetTotalsResponse: MessageFns<GetFleetTotalsResponse> = {
     }
     if (message.expiryFiltered !== undefined) {
       writer.uint32(32).bool(message.expiryFiltered);
+    }
+    for (const v of message.appliedFilters ?? []) {
+      writer.uint32(42).string(v!);
     }
     return writer;
   },
@@ -2055,6 +2339,14 @@ export const GetFleetTotalsResponse: MessageFns<GetFleetTotalsResponse> = {
             message.expiryFiltered = reader.bool();
             continue;
           }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.appliedFilters.push(reader.string());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2076,6 +2368,339 @@ export const GetFleetTotalsResponse: MessageFns<GetFleetTotalsResponse> = {
     message.states = object.states?.map((e) => NodeStateCount.fromPartial(e)) || [];
     message.reasons = object.reasons?.map((e) => NodeReasonCount.fromPartial(e)) || [];
     message.expiryFiltered = object.expiryFiltered ?? undefined;
+    message.appliedFilters = object.appliedFilters?.map((e) => e) || [];
+    return message;
+  },
+};
+
+function createBaseGetFleetHealthRequest(): GetFleetHealthRequest {
+  return { filter: undefined };
+}
+
+export const GetFleetHealthRequest: MessageFns<GetFleetHealthRequest> = {
+  encode(message: GetFleetHealthRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.filter !== undefined) {
+      NodeFilter.encode(message.filter, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): GetFleetHealthRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseGetFleetHealthRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.filter = NodeFilter.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<GetFleetHealthRequest>): GetFleetHealthRequest {
+    return GetFleetHealthRequest.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<GetFleetHealthRequest>): GetFleetHealthRequest {
+    const message = createBaseGetFleetHealthRequest();
+    message.filter = (object.filter !== undefined && object.filter !== null)
+      ? NodeFilter.fromPartial(object.filter)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseGetFleetHealthResponse(): GetFleetHealthResponse {
+  return {
+    nodes: undefined,
+    profiles: [],
+    findings: [],
+    expiries: [],
+    nextExpiryAt: undefined,
+    unavailable: [],
+    appliedFilters: [],
+  };
+}
+
+export const GetFleetHealthResponse: MessageFns<GetFleetHealthResponse> = {
+  encode(message: GetFleetHealthResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.nodes !== undefined) {
+      HealthCounts.encode(message.nodes, writer.uint32(10).fork()).join();
+    }
+    for (const v of message.profiles ?? []) {
+      ProfileHealth.encode(v!, writer.uint32(18).fork()).join();
+    }
+    for (const v of message.findings ?? []) {
+      FindingGroup.encode(v!, writer.uint32(26).fork()).join();
+    }
+    for (const v of message.expiries ?? []) {
+      ExpiryCount.encode(v!, writer.uint32(34).fork()).join();
+    }
+    if (message.nextExpiryAt !== undefined) {
+      Timestamp.encode(toTimestamp(message.nextExpiryAt), writer.uint32(42).fork()).join();
+    }
+    for (const v of message.unavailable ?? []) {
+      writer.uint32(50).string(v!);
+    }
+    for (const v of message.appliedFilters ?? []) {
+      writer.uint32(58).string(v!);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): GetFleetHealthResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseGetFleetHealthResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.nodes = HealthCounts.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.profiles.push(ProfileHealth.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.findings.push(FindingGroup.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.expiries.push(ExpiryCount.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.nextExpiryAt = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.unavailable.push(reader.string());
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.appliedFilters.push(reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<GetFleetHealthResponse>): GetFleetHealthResponse {
+    return GetFleetHealthResponse.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<GetFleetHealthResponse>): GetFleetHealthResponse {
+    const message = createBaseGetFleetHealthResponse();
+    message.nodes = (object.nodes !== undefined && object.nodes !== null)
+      ? HealthCounts.fromPartial(object.nodes)
+      : undefined;
+    message.profiles = object.profiles?.map((e) => ProfileHealth.fromPartial(e)) || [];
+    message.findings = object.findings?.map((e) => FindingGroup.fromPartial(e)) || [];
+    message.expiries = object.expiries?.map((e) => ExpiryCount.fromPartial(e)) || [];
+    message.nextExpiryAt = object.nextExpiryAt ?? undefined;
+    message.unavailable = object.unavailable?.map((e) => e) || [];
+    message.appliedFilters = object.appliedFilters?.map((e) => e) || [];
+    return message;
+  },
+};
+
+function createBaseProfileHealth(): ProfileHealth {
+  return { profile: "", nodes: undefined };
+}
+
+export const ProfileHealth: MessageFns<ProfileHealth> = {
+  encode(message: ProfileHealth, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.profile !== undefined && message.profile !== "") {
+      writer.uint32(10).string(message.profile);
+    }
+    if (message.nodes !== undefined) {
+      HealthCounts.encode(message.nodes, writer.uint32(18).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ProfileHealth {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseProfileHealth();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.profile = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.nodes = HealthCounts.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<ProfileHealth>): ProfileHealth {
+    return ProfileHealth.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<ProfileHealth>): ProfileHealth {
+    const message = createBaseProfileHealth();
+    message.profile = object.profile ?? "";
+    message.nodes = (object.nodes !== undefined && object.nodes !== null)
+      ? HealthCounts.fromPartial(object.nodes)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseExpiryCount(): ExpiryCount {
+  return { within: undefined, count: 0 };
+}
+
+export const ExpiryCount: MessageFns<ExpiryCount> = {
+  encode(message: ExpiryCount, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.within !== undefined) {
+      Duration.encode(message.within, writer.uint32(10).fork()).join();
+    }
+    if (message.count !== undefined && message.count !== 0) {
+      writer.uint32(16).int32(message.count);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ExpiryCount {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseExpiryCount();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.within = Duration.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.count = reader.int32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<ExpiryCount>): ExpiryCount {
+    return ExpiryCount.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<ExpiryCount>): ExpiryCount {
+    const message = createBaseExpiryCount();
+    message.within = (object.within !== undefined && object.within !== null)
+      ? Duration.fromPartial(object.within)
+      : undefined;
+    message.count = object.count ?? 0;
     return message;
   },
 };
@@ -2855,8 +3480,8 @@ export const CancelUpdateResponse: MessageFns<CancelUpdateResponse> = {
 };
 
 /**
- * Node records and node actions. ListNodeRecords and GetFleetTotals require the viewer or operator role. The
- * other RPCs require the operator role.
+ * Node records and node actions. ListNodeRecords, GetFleetTotals and GetFleetHealth require the viewer or operator
+ * role. The other RPCs require the operator role.
  */
 export type FleetServiceService = typeof FleetServiceService;
 export const FleetServiceService = {
@@ -2883,6 +3508,18 @@ export const FleetServiceService = {
     responseSerialize: (value: GetFleetTotalsResponse): Buffer =>
       Buffer.from(GetFleetTotalsResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): GetFleetTotalsResponse => GetFleetTotalsResponse.decode(value),
+  },
+  /** Counts the nodes that match a filter by health, profile, finding and expiry. */
+  getFleetHealth: {
+    path: "/slipway.provisioner.v1.FleetService/GetFleetHealth" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: GetFleetHealthRequest): Buffer =>
+      Buffer.from(GetFleetHealthRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): GetFleetHealthRequest => GetFleetHealthRequest.decode(value),
+    responseSerialize: (value: GetFleetHealthResponse): Buffer =>
+      Buffer.from(GetFleetHealthResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): GetFleetHealthResponse => GetFleetHealthResponse.decode(value),
   },
   /**
    * Restarts a node's agent with its current configuration. The record's boot_id changes when the agent is back.
@@ -2945,6 +3582,8 @@ export interface FleetServiceServer extends UntypedServiceImplementation {
   listNodeRecords: handleUnaryCall<ListNodeRecordsRequest, ListNodeRecordsResponse>;
   /** Counts the records that match a filter, by state and by reason. */
   getFleetTotals: handleUnaryCall<GetFleetTotalsRequest, GetFleetTotalsResponse>;
+  /** Counts the nodes that match a filter by health, profile, finding and expiry. */
+  getFleetHealth: handleUnaryCall<GetFleetHealthRequest, GetFleetHealthResponse>;
   /**
    * Restarts a node's agent with its current configuration. The record's boot_id changes when the agent is back.
    *
@@ -2999,6 +3638,22 @@ export interface FleetServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: GetFleetTotalsResponse) => void,
+  ): ClientUnaryCall;
+  /** Counts the nodes that match a filter by health, profile, finding and expiry. */
+  getFleetHealth(
+    request: GetFleetHealthRequest,
+    callback: (error: ServiceError | null, response: GetFleetHealthResponse) => void,
+  ): ClientUnaryCall;
+  getFleetHealth(
+    request: GetFleetHealthRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: GetFleetHealthResponse) => void,
+  ): ClientUnaryCall;
+  getFleetHealth(
+    request: GetFleetHealthRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: GetFleetHealthResponse) => void,
   ): ClientUnaryCall;
   /**
    * Restarts a node's agent with its current configuration. The record's boot_id changes when the agent is back.

@@ -114,6 +114,8 @@ export interface ListProfileInputsResponse {
   nodes: NodeProfileInput[];
   /** Empty on the last page. */
   nextPageToken: string;
+  /** The names of the filter's fields from `profiles` on that were set and applied. */
+  appliedFilters: string[];
 }
 
 /** The values that profiles read for one node. They may contain control characters. */
@@ -730,7 +732,7 @@ export const ListProfileInputsRequest: MessageFns<ListProfileInputsRequest> = {
 };
 
 function createBaseListProfileInputsResponse(): ListProfileInputsResponse {
-  return { nodes: [], nextPageToken: "" };
+  return { nodes: [], nextPageToken: "", appliedFilters: [] };
 }
 
 export const ListProfileInputsResponse: MessageFns<ListProfileInputsResponse> = {
@@ -740,6 +742,9 @@ export const ListProfileInputsResponse: MessageFns<ListProfileInputsResponse> = 
     }
     if (message.nextPageToken !== undefined && message.nextPageToken !== "") {
       writer.uint32(18).string(message.nextPageToken);
+    }
+    for (const v of message.appliedFilters ?? []) {
+      writer.uint32(26).string(v!);
     }
     return writer;
   },
@@ -773,6 +778,14 @@ export const ListProfileInputsResponse: MessageFns<ListProfileInputsResponse> = 
             message.nextPageToken = reader.string();
             continue;
           }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.appliedFilters.push(reader.string());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -792,6 +805,7 @@ export const ListProfileInputsResponse: MessageFns<ListProfileInputsResponse> = 
     const message = createBaseListProfileInputsResponse();
     message.nodes = object.nodes?.map((e) => NodeProfileInput.fromPartial(e)) || [];
     message.nextPageToken = object.nextPageToken ?? "";
+    message.appliedFilters = object.appliedFilters?.map((e) => e) || [];
     return message;
   },
 };
@@ -1012,7 +1026,10 @@ export const NodeProfileInput_LabelsEntry: MessageFns<NodeProfileInput_LabelsEnt
 /** Requires the viewer or operator role. No response contains file content or a secret. */
 export type InspectionServiceService = typeof InspectionServiceService;
 export const InspectionServiceService = {
-  /** Counts the confirmed nodes that have each problem, and lists the first of them. */
+  /**
+   * Counts the confirmed nodes that have each problem, and lists the first of them. FleetService.GetFleetHealth covers
+   * every finding.
+   */
   listNodeProblems: {
     path: "/slipway.provisioner.v1.InspectionService/ListNodeProblems" as const,
     requestStream: false as const,
@@ -1052,7 +1069,10 @@ export const InspectionServiceService = {
 } as const;
 
 export interface InspectionServiceServer extends UntypedServiceImplementation {
-  /** Counts the confirmed nodes that have each problem, and lists the first of them. */
+  /**
+   * Counts the confirmed nodes that have each problem, and lists the first of them. FleetService.GetFleetHealth covers
+   * every finding.
+   */
   listNodeProblems: handleUnaryCall<ListNodeProblemsRequest, ListNodeProblemsResponse>;
   /** Describes the last configuration that a node confirmed. Fails with UNAVAILABLE if the store cannot be read. */
   getDelivery: handleUnaryCall<GetDeliveryRequest, GetDeliveryResponse>;
@@ -1064,7 +1084,10 @@ export interface InspectionServiceServer extends UntypedServiceImplementation {
 }
 
 export interface InspectionServiceClient extends Client {
-  /** Counts the confirmed nodes that have each problem, and lists the first of them. */
+  /**
+   * Counts the confirmed nodes that have each problem, and lists the first of them. FleetService.GetFleetHealth covers
+   * every finding.
+   */
   listNodeProblems(
     request: ListNodeProblemsRequest,
     callback: (error: ServiceError | null, response: ListNodeProblemsResponse) => void,

@@ -15,6 +15,7 @@ import {
   type ServiceError,
   type UntypedServiceImplementation,
 } from "@grpc/grpc-js";
+import { Finding } from "./findings.js";
 import { NodeFilter, RunningClone } from "./fleet.js";
 
 export const protobufPackage = "slipway.provisioner.v1";
@@ -74,7 +75,7 @@ export interface NodePlan {
    * For FAILED: a failure reason from host.proto, NOT_UPDATABLE, PROFILE_LOST or PATH_NOT_ALLOWED.
    * For REFUSED: NODE_REFUSED. For DEFERRED: DEFERRED.
    * For UNKNOWN: NO_DELIVERY, INPUT_TOO_LARGE, DIGEST_KEY_CHANGED, HELPER_NOT_CALLED, INSPECTION_PENDING,
-   * NODE_REVERTED or PLAN_TIMEOUT.
+   * NODE_REVERTED, UPDATE_UNANSWERED or PLAN_TIMEOUT.
    */
   reason: string;
   /** A human-readable message. Set together with `reason`. */
@@ -105,7 +106,21 @@ export interface NodePlan {
   /** For PATH_NOT_ALLOWED: the paths that the agent would refuse, sorted. */
   refusedPaths: string[];
   /** Set if the node moves between profiles, or to or from the helper: its last profile, or empty for the helper. */
-  previousProfile?: string | undefined;
+  previousProfile?:
+    | string
+    | undefined;
+  /** True if applying the plan includes the node. Not set by older provisioners. */
+  selected?:
+    | boolean
+    | undefined;
+  /** If `selected` is false: UNCHANGED, MODIFIED, REFUSED or PROFILE_LOST, or, if updates are not enabled, NOT_CHANGED. */
+  leftOutReason: string;
+  /** The human-readable next step for this result. Commands are in double quotes, with NAME for the node. May be empty. */
+  advice: string;
+  /** The node's findings, except those that only repeat `result`. */
+  findings: Finding[];
+  /** True if the node's last update failed or was never answered, and this one could have the same content. */
+  repeatsFailure: boolean;
 }
 
 /**
@@ -151,7 +166,11 @@ export interface PlanNodesRequest {
   /** The next_page_token of the previous page. Empty for the first page. */
   pageToken: string;
   /** Plans an update with UpdateNodeRequest.allow_removal. */
-  allowRemoval?: boolean | undefined;
+  allowRemoval?:
+    | boolean
+    | undefined;
+  /** Selects the nodes for an update with UpdateNodeRequest.force. */
+  force?: boolean | undefined;
 }
 
 /** One page of a plan. */
@@ -166,6 +185,8 @@ export interface PlanNodesResponse {
   profilesProblem: string;
   /** False if node_keys is off. Nodes must then be reprovisioned to receive a change. */
   updatesEnabled: boolean;
+  /** The names of the filter's fields from `profiles` on that were set and applied. */
+  appliedFilters: string[];
 }
 
 function createBaseNodePlan(): NodePlan {
@@ -185,6 +206,11 @@ function createBaseNodePlan(): NodePlan {
     effects: undefined,
     refusedPaths: [],
     previousProfile: undefined,
+    selected: undefined,
+    leftOutReason: "",
+    advice: "",
+    findings: [],
+    repeatsFailure: false,
   };
 }
 
@@ -234,6 +260,21 @@ export const NodePlan: MessageFns<NodePlan> = {
     }
     if (message.previousProfile !== undefined) {
       writer.uint32(122).string(message.previousProfile);
+    }
+    if (message.selected !== undefined) {
+      writer.uint32(128).bool(message.selected);
+    }
+    if (message.leftOutReason !== undefined && message.leftOutReason !== "") {
+      writer.uint32(138).string(message.leftOutReason);
+    }
+    if (message.advice !== undefined && message.advice !== "") {
+      writer.uint32(146).string(message.advice);
+    }
+    for (const v of message.findings ?? []) {
+      Finding.encode(v!, writer.uint32(154).fork()).join();
+    }
+    if (message.repeatsFailure !== undefined && message.repeatsFailure !== false) {
+      writer.uint32(160).bool(message.repeatsFailure);
     }
     return writer;
   },
@@ -371,6 +412,46 @@ export const NodePlan: MessageFns<NodePlan> = {
             message.previousProfile = reader.string();
             continue;
           }
+          case 16: {
+            if (tag !== 128) {
+              break;
+            }
+
+            message.selected = reader.bool();
+            continue;
+          }
+          case 17: {
+            if (tag !== 138) {
+              break;
+            }
+
+            message.leftOutReason = reader.string();
+            continue;
+          }
+          case 18: {
+            if (tag !== 146) {
+              break;
+            }
+
+            message.advice = reader.string();
+            continue;
+          }
+          case 19: {
+            if (tag !== 154) {
+              break;
+            }
+
+            message.findings.push(Finding.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 20: {
+            if (tag !== 160) {
+              break;
+            }
+
+            message.repeatsFailure = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -407,6 +488,11 @@ export const NodePlan: MessageFns<NodePlan> = {
       : undefined;
     message.refusedPaths = object.refusedPaths?.map((e) => e) || [];
     message.previousProfile = object.previousProfile ?? undefined;
+    message.selected = object.selected ?? undefined;
+    message.leftOutReason = object.leftOutReason ?? "";
+    message.advice = object.advice ?? "";
+    message.findings = object.findings?.map((e) => Finding.fromPartial(e)) || [];
+    message.repeatsFailure = object.repeatsFailure ?? false;
     return message;
   },
 };
@@ -560,7 +646,7 @@ export const PlanEffects: MessageFns<PlanEffects> = {
 };
 
 function createBasePlanNodesRequest(): PlanNodesRequest {
-  return { filter: undefined, pageSize: 0, pageToken: "", allowRemoval: undefined };
+  return { filter: undefined, pageSize: 0, pageToken: "", allowRemoval: undefined, force: undefined };
 }
 
 export const PlanNodesRequest: MessageFns<PlanNodesRequest> = {
@@ -576,6 +662,9 @@ export const PlanNodesRequest: MessageFns<PlanNodesRequest> = {
     }
     if (message.allowRemoval !== undefined) {
       writer.uint32(32).bool(message.allowRemoval);
+    }
+    if (message.force !== undefined) {
+      writer.uint32(40).bool(message.force);
     }
     return writer;
   },
@@ -625,6 +714,14 @@ export const PlanNodesRequest: MessageFns<PlanNodesRequest> = {
             message.allowRemoval = reader.bool();
             continue;
           }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.force = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -648,12 +745,13 @@ export const PlanNodesRequest: MessageFns<PlanNodesRequest> = {
     message.pageSize = object.pageSize ?? 0;
     message.pageToken = object.pageToken ?? "";
     message.allowRemoval = object.allowRemoval ?? undefined;
+    message.force = object.force ?? undefined;
     return message;
   },
 };
 
 function createBasePlanNodesResponse(): PlanNodesResponse {
-  return { nodes: [], nextPageToken: "", revision: "", profilesProblem: "", updatesEnabled: false };
+  return { nodes: [], nextPageToken: "", revision: "", profilesProblem: "", updatesEnabled: false, appliedFilters: [] };
 }
 
 export const PlanNodesResponse: MessageFns<PlanNodesResponse> = {
@@ -672,6 +770,9 @@ export const PlanNodesResponse: MessageFns<PlanNodesResponse> = {
     }
     if (message.updatesEnabled !== undefined && message.updatesEnabled !== false) {
       writer.uint32(40).bool(message.updatesEnabled);
+    }
+    for (const v of message.appliedFilters ?? []) {
+      writer.uint32(50).string(v!);
     }
     return writer;
   },
@@ -729,6 +830,14 @@ export const PlanNodesResponse: MessageFns<PlanNodesResponse> = {
             message.updatesEnabled = reader.bool();
             continue;
           }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.appliedFilters.push(reader.string());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -751,6 +860,7 @@ export const PlanNodesResponse: MessageFns<PlanNodesResponse> = {
     message.revision = object.revision ?? "";
     message.profilesProblem = object.profilesProblem ?? "";
     message.updatesEnabled = object.updatesEnabled ?? false;
+    message.appliedFilters = object.appliedFilters?.map((e) => e) || [];
     return message;
   },
 };

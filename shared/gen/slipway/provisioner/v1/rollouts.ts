@@ -186,7 +186,28 @@ export interface Rollout {
    * True if the update failed on a node whose profile still has that content, which new machines therefore receive.
    * Set by ListRollouts, and by GetRollout once the rollout has ended.
    */
-  servesFailedProfile?: boolean | undefined;
+  servesFailedProfile?:
+    | boolean
+    | undefined;
+  /**
+   * What the rollout waits for, as human-readable text that continues "It waits for". Set by ListRollouts and GetRollout
+   * while the rollout runs, or has absent nodes that it would update.
+   */
+  waitingFor?:
+    | string
+    | undefined;
+  /**
+   * The human-readable next step. Commands are in double quotes. Set by ListRollouts if `needs_follow_up` or
+   * `serves_failed_profile` is true.
+   */
+  advice?:
+    | string
+    | undefined;
+  /**
+   * True if ResumeRollout would continue the rollout. Set by GetRollout if it is stopped, and by ListRollouts if
+   * `needs_follow_up` is true.
+   */
+  canResume?: boolean | undefined;
 }
 
 /** A step of a rollout. Exactly one field is set. Entries never change. */
@@ -219,7 +240,7 @@ export interface RolloutNode {
   result: RolloutResult;
   /**
    * The reason of the request's error, of the record or of the update, or else TIMEOUT, NODE_BUSY, UNCHANGED,
-   * RESTARTED_UNCONFIGURED, DEFERRED, SHUT_DOWN, ABSENT or SUPERSEDED. It can be empty.
+   * RESTARTED_UNCONFIGURED, DEFERRED, SHUT_DOWN, ABSENT, SUPERSEDED or NAME_GONE. It can be empty.
    */
   reason: string;
   /** A human-readable message of at most 1,024 bytes. */
@@ -361,6 +382,9 @@ function createBaseRollout(): Rollout {
     allowRemoval: undefined,
     needsFollowUp: undefined,
     servesFailedProfile: undefined,
+    waitingFor: undefined,
+    advice: undefined,
+    canResume: undefined,
   };
 }
 
@@ -446,6 +470,15 @@ export const Rollout: MessageFns<Rollout> = {
     }
     if (message.servesFailedProfile !== undefined) {
       writer.uint32(216).bool(message.servesFailedProfile);
+    }
+    if (message.waitingFor !== undefined) {
+      writer.uint32(226).string(message.waitingFor);
+    }
+    if (message.advice !== undefined) {
+      writer.uint32(234).string(message.advice);
+    }
+    if (message.canResume !== undefined) {
+      writer.uint32(240).bool(message.canResume);
     }
     return writer;
   },
@@ -679,6 +712,30 @@ export const Rollout: MessageFns<Rollout> = {
             message.servesFailedProfile = reader.bool();
             continue;
           }
+          case 28: {
+            if (tag !== 226) {
+              break;
+            }
+
+            message.waitingFor = reader.string();
+            continue;
+          }
+          case 29: {
+            if (tag !== 234) {
+              break;
+            }
+
+            message.advice = reader.string();
+            continue;
+          }
+          case 30: {
+            if (tag !== 240) {
+              break;
+            }
+
+            message.canResume = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -723,6 +780,9 @@ export const Rollout: MessageFns<Rollout> = {
     message.allowRemoval = object.allowRemoval ?? undefined;
     message.needsFollowUp = object.needsFollowUp ?? undefined;
     message.servesFailedProfile = object.servesFailedProfile ?? undefined;
+    message.waitingFor = object.waitingFor ?? undefined;
+    message.advice = object.advice ?? undefined;
+    message.canResume = object.canResume ?? undefined;
     return message;
   },
 };

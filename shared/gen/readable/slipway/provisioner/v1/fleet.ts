@@ -4,6 +4,7 @@
 /* eslint-disable */
 import type { Duration } from "../../../../../grpc/duration-ms.js";
 import type { CredentialKind } from "../../node/v1/installation.js";
+import type { Finding, FindingGroup, HealthCounts, NodeHealth } from "./findings.js";
 import type { Outcome, UpdateState } from "./host.js";
 
 /** The API for the persistent record of each node, and for restarting and stopping nodes. */
@@ -113,7 +114,13 @@ export namespace NodeOrder {
   export type UNRECOGNIZED = typeof NodeOrder.UNRECOGNIZED;
 }
 
-/** Selects records. A record must match every field that is set. */
+/**
+ * Selects records. A record must match every field that is set.
+ *
+ * An older provisioner ignores the fields from `profiles` on, so check `applied_filters` in each response. In a cluster,
+ * each node's owner evaluates them. The call then fails with UNAVAILABLE if an owner does not answer, and with
+ * FAILED_PRECONDITION and the reason MEMBER_TOO_OLD or PROFILES_DIFFER if one would give another result.
+ */
 export interface NodeFilter {
   /** The record's state must be one of these. At most 100. */
   states: NodeState[];
@@ -132,12 +139,35 @@ export interface NodeFilter {
    * The node's credentials must expire, or have expired, at or before this time, and the node must not be retired.
    * An older provisioner ignores this field, so check `expiry_filtered` in the response.
    */
-  expiresBy?: Date | undefined;
+  expiresBy?:
+    | Date
+    | undefined;
+  /**
+   * The record's profile must be one of these. Empty text selects the nodes without one. A name that neither the profiles
+   * nor a record has is an invalid argument. At most 100.
+   */
+  profiles: string[];
+  /** The node must have a finding with one of these codes. An unknown code is an invalid argument. At most 100. */
+  findings: string[];
+  /** The node's health must be one of these. At most 100. */
+  health: NodeHealth[];
+  /** The node's row in the data file must match all of these. Requires the operator role. At most 16. */
+  data: DataFilter[];
+  /** The identity must match none of these globs, which have the form of `match`. At most 100. */
+  exclude: string[];
 }
 
 export interface NodeFilter_LabelsEntry {
   key: string;
   value: string;
+}
+
+/** A condition on one cell of the profiles' data file. */
+export interface DataFilter {
+  /** The column. An unknown one is an invalid argument. */
+  column: string;
+  /** A glob that the whole cell must match, as in a profile's `match`. From 1 to 253 characters. */
+  pattern: string;
 }
 
 /** The persistent record of one node. It outlives the node's events. */
@@ -192,7 +222,7 @@ export interface NodeRecord {
   nextRetryAt?:
     | Date
     | undefined;
-  /** The agent's last known address. Empty if it is unknown. */
+  /** The agent's last known address. Its port is 0 if the node calls home. Empty if it is unknown. */
   address: string;
   /** The ID of the last known boot (UUID). Empty if it is unknown. */
   bootId: string;
@@ -249,7 +279,13 @@ export interface NodeRecord {
     | RunningClone
     | undefined;
   /** When the rollback of an update or a renewal failed, so that the workload may be down. Cleared by a later activation. */
-  rollbackFailedAt?: Date | undefined;
+  rollbackFailedAt?:
+    | Date
+    | undefined;
+  /** The summary of `findings`. */
+  health: NodeHealth;
+  /** The node's diagnosis, the most urgent finding first. Several can have the same code. */
+  findings: Finding[];
 }
 
 export interface NodeRecord_LabelsEntry {
@@ -372,7 +408,11 @@ export interface ListNodeRecordsResponse {
     | boolean
     | undefined;
   /** True if the request's `order` or `descending` was applied. Not set for the default order. */
-  sorted?: boolean | undefined;
+  sorted?:
+    | boolean
+    | undefined;
+  /** The names of the filter's fields from `profiles` on that were set and applied. */
+  appliedFilters: string[];
 }
 
 /** The request for GetFleetTotals. */
@@ -390,7 +430,57 @@ export interface GetFleetTotalsResponse {
   /** One entry for each reason that a matching record has, most frequent first. */
   reasons: NodeReasonCount[];
   /** True if the filter's `expires_by` was applied. */
-  expiryFiltered?: boolean | undefined;
+  expiryFiltered?:
+    | boolean
+    | undefined;
+  /** The names of the filter's fields from `profiles` on that were set and applied. */
+  appliedFilters: string[];
+}
+
+/** The request for GetFleetHealth. */
+export interface GetFleetHealthRequest {
+  /** Selects the nodes. Not set matches all. */
+  filter?: NodeFilter | undefined;
+}
+
+/** The health of the matching nodes. */
+export interface GetFleetHealthResponse {
+  /** All matching nodes. */
+  nodes?:
+    | HealthCounts
+    | undefined;
+  /** One entry for each profile that a matching node has, ordered by name. */
+  profiles: ProfileHealth[];
+  /** One entry for each code that a matching node has, the most urgent first. */
+  findings: FindingGroup[];
+  /** The nodes whose credentials have expired, or expire within one, seven and 30 days. Each count includes the earlier ones. */
+  expiries: ExpiryCount[];
+  /** The first expiry that is still to come. Not set if there is none. */
+  nextExpiryAt?:
+    | Date
+    | undefined;
+  /** One message for each cause that leaves nodes out of the counts, such as a cluster member that does not answer. */
+  unavailable: string[];
+  /** The names of the filter's fields from `profiles` on that were set and applied. */
+  appliedFilters: string[];
+}
+
+/** The health of one profile's nodes. */
+export interface ProfileHealth {
+  /** The profile. Empty for the nodes without one. */
+  profile: string;
+  /** Its nodes. */
+  nodes?: HealthCounts | undefined;
+}
+
+/** The number of nodes that NodeFilter.expires_by selects for a time from now. */
+export interface ExpiryCount {
+  /** That time. */
+  within?:
+    | Duration
+    | undefined;
+  /** The number of nodes. */
+  count: number;
 }
 
 /** The number of records in one state. */

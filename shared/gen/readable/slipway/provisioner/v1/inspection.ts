@@ -97,6 +97,8 @@ export interface ListProfileInputsResponse {
   nodes: NodeProfileInput[];
   /** Empty on the last page. */
   nextPageToken: string;
+  /** The names of the filter's fields from `profiles` on that were set and applied. */
+  appliedFilters: string[];
 }
 
 /** The values that profiles read for one node. They may contain control characters. */

@@ -2,6 +2,7 @@
 // source: slipway/provisioner/v1/plan.proto
 
 /* eslint-disable */
+import type { Finding } from "./findings.js";
 import type { NodeFilter, RunningClone } from "./fleet.js";
 
 /** The API that predicts what an update would change on each node. */
@@ -57,7 +58,7 @@ export interface NodePlan {
    * For FAILED: a failure reason from host.proto, NOT_UPDATABLE, PROFILE_LOST or PATH_NOT_ALLOWED.
    * For REFUSED: NODE_REFUSED. For DEFERRED: DEFERRED.
    * For UNKNOWN: NO_DELIVERY, INPUT_TOO_LARGE, DIGEST_KEY_CHANGED, HELPER_NOT_CALLED, INSPECTION_PENDING,
-   * NODE_REVERTED or PLAN_TIMEOUT.
+   * NODE_REVERTED, UPDATE_UNANSWERED or PLAN_TIMEOUT.
    */
   reason: string;
   /** A human-readable message. Set together with `reason`. */
@@ -88,7 +89,21 @@ export interface NodePlan {
   /** For PATH_NOT_ALLOWED: the paths that the agent would refuse, sorted. */
   refusedPaths: string[];
   /** Set if the node moves between profiles, or to or from the helper: its last profile, or empty for the helper. */
-  previousProfile?: string | undefined;
+  previousProfile?:
+    | string
+    | undefined;
+  /** True if applying the plan includes the node. Not set by older provisioners. */
+  selected?:
+    | boolean
+    | undefined;
+  /** If `selected` is false: UNCHANGED, MODIFIED, REFUSED or PROFILE_LOST, or, if updates are not enabled, NOT_CHANGED. */
+  leftOutReason: string;
+  /** The human-readable next step for this result. Commands are in double quotes, with NAME for the node. May be empty. */
+  advice: string;
+  /** The node's findings, except those that only repeat `result`. */
+  findings: Finding[];
+  /** True if the node's last update failed or was never answered, and this one could have the same content. */
+  repeatsFailure: boolean;
 }
 
 /**
@@ -134,7 +149,11 @@ export interface PlanNodesRequest {
   /** The next_page_token of the previous page. Empty for the first page. */
   pageToken: string;
   /** Plans an update with UpdateNodeRequest.allow_removal. */
-  allowRemoval?: boolean | undefined;
+  allowRemoval?:
+    | boolean
+    | undefined;
+  /** Selects the nodes for an update with UpdateNodeRequest.force. */
+  force?: boolean | undefined;
 }
 
 /** One page of a plan. */
@@ -149,4 +168,6 @@ export interface PlanNodesResponse {
   profilesProblem: string;
   /** False if node_keys is off. Nodes must then be reprovisioned to receive a change. */
   updatesEnabled: boolean;
+  /** The names of the filter's fields from `profiles` on that were set and applied. */
+  appliedFilters: string[];
 }

@@ -510,7 +510,7 @@ export interface GetHostResponse {
   binding?:
     | Binding
     | undefined;
-  /** What needs attention on a confirmed node, the most urgent first. */
+  /** Some of a confirmed node's findings, the most urgent first. The record has all of them. */
   problems: NodeProblem[];
 }
 

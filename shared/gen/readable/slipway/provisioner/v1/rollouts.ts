@@ -168,7 +168,28 @@ export interface Rollout {
    * True if the update failed on a node whose profile still has that content, which new machines therefore receive.
    * Set by ListRollouts, and by GetRollout once the rollout has ended.
    */
-  servesFailedProfile?: boolean | undefined;
+  servesFailedProfile?:
+    | boolean
+    | undefined;
+  /**
+   * What the rollout waits for, as human-readable text that continues "It waits for". Set by ListRollouts and GetRollout
+   * while the rollout runs, or has absent nodes that it would update.
+   */
+  waitingFor?:
+    | string
+    | undefined;
+  /**
+   * The human-readable next step. Commands are in double quotes. Set by ListRollouts if `needs_follow_up` or
+   * `serves_failed_profile` is true.
+   */
+  advice?:
+    | string
+    | undefined;
+  /**
+   * True if ResumeRollout would continue the rollout. Set by GetRollout if it is stopped, and by ListRollouts if
+   * `needs_follow_up` is true.
+   */
+  canResume?: boolean | undefined;
 }
 
 /** A step of a rollout. Exactly one field is set. Entries never change. */
@@ -201,7 +222,7 @@ export interface RolloutNode {
   result: RolloutResult;
   /**
    * The reason of the request's error, of the record or of the update, or else TIMEOUT, NODE_BUSY, UNCHANGED,
-   * RESTARTED_UNCONFIGURED, DEFERRED, SHUT_DOWN, ABSENT or SUPERSEDED. It can be empty.
+   * RESTARTED_UNCONFIGURED, DEFERRED, SHUT_DOWN, ABSENT, SUPERSEDED or NAME_GONE. It can be empty.
    */
   reason: string;
   /** A human-readable message of at most 1,024 bytes. */

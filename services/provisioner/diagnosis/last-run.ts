@@ -1,10 +1,11 @@
 // Describes the outcome of a host's last run, with advice for the operator.
 
-import { activationReason } from '../../../../../shared/model/activation-failure.js';
-import { staleAfterIntervals } from '../../../fleet/staleness.js';
-import type { RecordedRun } from '../../../model/node-record.js';
-import type { OutcomeKind } from '../../../model/outcome.js';
-import { adviceFor, colon, joinSentences } from './format.js';
+import { activationReason } from '../../../shared/model/activation-failure.js';
+import { staleAfterIntervals } from '../fleet/staleness.js';
+import type { RecordedRun } from '../model/node-record.js';
+import type { OutcomeKind } from '../model/outcome.js';
+import { colon, joinSentences } from './format.js';
+import { adviceFor } from './remediation.js';
 
 export interface RunDescription {
   readonly summary: string;
@@ -24,14 +25,12 @@ const confirmed: RunDescription = { summary: 'The last run was confirmed' };
 
 const activationFailed: RunDescription = {
   summary: 'The node rolled back its last configuration because activation failed',
-  advice:
-    "Fix the profile, the helper's reply or the node's hooks, then run slipway provision to retry at once",
+  advice: adviceFor('ACTIVATION_FAILED'),
 };
 
 const rollbackFailed: RunDescription = {
   summary: 'The node could neither activate its last configuration nor roll it back',
-  advice:
-    "Check the node's workload now, because it may be down. Then fix the cause and run slipway provision",
+  advice: adviceFor('ROLLBACK_FAILED'),
 };
 
 const byOutcome: Readonly<Record<OutcomeKind, (run: RecordedRun) => RunDescription>> = {
@@ -42,7 +41,7 @@ const byOutcome: Readonly<Record<OutcomeKind, (run: RecordedRun) => RunDescripti
       case 'MISSED':
         return {
           summary: 'The node was provisioned but did not confirm in time',
-          advice: "Check the node's log. If the node is up, check that its agent can reach discovery",
+          advice: adviceFor('CONFIRMATION_MISSED'),
         };
       case 'ACTIVATION_FAILED':
         return activationFailed;
@@ -80,11 +79,7 @@ const byOutcome: Readonly<Record<OutcomeKind, (run: RecordedRun) => RunDescripti
 
 function deferred(run: RecordedRun): RunDescription {
   const why = colon(run.message);
-  if (run.lastStep === 'ENROL')
-    return {
-      summary: `The node is not enrolled yet${why}`,
-      advice: 'Run slipway identity pending, and slipway status',
-    };
+  if (run.lastStep === 'ENROL') return { summary: `The node is not enrolled yet${why}` };
   if (run.lastStep === 'ISSUE_CERTIFICATES') {
     return {
       summary: `The run was deferred because the certificate signer is unavailable${why}`,
@@ -94,7 +89,7 @@ function deferred(run: RecordedRun): RunDescription {
   return deferredByHelper(run)
     ? {
         summary: `The helper deferred the run${why}`,
-        advice: 'Check why the helper defers this node. To ask it again now, run slipway provision',
+        advice: 'Add a profile that matches the node, or check why its profile or the helper defers it',
       }
     : { summary: `The node deferred the run${why}`, advice: "If this persists, check the agent's log" };
 }

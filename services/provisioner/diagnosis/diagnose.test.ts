@@ -1,10 +1,13 @@
 import { describe, expect, it } from 'vitest';
-import type { RunId } from '../../../../shared/model/identity.js';
-import type { Credential } from '../../../../shared/model/installation.js';
-import { nodeRecord } from '../../../../test/support/node-records.js';
-import { updated } from '../../history/records/apply-update-event.js';
-import type { NodeRecord, RecordedRun, RecordedUpdate } from '../../model/node-record.js';
-import { problemReasons, problemsOf } from './node-problems.js';
+import type { RunId } from '../../../shared/model/identity.js';
+import type { Credential } from '../../../shared/model/installation.js';
+import { quietSite } from '../../../test/support/diagnosis.js';
+import { nodeRecord } from '../../../test/support/node-records.js';
+import { updated } from '../history/records/apply-update-event.js';
+import type { NodeRecord, RecordedRun, RecordedUpdate } from '../model/node-record.js';
+import { diagnose } from './diagnose.js';
+import { problemReasons } from './problems.js';
+import type { SiteState } from './subject.js';
 
 const now = Date.UTC(2040, 0, 1);
 const hour = 3_600_000;
@@ -20,12 +23,21 @@ function attempt(state: RecordedUpdate['state'], since: number, reason = ''): Re
   return { ...request, runId: runIdAt(since), state, since, reason, message: 'hook output' };
 }
 
-function problems(over: Partial<NodeRecord>, isEnrolled = true) {
+function diagnosed(over: Partial<NodeRecord>, site: Partial<SiteState> = {}) {
   const confirmed = { at: hours(-100), runId: runIdAt(hours(-100)) };
-  return problemsOf(nodeRecord('n1', { state: 'CONFIRMED', confirmed, ...over }), isEnrolled, now);
+  return diagnose(
+    nodeRecord('n1', { state: 'CONFIRMED', stateSince: hours(-100), confirmed, ...over }),
+    { ...quietSite, ...site },
+    now,
+  );
 }
 
-const reasons = (over: Partial<NodeRecord>) => problems(over).map(({ reason }) => reason);
+/** Records that check in without reporting their files would all have this finding. */
+const problems = (over: Partial<NodeRecord>, site: Partial<SiteState> = {}) =>
+  diagnosed(over, site).findings.filter(({ code }) => code !== 'BEING_CHECKED');
+const reasons = (over: Partial<NodeRecord>, site: Partial<SiteState> = {}) =>
+  problems(over, site).map(({ code }) => code);
+const checkedIn = (at: number, intervalMs = 60_000) => ({ at, intervalMs, trustedCas: [], caStatement: 0 });
 
 describe('credentials', () => {
   it.each([120_000, 365 * 24 * hour])('are expiring after five sixths of a lifetime of %i ms', (lifetime) => {
@@ -54,15 +66,12 @@ describe('credentials', () => {
 
   it('are overdue only on an enrolled node that checks in, and need a reprovision on one that cannot', () => {
     const over = { credentialExpiresAt: hours(1), checkIn: { at: now, trustedCas: [], caStatement: 0 } };
-    expect(problems(over)[0]?.summary).toContain('overdue');
+    expect(problems(over)[0]?.cause).toContain('overdue');
     expect(problems({ ...over, checkIn: undefined })).toMatchObject([
       {
-        summary: 'has credentials that expire in 1h',
+        cause: 'has credentials that expire at 2040-01-01T01:00:00Z',
         advice: expect.stringMatching(/renews when it starts.*reprovision n1/),
       },
-    ]);
-    expect(problems(over, false)).toMatchObject([
-      { summary: 'has credentials that expire in 1h', advice: 'Run slipway reprovision n1' },
     ]);
   });
 });
@@ -70,17 +79,73 @@ describe('credentials', () => {
 it.each([
   ['HELPER_EXIT', 'still has its old files', 'Fix the helper'],
   ['ACTIVATION_FAILED', 'rolled back and has its old files', 'hooks'],
-  ['ROLLBACK_FAILED', 'may not have its old files', 'workload'],
-  ['CONFIRMATION_MISSED', 'the old or the new files', "node's log"],
-])('explains an update that failed with %s', (reason, files, advice) => {
-  expect(problems({ update: attempt('FAILED', now, reason) })).toEqual([
+  ['CONFIRMATION_MISSED', 'still has its old files', "node's log"],
+])('explains an update that failed with %s on a node that checks in', (reason, files, advice) => {
+  expect(problems({ update: attempt('FAILED', hours(-1), reason), checkIn: checkedIn(now) })).toMatchObject([
     {
-      reason: 'UPDATE_FAILED',
-      summary: expect.stringContaining(files),
-      message: 'hook output',
-      advice: expect.stringMatching(`${advice}.*slipway update n1$`),
+      code: 'UPDATE_FAILED',
+      cause: expect.stringContaining(files),
+      details: 'hook output',
+      advice: expect.stringMatching(`${advice}.*"slipway update n1"$`),
     },
   ]);
+});
+
+it('advises a forced update after a failed rollback, because a revert alone sends nothing', () => {
+  expect(problems({ update: attempt('FAILED', now, 'ROLLBACK_FAILED') })).toMatchObject([
+    { code: 'ROLLBACK_FAILED', advice: expect.stringMatching(/workload.*"slipway update n1 --force"$/) },
+    { code: 'UPDATE_FAILED', cause: expect.stringContaining('may not have its old files') },
+  ]);
+});
+
+it('knows nothing about a node that never answered an update, until it checks in', () => {
+  const update = attempt('FAILED', hours(-1), 'CONFIRMATION_MISSED');
+  expect(diagnosed({ update, checkIn: checkedIn(hours(-1.1)) })).toMatchObject({
+    health: 'FAILING',
+    condition: { condition: 'UNKNOWN' },
+    findings: [{ code: 'UPDATE_UNANSWERED', cause: expect.stringContaining('the old or the new files') }],
+  });
+  expect(reasons({ update, checkIn: checkedIn(now) })).toEqual(['UPDATE_FAILED']);
+});
+
+it('keeps a failed update through an attempt that never reached the node', () => {
+  const earlierFailure = attempt('FAILED', hours(-2), 'ACTIVATION_FAILED');
+  expect(reasons({ earlierFailure, update: attempt('FAILED', now, 'CANCELLED') })).toEqual(['UPDATE_FAILED']);
+  expect(reasons({ earlierFailure, update: attempt('CONFIRMED', now) })).toEqual([]);
+});
+
+it.each([
+  [{ isPaused: true }, /^The site is paused.*"slipway resume"\. .*"slipway update n1"$/],
+  [{ areProfilesInvalid: true }, /^Correct the invalid profiles first/],
+])('puts the obstacle %j before a command that it would refuse', (site, advice) => {
+  expect(problems({ update: attempt('FAILED', now, 'HELPER_EXIT') }, site)[0]?.advice).toMatch(advice);
+});
+
+describe('a claim on the name', () => {
+  const claimed = (firstAt: number, lastAt = now) => ({
+    claims: new Map([
+      [nodeRecord('n1').identity, { source: '10.0.0.9', nodeKey: 'SHA256:abc', firstAt, lastAt }],
+    ]),
+  });
+
+  it('is only a note while the bound node checks in', () => {
+    expect(problems({ checkIn: checkedIn(now) }, claimed(hours(-1)))).toMatchObject([
+      { code: 'NAME_CLAIMED', severity: 'INFO' },
+    ]);
+  });
+
+  it('makes the condition unknown once the bound node has missed a check-in', () => {
+    const late = hours(-0.5);
+    expect(diagnosed({ checkIn: checkedIn(late) }, claimed(late + 1))).toMatchObject({
+      condition: { condition: 'UNKNOWN' },
+      findings: [{ code: 'REPLACEMENT_PENDING', severity: 'WARNING' }],
+    });
+    expect(reasons({ checkIn: checkedIn(late, hour) }, claimed(late + 1))).toEqual(['NAME_CLAIMED']);
+  });
+
+  it('ends when the other machine stops trying', () => {
+    expect(reasons({ checkIn: checkedIn(hours(-1)) }, claimed(hours(-1), hours(-0.1)))).toEqual([]);
+  });
 });
 
 it('advises a longer wait for a call-home node that an update did not reach', () => {
@@ -91,15 +156,15 @@ it('advises a longer wait for a call-home node that an update did not reach', ()
 it('drops a failed renewal after a later update, but not a failed update after a later renewal', () => {
   const failed = attempt('FAILED', hours(-2), 'UNREACHABLE');
   expect(reasons({ renewal: failed, update: attempt('CONFIRMED', hours(-1)) })).toEqual([]);
-  expect(reasons({ renewal: failed, update: attempt('CONFIRMED', hours(-3)) })).toEqual(['UPDATE_FAILED']);
-  expect(reasons({ update: failed, renewal: attempt('CONFIRMED', hours(-1)) })).toEqual(['UPDATE_FAILED']);
+  expect(reasons({ renewal: failed, update: attempt('CONFIRMED', hours(-3)) })).toEqual(['RENEWAL_FAILED']);
+  expect(reasons({ update: failed, renewal: attempt('CONFIRMED', hours(-1)) })).toEqual(['UPDATE_MISSED']);
 });
 
-it('lists the problems by urgency, and only for a confirmed node', () => {
+it('lists the findings by urgency, and no problem for a node that is shut down', () => {
   const checkIn = { at: hours(-3), trustedCas: [], caStatement: 0 };
   const over = { credentialExpiresAt: hours(-1), renewal: attempt('SENT', now), checkIn };
-  expect(reasons(over)).toEqual(['CREDENTIALS_EXPIRED', 'UPDATE_UNCONFIRMED', 'NOT_CHECKING_IN']);
-  expect(reasons({ ...over, state: 'SHUT_DOWN' })).toEqual([]);
+  expect(reasons(over)).toEqual(['CREDENTIALS_EXPIRED', 'NOT_CHECKING_IN', 'UPDATE_UNCONFIRMED']);
+  expect(reasons({ ...over, state: 'SHUT_DOWN' })).toEqual(['SHUT_DOWN']);
   expect(reasons({ checkIn: { ...checkIn, at: hours(-1) } })).toEqual([]);
 });
 
@@ -116,8 +181,7 @@ it.each<[Partial<NodeRecord>, string[]]>([
     ['ROLLBACK_FAILED', 'CREDENTIALS_EXPIRED'],
   ],
 ])('counts a node with %j under %j', (over, expected) => {
-  const confirmed = { at: hours(-100), runId: runIdAt(hours(-100)) };
-  expect(problemReasons(nodeRecord('n1', { state: 'CONFIRMED', confirmed, ...over }), now)).toEqual(expected);
+  expect(problemReasons(problems(over))).toEqual(expected);
 });
 
 it('keeps a failed rollback through attempts that activate nothing, until one is confirmed', () => {
@@ -125,14 +189,17 @@ it('keeps a failed rollback through attempts that activate nothing, until one is
   const after = (type: string, since: number, details: object) => {
     const event = { type, runId: runIdAt(since), renewal: false, by: '', message: '', ...details };
     record = { ...record, ...updated(record, event as unknown as Parameters<typeof updated>[1], since) };
-    return [problemReasons(record, now), problemsOf(record, true, now).map(({ reason }) => reason)];
+    return [problemReasons(problems(record)), reasons(record)];
   };
   const stillFailed = [['ROLLBACK_FAILED'], ['ROLLBACK_FAILED']];
   expect(after('UPDATE_FAILED', hours(-2), { reason: 'ROLLBACK_FAILED' })).toEqual([
     ['ROLLBACK_FAILED'],
-    ['UPDATE_FAILED'],
+    ['ROLLBACK_FAILED', 'UPDATE_FAILED'],
   ]);
-  expect(after('UPDATE_STARTED', hours(-1), {})).toEqual(stillFailed);
+  expect(after('UPDATE_STARTED', hours(-1), {})).toEqual([
+    ['ROLLBACK_FAILED'],
+    ['ROLLBACK_FAILED', 'UPDATE_WAITING'],
+  ]);
   expect(after('UPDATE_FINISHED', hours(-1), { state: 'UNCHANGED', reason: '' })).toEqual(stillFailed);
   after('UPDATE_STARTED', now, {});
   expect(after('UPDATE_CONFIRMED', now, {})).toEqual([[], []]);
@@ -160,7 +227,9 @@ describe('a reported installation', () => {
   it('rates each credential by its own dates', () => {
     const token = { ...tls, kind: 'SERVER_TOKEN', issuedAt: now, expiresAt: hours(1) } as const;
     expect(reasons({ ...having(token, tls), credentialExpiresAt: hours(1) })).toEqual([]);
-    expect(problems(having(token, { ...tls, issuedAt: hours(-90) }))[0]?.summary).toContain('expire in 10h');
+    expect(problems(having(token, { ...tls, issuedAt: hours(-90) }))[0]?.cause).toContain(
+      'expire at 2040-01-01T10:00:00Z',
+    );
   });
 
   it("lists a credential's failed renewal once, also after another credential was renewed", () => {
@@ -168,7 +237,7 @@ describe('a reported installation', () => {
     const renewalFailures = [{ ...failed, kind: tls.kind, attempts: 1 }];
     for (const renewal of [failed, attempt('CONFIRMED', now)])
       expect(problems({ ...having(tls), renewalFailures, renewal })).toMatchObject([
-        { reason: 'UPDATE_FAILED', summary: expect.stringContaining('TLS'), message: 'hook output' },
+        { code: 'RENEWAL_FAILED', cause: expect.stringContaining('TLS'), details: 'hook output' },
       ]);
     expect(reasons({ ...having({ ...tls, issuedAt: now }), renewalFailures })).toEqual([]);
   });
@@ -182,7 +251,7 @@ describe('a reported installation', () => {
       conflict,
     });
     const expected = ['CREDENTIALS_UNUSABLE', 'CLONE_RUNNING'];
-    expect([reasons(record), problemReasons(record, now)]).toEqual([expected, expected]);
+    expect([reasons(record), problemReasons(problems(record))]).toEqual([expected, expected]);
   });
 });
 
@@ -191,7 +260,6 @@ it.each(['CANCELLED', 'SITE_UNAVAILABLE', 'PROFILES_CHANGED'])(
   (reason) => {
     const update = attempt('FAILED', now, reason);
     expect(reasons({ update })).toEqual([]);
-    expect(problemReasons(nodeRecord('n1', { state: 'CONFIRMED', update }), now)).toEqual([]);
   },
 );
 
@@ -201,9 +269,7 @@ it.each([
 ])('counts the failed update of a current node only if it was forced (%s)', (force, expected) => {
   const update = { ...attempt('FAILED', now, 'ACTIVATION_FAILED'), force };
   const assessment = { condition: 'CURRENT', message: '' } as const;
-  expect(
-    problemReasons(nodeRecord('n1', { state: 'CONFIRMED', profile: 'web', assessment, update }), now),
-  ).toEqual(expected);
+  expect(problemReasons(problems({ profile: 'web', assessment, update }))).toEqual(expected);
 });
 
 it.each<[NodeRecord['assessment'], string[]]>([
@@ -232,5 +298,5 @@ it.each<[NodeRecord['assessment'], string[]]>([
     checkIn,
     assessment,
   });
-  expect(problemReasons(record, now)).toEqual(expected);
+  expect(problemReasons(problems(record))).toEqual(expected);
 });

@@ -1,7 +1,6 @@
-// Formatting functions for wait messages.
+// Formatting functions for the messages of findings and waits.
 
-import { formatDuration } from '../../../../../shared/config/durations.js';
-import { adviceByReason, type Reason } from './remediation.js';
+import { formatDuration } from '../../../shared/config/durations.js';
 
 /** Joins the non-empty sentences with full stops. The result has no final full stop. */
 export function joinSentences(...sentences: readonly (string | undefined)[]): string {
@@ -26,11 +25,6 @@ export function formatSpan(ms: number): string {
 /** Formats the advice that ends a message, if any. The CLI starts a new line at "What to do: ". */
 export function formatAdvice(advice: string | undefined): string {
   return advice === undefined || advice === '' ? '' : `What to do: ${advice}`;
-}
-
-/** Returns the advice for a failure reason, or undefined for an unknown reason. */
-export function adviceFor(reason = ''): string | undefined {
-  return Object.hasOwn(adviceByReason, reason) ? adviceByReason[reason as Reason] : undefined;
 }
 
 /** Prefixes non-empty text with a colon. */

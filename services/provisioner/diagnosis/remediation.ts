@@ -1,7 +1,8 @@
 // Defines the advice for each failure reason. Run "npm run docs" after a change, to update the manual.
 
-import { tpmAdvice } from '../../../../../shared/refusals/advice.js';
-import type { FailureReason, RefusalReason, UpgradeFailureReason } from '../../../model/outcome.js';
+import { tpmAdvice } from '../../../shared/refusals/advice.js';
+import type { RecordReason } from '../model/node-record.js';
+import type { FailureReason, RefusalReason, UpgradeFailureReason } from '../model/outcome.js';
 
 export type Reason = FailureReason | UpgradeFailureReason | RefusalReason;
 
@@ -76,6 +77,23 @@ export const adviceByReason: Readonly<Record<Reason, string>> = {
     'Check that the helper setting names an executable file and that its interpreter is installed. No restart is needed',
 };
 
+/** The advice for the reasons that only records have. */
+const adviceByRecordReason: Readonly<Record<RecordReason, string>> = {
+  CONFIRMATION_MISSED: "Check the node's log. If the node is up, check that its agent can reach discovery",
+  ACTIVATION_FAILED: "Fix the profile, the helper's reply or the node's hooks",
+  ROLLBACK_FAILED: "Check the node's workload now, because it may be down, and fix the cause",
+  NODE_GONE: 'Check that the node is running and that its agent can reach discovery',
+};
+
+const allAdvice: ReadonlyMap<string, string> = new Map(
+  Object.entries({ ...adviceByReason, ...adviceByRecordReason }),
+);
+
+/** Returns the advice for a failure reason, or undefined for an unknown reason. */
+export function adviceFor(reason = ''): string | undefined {
+  return allAdvice.get(reason);
+}
+
 /** The advice for a failed update or renewal, if its reason is not listed above or needs another remedy. */
 export const updateAdvice: ReadonlyMap<string, string> = new Map([
   ['DEFERRED', 'Check why the helper, the signer or the node deferred the run'],
@@ -91,10 +109,38 @@ export const updateAdvice: ReadonlyMap<string, string> = new Map([
   ['SITE_UNAVAILABLE', 'Check slipway status for a fault of the signer or the store'],
   ['TIMEOUT', 'Check whether the helper or the node is slow, or pass a longer --wait'],
   ['CANCELLED', 'Unless its rollout was stopped, check that slipway status shows no pause or fault'],
-  ['ACTIVATION_FAILED', "Fix the profile, the helper's reply or the node's hooks"],
-  ['ROLLBACK_FAILED', "Check the node's workload now, because it may be down, and fix the cause"],
-  [
-    'CONFIRMATION_MISSED',
-    "Check the node's log. If the node is up, check that its agent can reach discovery",
-  ],
+  ['ACTIVATION_FAILED', "Fix or revert the profile or the helper's reply, or fix the node's hooks"],
+  ['CONFIRMATION_MISSED', "Check in the node's log why it did not activate the files"],
 ]);
+
+/** The advice for a plan that fails or is unknown, if its reason needs another remedy than above. */
+export const planAdvice: ReadonlyMap<string, string> = new Map([
+  [
+    'PROFILE_LOST',
+    'Updates leave the node alone. Correct the profile\'s match or the data file. To pass the node to the helper, see "slipway plan NAME --allow-removal"',
+  ],
+  [
+    'PATH_NOT_ALLOWED',
+    "Correct the path, or add its directory to allowed_paths in the node's agent.yaml and restart the agent. For a managed node, add it to a service's paths in the profile",
+  ],
+  [
+    'NODE_REFUSED',
+    'The node keeps its files, but its renewals fail, so its credentials will expire. If it is yours, make the profiles or the helper accept it again. Otherwise, run "slipway identity retire NAME"',
+  ],
+  [
+    'NO_DELIVERY',
+    'If the site was restored, first check that it has your latest profiles. Then run "slipway update NAME"; later plans cover the node',
+  ],
+  ['NODE_REVERTED', 'Run "slipway update NAME"'],
+  ['DIGEST_KEY_CHANGED', 'Restore the previous digest_key_file, or run "slipway update NAME"'],
+  ['INPUT_TOO_LARGE', "Reduce the node's facts. An update still sends nothing if nothing has changed"],
+  ['HELPER_NOT_CALLED', 'Make the helper honour dry_run in its input, then set helper_dry_run: true'],
+  [
+    'INSPECTION_PENDING',
+    "Wait for the node's next check-in, after which the provisioner fetches its changed facts",
+  ],
+  ['PLAN_TIMEOUT', 'Pass a longer --timeout'],
+]);
+
+/** Names one node, because forcing a whole selection would replace the credentials of all its nodes. */
+export const restoreAdvice = 'To restore the delivered files, run "slipway update NAME --force"';

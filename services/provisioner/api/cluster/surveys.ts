@@ -1,0 +1,60 @@
+// Carries queries for nodes between the members of a cluster.
+
+import { status } from '@grpc/grpc-js';
+import { z } from 'zod';
+import { messageOf } from '../../../../shared/errors.js';
+import { describeCallFailure } from '../../../../shared/grpc/client/describe-failure.js';
+import { RpcError } from '../../../../shared/grpc/errors.js';
+import type { Membership } from '../../cluster/membership.js';
+import { sortKeys } from '../../model/node-order.js';
+import type { NodeSelection } from '../../model/node-selection.js';
+import type { Query, Survey } from '../../selection/own-nodes.js';
+import type { SurveyPeers } from '../../selection/selector.js';
+import type { Peers } from './peers.js';
+import { livePeers } from './routed-call.js';
+
+const known = z.unknown().optional();
+
+/** The sender has validated the values. This rejects the filters and orders of a later release. */
+const querySchema = z.strictObject({
+  selection: z.strictObject({
+    states: known,
+    reasons: known,
+    match: known,
+    labels: known,
+    identities: known,
+    expiresBy: known,
+    profiles: known,
+    findings: known,
+    health: known,
+    data: known,
+    exclude: known,
+  } satisfies Record<keyof NodeSelection, unknown>),
+  page: z.looseObject({ order: z.looseObject({ key: z.enum(Object.keys(sortKeys)) }) }).optional(),
+});
+
+/** @throws RpcError UNIMPLEMENTED */
+export function parseQuery(json: string): Query {
+  try {
+    return querySchema.parse(JSON.parse(json)) as Query;
+  } catch (cause) {
+    throw new RpcError(status.UNIMPLEMENTED, 'this release cannot evaluate the query', { cause });
+  }
+}
+
+export function peerSurveyor(membership: Membership, peers: Pick<Peers, 'survey'>): SurveyPeers {
+  return (query, timeoutMs) =>
+    Promise.all(
+      livePeers(membership).map(async (member) => {
+        try {
+          return JSON.parse(await peers.survey(member, JSON.stringify(query), timeoutMs)) as Survey;
+        } catch (error) {
+          const isTooOld = error instanceof RpcError && error.code === status.UNIMPLEMENTED;
+          const cause = isTooOld
+            ? 'runs an older release; upgrade it'
+            : `does not answer: ${describeCallFailure(messageOf(error))}`;
+          return { isTooOld, message: `member ${member.name} ${cause}` };
+        }
+      }),
+    );
+}

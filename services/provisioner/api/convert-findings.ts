@@ -1,0 +1,53 @@
+// Converts findings and the summary of a fleet's health to their wire types.
+
+import {
+  HealthCounts,
+  type Finding as WireFinding,
+  type FindingGroup as WireGroup,
+} from '../../../shared/gen/slipway/provisioner/v1/findings.js';
+import type { GetFleetHealthResponse } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
+import { optionalTimestamp, toDuration } from '../../../shared/grpc/time.js';
+import { findingCodes, type Rule, rules } from '../diagnosis/rules.js';
+import type { Finding, Health } from '../model/finding.js';
+import { type Cell, expiryHorizonsMs, type FindingGroup, type Summary } from '../selection/summary.js';
+
+/** A member of a later release can send a code that is not in this table. */
+const knownRules: ReadonlyMap<string, Rule> = new Map(Object.entries(rules));
+
+export function toWireFinding(finding: Finding): WireFinding {
+  return { ...finding, since: optionalTimestamp(finding.since) };
+}
+
+export function toFleetHealth(
+  summary: Summary,
+): Omit<GetFleetHealthResponse, 'unavailable' | 'appliedFilters'> {
+  const { cells, groups, expiring, nextExpiryAt } = summary;
+  const nodes = HealthCounts.create();
+  const byProfile = new Map<string, HealthCounts>();
+  for (const cell of cells) {
+    const counts = byProfile.get(cell.profile) ?? HealthCounts.create();
+    byProfile.set(cell.profile, counts);
+    addCell(counts, cell);
+    addCell(nodes, cell);
+  }
+  const order: readonly string[] = findingCodes;
+  return {
+    nodes,
+    profiles: [...byProfile.keys()].sort().map((profile) => ({ profile, nodes: byProfile.get(profile) })),
+    findings: groups.map(toWireGroup).sort((a, b) => order.indexOf(a.code) - order.indexOf(b.code)),
+    expiries: expiryHorizonsMs.map((ms, index) => ({ within: toDuration(ms), count: expiring[index] ?? 0 })),
+    nextExpiryAt: optionalTimestamp(nextExpiryAt),
+  };
+}
+
+function addCell(counts: HealthCounts, { health, count }: Cell): void {
+  counts.total += count;
+  counts[health.toLowerCase() as Lowercase<Health>] += count;
+}
+
+function toWireGroup({ title, count, identities, first }: FindingGroup): WireGroup {
+  const { code, severity } = first;
+  const explainFirst = `"slipway fleet --finding ${code}" lists the nodes. For the next step, run "slipway why ${identities[0]}"`;
+  const advice = count === 1 ? first.advice : (knownRules.get(code)?.groupAdvice ?? explainFirst);
+  return { code, severity, title, count, identities, first: toWireFinding(first), advice };
+}

@@ -1,0 +1,74 @@
+// Diagnoses a node. Every view of a node's health presents this result.
+
+import type { Diagnosis, Finding, Health } from '../model/finding.js';
+import { conditionOf } from '../model/node-condition.js';
+import type { Assessment, NodeRecord } from '../model/node-record.js';
+import { joinSentences } from './format.js';
+import { replacementOf } from './machines.js';
+import { type FindingCode, findingCodes, rules } from './rules.js';
+import type { Occurrence, SiteState, Subject } from './subject.js';
+
+export type NodeDiagnosis = Diagnosis<FindingCode>;
+
+/** Diagnoses records with the site's state at one moment. */
+export type Diagnose = (record: NodeRecord) => NodeDiagnosis;
+
+const possiblyReplaced: Assessment = {
+  condition: 'UNKNOWN',
+  message: 'another machine may have replaced the node',
+};
+
+/**
+ * Applies every rule to a record. It is pure.
+ *
+ * @param now Unix milliseconds
+ */
+export function diagnose(record: NodeRecord, site: SiteState, now: number): NodeDiagnosis {
+  const condition = replacementOf(record, site, now) ? possiblyReplaced : conditionOf(record, now);
+  const subject: Subject = { record, condition, site, now };
+  const findings: Finding<FindingCode>[] = [];
+  let health: Health = 'WELL';
+  for (const code of findingCodes) {
+    const rule = rules[code];
+    if (record.state !== 'CONFIRMED' && !rule.inAnyState) continue;
+    const detected = rule.detect(subject);
+    if (detected === undefined) continue;
+    for (const occurrence of 'cause' in detected ? [detected] : detected) {
+      findings.push(findingOf(code, occurrence, subject, findings[0]));
+      if (health === 'WELL') health = occurrence.health ?? rule.health;
+    }
+  }
+  return { health, findings, condition };
+}
+
+function findingOf(
+  code: FindingCode,
+  { cause, details = '', reason = '', since, remedy, advice }: Occurrence,
+  { record, site }: Subject,
+  mostUrgent: Finding | undefined,
+): Finding<FindingCode> {
+  const rule = rules[code];
+  const steps =
+    rule.yields && mostUrgent
+      ? `Follow the advice for ${mostUrgent.code}`
+      : joinSentences(remedy, advice ?? rule.advice);
+  const named = steps.replaceAll(/\bNAME\b/g, () => record.identity);
+  return {
+    code,
+    severity: rule.severity,
+    cause,
+    details,
+    reason,
+    since,
+    advice: joinSentences(obstacleTo(named, site), named),
+  };
+}
+
+/** Returns the step that must come first, if the site would now refuse a command in the advice. */
+function obstacleTo(advice: string, { isPaused, areProfilesInvalid }: SiteState): string | undefined {
+  if (isPaused && /"slipway (?:update|provision) /.test(advice))
+    return 'The site is paused, so this must wait for "slipway resume"';
+  if (areProfilesInvalid && advice.includes('"slipway update '))
+    return 'Correct the invalid profiles first; "slipway profiles check" shows the error';
+  return undefined;
+}

@@ -1,0 +1,76 @@
+// Detects the findings about which machine uses a node's name, and whether it is still there.
+
+import { displayAddress } from '../../../shared/model/route.js';
+import { refusalAdvice } from '../../../shared/refusals/advice.js';
+import { runningClone } from '../model/node-condition.js';
+import { isWithin } from '../model/node-past.js';
+import { checkInResolutionMs, type NodeRecord } from '../model/node-record.js';
+import type { Detected, NameClaim, SiteState, Subject } from './subject.js';
+
+/** Exceeds the check-in interval of 500,000 nodes, which is 83 minutes. */
+const maxSilenceMs = 2 * 3_600_000;
+/** A refused machine tries again at least once a minute. */
+const claimTtlMs = 3 * 60_000;
+/** Allows for the jitter of a check-in, and for a restart of the agent. */
+const lateCheckIn = { share: 1.25, graceMs: 10_000 };
+
+export function notCheckingIn({ record: { checkIn }, now }: Subject): Detected {
+  if (checkIn === undefined || now - checkIn.at <= maxSilenceMs) return undefined;
+  return { cause: 'has stopped checking in', since: checkIn.at };
+}
+
+export function cloneRunning({ record, now }: Subject): Detected {
+  const clone = runningClone(record, now);
+  if (clone === undefined) return undefined;
+  const machines = `${displayAddress(clone.address)} held its name, and ${displayAddress(clone.newcomerAddress)} claimed it`;
+  return { cause: `has a clone: ${machines}` };
+}
+
+export function replacementPending({ record, site, now }: Subject): Detected {
+  const claim = replacementOf(record, site, now);
+  if (claim === undefined) return undefined;
+  return {
+    cause: `has stopped checking in, and ${describeClaimant(claim)} claims its name. It may have been reinstalled`,
+    since: claim.firstAt,
+    advice: claimAdvice(record, claim),
+  };
+}
+
+export function nameClaimed({ record, site, now }: Subject): Detected {
+  const claim = claimOf(record, site, now);
+  if (claim === undefined || replacementOf(record, site, now) !== undefined) return undefined;
+  const found = { since: claim.firstAt, advice: claimAdvice(record, claim) };
+  const claimed = `has its name claimed by ${describeClaimant(claim)}`;
+  if ((record.checkIn?.at ?? 0) > claim.firstAt)
+    return { ...found, cause: `${claimed}, but still checks in` };
+  return {
+    ...found,
+    cause: `${claimed}. Its next check-in shows whether it was replaced`,
+    health: 'WAITING',
+  };
+}
+
+/** Returns the claim on a confirmed node that has missed a check-in. Anyone can claim a name, so a claim alone proves nothing. */
+export function replacementOf(record: NodeRecord, site: SiteState, now: number): NameClaim | undefined {
+  const claim = claimOf(record, site, now);
+  if (claim === undefined || record.state !== 'CONFIRMED' || record.checkIn === undefined) return undefined;
+  const { at, intervalMs = maxSilenceMs } = record.checkIn;
+  const dueAt = at + checkInResolutionMs + intervalMs * lateCheckIn.share + lateCheckIn.graceMs;
+  return now > dueAt ? claim : undefined;
+}
+
+/** A refusal from before the node's current state may be that of the machine that has since been approved. */
+function claimOf(record: NodeRecord, site: SiteState, now: number): NameClaim | undefined {
+  const claim = site.claims.get(record.identity);
+  if (claim === undefined || record.retiredAt !== undefined || !isWithin(claimTtlMs, claim.lastAt, now))
+    return undefined;
+  return claim.lastAt > Math.max(record.stateSince, record.confirmed?.at ?? 0) ? claim : undefined;
+}
+
+function describeClaimant({ source, nodeKey }: NameClaim): string {
+  return `another machine at ${source}${nodeKey === undefined ? '' : ` with the node key ${nodeKey}`}`;
+}
+
+function claimAdvice({ identity }: NodeRecord, { nodeKey }: NameClaim): string {
+  return refusalAdvice('KEY_MISMATCH', { identity, nodeKey });
+}

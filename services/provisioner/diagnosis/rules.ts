@@ -1,0 +1,334 @@
+// The table of findings. Run "npm run docs" after a change, to update the manual.
+
+import { refusalAdvice } from '../../../shared/refusals/advice.js';
+import type { Health, Severity } from '../model/finding.js';
+import * as assessment from './assessment.js';
+import * as credentials from './credentials.js';
+import * as machines from './machines.js';
+import * as provisioning from './provisioning.js';
+import { adviceFor, planAdvice, restoreAdvice } from './remediation.js';
+import type { Detected, Subject } from './subject.js';
+import * as updates from './updates.js';
+
+export interface Rule {
+  readonly severity: Severity;
+  /** The health of a node that has no more urgent finding. */
+  readonly health: Health;
+  /** Continues a count of nodes. */
+  readonly title: string;
+  /** For the manual: when the finding begins and ends. */
+  readonly meaning: string;
+  /** The next step. NAME stands for the node. */
+  readonly advice: string;
+  /** For the manual: true if a remedy for the failure's reason precedes `advice`. */
+  readonly startsWithRemedy?: true;
+  /** The next step for several nodes, if there is a better one than to explain the first. */
+  readonly groupAdvice?: string;
+  /** True if the advice could repeat or hide the cause of a more urgent finding, whose advice then applies. */
+  readonly yields?: true;
+  /** True if a plan's result says the same. */
+  readonly isPlanResult?: true;
+  /** True if the rule also applies to nodes that are not confirmed. */
+  readonly inAnyState?: true;
+  readonly detect: (subject: Subject) => Detected;
+}
+
+const replaceCredentials =
+  'Check that the node checks in, and that the site is not paused. To send new credentials now, run "slipway update NAME --force"';
+const listReasons = 'Run "slipway plan", which lists the nodes with the cause and the next step';
+
+/** The most urgent first. */
+const table = {
+  ROLLBACK_FAILED: {
+    severity: 'CRITICAL',
+    health: 'FAILING',
+    title: 'could not roll back, so the workload may be down',
+    meaning:
+      'An activation failed, and so did its rollback. Ends when the node activates another configuration',
+    advice: `${adviceFor('ROLLBACK_FAILED')}. Then run "slipway update NAME --force"`,
+    inAnyState: true,
+    detect: updates.rollbackFailed,
+  },
+  UPDATE_UNANSWERED: {
+    severity: 'CRITICAL',
+    health: 'FAILING',
+    title: 'never answered an update',
+    meaning:
+      "The node did not report an update's result within `confirm_timeout`, so its condition is unknown. Ends at its next check-in",
+    advice:
+      'The update may have cut the node off. Check it from its console, and restore its connection to discovery. If the change was the cause, also fix or revert the profile',
+    detect: updates.updateUnanswered,
+  },
+  CREDENTIALS_EXPIRED: {
+    severity: 'CRITICAL',
+    health: 'FAILING',
+    title: 'with expired credentials',
+    meaning: 'A certificate or the server token has expired. Ends when it is replaced',
+    advice: replaceCredentials,
+    inAnyState: true,
+    detect: credentials.credentialsExpired,
+  },
+  CREDENTIALS_UNUSABLE: {
+    severity: 'CRITICAL',
+    health: 'FAILING',
+    title: 'with an unusable credential',
+    meaning:
+      'A credential is missing, for another key or not yet valid. Ends when it is replaced, usually by a renewal',
+    advice: replaceCredentials,
+    detect: credentials.credentialsUnusable,
+  },
+  CLONE_RUNNING: {
+    severity: 'WARNING',
+    health: 'FAILING',
+    title: 'with a running clone',
+    meaning: "A second machine uses the node's name and key. Ends 16 minutes after their last conflict",
+    advice:
+      'Find out which machine is the copy, because either can hold the name, and an update reaches only one. Switch the copy off, or run "slipway agent reset --forget" on it and give it its own name. If you do not recognise it, the node key may be stolen: "slipway identity retire NAME" refuses both machines',
+    detect: machines.cloneRunning,
+  },
+  PROVISIONING_FAILED: {
+    severity: 'WARNING',
+    health: 'FAILING',
+    title: 'failed to be provisioned',
+    meaning:
+      'The last attempt failed, or the node keeps returning to provisioning mode. Ends when a run succeeds',
+    advice: 'The node is retried automatically. To retry now, run "slipway provision NAME"',
+    inAnyState: true,
+    startsWithRemedy: true,
+    detect: provisioning.provisioningFailed,
+  },
+  REPLACEMENT_PENDING: {
+    severity: 'WARNING',
+    health: 'WAITING',
+    title: 'possibly replaced by a machine that waits for approval',
+    meaning:
+      "Another machine claims the name, and the bound node has missed a check-in, as after a reinstallation. The node's condition is unknown. Ends with an approval, a check-in, or three minutes without a claim",
+    advice: refusalAdvice('KEY_MISMATCH'),
+    detect: machines.replacementPending,
+  },
+  NODE_REFUSED: {
+    severity: 'WARNING',
+    health: 'FAILING',
+    title: 'configured but now refused, so renewals have stopped',
+    meaning:
+      "The profiles now refuse a configured node, or the helper did at the node's last update or renewal. Ends when they accept it again",
+    advice: planAdvice.get('NODE_REFUSED') ?? '',
+    groupAdvice: listReasons,
+    isPlanResult: true,
+    detect: assessment.nodeRefused,
+  },
+  PROFILE_LOST: {
+    severity: 'WARNING',
+    health: 'FAILING',
+    title: 'no longer matched by a profile',
+    meaning: 'The node had a profile, and now matches none. Ends when one matches again',
+    advice: planAdvice.get('PROFILE_LOST') ?? '',
+    groupAdvice: listReasons,
+    isPlanResult: true,
+    detect: assessment.profileLost,
+  },
+  UPDATE_BLOCKED: {
+    severity: 'WARNING',
+    health: 'FAILING',
+    title: 'that cannot be updated',
+    meaning:
+      "An update would fail or be deferred, as after a mistake in a template. Ends when the node's plan has no failure",
+    advice: 'Run "slipway plan NAME", and correct the cause that it shows',
+    groupAdvice: listReasons,
+    isPlanResult: true,
+    detect: assessment.updateBlocked,
+  },
+  UPDATE_FAILED: {
+    severity: 'WARNING',
+    health: 'FAILING',
+    title: 'failed an update',
+    meaning:
+      "The last update failed. Ends when one succeeds, or when you fix or revert the node's content in the profiles. An update that ended as `CANCELLED`, `SITE_UNAVAILABLE` or `PROFILES_CHANGED` was withdrawn, and does not count",
+    advice: 'Then run "slipway update NAME"',
+    startsWithRemedy: true,
+    detect: updates.updateFailed,
+  },
+  RENEWAL_FAILED: {
+    severity: 'WARNING',
+    health: 'FAILING',
+    title: 'failed a renewal',
+    meaning: 'The last renewal of a credential failed. Ends when the credential is replaced',
+    advice: 'The renewal is then retried automatically',
+    startsWithRemedy: true,
+    detect: credentials.renewalFailed,
+  },
+  SERVICE_NOT_STOPPED: {
+    severity: 'WARNING',
+    health: 'FAILING',
+    title: 'with a dropped service that may still be running',
+    meaning:
+      'An update dropped a service from a managed node, and the hook that should stop it failed. Ends with a forced update, or when the profile has the service again',
+    advice:
+      'Stop the service on the node, whose log has the output of the hook. Then run "slipway update NAME --force" to clear this finding',
+    detect: updates.serviceNotStopped,
+  },
+  CREDENTIALS_EXPIRING: {
+    severity: 'WARNING',
+    health: 'FAILING',
+    title: 'with credentials near expiry',
+    meaning: 'A credential is past five sixths of its lifetime. Ends when it is replaced or expires',
+    advice: replaceCredentials,
+    inAnyState: true,
+    detect: credentials.credentialsExpiring,
+  },
+  NOT_CHECKING_IN: {
+    severity: 'WARNING',
+    health: 'SILENT',
+    title: 'stopped checking in',
+    meaning: 'An enrolled node has not checked in for two hours. Ends at its next check-in',
+    advice: `${adviceFor('NODE_GONE')}. If the machine is gone for good, run "slipway identity retire NAME"`,
+    detect: machines.notCheckingIn,
+  },
+  UPDATE_MISSED: {
+    severity: 'WARNING',
+    health: 'OUTDATED',
+    title: 'missed an update',
+    meaning:
+      'An update could not reach the node. Ends when the node is updated or provisioned, when you revert the change, or when the name is retired or forgotten. The advice says if the rollout still [delivers it](../guides/keep-nodes-current.md#absent-nodes)',
+    advice: 'Then run "slipway update NAME"',
+    startsWithRemedy: true,
+    detect: updates.updateMissed,
+  },
+  ENROLMENT_PENDING: {
+    severity: 'WARNING',
+    health: 'WAITING',
+    title: 'not enrolled yet',
+    meaning: 'A new machine waits for approval, or for enrolment to be opened. Ends when it enrols',
+    advice:
+      'Run "slipway identity pending", which lists the machines that wait for approval and how to approve them',
+    inAnyState: true,
+    detect: provisioning.enrolmentPending,
+  },
+  PROVISIONING_DEFERRED: {
+    severity: 'INFO',
+    health: 'WAITING',
+    title: 'deferred',
+    meaning:
+      "No profile matches the node, or its profile, the helper, the signer or the node deferred its run. Ends with a run's other result",
+    advice: 'The node is retried automatically. To retry now, run "slipway provision NAME"',
+    inAnyState: true,
+    detect: provisioning.provisioningDeferred,
+  },
+  PROVISIONING: {
+    severity: 'INFO',
+    health: 'WAITING',
+    title: 'being provisioned',
+    meaning: 'The node is queued, in a run, or about to confirm its configuration',
+    advice: 'Wait for the node',
+    inAnyState: true,
+    detect: provisioning.provisioning,
+  },
+  UPDATE_UNCONFIRMED: {
+    severity: 'INFO',
+    health: 'WAITING',
+    title: 'activating an update or a renewal',
+    meaning: 'The node was sent an update or a renewal. Ends with its result, or after `confirm_timeout`',
+    advice: "Wait for the node's hooks to finish",
+    detect: updates.updateUnconfirmed,
+  },
+  UPDATE_WAITING: {
+    severity: 'INFO',
+    health: 'WAITING',
+    title: 'waiting for an update',
+    meaning:
+      'An update is requested, or a running rollout has yet to reach the node. Ends when the update is sent or withdrawn',
+    advice: 'Wait. A node that calls home may receive the update only at its next check-in',
+    detect: updates.updateWaiting,
+  },
+  OUTDATED: {
+    severity: 'WARNING',
+    health: 'OUTDATED',
+    title: 'with undelivered changes',
+    meaning: 'An update would change a file or replace a credential. Ends with that update, or a revert',
+    advice: 'Review the change with "slipway plan NAME", then run "slipway update NAME"',
+    groupAdvice: 'Run "slipway plan", which shows the changes and how to apply them',
+    yields: true,
+    isPlanResult: true,
+    detect: assessment.outdated,
+  },
+  FILES_MODIFIED: {
+    severity: 'WARNING',
+    health: 'OUTDATED',
+    title: 'modified locally',
+    meaning:
+      'The only differences are files that were edited or deleted on the node. Ends when they are restored',
+    advice: restoreAdvice,
+    groupAdvice: listReasons,
+    yields: true,
+    isPlanResult: true,
+    detect: assessment.filesModified,
+  },
+  CONDITION_UNKNOWN: {
+    severity: 'WARNING',
+    health: 'OUTDATED',
+    title: 'in an unknown condition',
+    meaning:
+      "The node's plan is [unknown](updates.md#plans), as after a restore. The advice depends on the reason. Usually ends with an update",
+    advice: 'Run "slipway plan NAME", which shows the cause and the next step',
+    groupAdvice: listReasons,
+    yields: true,
+    isPlanResult: true,
+    detect: assessment.conditionUnknown,
+  },
+  BEING_CHECKED: {
+    severity: 'INFO',
+    health: 'WAITING',
+    title: 'being checked',
+    meaning: 'The node has a new configuration, which the provisioner has yet to compare with the profiles',
+    advice: "Wait for the node's next check-in",
+    isPlanResult: true,
+    detect: assessment.beingChecked,
+  },
+  PROVISIONING_REFUSED: {
+    severity: 'INFO',
+    health: 'INACTIVE',
+    title: 'refused',
+    meaning: 'A profile or the helper refused a node that was never configured. Ends when they accept it',
+    advice:
+      'If the node is yours, make the profiles or the helper accept it, and run "slipway provision NAME". Otherwise, investigate the machine at that address',
+    inAnyState: true,
+    detect: provisioning.provisioningRefused,
+  },
+  SHUT_DOWN: {
+    severity: 'INFO',
+    health: 'INACTIVE',
+    title: 'shut down',
+    meaning: "An operator or the helper stopped the node's agent. Ends when the agent reports again",
+    advice:
+      'Nothing, unless you need the node again. Then start its agent, after changing any profile or reply that shuts it down',
+    inAnyState: true,
+    detect: provisioning.shutDown,
+  },
+  RETIRED: {
+    severity: 'INFO',
+    health: 'INACTIVE',
+    title: 'retired',
+    meaning:
+      'An operator retired the name. Its machine may still be running. Ends when the name is forgotten',
+    advice: 'Switch the machine off. To use the name again, run "slipway identity forget NAME"',
+    inAnyState: true,
+    detect: provisioning.retired,
+  },
+  NAME_CLAIMED: {
+    severity: 'INFO',
+    health: 'WELL',
+    title: 'whose name another machine claims',
+    meaning:
+      'A machine with another key is refused the name. Anyone can claim a name, so the node only counts as waiting until its next check-in. Ends with an approval, or three minutes without a claim',
+    advice: refusalAdvice('KEY_MISMATCH'),
+    inAnyState: true,
+    detect: machines.nameClaimed,
+  },
+} as const satisfies Record<string, Rule>;
+
+export type FindingCode = keyof typeof table;
+
+export const rules: Readonly<Record<FindingCode, Rule>> = table;
+
+/** The most urgent first. */
+export const findingCodes = Object.keys(table) as readonly FindingCode[];

@@ -1,0 +1,56 @@
+// Defines what a diagnosis reads, and what each of its rules returns.
+
+import type { Refusal } from '../../../shared/refusals/recent-refusals.js';
+import type { Health } from '../model/finding.js';
+import type { Assessment, MissedUpdate, NodeRecord } from '../model/node-record.js';
+
+/** A machine that was refused a bound name, because it has another key. Times are Unix milliseconds. */
+export interface NameClaim {
+  readonly source: string;
+  readonly nodeKey: string | undefined;
+  /** The first and the last refusal of any machine under this name. */
+  readonly firstAt: number;
+  readonly lastAt: number;
+}
+
+export interface AbsentUpdate extends MissedUpdate {
+  /** Until when the rollout updates the node if it returns. Undefined if it does not. */
+  readonly catchUpUntil?: number | undefined;
+}
+
+/** What the site knows beyond the records. Every cluster member has the same. */
+export interface SiteState {
+  readonly claims: ReadonlyMap<string, NameClaim>;
+  /** The latest machine that waits for an operator under each name that is not bound. */
+  readonly applicants: ReadonlyMap<string, Pick<Refusal, 'reason' | 'nodeKey'>>;
+  /** The newest update that each node has missed. */
+  readonly missedUpdates: ReadonlyMap<string, AbsentUpdate>;
+  /** Returns the ID of a running update that has yet to reach the node. */
+  queuedIn(identity: string): string | undefined;
+  readonly areProfilesInvalid: boolean;
+  readonly isPaused: boolean;
+}
+
+export interface Subject {
+  readonly record: NodeRecord;
+  /** Undefined unless the node is confirmed and checks in. */
+  readonly condition: Assessment | undefined;
+  readonly site: SiteState;
+  /** Unix milliseconds. */
+  readonly now: number;
+}
+
+/** One occurrence of a rule. `Finding` documents the shared properties. */
+export interface Occurrence {
+  readonly cause: string;
+  readonly details?: string | undefined;
+  readonly reason?: string | undefined;
+  readonly since?: number | undefined;
+  /** Precedes the rule's advice. */
+  readonly remedy?: string | undefined;
+  /** These replace the rule's own. */
+  readonly advice?: string | undefined;
+  readonly health?: Health | undefined;
+}
+
+export type Detected = Occurrence | readonly Occurrence[] | undefined;

@@ -1,0 +1,167 @@
+// Detects the findings about a confirmed node's updates.
+
+import { isCallHome } from '../../../shared/model/route.js';
+import { currentInstallation } from '../model/credential-lifetime.js';
+import { lastFailedUpdate, unansweredUpdate } from '../model/failed-update.js';
+import { isOpen, lastDeliveredRun, type MissedUpdate, type NodeRecord } from '../model/node-record.js';
+import { colon, formatTimestamp } from './format.js';
+import { adviceFor, updateAdvice } from './remediation.js';
+import type { Detected, Occurrence, Subject } from './subject.js';
+
+/** The part of an update or a renewal that describes its failure. */
+export interface Failure {
+  readonly runId: string;
+  readonly since: number;
+  readonly reason: string;
+  readonly message: string;
+}
+
+const filesAfter: ReadonlyMap<string, string> = new Map([
+  ['ACTIVATION_FAILED', 'It rolled back and has its old files'],
+  ['ROLLBACK_FAILED', 'The rollback failed too, so it may not have its old files'],
+]);
+
+/** @param title such as `an update` */
+export function describeFailure(record: NodeRecord, failure: Failure, title: string): Occurrence {
+  const { runId, since, reason, message } = failure;
+  const remedy =
+    reason === 'UNREACHABLE' && isCallHome(record.address)
+      ? 'Check that the agent is running. If it has no open stream, set --wait to three times its check-in interval'
+      : (updateAdvice.get(reason) ?? adviceFor(reason));
+  const cause = `had ${title} fail${colon(reason)}. ${describeFiles(record, runId, reason, since)}`;
+  return { cause, details: message, reason, since, remedy };
+}
+
+function describeFiles(
+  { installation, checkIn }: NodeRecord,
+  runId: string,
+  reason: string,
+  since: number,
+): string {
+  // A managed node keeps the files if its new agent crashes after the switch.
+  if (installation?.runId === runId) return 'It has the new files';
+  if (reason === 'CONFIRMATION_MISSED' && (checkIn?.at ?? 0) < since)
+    return 'It may have the old or the new files';
+  return filesAfter.get(reason) ?? 'It still has its old files';
+}
+
+export function rollbackFailed({ record }: Subject): Detected {
+  const { state, update, renewal, rollbackFailedAt } = record;
+  const reason = 'ROLLBACK_FAILED';
+  if (state !== 'CONFIRMED') {
+    if (state === 'SHUT_DOWN' || record.reason !== reason) return undefined;
+    const advice = `${adviceFor(reason)}. Then run "slipway provision NAME"`;
+    return { cause: 'could not roll back its configuration', details: record.message, reason, advice };
+  }
+  const attempt = [update, renewal].find((each) => each?.reason === reason);
+  // Releases before 0.4.0 recorded only the attempt.
+  const since =
+    rollbackFailedAt ?? (attempt && attempt.runId > (record.updatedBy ?? '') ? attempt.since : undefined);
+  if (since === undefined) return undefined;
+  return {
+    cause: 'could not roll back, and has activated nothing since',
+    details: attempt?.message,
+    reason,
+    since,
+  };
+}
+
+export function updateUnanswered({ record }: Subject): Detected {
+  const update = unansweredUpdate(record);
+  if (update === undefined) return undefined;
+  const cause = 'was sent an update, and has not been heard from since. It may have the old or the new files';
+  return { cause, reason: update.reason, since: update.since };
+}
+
+export function updateFailed({ record }: Subject): Detected {
+  const failure = lastFailedUpdate(record);
+  if (failure === undefined || isOpen(record.update) || unansweredUpdate(record) !== undefined)
+    return undefined;
+  // After a fix or a revert, no update may follow that would clear the failure.
+  if (record.assessment?.supersedes === failure.runId) return undefined;
+  if (!failure.force && record.profile && record.assessment?.condition === 'CURRENT') return undefined;
+  // An update without --force sends nothing after a revert, which would leave the workload down.
+  const needsForce = failure.force || failure.reason === 'ROLLBACK_FAILED';
+  return {
+    ...describeFailure(record, failure, 'an update'),
+    advice: needsForce ? retryWithForce : undefined,
+  };
+}
+
+const retryWithForce = 'Then run "slipway update NAME --force"';
+
+export function updateMissed({ record, site }: Subject): Detected {
+  const { identity, update } = record;
+  if (update?.state === 'PENDING' || update?.state === 'SENT') return undefined;
+  const absent = site.missedUpdates.get(identity);
+  const isUnreached = update?.state === 'FAILED' && update.reason === 'UNREACHABLE';
+  const reason = isUnreached ? update.reason : undefined;
+  const missed = [absent, record.missedUpdate].find((each) => each && isStillMissed(record, each));
+  if (missed === undefined) {
+    if (!isUnreached || !needsUpdate(record, update.force)) return undefined;
+    return {
+      ...describeFailure(record, update, 'an update'),
+      advice: update.force ? retryWithForce : undefined,
+    };
+  }
+  const cause = `was absent, and missed the update of rollout ${missed.rollout}`;
+  const until = missed === absent ? absent.catchUpUntil : undefined;
+  if (until === undefined)
+    return {
+      cause,
+      reason,
+      since: missed.at,
+      remedy: 'Check that the node is running',
+      advice: missed.force ? retryWithForce : undefined,
+    };
+  const advice = `Start the node, or restore its connection. If it checks in by ${formatTimestamp(until)}, it receives the update, unless its content has changed. If the machine is gone for good, run "slipway identity retire NAME"`;
+  return { cause, reason, since: missed.at, advice };
+}
+
+/** Returns false once the node has a later result, or no longer needs an update. */
+export function isStillMissed(record: NodeRecord, { rollout, at, force }: MissedUpdate): boolean {
+  const { update, confirmed } = record;
+  const runs = [lastDeliveredRun(record), lastFailedUpdate(record)?.runId];
+  if (update?.state === 'UNCHANGED') runs.push(update.runId);
+  // The IDs of runs and rollouts sort by time.
+  const hasLaterResult = runs.some((runId) => runId !== undefined && runId > rollout);
+  return !hasLaterResult && (confirmed?.at ?? 0) <= at && needsUpdate(record, force);
+}
+
+/** An assessment never calls the helper, so only a profile can show that a node needs none. */
+function needsUpdate({ profile, assessment }: NodeRecord, force: boolean): boolean {
+  return force || !profile || (assessment?.condition !== 'CURRENT' && assessment?.condition !== 'MODIFIED');
+}
+
+export function updateWaiting({ record, site }: Subject): Detected {
+  const { identity, update } = record;
+  if (update?.state === 'PENDING')
+    return { cause: 'has an update that is not sent yet', since: update.since };
+  const rollout = isOpen(update) ? undefined : site.queuedIn(identity);
+  if (rollout === undefined) return undefined;
+  return {
+    cause: `waits for its turn in rollout ${rollout}`,
+    advice: `Wait. "slipway rollout show ${rollout}" shows what the rollout waits for`,
+  };
+}
+
+export function updateUnconfirmed({ record: { update, renewal } }: Subject): Detected {
+  const sent = [update, renewal].find((each) => each?.state === 'SENT');
+  if (sent === undefined) return undefined;
+  const title = sent === update ? 'an update' : 'a renewal';
+  return {
+    cause: `was sent ${title} and has not confirmed it yet. It may have the old or the new files`,
+    since: sent.since,
+  };
+}
+
+/** The site cannot see whether a service runs, so a forced update or a provisioning counts as the operator's word. */
+export function serviceNotStopped({ record }: Subject): Detected {
+  const acknowledged = record.forcedBy ?? record.confirmed?.runId ?? '';
+  return currentInstallation(record)
+    ?.unstoppedServices?.filter(({ runId }) => runId >= acknowledged)
+    .map(({ name, message }) => ({
+      cause: `could not stop the dropped service ${name}, which may still be running`,
+      details: message,
+    }));
+}

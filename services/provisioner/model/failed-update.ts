@@ -1,0 +1,34 @@
+// Finds in a node's record the update that has failed, and whether the node ever answered it.
+
+import { isWithdrawn } from '../../../shared/model/withdrawn-update.js';
+import type { NodeRecord, RecordedUpdate } from './node-record.js';
+
+/** Returns the last failed update, unless a later one has succeeded. An attempt that never reached the node is ignored. */
+export function lastFailedUpdate({
+  update,
+  earlierFailure,
+  installation,
+}: NodeRecord): RecordedUpdate | undefined {
+  if (update?.state === 'CONFIRMED' || update?.state === 'UNCHANGED') return undefined;
+  const hasFailed =
+    update?.state === 'FAILED' && !isWithdrawn(update.reason) && update.reason !== 'UNREACHABLE';
+  const failure = hasFailed ? update : earlierFailure;
+  const wasConfirmedLate =
+    failure?.reason === 'CONFIRMATION_MISSED' && installation?.configurationId === failure.runId;
+  return wasConfirmedLate ? undefined : failure;
+}
+
+/** Returns the update whose confirmation is overdue, unless the node has checked in since. */
+export function unansweredUpdate(record: NodeRecord): RecordedUpdate | undefined {
+  const failure = lastFailedUpdate(record);
+  if (failure?.reason !== 'CONFIRMATION_MISSED') return undefined;
+  return (record.checkIn?.at ?? 0) < failure.since ? failure : undefined;
+}
+
+/** Returns true if the node was sent an update, and may have either the old or the new files. */
+export function hasUncertainFiles(record: NodeRecord): boolean {
+  return record.update?.state === 'SENT' || unansweredUpdate(record) !== undefined;
+}
+
+export const uncertainFilesMessage =
+  'the node has not answered an update, so it may have the old or the new files';

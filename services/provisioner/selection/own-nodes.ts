@@ -1,0 +1,107 @@
+// Lists and counts the nodes that this process owns. It has their records in memory, so no filter needs the store.
+
+import type { Clock } from '../../../shared/async/clock.js';
+import type { Identity } from '../../../shared/model/identity.js';
+import { matchesGlob, matchesNamePattern } from '../../../shared/model/name-pattern.js';
+import { columnName, type DataTable } from '../configuration/profiles/data-table.js';
+import type { ProfileSource } from '../configuration/profiles/profile-source.js';
+import type { Diagnose } from '../diagnosis/diagnose.js';
+import type { SiteWatch } from '../diagnosis/site-watch.js';
+import type { NodeRecords } from '../history/records/node-records.js';
+import type { RecordOrder, SortCursor } from '../model/node-order.js';
+import type { NodeRecord } from '../model/node-record.js';
+import type { NodeSelection } from '../model/node-selection.js';
+import { matcherOf } from '../store/local/record-filter.js';
+import { firstInOrder } from '../store/local/record-order.js';
+import { type Summary, summarise } from './summary.js';
+
+export interface Page {
+  readonly order: RecordOrder;
+  readonly after?: SortCursor | undefined;
+  readonly limit: number;
+}
+
+/** Members send each other queries and surveys as JSON, so property names are a wire format. */
+export interface Query {
+  readonly selection: NodeSelection;
+  /** Without it, the survey counts the nodes. */
+  readonly page?: Page | undefined;
+}
+
+export interface Survey {
+  /** The partitions that the survey covers. */
+  readonly partitions: readonly number[];
+  /** The revision of the profiles whose data file it used. */
+  readonly revision: string;
+  /** The selection's profiles that a node has, whether or not it matches the other filters. */
+  readonly usedProfiles: readonly string[];
+  readonly records: readonly NodeRecord[];
+  readonly summary?: Summary | undefined;
+}
+
+export interface OwnNodesOptions {
+  readonly records: Pick<NodeRecords, 'all' | 'partitions'>;
+  readonly site: Pick<SiteWatch, 'current'>;
+  readonly profiles?: Pick<ProfileSource, 'current' | 'awaitReload'> | undefined;
+  readonly clock: Clock;
+}
+
+/** Never rejects. */
+export async function surveyOwnNodes(options: OwnNodesOptions, { selection, page }: Query): Promise<Survey> {
+  const { records, site, profiles, clock } = options;
+  if (selection.data !== undefined) await profiles?.awaitReload();
+  const diagnose = await site.current();
+  const matches = selectorOf(selection, diagnose, profiles?.current.data);
+  const survey = {
+    partitions: records.partitions,
+    revision: profiles?.current.revision ?? '',
+    usedProfiles: (selection.profiles ?? []).filter((name) => hasProfile(records.all(), name)),
+  };
+  if (page !== undefined)
+    return { ...survey, records: firstInOrder(records.all(), page.order, page.after, page.limit, matches) };
+  return {
+    ...survey,
+    records: [],
+    summary: summarise([...records.all()].filter(matches), diagnose, clock.now()),
+  };
+}
+
+function hasProfile(records: Iterable<NodeRecord>, name: string): boolean {
+  for (const { profile } of records) if (profile === name) return true;
+  return false;
+}
+
+function selectorOf(
+  selection: NodeSelection,
+  diagnose: Diagnose,
+  table: DataTable | undefined,
+): (record: NodeRecord) => boolean {
+  const { profiles, findings, health, data, exclude = [] } = selection;
+  const matchesFilter = matcherOf(selection);
+  const matchesRow = rowMatcherOf(data ?? [], table);
+  return (record) => {
+    if (!matchesFilter(record) || !matchesRow(record.identity)) return false;
+    if (profiles?.includes(record.profile ?? '') === false) return false;
+    if (exclude.some((glob) => matchesGlob(glob, record.identity))) return false;
+    if (findings === undefined && health === undefined) return true;
+    const diagnosis = diagnose(record);
+    if (health?.includes(diagnosis.health) === false) return false;
+    return findings === undefined || diagnosis.findings.some(({ code }) => findings.includes(code));
+  };
+}
+
+/** A node without a row matches no condition. */
+function rowMatcherOf(
+  conditions: NonNullable<NodeSelection['data']>,
+  table: DataTable | undefined,
+): (identity: Identity) => boolean {
+  const indexed = conditions.map(({ column, pattern }) => ({
+    index: table?.columns.indexOf(columnName(column)) ?? -1,
+    pattern,
+  }));
+  return (identity) =>
+    indexed.every(({ index, pattern }) => {
+      const cells = index < 0 ? undefined : table?.rows.get(identity)?.cells;
+      return cells !== undefined && matchesNamePattern(pattern, cells[index] ?? '');
+    });
+}

@@ -1,0 +1,59 @@
+import { expect, it } from 'vitest';
+import { watchOf } from '../../../test/support/diagnosis.js';
+import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
+import { nodeRecord } from '../../../test/support/node-records.js';
+import { partitionCount } from '../model/partition.js';
+import { MemoryRecordStore } from '../store/local/memory-record-store.js';
+import type { Survey } from './own-nodes.js';
+import { NodeSelector, type PeerFailure } from './selector.js';
+
+const partitions = Array.from({ length: partitionCount }, (_, index) => index);
+const selection = { exclude: ['z'] };
+const peer: Survey = {
+  partitions: partitions.slice(1),
+  revision: '',
+  usedProfiles: [],
+  records: [nodeRecord('a')],
+};
+
+/** This member owns the node b, in one partition. Each survey gets the next answer, and then the last one again. */
+function memberWith(...answers: (Survey | PeerFailure)[]) {
+  const clock = new FakeClock();
+  const records = Object.assign(new MemoryRecordStore(), {
+    all: () => [nodeRecord('b')].values(),
+    partitions: [0],
+  });
+  const surveyPeers = async () => (answers.length > 1 ? answers.splice(0, 1) : answers);
+  const selector = new NodeSelector({ records, site: watchOf(clock), clock, surveyPeers });
+  const list = async () => {
+    const result = Promise.allSettled([selector.list(selection, '', 10)]);
+    await clock.advance(10_000);
+    return (await result)[0];
+  };
+  return { selector, list };
+}
+
+it("merges the members' nodes in order", async () => {
+  expect(await memberWith(peer).list()).toMatchObject({ value: [{ identity: 'a' }, { identity: 'b' }] });
+});
+
+it('waits for a handover of partitions', async () => {
+  const moving = { ...peer, partitions: partitions.slice(2), records: [] };
+  expect(await memberWith(moving, peer).list()).toMatchObject({ value: { length: 2 } });
+});
+
+it.each([
+  ['is too old', { message: 'member m runs an older release', isTooOld: true }, 'MEMBER_TOO_OLD'],
+  ['does not answer', { message: 'member m does not answer', isTooOld: false }, 'MEMBER_UNREACHABLE'],
+  ['claims the same partition', { ...peer, partitions }, 'MEMBER_UNREACHABLE'],
+])('refuses a filter if a member %s', async (_, answer, reason) => {
+  expect(await memberWith(answer).list()).toMatchObject({ reason: { reason } });
+});
+
+it('counts its own nodes without a filter, and names the member that is missing', async () => {
+  const { selector } = memberWith({ message: 'member m does not answer', isTooOld: false });
+  expect(await selector.summarise({})).toMatchObject({
+    cells: [{ count: 1 }],
+    unavailable: ['member m does not answer'],
+  });
+});

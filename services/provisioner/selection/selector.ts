@@ -1,0 +1,204 @@
+// Selects nodes for every list, count and plan: from the store if it can evaluate the filters, and otherwise from the
+// nodes' owners.
+
+import { sleep } from '../../../shared/async/clock.js';
+import { suggestion } from '../../../shared/config/nearest.js';
+import { clip, quote } from '../../../shared/text.js';
+import { columnName, columnProblem } from '../configuration/profiles/data-table.js';
+import type { NodeRecords } from '../history/records/node-records.js';
+import type { RecordOrder, SortCursor } from '../model/node-order.js';
+import type { NodeRecord } from '../model/node-record.js';
+import { type NodeSelection, ownerFiltersOf } from '../model/node-selection.js';
+import { partitionCount } from '../model/partition.js';
+import { firstInOrder } from '../store/local/record-order.js';
+import type { RecordCount } from '../store/node-record-store.js';
+import { type OwnNodesOptions, type Page, type Query, type Survey, surveyOwnNodes } from './own-nodes.js';
+import { mergeSummaries, type Summary } from './summary.js';
+
+/** Why another member gave no survey. */
+export interface PeerFailure {
+  readonly message: string;
+  readonly isTooOld: boolean;
+}
+
+/** Asks every other live member. Never rejects. */
+export type SurveyPeers = (query: Query, timeoutMs: number) => Promise<readonly (Survey | PeerFailure)[]>;
+
+export interface SelectorOptions extends OwnNodesOptions {
+  readonly records: OwnNodesOptions['records'] & Pick<NodeRecords, 'list' | 'listSorted' | 'count'>;
+  readonly surveyPeers?: SurveyPeers | undefined;
+}
+
+/** The selection is invalid, or its result would be wrong or incomplete. */
+export class SelectionError extends Error {
+  override readonly name = 'SelectionError';
+  readonly reason:
+    | 'UNKNOWN_PROFILE'
+    | 'UNKNOWN_COLUMN'
+    | 'MEMBER_TOO_OLD'
+    | 'PROFILES_DIFFER'
+    | 'MEMBER_UNREACHABLE';
+
+  constructor(reason: SelectionError['reason'], message: string) {
+    super(message);
+    this.reason = reason;
+  }
+}
+
+interface Surveys {
+  readonly surveys: readonly Survey[];
+  /** Empty if the surveys cover each node exactly once. */
+  readonly gaps: readonly PeerFailure[];
+}
+
+/** A summary can be incomplete, and must not hold up the status that reports a member's fault. */
+const peerTimeoutMs = { complete: 8_000, partial: 2_000 };
+/** Covers a handover of partitions, but not the expiry of a lost member's lease. */
+const retries = { withinMs: 3_000, intervalMs: 250 };
+const byIdentity: RecordOrder = { key: 'identity', descending: false };
+const movingNodes: PeerFailure = { message: 'some nodes have no owner at the moment', isTooOld: false };
+
+/** Methods reject with a SelectionError or the store's error. */
+export class NodeSelector {
+  readonly #options: SelectorOptions;
+
+  constructor(options: SelectorOptions) {
+    this.#options = options;
+  }
+
+  /** Returns up to `limit` nodes whose identity is greater than `after`, in ascending order. */
+  list(selection: NodeSelection, after: string, limit: number): Promise<NodeRecord[]> {
+    if (ownerFiltersOf(selection).length === 0) return this.#options.records.list(selection, after, limit);
+    const cursor = after === '' ? undefined : { value: after, identity: after };
+    return this.#listAtOwners(selection, { order: byIdentity, after: cursor, limit });
+  }
+
+  listSorted(
+    selection: NodeSelection,
+    order: RecordOrder,
+    after: SortCursor | undefined,
+    limit: number,
+  ): Promise<NodeRecord[]> {
+    if (ownerFiltersOf(selection).length === 0)
+      return this.#options.records.listSorted(selection, order, after, limit);
+    return this.#listAtOwners(selection, { order, after, limit });
+  }
+
+  /** Several counts can have the same state and reason. */
+  async count(selection: NodeSelection): Promise<readonly RecordCount[]> {
+    if (ownerFiltersOf(selection).length === 0) return await this.#options.records.count(selection);
+    return (await this.#surveyAll({ selection })).flatMap(({ summary }) => summary?.cells ?? []);
+  }
+
+  /** Counts the nodes whose owners answer, and explains which are missing. */
+  async summarise(selection: NodeSelection): Promise<Summary & { readonly unavailable: string[] }> {
+    const { surveys, gaps } =
+      ownerFiltersOf(selection).length === 0
+        ? await this.#survey({ selection }, peerTimeoutMs.partial)
+        : { surveys: await this.#surveyAll({ selection }), gaps: [] };
+    const summary = mergeSummaries(surveys.flatMap((survey) => survey.summary ?? []));
+    return { ...summary, unavailable: gaps.map(({ message }) => message) };
+  }
+
+  /** Answers another member's query. Never rejects. */
+  surveyOwnNodes(query: Query): Promise<Survey> {
+    return surveyOwnNodes(this.#options, query);
+  }
+
+  async #listAtOwners(selection: NodeSelection, page: Page): Promise<NodeRecord[]> {
+    const surveys = await this.#surveyAll({ selection, page });
+    return firstInOrder(
+      surveys.flatMap(({ records }) => records),
+      page.order,
+      page.after,
+      page.limit,
+    );
+  }
+
+  /** Returns surveys that cover each node exactly once. */
+  async #surveyAll({ selection: given, page }: Query): Promise<readonly Survey[]> {
+    const { clock } = this.#options;
+    const selection = await this.#resolve(given);
+    const endsAt = clock.monotonic() + retries.withinMs;
+    for (;;) {
+      const found = await this.#survey({ selection, page }, peerTimeoutMs.complete);
+      const error = whyUnreliable(found, selection);
+      if (error === undefined) {
+        this.#checkProfiles(selection, found.surveys);
+        return found.surveys;
+      }
+      if (error.reason === 'MEMBER_TOO_OLD' || clock.monotonic() >= endsAt) throw error;
+      await sleep(clock, retries.intervalMs);
+    }
+  }
+
+  async #survey(query: Query, timeoutMs: number): Promise<Surveys> {
+    const [own, peers = []] = await Promise.all([
+      this.surveyOwnNodes(query),
+      this.#options.surveyPeers?.(query, timeoutMs),
+    ]);
+    const surveys = [own, ...peers.filter((each) => 'partitions' in each)];
+    const partitions = surveys.flatMap((each) => each.partitions);
+    // A member without partitions is not needed.
+    if (partitions.length === partitionCount && new Set(partitions).size === partitionCount)
+      return { surveys, gaps: [] };
+    const failures = peers.filter((each) => 'isTooOld' in each);
+    return { surveys, gaps: failures.length > 0 ? failures : [movingNodes] };
+  }
+
+  /** Checks the data columns, and splits lists of profiles. A profile's own name can contain a comma. */
+  async #resolve(selection: NodeSelection): Promise<NodeSelection> {
+    const { profiles } = this.#options;
+    if (selection.data === undefined && selection.profiles === undefined) return selection;
+    // A command often follows an edit within a second.
+    await profiles?.awaitReload();
+    for (const { column } of selection.data ?? []) {
+      const problem = columnProblem(columnName(column), profiles?.current.data?.columns);
+      if (problem !== undefined)
+        throw new SelectionError(
+          'UNKNOWN_COLUMN',
+          `cannot filter by the column ${quote(column)}: ${problem}`,
+        );
+    }
+    const known = this.#profileNames();
+    const split = (name: string) =>
+      name === '' || known.includes(name) ? name : name.split(',').filter(Boolean);
+    return { ...selection, profiles: selection.profiles?.flatMap(split) };
+  }
+
+  /** A profile that was removed from the files is still known while a node has it. */
+  #checkProfiles({ profiles = [] }: NodeSelection, surveys: readonly Survey[]): void {
+    const names = this.#profileNames();
+    const known = new Set(['', ...names, ...surveys.flatMap(({ usedProfiles }) => usedProfiles)]);
+    const unknown = profiles.find((name) => !known.has(name));
+    if (unknown === undefined) return;
+    const listed =
+      names.length === 0 ? '; the site has no profiles' : `; the site has ${clip(names.join(', '), 300)}`;
+    throw new SelectionError(
+      'UNKNOWN_PROFILE',
+      `there is no profile ${quote(unknown)}${suggestion(unknown, names) || listed}`,
+    );
+  }
+
+  #profileNames(): string[] {
+    return this.#options.profiles?.current.profiles.map(({ settings }) => settings.name) ?? [];
+  }
+}
+
+function whyUnreliable({ surveys, gaps }: Surveys, selection: NodeSelection): SelectionError | undefined {
+  const subject = `cannot filter by ${ownerFiltersOf(selection).join(' and ')}`;
+  const gap = gaps.find(({ isTooOld }) => isTooOld) ?? gaps[0];
+  if (gap?.isTooOld) return new SelectionError('MEMBER_TOO_OLD', `${subject}: ${gap.message}`);
+  if (gap !== undefined)
+    return new SelectionError(
+      'MEMBER_UNREACHABLE',
+      `${subject}: ${gap.message}; run "slipway cluster" to check the members`,
+    );
+  if (selection.data === undefined || new Set(surveys.map(({ revision }) => revision)).size === 1)
+    return undefined;
+  const advice = 'give all members the same profiles, templates, data, secrets and digest key';
+  return new SelectionError(
+    'PROFILES_DIFFER',
+    `${subject}: the cluster's members have different profiles; ${advice}`,
+  );
+}

@@ -1,0 +1,148 @@
+// Defines the result of planning one node, and derives from it the node's assessment and its entry in a plan.
+
+import { isDeepStrictEqual } from 'node:util';
+import type { Identity, RunId } from '../../../../shared/model/identity.js';
+import { type LeftOutReason, whyLeftOut } from '../../../../shared/model/plan-selection.js';
+import type { Diagnose } from '../../diagnosis/diagnose.js';
+import { adviceFor, planAdvice, restoreAdvice } from '../../diagnosis/remediation.js';
+import { rules } from '../../diagnosis/rules.js';
+import type { Delivery } from '../../model/delivery.js';
+import { reportedFiles } from '../../model/delivery-match.js';
+import { lastFailedUpdate, uncertainFilesMessage } from '../../model/failed-update.js';
+import type { Finding } from '../../model/finding.js';
+import { type Fingerprint, isPlanned, parseFingerprint } from '../../model/fingerprint.js';
+import { runningClone } from '../../model/node-condition.js';
+import { type Assessment, installedRun, type NodeRecord } from '../../model/node-record.js';
+import {
+  type Authorities,
+  changedPaths,
+  hasOtherAuthority,
+  type PathChanges,
+} from '../../model/update-changes.js';
+import type { Effects } from './effects.js';
+import type { PredictedFailure } from './predict-failure.js';
+
+export type Verdict = Partial<PathChanges> & {
+  readonly result: PredictedFailure['result'] | 'UNCHANGED' | 'CHANGED' | 'UNKNOWN';
+  readonly reason?: string;
+  readonly message?: string;
+  readonly profile?: string | undefined;
+  readonly fingerprint?: Fingerprint;
+  readonly effects?: Effects;
+  readonly refusedPaths?: string[];
+  readonly previousProfile?: string | undefined;
+  /** As in an assessment. */
+  readonly supersedes?: RunId | undefined;
+};
+
+export type NodePlan = Verdict & {
+  readonly identity: Identity;
+  readonly modifiedPaths?: readonly string[];
+  readonly modifiedCount?: number;
+  readonly clone?: NodeRecord['conflict'];
+  /** Undefined if the node is selected. */
+  readonly leftOutReason: LeftOutReason | undefined;
+  readonly advice: string;
+  readonly findings: readonly Finding[];
+  readonly repeatsFailure: boolean;
+};
+
+const unknownMessages = {
+  NO_DELIVERY: "the provisioner has not stored the node's last configuration",
+  INPUT_TOO_LARGE: "the node's inventory was too large to store",
+  DIGEST_KEY_CHANGED: "the digests of the node's last configuration have another key",
+  HELPER_NOT_CALLED: 'the node matches no profile, and helper_dry_run is off',
+  INSPECTION_PENDING: "the node's facts or files have changed, and have not been fetched yet",
+  NODE_REVERTED: "the node has an earlier configuration than the helper's last delivery",
+  UPDATE_UNANSWERED: uncertainFilesMessage,
+  PLAN_TIMEOUT: "the node's evaluation did not finish before the call's deadline",
+} as const;
+
+export function unknown(reason: keyof typeof unknownMessages): Verdict {
+  return { result: 'UNKNOWN', reason, message: unknownMessages[reason] };
+}
+
+/**
+ * Returns the ID of the node's failed update if the verdict is for other content.
+ *
+ * @param digests those of the verdict's content, if there was a reply
+ */
+export function supersededUpdate(
+  record: NodeRecord,
+  stored: readonly Delivery[],
+  { result, profile, fingerprint }: Verdict,
+  digests: Delivery['digests'] | undefined,
+): RunId | undefined {
+  const failure = lastFailedUpdate(record);
+  // The other views cannot see that a helper was reverted, so only an update ends that finding.
+  if (failure === undefined || (result === 'UNCHANGED' && profile === undefined)) return undefined;
+  const sent = stored.find(({ runId }) => runId === failure.runId);
+  if (sent && digests) return isDeepStrictEqual(sent.digests, digests) ? undefined : failure.runId;
+  const planned = parseFingerprint(failure.fingerprint);
+  return planned && fingerprint && !isPlanned(planned, fingerprint) ? failure.runId : undefined;
+}
+
+/** Condenses a verdict for the node's record. */
+export function assessmentOf(record: NodeRecord, verdict: Verdict, authorities: Authorities): Assessment {
+  const { supersedes } = verdict;
+  return { ...conditionFor(record, verdict, authorities), ...(supersedes && { supersedes }) };
+}
+
+function conditionFor({ installation }: NodeRecord, verdict: Verdict, authorities: Authorities): Assessment {
+  const { result, reason, message = '' } = verdict;
+  switch (result) {
+    case 'UNCHANGED':
+      return { condition: installation?.modifiedCount ? 'MODIFIED' : 'CURRENT', message };
+    case 'CHANGED': {
+      const [first, ...others] = changedPaths(verdict);
+      const more = others.length > 0 ? ` and ${others.length} more` : '';
+      const hasOldCa = installation?.credentials.some((each) => hasOtherAuthority(each, authorities));
+      const cause = hasOldCa ? 'the CAs have changed; ' : '';
+      return { condition: 'OUTDATED', message: `${cause}an update would change ${first}${more}` };
+    }
+    case 'UNKNOWN':
+      return { condition: 'UNKNOWN', message, reason };
+    default:
+      if (reason === 'PROFILE_LOST') return { condition: 'UNKNOWN', isProfileLost: true, message, reason };
+      // Viewers can read records, but only operators may see a plan's messages.
+      return { condition: 'UNKNOWN', isBlocked: true, message: `an update would end with ${reason}`, reason };
+  }
+}
+
+export interface PlanContext {
+  readonly diagnose: Diagnose;
+  readonly authorities: Authorities;
+  readonly force: boolean | undefined;
+  readonly updatesEnabled: boolean;
+  /** Unix milliseconds. */
+  readonly now: number;
+}
+
+const failedUpdateCodes: readonly string[] = ['UPDATE_FAILED', 'UPDATE_UNANSWERED'];
+
+/** Returns a node's entry in a plan. */
+export function nodePlanOf(record: NodeRecord, verdict: Verdict, context: PlanContext): NodePlan {
+  const { modifiedPaths = [], modifiedCount = 0 } = reportedFiles(record, installedRun(record)) ?? {};
+  const clone = runningClone(record, context.now);
+  // The stored assessment can predate the edit that this plan shows.
+  const assessment = assessmentOf(record, verdict, context.authorities);
+  const findings = context
+    .diagnose({ ...record, assessment })
+    .findings.filter(({ code }) => !rules[code].isPlanResult);
+  const hasFailed = findings.some(({ code }) => failedUpdateCodes.includes(code));
+  return {
+    identity: record.identity,
+    ...verdict,
+    ...(modifiedCount > 0 && { modifiedPaths, modifiedCount }),
+    ...(clone && { clone }),
+    leftOutReason: whyLeftOut({ ...verdict, modifiedCount }, context),
+    advice: adviceOf(verdict, modifiedCount),
+    findings,
+    repeatsFailure: hasFailed && verdict.supersedes === undefined && verdict.result !== 'UNCHANGED',
+  };
+}
+
+function adviceOf({ result, reason = '' }: Verdict, modifiedCount: number): string {
+  if (result === 'UNCHANGED') return modifiedCount > 0 ? restoreAdvice : '';
+  return planAdvice.get(reason) ?? adviceFor(reason) ?? '';
+}

@@ -1,0 +1,70 @@
+// Finds the nodes that rollouts have yet to update, for their diagnosis.
+
+import type { RolloutState } from '../../diagnosis/site-watch.js';
+import type { AbsentUpdate } from '../../diagnosis/subject.js';
+import type { MissedUpdate } from '../../model/node-record.js';
+import type { RolloutSite } from './context.js';
+import { absentPositions, catchUpDeadline, type Rollout } from './rollout.js';
+
+type Site = Pick<RolloutSite, 'store' | 'storeId' | 'catchUpMs' | 'clock'>;
+type Positions = ReadonlyMap<string, number>;
+
+export class PendingUpdates {
+  readonly #site: Site;
+  #missed: { readonly key: string; readonly updates: RolloutState['missedUpdates'] } | undefined;
+  /** The selection of each running rollout. It never changes, so it is read once. */
+  #selections = new Map<string, Positions>();
+
+  constructor(site: Site) {
+    this.#site = site;
+  }
+
+  /** @throws the store's error */
+  async load(): Promise<RolloutState> {
+    const all = await this.#site.store.list();
+    const updates = all.filter(({ operation, state }) => operation === 'UPDATE' && state !== 'HIDDEN');
+    return {
+      missedUpdates: await this.#missedUpdates(updates.filter(({ absent }) => absent !== undefined)),
+      queuedIn: await this.#queues(updates.filter(({ state, stop }) => state === 'RUNNING' && !stop)),
+    };
+  }
+
+  async #missedUpdates(newestFirst: readonly Rollout[]): Promise<RolloutState['missedUpdates']> {
+    const deadlines = newestFirst.map((rollout) => catchUpDeadline(rollout, this.#site));
+    const key = JSON.stringify([newestFirst.map(({ id, absent }) => [id, absent]), deadlines]);
+    if (this.#missed?.key === key) return this.#missed.updates;
+    const updates = new Map<string, AbsentUpdate>();
+    for (const [index, rollout] of newestFirst.entries()) {
+      const missed = { ...missedUpdateOf(rollout), catchUpUntil: deadlines[index] };
+      for (const identity of await this.#site.store.identities(rollout.id, absentPositions(rollout)))
+        if (!updates.has(identity)) updates.set(identity, missed);
+    }
+    this.#missed = { key, updates };
+    return updates;
+  }
+
+  async #queues(running: readonly Rollout[]): Promise<RolloutState['queuedIn']> {
+    const selections = new Map<string, Positions>();
+    for (const rollout of running)
+      selections.set(rollout.id, this.#selections.get(rollout.id) ?? (await this.#positionsOf(rollout)));
+    this.#selections = selections;
+    const queues = running.map(({ id, next, returned }) => ({ id, next, returned: new Set(returned) }));
+    return (identity) =>
+      queues.find(({ id, next, returned }) => {
+        const position = selections.get(id)?.get(identity);
+        return position !== undefined && (position >= next || returned.has(position));
+      })?.id;
+  }
+
+  async #positionsOf({ id, nodes }: Rollout): Promise<Positions> {
+    const identities = await this.#site.store.identities(
+      id,
+      Array.from({ length: nodes }, (_, position) => position),
+    );
+    return new Map(identities.map((identity, position) => [identity, position]));
+  }
+}
+
+export function missedUpdateOf({ id, startedAt, force }: Rollout): MissedUpdate {
+  return { rollout: id, at: startedAt, force };
+}

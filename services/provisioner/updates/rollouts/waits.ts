@@ -1,0 +1,66 @@
+// Describes what a rollout waits for. It uses only the shared stores and the API, so every member gives the same answer.
+
+import { formatDuration } from '../../../../shared/config/durations.js';
+import { count } from '../../../../shared/text.js';
+import { isStillMissed } from '../../diagnosis/updates.js';
+import type { RolloutContext } from './context.js';
+import { operations } from './operations.js';
+import { missedUpdateOf } from './pending-updates.js';
+import {
+  absentPositions,
+  catchUpDeadline,
+  isActive,
+  type Rollout,
+  untouchedCount,
+  untouchedPositions,
+} from './rollout.js';
+import { widthOf } from './transitions.js';
+
+export type WaitSources = Pick<
+  RolloutContext,
+  'store' | 'records' | 'storeId' | 'catchUpMs' | 'clock' | 'fleet'
+>;
+
+const shownNames = 3;
+/** Bounds the records that are read for a rollout's absent nodes. */
+const maxChecked = 1_000;
+
+/**
+ * Returns text that continues "It waits for", or undefined if the rollout waits for nothing.
+ *
+ * @throws the store's error
+ */
+export async function describeWait(sources: WaitSources, rollout: Rollout): Promise<string | undefined> {
+  if (!isActive(rollout)) return await describeAbsent(sources, rollout);
+  const { id, operation, open, abandoned = [], waitMs } = rollout;
+  const names = async (positions: readonly number[], total: number) =>
+    listOf(await sources.store.identities(id, positions.slice(0, shownNames)), total);
+  const obstacle = operations[operation].needsRuns ? await sources.fleet.obstacle(operation) : undefined;
+  if (obstacle?.isBrief) return `the site: ${obstacle.message}`;
+  const untouched = untouchedCount(rollout);
+  const isBlocked = abandoned.length >= widthOf(rollout);
+  const changing = isBlocked ? [...open, ...abandoned] : open;
+  if (changing.length > 0)
+    return `${count(changing.length, 'node')} to finish: ${await names(changing, changing.length)}`;
+  if (untouched === 0) return undefined;
+  const next = await names(untouchedPositions(rollout, 0, shownNames), untouched);
+  return `${count(untouched, 'node')} to check in: ${next}. A node counts as absent after ${formatDuration(waitMs)}`;
+}
+
+async function describeAbsent(sources: WaitSources, rollout: Rollout): Promise<string | undefined> {
+  if (catchUpDeadline(rollout, sources) === undefined) return undefined;
+  const positions = absentPositions(rollout);
+  const checked = await sources.store.identities(rollout.id, positions.slice(0, maxChecked));
+  const missing = (await sources.records(checked))
+    .filter((record) => record.retiredAt === undefined && isStillMissed(record, missedUpdateOf(rollout)))
+    .map(({ identity }) => identity);
+  const total = missing.length + positions.length - checked.length;
+  return missing.length === 0
+    ? undefined
+    : `${count(total, 'absent node')} to return: ${listOf(missing, total)}`;
+}
+
+function listOf(names: readonly string[], total: number): string {
+  const shown = names.slice(0, shownNames);
+  return shown.join(', ') + (total > shown.length ? ` and ${total - shown.length} more` : '');
+}

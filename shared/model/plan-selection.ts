@@ -1,0 +1,26 @@
+// Decides which nodes a plan selects. The provisioner applies it; a client does so only for an older provisioner.
+
+export type LeftOutReason = 'UNCHANGED' | 'MODIFIED' | 'REFUSED' | 'PROFILE_LOST' | 'NOT_CHANGED';
+
+export interface PlannedResult {
+  /** The name of a PlanResult. */
+  readonly result: string;
+  readonly reason?: string | undefined;
+  readonly modifiedCount?: number | undefined;
+}
+
+/** Returns why applying the plan leaves the node out, or undefined if it is selected. */
+export function whyLeftOut(
+  { result, reason, modifiedCount = 0 }: PlannedResult,
+  {
+    force = false,
+    updatesEnabled,
+  }: { readonly force?: boolean | undefined; readonly updatesEnabled: boolean },
+): LeftOutReason | undefined {
+  // Unlike an update, a reprovisioning that fails leaves its node in provisioning mode.
+  if (!updatesEnabled) return result === 'CHANGED' ? undefined : 'NOT_CHANGED';
+  if (reason === 'PROFILE_LOST') return reason;
+  if (force) return undefined;
+  if (result === 'UNCHANGED') return modifiedCount > 0 ? 'MODIFIED' : result;
+  return result === 'REFUSED' ? result : undefined;
+}

@@ -1,0 +1,83 @@
+// Tests the filters that the owners of nodes evaluate, in a cluster of two members.
+
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { stringify } from 'yaml';
+import { untilBalanced } from '../support/e2e/cluster.js';
+import { operatorEnvironment } from '../support/e2e/fleet-command.js';
+import { slipway } from '../support/fakes/fake-terminal.js';
+import { sharedPostgres } from '../support/postgres/fixture.js';
+import { ClusterSite } from './support/site.js';
+
+const postgres = sharedPostgres();
+const numbers = [1, 2, 3, 4, 5, 6, 7, 8];
+const named = (...some: number[]) => some.map((number) => `node-0000${number}.test`);
+
+test('selects the nodes of all members by profile, data, finding and exclusion, or refuses', async () => {
+  const site = await ClusterSite.start(postgres());
+  const { directory, trust } = site.stack;
+  const writeProfiles = (content: string) => {
+    const files = [{ path: 'motd', content }];
+    const profiles = [
+      { name: 'web', match: { identity: 'node-0000[1-6].test' }, files },
+      { name: 'db', match: { identity: '*' }, files },
+    ];
+    writeFileSync(join(directory, 'profiles.yaml'), stringify({ data: 'nodes.csv', profiles }));
+  };
+  const rows = numbers.map((number) => `${named(number)},r${number % 2}`);
+  writeFileSync(join(directory, 'nodes.csv'), ['identity,Rack', ...rows].join('\n'));
+  writeProfiles('old');
+  const { member: a } = await site.addMember('a');
+  const { member: b } = await site.addMember('b');
+  await Promise.all([a.start(), b.start()]);
+  await untilBalanced([a, b]);
+  await site.addSwarm('node', numbers.length);
+  const env = { ...operatorEnvironment(site.stack), SLIPWAY_PROVISIONER: a.address };
+  const run = (line: string, more = {}) => slipway(line.split(' '), { env: { ...env, ...more } });
+  const listed = async (filters: string) =>
+    JSON.parse((await run(`fleet --json ${filters}`)).out).records.map(
+      ({ identity }: { identity: string }) => identity,
+    );
+  await expect.poll(() => listed('--health well')).toEqual(named(...numbers));
+
+  expect(await listed('--profile db')).toEqual(named(7, 8));
+  expect(await listed('--profile web,db --data rack=r1 --exclude *3.test')).toEqual(named(1, 5, 7));
+  expect(await listed('--profile web --sort identity --reverse --limit 2')).toEqual(named(6, 5));
+  expect(await listed('--profile (none)')).toEqual([]);
+  for (const [filter, message] of Object.entries({
+    '--profile wbe': 'did you mean web',
+    '--finding OUTDATE': 'did you mean OUTDATED',
+    '--data row=1': 'column "row"',
+  })) {
+    for (const command of ['fleet', 'plan', 'update --yes', 'restart --yes'])
+      expect(await run(`${command} ${filter}`)).toMatchObject({
+        code: 2,
+        err: expect.stringContaining(message),
+      });
+  }
+
+  const viewer = {
+    SLIPWAY_TLS_CERT: join(trust?.certificates ?? '', 'viewer.pem'),
+    SLIPWAY_TLS_KEY: join(trust?.certificates ?? '', 'viewer-key.pem'),
+  };
+  expect(await run('fleet --profile web', viewer)).toMatchObject({ code: 0 });
+  for (const filter of ['rack=r1', 'unknown=1'])
+    expect(await run(`fleet --data ${filter}`, viewer)).toMatchObject({ code: 5, out: '' });
+
+  writeProfiles('new');
+  await expect.poll(() => listed('--finding OUTDATED')).toEqual(named(...numbers));
+  expect((await run('plan --profile web --data rack=r1')).out).toContain(
+    'slipway update --profile web --data rack=r1',
+  );
+  expect(await run('update --profile web --data rack=r1 --yes')).toMatchObject({ code: 0 });
+  await expect.poll(() => listed('--health well')).toEqual(named(1, 3, 5));
+  expect((await run('status')).out).toMatch(/^nodes +8 nodes: 3 well, 5 outdated$/m);
+
+  await b.end('SIGKILL');
+  const during = await run('update --exclude *1.test --dry-run --json');
+  // The command either refuses, or has waited for the takeover and selects the nodes of both members.
+  if (during.code === 0) expect(JSON.parse(during.out).results).toHaveLength(5);
+  else expect(during).toMatchObject({ code: 4, err: expect.stringContaining('cannot filter by exclude') });
+  await expect.poll(() => listed('--finding OUTDATED')).toEqual(named(2, 4, 6, 7, 8));
+});

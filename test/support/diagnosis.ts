@@ -1,0 +1,42 @@
+// Connects the diagnosis and the selection of nodes to a record store, for tests without a provisioner.
+
+import type { RecordSources } from '../../services/provisioner/api/node-records.js';
+import { diagnose } from '../../services/provisioner/diagnosis/diagnose.js';
+import type { SiteWatch } from '../../services/provisioner/diagnosis/site-watch.js';
+import type { SiteState } from '../../services/provisioner/diagnosis/subject.js';
+import type { NodeRecord } from '../../services/provisioner/model/node-record.js';
+import { partitionCount } from '../../services/provisioner/model/partition.js';
+import { NodeSelector, type SelectorOptions } from '../../services/provisioner/selection/selector.js';
+import { type Clock, systemClock } from '../../shared/async/clock.js';
+
+/** A site without claims, rollouts or faults. */
+export const quietSite: SiteState = {
+  claims: new Map(),
+  applicants: new Map(),
+  missedUpdates: new Map(),
+  queuedIn: () => undefined,
+  areProfilesInvalid: false,
+  isPaused: false,
+};
+
+export function watchOf(clock: Clock, site = quietSite): Pick<SiteWatch, 'cached' | 'current'> {
+  const cached = () => (record: NodeRecord) => diagnose(record, site, clock.now());
+  return { cached, current: async () => cached() };
+}
+
+/** @param owned the records that the filters without a column in the store search */
+export function sourcesOf(
+  store: Pick<SelectorOptions['records'], 'list' | 'listSorted' | 'count'>,
+  owned: readonly NodeRecord[] = [],
+  clock: Clock = systemClock,
+): RecordSources {
+  const records: SelectorOptions['records'] = {
+    list: (...args) => store.list(...args),
+    listSorted: (...args) => store.listSorted(...args),
+    count: (filter) => store.count(filter),
+    all: () => owned.values(),
+    partitions: Array.from({ length: partitionCount }, (_, index) => index),
+  };
+  const site = watchOf(clock);
+  return { nodes: new NodeSelector({ records, site, clock }), site, clock };
+}

@@ -1,0 +1,379 @@
+// The table of situations that produce each finding, with the part of its advice that is not a command.
+
+import { randomBytes } from 'node:crypto';
+import { cpSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { expect } from 'vitest';
+import type { FindingCode } from '../../../../services/provisioner/diagnosis/rules.js';
+import { eventually } from '../node-keys/program.js';
+import { motd, type Scene, type SceneNode } from './scene.js';
+
+type Step = (node: SceneNode, scene: Scene) => unknown;
+
+export interface FindingCase {
+  readonly code: FindingCode;
+  /** Continues "ends". */
+  readonly ends: string;
+  /** True if the case moves the date or changes the whole site. */
+  readonly isExclusive?: true;
+  readonly cause: Step;
+  /** What the advice tells the operator to do by hand. */
+  readonly repair?: Step;
+  /** The words that start the commands which the operator then copies from the advice. */
+  readonly commands?: readonly string[];
+  /** The node's health afterwards, or GONE if it has no record. The default is WELL. */
+  readonly result?: 'INACTIVE' | 'GONE';
+}
+
+const minute = 60_000;
+const brokenTemplate = motd('{{ facts.missing }}');
+const shortLived = { certificate: { directory: 'tls', lifetime: '1h' } };
+
+async function outdate(node: SceneNode, settings = {}): Promise<void> {
+  await node.provision({}, settings);
+  await node.setProfile(motd('second'));
+}
+
+async function failUpdate(
+  node: SceneNode,
+  { site }: Scene,
+  ...hooks: ('activate' | 'rollback')[]
+): Promise<void> {
+  await outdate(node);
+  for (const hook of hooks) node.setFlag(`${hook}.broken`);
+  expect(await site.cli('update', node.identity)).toMatchObject({ code: 1 });
+}
+
+async function missUpdate(node: SceneNode, { site }: Scene): Promise<void> {
+  await outdate(node);
+  await node.machine.stop();
+  await site.cli('update', '--match', node.identity, '--yes', '--wait', '3s');
+}
+
+async function refuse(node: SceneNode): Promise<void> {
+  await node.provision();
+  await node.setProfile({ refuse: 'not ours' });
+}
+
+function switchOffFor(ms: number, profile = {}): Step {
+  return async (node, scene) => {
+    await node.provision(profile);
+    await node.machine.stop();
+    scene.advance(ms);
+  };
+}
+
+export const cases: readonly FindingCase[] = [
+  {
+    code: 'UPDATE_UNANSWERED',
+    ends: 'when the node returns',
+    cause: async (node, { site }) => {
+      await outdate(node, { ownProcess: true });
+      node.setFlag('hold');
+      await site.client.update(node.identity);
+      await eventually(
+        'a sent update',
+        async () => (await site.record(node.identity))?.update?.state === 'SENT',
+      );
+      await node.machine.stop();
+    },
+    repair: async (node) => {
+      node.setFlag('hold', false);
+      await node.start();
+    },
+  },
+  {
+    code: 'ROLLBACK_FAILED',
+    ends: 'with a forced update, also after a revert',
+    cause: (node, scene) => failUpdate(node, scene, 'activate', 'rollback'),
+    repair: async (node) => {
+      node.setFlag('activate.broken', false);
+      await node.setProfile();
+    },
+    commands: ['update'],
+  },
+  {
+    code: 'UPDATE_FAILED',
+    ends: 'with an update after the hook is fixed',
+    cause: (node, scene) => failUpdate(node, scene, 'activate'),
+    repair: (node) => node.setFlag('activate.broken', false),
+    commands: ['update'],
+  },
+  {
+    code: 'UPDATE_FAILED',
+    ends: 'with a revert',
+    cause: (node, scene) => failUpdate(node, scene, 'activate'),
+    repair: (node) => node.setProfile(),
+  },
+  {
+    code: 'RENEWAL_FAILED',
+    ends: 'by itself after the hook is fixed',
+    cause: async (node) => {
+      await node.provision();
+      node.setFlag('activate.broken');
+      rmSync(node.machine.path('node/tls/cert.pem'));
+    },
+    repair: (node) => node.setFlag('activate.broken', false),
+  },
+  {
+    code: 'PROVISIONING_FAILED',
+    ends: 'with a run after the template is fixed',
+    cause: async (node) => {
+      await node.setProfile(brokenTemplate);
+      await node.boot();
+    },
+    repair: (node) => node.setProfile(),
+    commands: ['provision'],
+  },
+  {
+    code: 'NODE_REFUSED',
+    ends: 'when the profile accepts the node',
+    cause: refuse,
+    repair: (node) => node.setProfile(),
+  },
+  {
+    code: 'NODE_REFUSED',
+    ends: 'with a retirement',
+    cause: refuse,
+    commands: ['identity retire'],
+    result: 'INACTIVE',
+  },
+  {
+    code: 'PROFILE_LOST',
+    ends: 'when the match is corrected',
+    cause: async (node) => {
+      await node.provision();
+      await node.setProfile({ match: { identity: 'mistyped' } });
+    },
+    repair: (node) => node.setProfile(),
+    commands: ['plan'],
+  },
+  {
+    code: 'UPDATE_BLOCKED',
+    ends: 'when the template is fixed',
+    cause: async (node) => {
+      await node.provision();
+      await node.setProfile(brokenTemplate);
+    },
+    repair: (node) => node.setProfile(),
+    commands: ['plan'],
+  },
+  {
+    code: 'SERVICE_NOT_STOPPED',
+    ends: 'with a forced update',
+    cause: async (node, { site }) => {
+      const directory = site.path(`${node.identity}-worker`);
+      mkdirSync(directory);
+      const services = { worker: { paths: [directory], activate: 'true', deactivate: 'exit 1' } };
+      await node.provision(
+        { services, files: [{ path: `${directory}/unit`, content: 'x' }] },
+        { managed: true },
+      );
+      await node.setProfile();
+      await site.run('update', node.identity);
+    },
+    commands: ['update'],
+  },
+  { code: 'UPDATE_MISSED', ends: 'when the node returns', cause: missUpdate, repair: (node) => node.start() },
+  {
+    code: 'UPDATE_MISSED',
+    ends: 'with a retirement',
+    cause: missUpdate,
+    commands: ['identity retire'],
+    result: 'INACTIVE',
+  },
+  {
+    code: 'ENROLMENT_PENDING',
+    ends: 'with an approval',
+    cause: async (node, { site }) => {
+      await node.setProfile();
+      await node.boot({ jwt_file: await site.token(node.identity, ['--require-approval']) });
+    },
+    commands: ['identity approve'],
+  },
+  {
+    code: 'PROVISIONING_DEFERRED',
+    ends: 'with a run after a profile is added',
+    cause: (node) => node.boot(),
+    repair: (node) => node.setProfile(),
+    commands: ['provision'],
+  },
+  {
+    code: 'PROVISIONING',
+    ends: 'by itself',
+    cause: async (node) => {
+      await node.setProfile();
+      await node.prepare();
+      node.setFlag('hold');
+      await node.start();
+    },
+    repair: (node) => node.setFlag('hold', false),
+  },
+  {
+    code: 'UPDATE_UNCONFIRMED',
+    ends: 'by itself',
+    cause: async (node, { site }) => {
+      await outdate(node);
+      node.setFlag('hold');
+      await site.client.update(node.identity);
+    },
+    repair: (node) => node.setFlag('hold', false),
+  },
+  {
+    code: 'UPDATE_WAITING',
+    ends: 'when the node checks in',
+    cause: async (node, { site }) => {
+      await outdate(node);
+      await node.machine.stop();
+      await site.client.update(node.identity);
+    },
+    repair: (node) => node.start(),
+  },
+  { code: 'OUTDATED', ends: 'with an update', cause: (node) => outdate(node), commands: ['plan', 'update'] },
+  {
+    code: 'FILES_MODIFIED',
+    ends: 'with a forced update',
+    cause: async (node) => {
+      await node.provision();
+      writeFileSync(node.machine.path('node/motd'), 'edited');
+    },
+    commands: ['update'],
+  },
+  {
+    code: 'PROVISIONING_REFUSED',
+    ends: 'with a run after the profile accepts the node',
+    cause: async (node) => {
+      await node.setProfile({ refuse: 'not ours' });
+      await node.boot();
+    },
+    repair: (node) => node.setProfile(),
+    commands: ['provision'],
+  },
+  {
+    code: 'SHUT_DOWN',
+    ends: 'when the agent starts again',
+    cause: async (node) => {
+      await node.setProfile({ shutdown: 'not needed' });
+      await node.boot({ ownProcess: true });
+      await node.machine.agent.exited;
+    },
+    repair: async (node) => {
+      await node.setProfile();
+      await node.start();
+    },
+  },
+  {
+    code: 'RETIRED',
+    ends: 'when the name is forgotten',
+    cause: async (node, { site }) => {
+      await node.provision();
+      await site.run('identity', 'retire', node.identity, '--yes');
+    },
+    repair: (node) => node.machine.stop(),
+    commands: ['identity forget'],
+    result: 'GONE',
+  },
+  {
+    code: 'CREDENTIALS_UNUSABLE',
+    ends: 'with a forced update after the pause',
+    isExclusive: true,
+    cause: async (node, { site }) => {
+      await node.provision();
+      await site.run('pause');
+      rmSync(node.machine.path('node/tls/cert.pem'));
+    },
+    commands: ['resume', 'update'],
+  },
+  {
+    code: 'CONDITION_UNKNOWN',
+    ends: 'with an update after the digest key was replaced',
+    isExclusive: true,
+    cause: async (node, { site }) => {
+      await node.provision();
+      writeFileSync(site.path('digest.key'), randomBytes(32).toString('hex'));
+      await site.restartProvisioner();
+    },
+    commands: ['update'],
+  },
+  {
+    code: 'BEING_CHECKED',
+    ends: 'when the node checks in',
+    isExclusive: true,
+    cause: async (node, { site, store }) => {
+      await node.provision();
+      await node.machine.stop();
+      await site.provisioner.end('SIGTERM');
+      await site.discovery.end('SIGTERM');
+      await store.dropInstallation(site, node.identity);
+      await site.startDiscovery();
+      await site.startProvisioner();
+    },
+    repair: (node) => node.start(),
+  },
+  {
+    code: 'NAME_CLAIMED',
+    ends: 'when the other machine has gone',
+    isExclusive: true,
+    cause: async (node) => {
+      await node.provision();
+      await node.boot();
+    },
+    repair: async (node, scene) => {
+      await Promise.all([node.newcomer.stop(), node.machine.stop()]);
+      scene.advance(4 * minute);
+      await node.start();
+    },
+  },
+  {
+    code: 'REPLACEMENT_PENDING',
+    ends: 'with an approval',
+    isExclusive: true,
+    cause: async (node, scene) => {
+      await switchOffFor(2 * minute)(node, scene);
+      await node.boot();
+    },
+    commands: ['identity approve'],
+  },
+  {
+    code: 'CLONE_RUNNING',
+    ends: 'after the copy is switched off',
+    isExclusive: true,
+    cause: async (node) => {
+      await node.provision();
+      const copy = await node.prepare();
+      for (const directory of ['node', 'state'])
+        cpSync(node.machine.path(directory), copy.path(directory), {
+          recursive: true,
+          filter: (path) => !/\.(sock|lock)$/.test(path),
+        });
+      await node.start(copy);
+    },
+    repair: async (node, scene) => {
+      await Promise.all([node.newcomer.stop(), node.machine.stop()]);
+      scene.advance(17 * minute);
+      await node.start();
+    },
+  },
+  {
+    code: 'CREDENTIALS_EXPIRING',
+    ends: 'with a forced update',
+    isExclusive: true,
+    cause: switchOffFor(52 * minute, shortLived),
+    repair: (node) => node.start(),
+    commands: ['update'],
+  },
+  {
+    code: 'CREDENTIALS_EXPIRED',
+    ends: 'with a forced update',
+    isExclusive: true,
+    cause: switchOffFor(61 * minute, shortLived),
+    repair: (node) => node.start(),
+    commands: ['update'],
+  },
+  {
+    code: 'NOT_CHECKING_IN',
+    ends: 'when the node returns',
+    isExclusive: true,
+    cause: switchOffFor(121 * minute),
+    repair: (node) => node.start(),
+  },
+];

@@ -1,0 +1,92 @@
+// Scenarios for what the views show around a node's findings.
+
+import { once } from 'node:events';
+import type { AddressInfo } from 'node:net';
+import { connect, createServer } from 'node:net';
+import { test } from 'vitest';
+import { motd, type Scene, SceneNode } from './scene.js';
+
+export function defineScenarios(currentScene: () => Scene): void {
+  test('a rollout names the node that it waits for, until the name is forgotten', async ({
+    expect,
+    onTestFinished,
+  }) => {
+    const { site } = currentScene();
+    const node = new SceneNode(currentScene(), 'absent.example.net');
+    onTestFinished(() => node.remove());
+    await node.provision();
+    await node.setProfile(motd('second'));
+    await node.machine.stop();
+    const { id } = JSON.parse(
+      (await site.cli('update', '--match', node.identity, '--yes', '--wait', '15s', '--detach', '--json'))
+        .out,
+    );
+    await expect
+      .poll(() => site.run('status'))
+      .toMatch(/It waits for 1 node to (check in|finish): absent.example.net/);
+    await expect
+      .poll(() => site.run('status'))
+      .toContain('It waits for 1 absent node to return: absent.example.net');
+    await site.run('identity', 'forget', node.identity);
+    expect(await site.run('status')).not.toContain(node.identity);
+    await expect
+      .poll(async () => (await site.cli('rollout', 'show', id, '--json')).out)
+      .toContain('NAME_GONE');
+  });
+
+  test("why suggests a node's full name, and shows its files and facts", async ({
+    expect,
+    onTestFinished,
+  }) => {
+    const { site } = currentScene();
+    const node = new SceneNode(currentScene(), 'short.example.net');
+    onTestFinished(() => node.remove());
+    await node.provision();
+    expect(await site.cli('why', 'short')).toMatchObject({
+      code: 3,
+      err: expect.stringContaining('did you mean short.example.net?'),
+    });
+    expect(await site.run('why', node.identity, '--files', '--facts')).toMatch(
+      /^short.example.net is well\. .*motd.*hostname/,
+    );
+  });
+
+  test('views and exports have the address of the latest check-in', async ({ expect, onTestFinished }) => {
+    const { site } = currentScene();
+    const node = new SceneNode(currentScene(), 'moving.example.net');
+    const relay = await startRelay(site.ports.nodes);
+    onTestFinished(() => node.remove().finally(relay.close));
+    await node.provision({}, { discovery: relay.address });
+    const exported = () =>
+      site.run('fleet', '--match', node.identity, '--format', 'ansible', '--target', 'address');
+    expect(await exported()).toContain('127.0.0.21');
+    relay.moveTo('127.0.0.22');
+    await expect.poll(exported).toContain('127.0.0.22');
+    expect(await site.run('why', node.identity)).toContain('Address: 127.0.0.22.');
+  });
+}
+
+/** Relays connections to a port from a loopback address that can change, as a node's does with DHCP. */
+async function startRelay(port: number) {
+  let localAddress = '127.0.0.21';
+  let open = new AbortController();
+  const server = createServer((client) => {
+    const upstream = connect({ host: '127.0.0.1', port, localAddress, signal: open.signal });
+    client.on('error', () => upstream.destroy());
+    upstream.on('error', () => client.destroy());
+    client.pipe(upstream).pipe(client);
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  return {
+    address: `127.0.0.1:${(server.address() as AddressInfo).port}`,
+    moveTo(address: string) {
+      open.abort();
+      open = new AbortController();
+      localAddress = address;
+    },
+    close() {
+      open.abort();
+      server.close();
+    },
+  };
+}

@@ -1,0 +1,140 @@
+// A site with the settings of `slipway init`, its dashboard, and real agents that each have their own profile.
+
+import { mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { parse, stringify } from 'yaml';
+import { startUiProcess, type UiProcess } from '../../../browser/ui-process.js';
+import { MovableClock } from '../../movable-clock.js';
+import { Machine } from '../node-keys/machine.js';
+import { eventually } from '../node-keys/program.js';
+import { KeySite, type Settings } from '../node-keys/site.js';
+
+export interface Store {
+  /** The provisioner's settings that select it. */
+  readonly settings: Settings;
+  /** Removes the installation from a node's record, as a crash can. The provisioner is not running. */
+  dropInstallation(site: KeySite, identity: string): Promise<void>;
+}
+
+export class Scene {
+  readonly site: KeySite;
+  readonly store: Store;
+  dashboard!: UiProcess;
+  /** How far the date of the services is ahead. */
+  aheadMs = 0;
+  readonly #clock: MovableClock;
+
+  private constructor(site: KeySite, store: Store) {
+    this.site = site;
+    this.store = store;
+    this.#clock = new MovableClock(site.directory);
+    site.processEnv = this.#clock.env;
+  }
+
+  static async start(store: Store): Promise<Scene> {
+    const site = await KeySite.prepare({ ...store.settings, helper: undefined, confirm_timeout: '40s' });
+    const scene = new Scene(site, store);
+    await site.startDiscovery();
+    await site.startProvisioner();
+    scene.dashboard = await startUiProcess(['ui', '--no-open'], { ...site.env, ...site.processEnv });
+    return scene;
+  }
+
+  /** Moves the date of the services, and of the agents that start later. */
+  advance(ms: number): void {
+    this.aheadMs += ms;
+    this.#clock.advance(ms);
+  }
+
+  async close(keep: boolean): Promise<void> {
+    await this.dashboard?.stop();
+    await this.site.close(keep);
+  }
+}
+
+/** The machine's hooks wait while it has the file `hold`, and fail while it has `HOOK.broken`. */
+export class SceneNode {
+  readonly identity: string;
+  readonly #scene: Scene;
+  readonly #machines: Machine[] = [];
+
+  constructor(scene: Scene, identity: string) {
+    this.#scene = scene;
+    this.identity = identity;
+  }
+
+  /** The machine that booted first. */
+  get machine(): Machine {
+    return this.#machines[0] as Machine;
+  }
+
+  /** The machine that booted last. */
+  get newcomer(): Machine {
+    return this.#machines.at(-1) as Machine;
+  }
+
+  /** Prepares another machine with the node's name and an empty disk. */
+  async prepare(settings: Settings = {}): Promise<Machine> {
+    const machine = await Machine.prepare(this.#scene.site, this.identity, settings);
+    mkdirSync(machine.path(), { recursive: true });
+    const hook = (name: string) =>
+      `while [ -e ${machine.path('hold')} ]; do sleep 0.1; done; test ! -e ${machine.path(`${name}.broken`)}`;
+    const hooks = { activate: hook('activate'), rollback: hook('rollback') };
+    this.#scene.site.configure(machine.disk, settings.managed ? {} : { hooks });
+    this.#machines.push(machine);
+    return machine;
+  }
+
+  async boot(settings: Settings = {}): Promise<void> {
+    await this.start(await this.prepare(settings));
+  }
+
+  async start(machine = this.machine): Promise<void> {
+    await machine.start({}, this.#scene.aheadMs);
+  }
+
+  /** Resolves when the node is well and current. */
+  async provision(profile: Settings = {}, settings: Settings = {}): Promise<void> {
+    await this.setProfile(profile);
+    await this.boot(settings);
+    await eventually(`a current ${this.identity}`, async () => {
+      const record = await this.#scene.site.record(this.identity);
+      return record?.health === 'WELL' && record.installation?.condition === 'CURRENT';
+    });
+  }
+
+  /** Replaces the node's profile, which by default has a certificate and a motd, and waits until it is loaded. */
+  async setProfile(changes: Settings = {}): Promise<void> {
+    const { identity } = this;
+    const { site } = this.#scene;
+    const file = site.path('profiles.yaml');
+    const others = parse(readFileSync(file, 'utf8')).profiles.filter(
+      ({ name }: Settings) => name !== identity,
+    );
+    const isDeclined = 'refuse' in changes || 'shutdown' in changes;
+    const content = isDeclined ? {} : { certificate: { directory: 'tls' }, ...motd('first') };
+    const own = { name: identity, match: { identity }, ...content, ...changes };
+    writeFileSync(`${file}.new`, stringify({ profiles: [...others, own] }));
+    renameSync(`${file}.new`, file);
+    // A plan waits for the reload.
+    await site.run('plan', '--match', identity);
+  }
+
+  /** Creates or removes one of the files that control the hooks. */
+  setFlag(name: 'hold' | 'activate.broken' | 'rollback.broken', isSet = true): void {
+    if (isSet) writeFileSync(this.machine.path(name), '');
+    else rmSync(this.machine.path(name), { force: true });
+  }
+
+  /** Switches the machines off, and removes the node from the site. */
+  async remove(): Promise<void> {
+    for (const machine of this.#machines) {
+      rmSync(machine.path('hold'), { force: true });
+      await machine.agent?.end();
+    }
+    await this.#scene.site.cli('identity', 'forget', this.identity);
+  }
+}
+
+export function motd(content: string): Settings {
+  return { files: [{ path: 'motd', content }] };
+}

@@ -1,0 +1,62 @@
+// Produces each finding on a real site, checks it in every view, follows its advice, and checks that it ends.
+
+import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import { findingCodes } from '../../../../services/provisioner/diagnosis/rules.js';
+import { cases, type FindingCase } from './cases.js';
+import { defineScenarios } from './scenarios.js';
+import { Scene, SceneNode, type Store } from './scene.js';
+import { expectInEveryView } from './views.js';
+
+const polling = { timeout: 120_000, interval: 500 };
+
+export function describeFindings(createStore: () => Promise<Store>): void {
+  let scene: Scene;
+  let hasFailed = false;
+
+  beforeAll(async () => {
+    scene = await Scene.start(await createStore());
+  });
+
+  afterAll(() => scene?.close(hasFailed));
+
+  const define = (each: FindingCase) =>
+    test(`${each.code} is in every view, and ends ${each.ends}`, async ({ onTestFailed, onTestFinished }) => {
+      const node = new SceneNode(scene, `n${cases.indexOf(each)}.example.net`);
+      onTestFailed(() => {
+        hasFailed = true;
+      });
+      onTestFinished(() => node.remove());
+      await check(scene, node, each);
+    });
+
+  test('the table has a case for every finding', () => {
+    expect(new Set(cases.map(({ code }) => code))).toEqual(new Set(findingCodes));
+  });
+
+  describe('of one node among others', { concurrent: true }, () => {
+    cases.filter(({ isExclusive }) => !isExclusive).forEach(define);
+    defineScenarios(() => scene);
+  });
+
+  describe('that need the whole site', () => {
+    cases.filter(({ isExclusive }) => isExclusive).forEach(define);
+  });
+}
+
+async function check(scene: Scene, node: SceneNode, each: FindingCase): Promise<void> {
+  const { code, cause, repair, commands = [], result = 'WELL' } = each;
+  await cause(node, scene);
+  const advice = await vi.waitFor(() => expectInEveryView(scene, node.identity, code), polling);
+  await repair?.(node, scene);
+  for (const start of commands) {
+    const command = new RegExp(`"slipway (${start}\\b[^"]*)"`).exec(advice)?.[1];
+    expect(command, `"slipway ${start}" in: ${advice}`).toBeDefined();
+    await scene.site.run(...String(command).split(' '));
+  }
+  await vi.waitFor(async () => {
+    const record = await scene.site.record(node.identity);
+    const codes = record?.findings.map((finding) => finding.code) ?? [];
+    expect(codes).not.toContain(code);
+    expect(record?.health ?? 'GONE', codes.join()).toBe(result);
+  }, polling);
+}
