@@ -1,41 +1,56 @@
-// Helps with mistyped names: suggests the full name for a short one, and warns of an exclusion that has no effect.
+// Suggests the full name for a short one, and detects filters that select other nodes than the operator means.
 
-import { FleetServiceService as fleet, NodeFilter } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
+import { NodeFilter, type NodeRecord } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { printable } from '../../shared/telemetry/printable.js';
-import { CommandError } from '../command-error.js';
-import type { Terminal } from '../terminal.js';
-import type { Connection } from './connect.js';
+import { CommandError, UsageError } from '../command-error.js';
 import { extra } from './extra.js';
+import type { PlanApi } from './plan.js';
 
-type Caller = Pick<Connection<unknown>, 'call'>;
+type Lister = Pick<PlanApi, 'listNodeRecords'>;
 
 const maxSuggestions = 3;
 
 /** Returns the message suffix `; did you mean x?`, or an empty string if no other name starts with this one. */
-export async function suggestName(caller: Caller, identity: string): Promise<string> {
+export async function suggestName(api: Lister, identity: string): Promise<string> {
   const name = identity.toLowerCase();
-  for (const glob of [`${name}.*`, `${name}?*`]) {
-    const names = (await namesMatching(caller, glob)) ?? [];
-    if (names.length > 0) return `; did you mean ${printable(names.join(' or '))}?`;
-  }
-  return '';
+  return (await suggestMatching(api, `${name}.*`)) || (await suggestMatching(api, `${name}?*`));
 }
 
-/** An exclusion with a short name would leave its node selected. */
-export async function warnOfUnusedExclusions(
-  caller: Caller,
-  globs: readonly string[],
-  terminal: Terminal,
-): Promise<void> {
-  for (const glob of globs) {
-    if ((await namesMatching(caller, glob))?.length !== 0) continue;
-    terminal.err(`warning: --exclude ${printable(glob)} matches no node${await suggestName(caller, glob)}\n`);
+/**
+ * Returns warnings about the filter's effect.
+ *
+ * @throws UsageError if it excludes a name that no node has, because the intended node would stay selected
+ */
+export async function checkFilter(api: Lister, filter: NodeFilter): Promise<string[]> {
+  const warnings: string[] = [];
+  for (const glob of filter.exclude) {
+    if ((await firstRecords(api, { match: glob }))?.length !== 0) continue;
+    const problem = `the exclusion ${printable(glob)} matches no node`;
+    if (!/[*?]/.test(glob)) throw new UsageError(problem + (await suggestName(api, glob)));
+    warnings.push(problem);
   }
+  return warnings.concat(await unknownProfileWarnings(api, filter));
 }
 
-/** Returns the first names, or undefined if the call fails. */
-async function namesMatching({ call }: Caller, match: string): Promise<string[] | undefined> {
-  const request = { filter: NodeFilter.create({ match }), pageSize: maxSuggestions, pageToken: '' };
-  const page = await extra(call(fleet.listNodeRecords, request));
-  return page instanceof CommandError ? undefined : page?.records.map(({ identity }) => identity);
+/** After a restore, the site does not know which profile configured a node that was updated after the backup. */
+async function unknownProfileWarnings(api: Lister, filter: NodeFilter): Promise<string[]> {
+  if (filter.profiles.length === 0 || filter.profiles.includes('')) return [];
+  const records = await firstRecords(api, { ...filter, profiles: [''], findings: ['CONDITION_UNKNOWN'] });
+  const node = records?.find(({ findings }) => findings.some(({ reason }) => reason === 'NO_DELIVERY'));
+  if (node === undefined) return [];
+  return [
+    `the filter by profile leaves out nodes whose configuration is not stored, such as ${printable(node.identity)}; "slipway plan --finding CONDITION_UNKNOWN" lists them`,
+  ];
+}
+
+async function suggestMatching(api: Lister, match: string): Promise<string> {
+  const names = (await firstRecords(api, { match }))?.map(({ identity }) => identity) ?? [];
+  return names.length === 0 ? '' : `; did you mean ${printable(names.join(' or '))}?`;
+}
+
+/** Returns undefined if the call fails. */
+async function firstRecords(api: Lister, filter: Partial<NodeFilter>): Promise<NodeRecord[] | undefined> {
+  const request = { filter: NodeFilter.create(filter), pageSize: maxSuggestions, pageToken: '' };
+  const page = await extra(api.listNodeRecords(request));
+  return page instanceof CommandError ? undefined : page?.records;
 }

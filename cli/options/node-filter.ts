@@ -150,7 +150,9 @@ export function parseFilters(argumentsOf: (flag: string) => readonly string[]): 
         options[name] = parse(text, options[name]);
       } catch (error) {
         if (!(error instanceof InvalidArgumentError)) throw error;
-        throw new InvalidArgumentError(`${flag} ${JSON.stringify(text)}: ${error.message}`);
+        const quoted = JSON.stringify(text);
+        const subject = error.message.startsWith(quoted) ? flag : `${flag} ${quoted}:`;
+        throw new InvalidArgumentError(`${subject} ${error.message}`);
       }
     }
   }
@@ -174,7 +176,7 @@ export function filterOf(options: FilterOptions, identities: readonly string[] =
     identities: [...identities],
     match: options.match ?? '',
     exclude: [...(options.exclude ?? [])],
-    profiles: (options.profile ?? []).map((name) => (name === noProfile ? '' : name)),
+    profiles: (options.profile ?? []).flatMap(wireProfiles),
     data: [...(options.data ?? [])],
     labels: options.label ?? {},
     health: [...(options.health ?? [])],
@@ -183,6 +185,13 @@ export function filterOf(options: FilterOptions, identities: readonly string[] =
     reasons: [...(options.reason ?? [])],
     expiresBy: expiresWithin === undefined ? undefined : new Date(Date.now() + expiresWithin),
   };
+}
+
+/** Replaces {@link noProfile}, also inside a list, with the empty name. */
+function wireProfiles(text: string): string[] {
+  const names = text.split(',');
+  if (!names.includes(noProfile)) return [text];
+  return names.map((name) => (name === noProfile ? '' : name));
 }
 
 function codesIn(text: string): string[] {

@@ -17,9 +17,10 @@ import { count } from '../../shared/text.js';
 import { CommandError, exitCodes, UsageError } from '../command-error.js';
 import { confirm } from '../confirm.js';
 import type { Connection } from '../connection/connect.js';
-import { suggestName, warnOfUnusedExclusions } from '../connection/names.js';
+import { checkFilter, suggestName } from '../connection/names.js';
 import { warnAboutObstacle } from '../connection/obstacle.js';
 import type { ConnectionOptions } from '../connection/options.js';
+import { planApiOf } from '../connection/plan.js';
 import { allRecords } from '../connection/records.js';
 import {
   addFilterOptions,
@@ -135,6 +136,8 @@ async function selectAndRoll(
   const { client, call } = provisioner;
   const filter = filterOf(flags, identity === undefined ? [] : [identity]);
   const found = await allRecords({ ...provisioner, client: FleetServiceService }, filter);
+  for (const warning of await checkFilter(planApiOf(provisioner), filter))
+    terminal.err(`warning: ${warning}\n`);
   const inRange = found.filter((record) => record.identity >= from);
   const matching = inRange.filter((record) => record.reason !== 'NODE_RETIRED');
   const retired = inRange.length - matching.length;
@@ -143,10 +146,10 @@ async function selectAndRoll(
     const advice =
       identity === undefined
         ? ''
-        : (await suggestName(provisioner, identity)) || '; an ID is the full name that "slipway fleet" shows';
+        : (await suggestName(planApiOf(provisioner), identity)) ||
+          '; an ID is the full name that "slipway fleet" shows';
     throw new CommandError(`no nodes match${advice}`, { exitCode: exitCodes.notFound });
   }
-  await warnOfUnusedExclusions(provisioner, filter.exclude, terminal);
   const isOneUpdate = name === 'update' && identity !== undefined && !hasFilter(flags);
   const { selected, revision, fingerprints, ...extra } =
     name === 'update'

@@ -199,7 +199,7 @@ export interface Page<Row> {
 export interface NodePage extends Page<NodeRow> {
   /** The number of matching nodes on all pages. */
   readonly total: number;
-  /** Says why the list is unsorted. Empty if it is not. */
+  /** Warns that the list is unsorted, or that a filter has an unexpected effect. May be empty. */
   readonly note: string;
 }
 

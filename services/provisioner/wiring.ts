@@ -98,6 +98,7 @@ export function createProvisioner(
     records,
     site,
     profiles: base.profiles,
+    awaitAssessments: (): Promise<void> => assessor.settle(),
     surveyPeers: base.surveyPeers,
     clock,
   });
@@ -145,7 +146,16 @@ export function createProvisioner(
   const parts = { fleet, intake, updater, pause, restore };
   const work: FleetWork | undefined = createWork(base, network, runs, parts);
   // The records come first, because the other sinks and the publisher read them.
-  for (const sink of [records, logLines(log), meters, nodeMetrics, eventLog, overview, network.idleStreams])
+  for (const sink of [
+    records,
+    logLines(log),
+    meters,
+    nodeMetrics,
+    eventLog,
+    overview,
+    network.idleStreams,
+    assessor,
+  ])
     events.add(sink);
 
   return {

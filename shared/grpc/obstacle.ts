@@ -29,3 +29,6 @@ export function obstacleOf(status: GetStatusResponse, forUpdates = false): Obsta
   if (unusable === undefined || owners?.every(({ name }) => name !== cluster?.answeredBy)) return undefined;
   return { message: `${unusable.name} is unusable: ${unusable.message}`, isBrief: true };
 }
+
+/** Precedes advice whose command a pause would refuse. */
+export const pausedAdvice = 'The site is paused, so this must wait for "slipway resume"';

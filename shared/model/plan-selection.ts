@@ -21,6 +21,8 @@ export function whyLeftOut(
   if (!updatesEnabled) return result === 'CHANGED' ? undefined : 'NOT_CHANGED';
   if (reason === 'PROFILE_LOST') return reason;
   if (force) return undefined;
+  // Its stored configuration is unchanged, and it needs an approval instead of an update.
+  if (reason === 'REPLACEMENT_PENDING') return 'UNCHANGED';
   if (result === 'UNCHANGED') return modifiedCount > 0 ? 'MODIFIED' : result;
   return result === 'REFUSED' ? result : undefined;
 }

@@ -29,7 +29,7 @@ const adviceByReason = new Map(
       "Check the node's clock, that its token or ca file has this site's CA, and that it supports TLS 1.3. The agent's log has the exact cause",
     IDENTITY_NOT_ALLOWED:
       "Correct the node's identity, or give it a token whose --identity patterns match it",
-    KEY_MISMATCH: `The name is bound to another machine. Approve the refused one only if it is the replacement. ${approve}`,
+    KEY_MISMATCH: `Approve the machine that claims the name only if it replaces the node. ${approve}`,
     KEY_REQUIRED: "Upgrade the node's agent, or set node_keys to optional",
     KEY_UNKNOWN: `If discovery has just restarted, wait a minute. Otherwise the name was forgotten, or the store was lost. An ephemeral node enrols again only with a valid token. ${approve}`,
     NAME_CONTESTED: `Several machines claim this name. ${approve}`,

@@ -116,6 +116,19 @@ test.skipIf(!nginx)('works behind a proxy that removes the prefix and sends $hos
   expect(page.url()).toBe(`${url}/#/nodes`);
 });
 
+test("refuses the filter by data if it is read-only, even with an operator's certificate", async () => {
+  const { stack } = await startSite();
+  const { url } = await startUi(stack, 'operator', ['--token-file', writeToken()]);
+  const page = await openPage(browser, `${url}#/nodes?data=rack%3Dr1`);
+  await signIn(page, token);
+  await expectText(page.getByRole('main')).toContain('only operators can filter by data');
+  const exported = await page.evaluate(`fetch('api/export', {
+    method: 'POST',
+    headers: { 'content-type': 'application/json', 'slipway-action-key': localStorage.getItem('slipway-action-key /') },
+    body: '{"query": "data=rack%3Dr1"}' }).then((response) => response.text())`);
+  expect(exported).toContain('only operators can filter by data');
+});
+
 test('acts on loopback, and names the right URL to a user who opens another', async () => {
   const { stack } = await startSite();
   const { url } = await startUi(stack, 'operator', ['--token-file', writeToken(), '--allow-actions']);

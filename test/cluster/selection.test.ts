@@ -44,7 +44,7 @@ test('selects the nodes of all members by profile, data, finding and exclusion, 
   expect(await listed('--profile db')).toEqual(named(7, 8));
   expect(await listed('--profile web,db --data rack=r1 --exclude *3.test')).toEqual(named(1, 5, 7));
   expect(await listed('--profile web --sort identity --reverse --limit 2')).toEqual(named(6, 5));
-  expect(await listed('--profile (none)')).toEqual([]);
+  expect(await listed('--profile db,(none)')).toEqual(named(7, 8));
   for (const [filter, message] of Object.entries({
     '--profile wbe': 'did you mean web',
     '--finding OUTDATE': 'did you mean OUTDATED',

@@ -28,6 +28,8 @@ const expectedMetrics = {
     'slipway_provisioner_hosts{state}': 'gauge',
     'slipway_provisioner_nodes{state}': 'gauge',
     slipway_provisioner_nodes_expiring: 'gauge',
+    'slipway_provisioner_nodes_by_health{health}': 'gauge',
+    'slipway_provisioner_nodes_with_finding{code}': 'gauge',
     'slipway_provisioner_nodes_by_condition{condition}': 'gauge',
     'slipway_provisioner_nodes_not_current{reason}': 'gauge',
     'slipway_provisioner_problems{kind,severity}': 'gauge',

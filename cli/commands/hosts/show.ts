@@ -14,6 +14,7 @@ import { CommandError, exitCodes } from '../../command-error.js';
 import { type Connection, withProvisioner } from '../../connection/connect.js';
 import { suggestName } from '../../connection/names.js';
 import { addConnectionOptions, type ConnectionOptions } from '../../connection/options.js';
+import { planApiOf } from '../../connection/plan.js';
 import { deliveryLines } from '../../presentation/hosts/delivery.js';
 import { hostDetails } from '../../presentation/hosts/details.js';
 import { whyLines } from '../../presentation/hosts/why.js';
@@ -68,7 +69,7 @@ async function getHost(
     return await provisioner.call(provisioner.client.getHost, { identity });
   } catch (error) {
     if (!(error instanceof CommandError) || error.exitCode !== exitCodes.notFound) throw error;
-    const suggestion = await suggestName(provisioner, identity);
+    const suggestion = await suggestName(planApiOf(provisioner), identity);
     if (suggestion === '') throw error;
     const message = `no node is named ${printable(identity)}${suggestion}\n${error.message}`;
     throw new CommandError(message, { exitCode: error.exitCode, cause: error });

@@ -2,10 +2,12 @@
 
 import type { Command } from 'commander';
 import { PlanNodesResponse } from '../../../shared/gen/slipway/provisioner/v1/plan.js';
+import { ProvisionerServiceService } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { CommandError, exitCodes } from '../../command-error.js';
 import { withFleet } from '../../connection/connect.js';
-import { suggestName, warnOfUnusedExclusions } from '../../connection/names.js';
+import { extra, extraTimeoutMs } from '../../connection/extra.js';
+import { checkFilter, suggestName } from '../../connection/names.js';
 import { addConnectionOptions, type ConnectionOptions } from '../../connection/options.js';
 import { failedElsewhere, fetchPlan, type Plan, planApiOf } from '../../connection/plan.js';
 import {
@@ -17,6 +19,7 @@ import {
 } from '../../options/node-filter.js';
 import { printJson } from '../../presentation/json/print.js';
 import { planLines } from '../../presentation/plan/lines.js';
+import { listed } from '../../presentation/status/extras.js';
 import { viewOf } from '../../presentation/text/view.js';
 import type { Terminal } from '../../terminal.js';
 
@@ -40,14 +43,14 @@ async function showPlan(identity: string | undefined, options: Options, terminal
   await withFleet(options, terminal, async (connection) => {
     const api = planApiOf(connection);
     const filter = filterOf(options, identity === undefined ? [] : [identity]);
+    for (const warning of await checkFilter(api, filter)) terminal.err(`warning: ${warning}\n`);
     const plan = await fetchPlan(api, filter, { allowRemoval: options.allowRemoval });
     if (identity !== undefined && plan.nodes.length === 0) {
-      const hint = (await suggestName(connection, identity)) || `; "slipway why" shows a node's state`;
+      const hint = (await suggestName(api, identity)) || `; "slipway why" shows a node's state`;
       throw new CommandError(`no confirmed node matches ${identity}${hint}`, {
         exitCode: exitCodes.notFound,
       });
     }
-    await warnOfUnusedExclusions(connection, filter.exclude, terminal);
     if (plan.revisionChanged)
       terminal.err('warning: the profiles changed during the plan, so it mixes revisions; run it again\n');
     if (options.json) return await printDocument(plan, terminal);
@@ -57,6 +60,8 @@ async function showPlan(identity: string | undefined, options: Options, terminal
       full: options.full === true,
       selection: selectionOf(identity, options).concat(flags),
       failedElsewhere: isPartial ? await failedElsewhere(api, plan) : [],
+      isPaused: listed(await extra(connection.call(ProvisionerServiceService.getStatus, {}, extraTimeoutMs)))
+        ?.pause?.paused,
     };
     terminal.out(`${planLines(plan, layout, viewOf(terminal)).join('\n')}\n`);
   });

@@ -5,6 +5,7 @@ import {
   FleetServiceService,
   GetFleetHealthResponse,
 } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
+import { IdentityServiceService } from '../../../shared/gen/slipway/provisioner/v1/identity.js';
 import {
   InspectionServiceService,
   ListNodeProblemsResponse,
@@ -61,13 +62,14 @@ export function defineStatus(command: Command, terminal: Terminal): void {
 
 async function extrasOf({ call }: Provisioner, { verbose }: Pick<Options, 'verbose'>): Promise<StatusExtras> {
   const everyNode = { filter: undefined };
-  const [webhooks, health, rollouts, totals] = await Promise.all([
+  const [webhooks, health, pending, rollouts, totals] = await Promise.all([
     extra(call(WebhookServiceService.listWebhooks, {}, extraTimeoutMs)),
     extra(call(FleetServiceService.getFleetHealth, everyNode)),
+    extra(call(IdentityServiceService.listPendingMachines, {}, extraTimeoutMs)),
     extra(call(RolloutServiceService.listRollouts, {}, extraTimeoutMs)),
     verbose ? extra(call(FleetServiceService.getFleetTotals, everyNode, extraTimeoutMs)) : undefined,
   ]);
-  return { webhooks, health, rollouts, totals };
+  return { webhooks, health, pending, rollouts, totals };
 }
 
 async function printDocument(

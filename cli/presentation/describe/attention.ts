@@ -1,5 +1,6 @@
 // Describes the nodes and rollouts that need an operator, for the commands and the dashboard.
 
+import type { ListPendingMachinesResponse } from '../../../shared/gen/slipway/provisioner/v1/identity.js';
 import { type Rollout, RolloutState } from '../../../shared/gen/slipway/provisioner/v1/rollouts.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 
@@ -20,4 +21,11 @@ export function examples(names: readonly string[], total: number): string {
   const shown = names.slice(0, shownNames);
   const more = total > shown.length ? ` and ${(total - shown.length).toLocaleString('en')} more` : '';
   return printable(shown.join(', ')) + more;
+}
+
+/** Returns the machines that wait for approval. A claim on a bound name is a finding of that node instead. */
+export function waitingMachines(response: ListPendingMachinesResponse | undefined): string[] {
+  return (response?.machines ?? [])
+    .filter(({ boundKey }) => !boundKey)
+    .map(({ refusal }) => refusal?.identity ?? '');
 }

@@ -171,7 +171,8 @@ function findingsCell(record: NodeRecord, view: View): string {
 function messageCell(record: NodeRecord, view: View): string {
   const { unexpectedReturnAt: returnedAt, message, findings } = record;
   const returned = returnedAt ? `returned unrequested ${formatDistance(returnedAt, view)} ago` : '';
-  const details = shortMessage({ message: message || (findings[0]?.details ?? '') });
+  const problem = findings.find(({ severity }) => severity !== 'INFO');
+  const details = shortMessage({ message: message || problem?.details || (problem?.cause ?? '') });
   return [returned, describeFaults(record), details].filter(Boolean).join('; ');
 }
 

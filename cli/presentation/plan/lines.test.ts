@@ -20,7 +20,12 @@ function render(nodes: Partial<NodePlan>[], { full = false, updatesEnabled = tru
 
 function viewOf(nodes: Partial<NodePlan>[], profilesProblem = '') {
   const plan = PlanNodesResponse.create({ nodes, profilesProblem });
-  return planView('', { ...plan, revisionChanged: false, failedElsewhere: [] }, new Date(), plainView);
+  return planView(
+    '',
+    { ...plan, revisionChanged: false, failedElsewhere: [], filterWarnings: [] },
+    new Date(),
+    plainView,
+  );
 }
 
 test('groups nodes by their changes and messages, and ends with the command', () => {
@@ -86,8 +91,9 @@ test('lists local edits and clones, also in the dashboard, and counts modified n
   const clone = Finding.create({ code: 'CLONE_RUNNING', severity: 'WARNING', cause: 'has a clone' });
   const nodes = [edited, { result: UNCHANGED, findings: [clone] }];
   expect(render(nodes)).toMatch(
-    /^1 node modified locally:\n {2}edited +\/a\\u\{a\}\n.*2 more files.*update n0 --force".\n +n0\n.*CLONE_RUNNING.*n1 has a clone.*1 modified locally, 1 unchanged.\nNothing would change without --force/s,
+    /^1 node modified locally:\n {2}edited +\/a\\u\{a\}\n.*2 more files.*update n0 --force".\n +n0\n.*CLONE_RUNNING.*n1 has a clone.*1 modified locally, 1 unchanged.\nNo node would change, but those listed above need attention/s,
   );
+  expect(render([edited])).toContain('Nothing would change without --force');
   expect(render([{ ...edited, result: CHANGED }])).toContain('overwrites these local edits');
   expect(viewOf(nodes)).toMatchObject({
     selected: 0,
@@ -190,6 +196,15 @@ test.each([
   expect(render(nodes)).toContain(warning);
   expect(render(nodes)).not.toContain('run: slipway update');
   expect(viewOf(nodes)).toMatchObject({ warning: expect.stringContaining(warning) });
+});
+
+test('says that a paused site must be resumed before the command', () => {
+  const plan = PlanNodesResponse.create({
+    nodes: [{ result: CHANGED, selected: true }],
+    updatesEnabled: true,
+  });
+  const lines = planLines(plan, { full: false, selection: ['--all'], isPaused: true }, plainView);
+  expect(lines.slice(-2).join()).toMatch(/slipway update --all.*"slipway resume"/);
 });
 
 test('gives no verdict or advice while the edited profiles are invalid, also in the dashboard', () => {

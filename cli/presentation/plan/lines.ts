@@ -5,6 +5,7 @@ import {
   type PlanNodesResponse,
   PlanResult,
 } from '../../../shared/gen/slipway/provisioner/v1/plan.js';
+import { pausedAdvice } from '../../../shared/grpc/obstacle.js';
 import { quoteWord } from '../../../shared/process/shell-words.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { count } from '../../../shared/text.js';
@@ -37,6 +38,7 @@ export interface PlanLayout {
   readonly selection: readonly string[];
   /** Nodes outside the plan whose update of one of its profiles has failed. */
   readonly failedElsewhere?: readonly string[];
+  readonly isPaused?: boolean | undefined;
 }
 
 /** The lengths of shortened lists. */
@@ -46,7 +48,7 @@ const reprovisionSingly =
   'To apply the changes, set node_keys for updates in place, or reprovision only the nodes that would change, by their IDs. The others could stay in provisioning mode.';
 
 const restoreCaution =
-  'After a restore, the unknown nodes can have newer files than the profiles, which an update would undo.';
+  'If the site was restored, the unknown nodes can have newer files than the profiles, which an update would undo.';
 
 export function planLines(plan: PlanNodesResponse, layout: PlanLayout, view: View): string[] {
   if (plan.profilesProblem !== '') return invalidProfilesLines(plan.profilesProblem, view);
@@ -96,7 +98,8 @@ export function planLines(plan: PlanNodesResponse, layout: PlanLayout, view: Vie
   });
   const revision = plan.revision && ` at revision ${printable(plan.revision)}`;
   const summary = `Planned ${count(plan.nodes.length, 'node')}${revision}: ${totals.join(', ')}.`;
-  return [...body, ...findings, summary, nextStep(plan, layout)];
+  const mustWait = layout.isPaused && plan.nodes.some(({ selected }) => selected);
+  return [...body, ...findings, summary, nextStep(plan, layout), ...(mustWait ? [`${pausedAdvice}.`] : [])];
 }
 
 /** A plan of the previous profiles says nothing about the edit, so it is not shown. */
@@ -114,7 +117,9 @@ function nextStep(
 ): string {
   const has = (section: Section) => nodes.some((node) => sectionOf(node) === section);
   const hasChanges = has(PlanResult.CHANGED);
-  const hasUnknown = has(PlanResult.UNKNOWN);
+  const hasUnknown = nodes.some(
+    ({ result, leftOutReason }) => result === PlanResult.UNKNOWN && leftOutReason !== 'UNCHANGED',
+  );
   // Unlike an update, a reprovisioning that fails leaves its node in provisioning mode.
   const isSafe =
     updatesEnabled ||
@@ -133,7 +138,7 @@ function nextStep(
   if (hasChanges)
     return `${caution}To apply the changes${hasUnknown ? ' and bring the unknown nodes up to date' : ''}, ${how}`;
   if (hasUnknown) return `${caution || 'No change is known. '}To bring the unknown nodes up to date, ${how}`;
-  if (has('PROFILE_LOST') || has(PlanResult.REFUSED))
+  if (has('PROFILE_LOST') || has(PlanResult.REFUSED) || planFindings(nodes).length > 0)
     return 'No node would change, but those listed above need attention.';
   return `Nothing would change${has('MODIFIED') ? ' without --force' : ''}.`;
 }

@@ -2,6 +2,7 @@
 
 import type { FindingGroup } from '../../../shared/gen/slipway/provisioner/v1/findings.js';
 import type { GetFleetHealthResponse } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
+import type { ListPendingMachinesResponse } from '../../../shared/gen/slipway/provisioner/v1/identity.js';
 import type { ListRolloutsResponse, Rollout } from '../../../shared/gen/slipway/provisioner/v1/rollouts.js';
 import {
   type ListWebhooksResponse,
@@ -10,7 +11,7 @@ import {
 import { printable } from '../../../shared/telemetry/printable.js';
 import { count } from '../../../shared/text.js';
 import { CommandError } from '../../command-error.js';
-import { examples, failedProfile, needsFollowUp } from '../describe/attention.js';
+import { examples, failedProfile, needsFollowUp, waitingMachines } from '../describe/attention.js';
 import { adviceLine, causeOf, healthCounts, severityStyle } from '../describe/findings.js';
 import { describeWaiting, operationOf, stateOf, totalsOf } from '../describe/rollouts.js';
 import { enumName } from '../text/enum-name.js';
@@ -68,6 +69,13 @@ export function findingLines(group: FindingGroup): StyledText[] {
   const text = `${printable(`${count(nodes, 'node')} ${title} (${code})`)}: ${examples(identities, nodes)}`;
   if (severity === 'INFO') return [text];
   return [{ text, style: severityStyle(severity) }, `  ${firstCause(group)}`, `  ${adviceLine(advice)}`];
+}
+
+export function pendingLine(response: Extra<ListPendingMachinesResponse>): StyledText {
+  const names = waitingMachines(listed(response));
+  if (names.length === 0) return '';
+  const machines = `${count(names.length, 'machine')} waiting for approval: ${examples(names, names.length)}`;
+  return { text: `${machines}; see "slipway identity pending"`, style: 'busy' };
 }
 
 /** Returns a sentence about the group's first node. */

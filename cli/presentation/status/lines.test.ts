@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { GetFleetHealthResponse } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { Outcome } from '../../../shared/gen/slipway/provisioner/v1/host.js';
+import { ListPendingMachinesResponse } from '../../../shared/gen/slipway/provisioner/v1/identity.js';
 import { GetStatusResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import {
   Rollout,
@@ -215,4 +216,15 @@ test("shows the provisioner's advice for a stopped rollout, and what a rollout w
 test('does not call a site well if the provisioner is too old to diagnose its nodes', () => {
   const text = statusLines(GetStatusResponse.create(healthy), plainView, { health: undefined }).join('\n');
   expect(text).toMatch(/^Site lab needs attention.\nnodes +unknown: the provisioner is too old/);
+});
+
+test('names the machines that wait for approval, but is well if one only claims a bound name', () => {
+  const textFor = (boundKey: string) => {
+    const pending = ListPendingMachinesResponse.create({
+      machines: [{ refusal: { identity: 'db-2' }, boundKey }],
+    });
+    return statusLines(GetStatusResponse.create(healthy), plainView, { health: well, pending }).join('\n');
+  };
+  expect(textFor('')).toMatch(/^Site lab needs attention.*1 machine waiting for approval: db-2/s);
+  expect(textFor('SHA256:abc')).toMatch(/^Site lab is well/);
 });

@@ -4,6 +4,7 @@ import type {
   GetFleetHealthResponse,
   GetFleetTotalsResponse,
 } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
+import type { ListPendingMachinesResponse } from '../../../shared/gen/slipway/provisioner/v1/identity.js';
 import {
   type GetStatusResponse,
   type HostCounts,
@@ -40,6 +41,7 @@ import {
   findingLines,
   healthLines,
   listed,
+  pendingLine,
   rolloutLines,
   webhookStatusLines,
 } from './extras.js';
@@ -47,6 +49,7 @@ import {
 export interface StatusExtras {
   readonly webhooks?: Extra<ListWebhooksResponse>;
   readonly health?: Extra<GetFleetHealthResponse>;
+  readonly pending?: Extra<ListPendingMachinesResponse>;
   readonly rollouts?: Extra<ListRolloutsResponse>;
   /** Shown only with `verbose`. */
   readonly totals?: Extra<GetFleetTotalsResponse>;
@@ -83,7 +86,11 @@ function isAlarming(line: StyledText): boolean {
   return typeof line !== 'string' && (line.style === 'bad' || line.style === 'busy');
 }
 
-function overviewFields(status: GetStatusResponse, view: View, { health, rollouts }: StatusExtras): Field[] {
+function overviewFields(
+  status: GetStatusResponse,
+  view: View,
+  { health, pending, rollouts }: StatusExtras,
+): Field[] {
   const groups = listed(health)?.findings ?? [];
   // The findings and the rollouts say the same as these problems, in more detail and without their delay.
   const repeated = [listed(health) && 'NODE_CREDENTIALS', listed(rollouts) && 'ROLLOUT_UNRESOLVED'];
@@ -95,6 +102,7 @@ function overviewFields(status: GetStatusResponse, view: View, { health, rollout
       [
         ...problems.map(siteProblemLine),
         ...groups.filter(({ severity }) => severity !== 'INFO').flatMap(findingLines),
+        pendingLine(pending),
       ],
     ],
     ['notes', groups.filter(({ severity }) => severity === 'INFO').flatMap(findingLines)],

@@ -7,6 +7,7 @@ import { NodeFilter } from '../../../shared/gen/slipway/provisioner/v1/fleet.js'
 import { matchesGlob } from '../../../shared/model/name-pattern.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { extra } from '../../connection/extra.js';
+import { checkFilter } from '../../connection/names.js';
 import { checked } from '../../connection/records.js';
 import { sentence } from '../../presentation/text/sentence.js';
 import type { View } from '../../presentation/text/view.js';
@@ -24,7 +25,8 @@ const rowsPerPage = 50;
 export async function readNodes(api: ProvisionerApi, query: URLSearchParams, view: View): Promise<NodePage> {
   const order = nodeOrder(query);
   const filter = nodeFilter(query);
-  const [page, totals] = await Promise.all([
+  const [warnings, page, totals] = await Promise.all([
+    checkFilter(api, filter),
     api.listNodeRecords({ filter, ...order, pageSize: rowsPerPage, pageToken: query.get('page') ?? '' }),
     api.getFleetTotals({ filter }),
   ]);
@@ -33,7 +35,10 @@ export async function readNodes(api: ProvisionerApi, query: URLSearchParams, vie
     rows: checked(filter, page).records.map((record) => nodeRow(record, view)),
     next: page.nextPageToken,
     total: checked(filter, totals).total,
-    note: unsorted === undefined ? '' : sentence(capitalise(unsorted)),
+    note: warnings
+      .concat(unsorted ?? [])
+      .map((text) => sentence(capitalise(text)))
+      .join(' '),
   };
 }
 

@@ -4,6 +4,7 @@ import { randomUUID } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import { LRUCache } from 'lru-cache';
 import { type Clock, sleep } from '../../../shared/async/clock.js';
+import { checkFilter } from '../../connection/names.js';
 import { failedElsewhere, fetchPlan, type Plan, type PlanApi } from '../../connection/plan.js';
 import { type FilterOptions, filterOf } from '../../options/node-filter.js';
 import type { View } from '../../presentation/text/view.js';
@@ -66,6 +67,12 @@ export class Plans {
     return entry;
   }
 
+  async #review(planNodes: PlanApi['planNodes'], filter: FilterOptions): Promise<ReviewedPlan> {
+    const filterWarnings = await checkFilter(this.#api, filterOf(filter));
+    const plan = await fetchPlan({ planNodes }, filterOf(filter));
+    return { ...plan, filterWarnings, failedElsewhere: await failedElsewhere(this.#api, plan) };
+  }
+
   #start(filter: FilterOptions): Job {
     const stop = new AbortController();
     const progress = { planned: 0 };
@@ -75,10 +82,7 @@ export class Plans {
       progress.planned += page.nodes.length;
       return page;
     };
-    const result = fetchPlan({ planNodes }, filterOf(filter)).then(async (plan) => ({
-      ...plan,
-      failedElsewhere: await failedElsewhere(this.#api, plan),
-    }));
+    const result = this.#review(planNodes, filter);
     // The next request reports the failure.
     result.catch(() => {});
     return { id: randomUUID(), filter, startedAt: new Date(this.#clock.now()), stop, result, progress };

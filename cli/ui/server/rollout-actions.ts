@@ -48,7 +48,7 @@ export async function roll(
     .filter(({ state, reason }) => (isUpdate ? state === NodeState.CONFIRMED : reason !== retired))
     .map(({ identity }) => identity);
   const plan = site && (await planNodes(api, site, identities));
-  // As in the commands, one named node is sent its update whatever the plan says, unless it would lose its profile.
+  // One named node gets an update that reports its own result. Without its profile, that would only be a failure.
   const unselected = (plan?.nodes ?? []).filter(
     ({ selected, leftOutReason }) => !selected && (records.length > 1 || leftOutReason === 'PROFILE_LOST'),
   );

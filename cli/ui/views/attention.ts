@@ -8,7 +8,12 @@ import type { ListWebhooksResponse } from '../../../shared/gen/slipway/provision
 import { printable } from '../../../shared/telemetry/printable.js';
 import { counted } from '../../../shared/text.js';
 import { CommandError } from '../../command-error.js';
-import { examples, failedProfile, needsFollowUp } from '../../presentation/describe/attention.js';
+import {
+  examples,
+  failedProfile,
+  needsFollowUp,
+  waitingMachines,
+} from '../../presentation/describe/attention.js';
 import { totalsOf } from '../../presentation/describe/rollouts.js';
 import { type Extra, firstCause, listed } from '../../presentation/status/extras.js';
 import { sentence } from '../../presentation/text/sentence.js';
@@ -88,7 +93,7 @@ function closedEnrolment({ nodeKeys }: GetStatusResponse): Banner[] {
 }
 
 function pendingMachines(response: ListPendingMachinesResponse | undefined): Banner[] {
-  const names = (response?.machines ?? []).map(({ refusal }) => refusal?.identity ?? '');
+  const names = waitingMachines(response);
   if (names.length === 0) return [];
   return [
     {

@@ -33,6 +33,7 @@ const tones: Readonly<Record<string, TonedText['tone']>> = { added: 'good', remo
 export interface ReviewedPlan extends Plan {
   /** Nodes outside the plan whose update of one of its profiles has failed. */
   readonly failedElsewhere: readonly string[];
+  readonly filterWarnings: readonly string[];
 }
 
 export function planView(id: string, reviewed: ReviewedPlan, at: Date, view: View): PlanView {
@@ -59,8 +60,13 @@ export function planView(id: string, reviewed: ReviewedPlan, at: Date, view: Vie
     selected: nodesToApply(plan).length,
     operation: plan.updatesEnabled ? 'update' : 'reprovision',
     obstacle,
-    warning: obstacle === '' ? planWarning(plan.nodes, plan.failedElsewhere) : '',
+    warning: obstacle === '' ? warningOf(plan) : '',
   };
+}
+
+function warningOf({ nodes, failedElsewhere, filterWarnings }: ReviewedPlan): string {
+  const sentences = filterWarnings.map((text) => sentence(capitalise(text)));
+  return [planWarning(nodes, failedElsewhere), ...sentences].join(' ').trim();
 }
 
 /** Returns the nodes that the provisioner has selected. */

@@ -58,7 +58,7 @@ export function renewalFailed({ record, now }: Subject): Detected {
     describeFailure(
       record,
       failure,
-      names.length === 0 ? 'a renewal' : `a renewal of its ${names.join(' and ')}`,
+      names.length === 0 ? 'renew its credentials' : `renew its ${names.join(' and ')}`,
     ),
   );
 }

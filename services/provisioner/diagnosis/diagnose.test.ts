@@ -108,6 +108,43 @@ it('knows nothing about a node that never answered an update, until it checks in
   expect(reasons({ update, checkIn: checkedIn(now) })).toEqual(['UPDATE_FAILED']);
 });
 
+it.each(['IDENTITY_MISMATCH', 'RPC_FAILED', 'TIMEOUT'])(
+  'keeps an unanswered update through a later attempt that fails with %s',
+  (reason) => {
+    const earlierFailure = attempt('FAILED', hours(-1), 'CONFIRMATION_MISSED');
+    const over = { earlierFailure, update: attempt('FAILED', now, reason), checkIn: checkedIn(hours(-1.1)) };
+    expect(reasons({ ...over, profile: 'web', assessment: { condition: 'CURRENT', message: '' } })).toEqual([
+      'UPDATE_UNANSWERED',
+    ]);
+  },
+);
+
+describe('a missed update', () => {
+  const missedUpdate = { rollout: runIdAt(hours(-5)), at: hours(-5), force: false };
+  const outdated = { profile: 'web', assessment: { condition: 'OUTDATED', message: '' } } as const;
+
+  it.each([{ missedUpdate }, { update: attempt('FAILED', hours(-5), 'UNREACHABLE') }])(
+    'ends for good with a revert, even if a later edit outdates the node again: %#',
+    (missed) => {
+      expect(reasons({ ...outdated, ...missed, becameCurrentAt: hours(-9) })).toEqual(['UPDATE_MISSED']);
+      expect(reasons({ ...outdated, ...missed, becameCurrentAt: hours(-4) })).toEqual([]);
+    },
+  );
+
+  it('must wait while the site refuses the node', () => {
+    const assessment = {
+      condition: 'UNKNOWN',
+      message: '',
+      reason: 'NODE_REFUSED',
+      isBlocked: true,
+    } as const;
+    expect(problems({ profile: 'web', missedUpdate, assessment })).toMatchObject([
+      { code: 'NODE_REFUSED' },
+      { code: 'UPDATE_MISSED', advice: expect.stringMatching(/^First follow the advice for NODE_REFUSED/) },
+    ]);
+  });
+});
+
 it('keeps a failed update through an attempt that never reached the node', () => {
   const earlierFailure = attempt('FAILED', hours(-2), 'ACTIVATION_FAILED');
   expect(reasons({ earlierFailure, update: attempt('FAILED', now, 'CANCELLED') })).toEqual(['UPDATE_FAILED']);

@@ -1,5 +1,6 @@
 // Diagnoses a node. Every view of a node's health presents this result.
 
+import { pausedAdvice } from '../../../shared/grpc/obstacle.js';
 import type { Diagnosis, Finding, Health } from '../model/finding.js';
 import { conditionOf } from '../model/node-condition.js';
 import type { Assessment, NodeRecord } from '../model/node-record.js';
@@ -38,13 +39,13 @@ export function diagnose(record: NodeRecord, site: SiteState, now: number): Node
       if (health === 'WELL') health = occurrence.health ?? rule.health;
     }
   }
-  return { health, findings, condition };
+  return { health, findings: findings.map((each) => withObstacle(each, findings, site)), condition };
 }
 
 function findingOf(
   code: FindingCode,
   { cause, details = '', reason = '', since, remedy, advice }: Occurrence,
-  { record, site }: Subject,
+  { record }: Subject,
   mostUrgent: Finding | undefined,
 ): Finding<FindingCode> {
   const rule = rules[code];
@@ -52,7 +53,6 @@ function findingOf(
     rule.yields && mostUrgent
       ? `Follow the advice for ${mostUrgent.code}`
       : joinSentences(remedy, advice ?? rule.advice);
-  const named = steps.replaceAll(/\bNAME\b/g, () => record.identity);
   return {
     code,
     severity: rule.severity,
@@ -60,15 +60,30 @@ function findingOf(
     details,
     reason,
     since,
-    advice: joinSentences(obstacleTo(named, site), named),
+    advice: steps.replaceAll(/\bNAME\b/g, () => record.identity),
   };
 }
 
-/** Returns the step that must come first, if the site would now refuse a command in the advice. */
-function obstacleTo(advice: string, { isPaused, areProfilesInvalid }: SiteState): string | undefined {
-  if (isPaused && /"slipway (?:update|provision) /.test(advice))
-    return 'The site is paused, so this must wait for "slipway resume"';
-  if (areProfilesInvalid && advice.includes('"slipway update '))
+/** Starts the advice with the step that must come first, if one of its commands would fail now. */
+function withObstacle(
+  finding: Finding<FindingCode>,
+  all: readonly Finding<FindingCode>[],
+  site: SiteState,
+): Finding<FindingCode> {
+  const obstacle = obstacleTo(finding.advice, all, site);
+  return obstacle === undefined ? finding : { ...finding, advice: joinSentences(obstacle, finding.advice) };
+}
+
+function obstacleTo(
+  advice: string,
+  all: readonly Finding<FindingCode>[],
+  site: SiteState,
+): string | undefined {
+  const updates = advice.includes('"slipway update ');
+  if (site.isPaused && (updates || advice.includes('"slipway provision '))) return pausedAdvice;
+  if (!updates) return undefined;
+  if (site.areProfilesInvalid)
     return 'Correct the invalid profiles first; "slipway profiles check" shows the error';
-  return undefined;
+  const blocker = all.find(({ code }) => rules[code].blocksUpdates);
+  return blocker === undefined ? undefined : `First follow the advice for ${blocker.code}`;
 }

@@ -40,7 +40,7 @@ export function nameClaimed({ record, site, now }: Subject): Detected {
   const claim = claimOf(record, site, now);
   if (claim === undefined || replacementOf(record, site, now) !== undefined) return undefined;
   const found = { since: claim.firstAt, advice: claimAdvice(record, claim) };
-  const claimed = `has its name claimed by ${describeClaimant(claim)}`;
+  const claimed = `has a name that ${describeClaimant(claim)} claims`;
   if ((record.checkIn?.at ?? 0) > claim.firstAt)
     return { ...found, cause: `${claimed}, but still checks in` };
   return {

@@ -26,6 +26,8 @@ export interface Rule {
   readonly groupAdvice?: string;
   /** True if the advice could repeat or hide the cause of a more urgent finding, whose advice then applies. */
   readonly yields?: true;
+  /** True if no update of the node can succeed while it lasts. */
+  readonly blocksUpdates?: true;
   /** True if a plan's result says the same. */
   readonly isPlanResult?: true;
   /** True if the rule also applies to nodes that are not confirmed. */
@@ -115,6 +117,7 @@ const table = {
     advice: planAdvice.get('NODE_REFUSED') ?? '',
     groupAdvice: listReasons,
     isPlanResult: true,
+    blocksUpdates: true,
     detect: assessment.nodeRefused,
   },
   PROFILE_LOST: {
@@ -125,6 +128,7 @@ const table = {
     advice: planAdvice.get('PROFILE_LOST') ?? '',
     groupAdvice: listReasons,
     isPlanResult: true,
+    blocksUpdates: true,
     detect: assessment.profileLost,
   },
   UPDATE_BLOCKED: {
@@ -136,6 +140,7 @@ const table = {
     advice: 'Run "slipway plan NAME", and correct the cause that it shows',
     groupAdvice: listReasons,
     isPlanResult: true,
+    blocksUpdates: true,
     detect: assessment.updateBlocked,
   },
   UPDATE_FAILED: {
@@ -319,7 +324,7 @@ const table = {
     health: 'WELL',
     title: 'whose name another machine claims',
     meaning:
-      'A machine with another key is refused the name. Anyone can claim a name, so the node only counts as waiting until its next check-in. Ends with an approval, or three minutes without a claim',
+      'A machine with another key is refused the name. Anyone can claim a name, so the node is waiting only until its next check-in, and then well again. Ends with an approval, or three minutes without a claim',
     advice: refusalAdvice('KEY_MISMATCH'),
     inAnyState: true,
     detect: machines.nameClaimed,

@@ -3,7 +3,13 @@
 import { isCallHome } from '../../../shared/model/route.js';
 import { currentInstallation } from '../model/credential-lifetime.js';
 import { lastFailedUpdate, unansweredUpdate } from '../model/failed-update.js';
-import { isOpen, lastDeliveredRun, type MissedUpdate, type NodeRecord } from '../model/node-record.js';
+import {
+  isOpen,
+  isUpToDate,
+  lastDeliveredRun,
+  type MissedUpdate,
+  type NodeRecord,
+} from '../model/node-record.js';
 import { colon, formatTimestamp } from './format.js';
 import { adviceFor, updateAdvice } from './remediation.js';
 import type { Detected, Occurrence, Subject } from './subject.js';
@@ -21,14 +27,14 @@ const filesAfter: ReadonlyMap<string, string> = new Map([
   ['ROLLBACK_FAILED', 'The rollback failed too, so it may not have its old files'],
 ]);
 
-/** @param title such as `an update` */
-export function describeFailure(record: NodeRecord, failure: Failure, title: string): Occurrence {
+/** @param action completes "could not" */
+export function describeFailure(record: NodeRecord, failure: Failure, action: string): Occurrence {
   const { runId, since, reason, message } = failure;
   const remedy =
     reason === 'UNREACHABLE' && isCallHome(record.address)
       ? 'Check that the agent is running. If it has no open stream, set --wait to three times its check-in interval'
       : (updateAdvice.get(reason) ?? adviceFor(reason));
-  const cause = `had ${title} fail${colon(reason)}. ${describeFiles(record, runId, reason, since)}`;
+  const cause = `could not ${action}${colon(reason)}. ${describeFiles(record, runId, reason, since)}`;
   return { cause, details: message, reason, since, remedy };
 }
 
@@ -73,19 +79,20 @@ export function updateUnanswered({ record }: Subject): Detected {
   return { cause, reason: update.reason, since: update.since };
 }
 
-export function updateFailed({ record }: Subject): Detected {
+export function updateFailed(subject: Subject): Detected {
+  const { record } = subject;
   const failure = lastFailedUpdate(record);
   if (failure === undefined || isOpen(record.update) || unansweredUpdate(record) !== undefined)
     return undefined;
   // After a fix or a revert, no update may follow that would clear the failure.
   if (record.assessment?.supersedes === failure.runId) return undefined;
   if (!failure.force && record.profile && record.assessment?.condition === 'CURRENT') return undefined;
+  const occurrence = describeFailure(record, failure, 'be updated');
+  if (rollbackFailed(subject) !== undefined)
+    return { ...occurrence, remedy: undefined, advice: 'Follow the advice for ROLLBACK_FAILED' };
   // An update without --force sends nothing after a revert, which would leave the workload down.
   const needsForce = failure.force || failure.reason === 'ROLLBACK_FAILED';
-  return {
-    ...describeFailure(record, failure, 'an update'),
-    advice: needsForce ? retryWithForce : undefined,
-  };
+  return { ...occurrence, advice: needsForce ? retryWithForce : undefined };
 }
 
 const retryWithForce = 'Then run "slipway update NAME --force"';
@@ -98,9 +105,9 @@ export function updateMissed({ record, site }: Subject): Detected {
   const reason = isUnreached ? update.reason : undefined;
   const missed = [absent, record.missedUpdate].find((each) => each && isStillMissed(record, each));
   if (missed === undefined) {
-    if (!isUnreached || !needsUpdate(record, update.force)) return undefined;
+    if (!isUnreached || !needsUpdate(record, update.force, update.since)) return undefined;
     return {
-      ...describeFailure(record, update, 'an update'),
+      ...describeFailure(record, update, 'be updated'),
       advice: update.force ? retryWithForce : undefined,
     };
   }
@@ -125,12 +132,18 @@ export function isStillMissed(record: NodeRecord, { rollout, at, force }: Missed
   if (update?.state === 'UNCHANGED') runs.push(update.runId);
   // The IDs of runs and rollouts sort by time.
   const hasLaterResult = runs.some((runId) => runId !== undefined && runId > rollout);
-  return !hasLaterResult && (confirmed?.at ?? 0) <= at && needsUpdate(record, force);
+  return !hasLaterResult && (confirmed?.at ?? 0) <= at && needsUpdate(record, force, at);
 }
 
-/** An assessment never calls the helper, so only a profile can show that a node needs none. */
-function needsUpdate({ profile, assessment }: NodeRecord, force: boolean): boolean {
-  return force || !profile || (assessment?.condition !== 'CURRENT' && assessment?.condition !== 'MODIFIED');
+/** @param missedAt Unix milliseconds */
+function needsUpdate(
+  { profile, assessment, becameCurrentAt = 0 }: NodeRecord,
+  force: boolean,
+  missedAt: number,
+): boolean {
+  // An assessment never calls the helper, so only a profile can show that a node needs no update.
+  if (force || !profile) return true;
+  return !isUpToDate(assessment) && becameCurrentAt <= missedAt;
 }
 
 export function updateWaiting({ record, site }: Subject): Detected {
@@ -155,7 +168,7 @@ export function updateUnconfirmed({ record: { update, renewal } }: Subject): Det
   };
 }
 
-/** The site cannot see whether a service runs, so a forced update or a provisioning counts as the operator's word. */
+/** The site cannot see whether a service runs, so the operator ends this finding with a forced update or a provisioning. */
 export function serviceNotStopped({ record }: Subject): Detected {
   const acknowledged = record.forcedBy ?? record.confirmed?.runId ?? '';
   return currentInstallation(record)

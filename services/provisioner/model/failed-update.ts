@@ -3,26 +3,34 @@
 import { isWithdrawn } from '../../../shared/model/withdrawn-update.js';
 import type { NodeRecord, RecordedUpdate } from './node-record.js';
 
+/** These failures show that a later update reached the node. */
+const reasonsAfterDelivery = ['ACTIVATION_FAILED', 'ROLLBACK_FAILED', 'CONFIRMATION_MISSED'];
+
 /** Returns the last failed update, unless a later one has succeeded. An attempt that never reached the node is ignored. */
-export function lastFailedUpdate({
-  update,
-  earlierFailure,
-  installation,
-}: NodeRecord): RecordedUpdate | undefined {
+export function lastFailedUpdate(record: NodeRecord): RecordedUpdate | undefined {
+  const { update, earlierFailure, installation } = record;
   if (update?.state === 'CONFIRMED' || update?.state === 'UNCHANGED') return undefined;
-  const hasFailed =
-    update?.state === 'FAILED' && !isWithdrawn(update.reason) && update.reason !== 'UNREACHABLE';
-  const failure = hasFailed ? update : earlierFailure;
+  const failure = replacesEarlierFailure(record) ? update : earlierFailure;
   const wasConfirmedLate =
     failure?.reason === 'CONFIRMATION_MISSED' && installation?.configurationId === failure.runId;
   return wasConfirmedLate ? undefined : failure;
 }
 
+function replacesEarlierFailure(record: NodeRecord): boolean {
+  const { update, earlierFailure } = record;
+  if (update?.state !== 'FAILED' || isWithdrawn(update.reason) || update.reason === 'UNREACHABLE')
+    return false;
+  return !isUnanswered(record, earlierFailure) || reasonsAfterDelivery.includes(update.reason);
+}
+
+function isUnanswered({ checkIn }: NodeRecord, failure: RecordedUpdate | undefined): boolean {
+  return failure?.reason === 'CONFIRMATION_MISSED' && (checkIn?.at ?? 0) < failure.since;
+}
+
 /** Returns the update whose confirmation is overdue, unless the node has checked in since. */
 export function unansweredUpdate(record: NodeRecord): RecordedUpdate | undefined {
   const failure = lastFailedUpdate(record);
-  if (failure?.reason !== 'CONFIRMATION_MISSED') return undefined;
-  return (record.checkIn?.at ?? 0) < failure.since ? failure : undefined;
+  return isUnanswered(record, failure) ? failure : undefined;
 }
 
 /** Returns true if the node was sent an update, and may have either the old or the new files. */

@@ -105,6 +105,11 @@ export interface Assessment {
   readonly supersedes?: RunId | undefined;
 }
 
+/** Returns true if an update without `force` would send nothing. */
+export function isUpToDate(assessment: Assessment | undefined): boolean {
+  return assessment?.condition === 'CURRENT' || assessment?.condition === 'MODIFIED';
+}
+
 /** An update that a rollout could not deliver, because the node was absent. */
 export interface MissedUpdate {
   readonly rollout: string;
@@ -208,6 +213,8 @@ export interface NodeRecord {
   readonly earlierFailure?: RecordedUpdate | undefined;
   /** The last missed update that its rollout has given up, although the node returned. */
   readonly missedUpdate?: MissedUpdate | undefined;
+  /** When the node last became current or only modified. That ends the updates which it had missed. */
+  readonly becameCurrentAt?: number | undefined;
   /** The last forced update that the node has activated since it was provisioned. */
   readonly forcedBy?: RunId | undefined;
   /** The last update or renewal that the node has activated since it was provisioned. */

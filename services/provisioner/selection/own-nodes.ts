@@ -1,5 +1,6 @@
 // Lists and counts the nodes that this process owns. It has their records in memory, so no filter needs the store.
 
+import { setImmediate } from 'node:timers/promises';
 import type { Clock } from '../../../shared/async/clock.js';
 import type { Identity } from '../../../shared/model/identity.js';
 import { matchesGlob, matchesNamePattern } from '../../../shared/model/name-pattern.js';
@@ -13,7 +14,7 @@ import type { NodeRecord } from '../model/node-record.js';
 import type { NodeSelection } from '../model/node-selection.js';
 import { matcherOf } from '../store/local/record-filter.js';
 import { firstInOrder } from '../store/local/record-order.js';
-import { type Summary, summarise } from './summary.js';
+import { mergeSummaries, type Summary, summarise } from './summary.js';
 
 export interface Page {
   readonly order: RecordOrder;
@@ -43,13 +44,20 @@ export interface OwnNodesOptions {
   readonly records: Pick<NodeRecords, 'all' | 'partitions'>;
   readonly site: Pick<SiteWatch, 'current'>;
   readonly profiles?: Pick<ProfileSource, 'current' | 'awaitReload'> | undefined;
+  /** Waits briefly until the nodes are assessed with the current profiles. Never rejects. */
+  readonly awaitAssessments?: () => Promise<void>;
   readonly clock: Clock;
 }
+
+const sliceSize = 5_000;
 
 /** Never rejects. */
 export async function surveyOwnNodes(options: OwnNodesOptions, { selection, page }: Query): Promise<Survey> {
   const { records, site, profiles, clock } = options;
-  if (selection.data !== undefined) await profiles?.awaitReload();
+  // A command often follows an edit within a second.
+  const needsDiagnosis = selection.findings !== undefined || selection.health !== undefined;
+  if (needsDiagnosis || selection.data !== undefined) await profiles?.awaitReload();
+  if (needsDiagnosis) await options.awaitAssessments?.();
   const diagnose = await site.current();
   const matches = selectorOf(selection, diagnose, profiles?.current.data);
   const survey = {
@@ -62,8 +70,23 @@ export async function surveyOwnNodes(options: OwnNodesOptions, { selection, page
   return {
     ...survey,
     records: [],
-    summary: summarise([...records.all()].filter(matches), diagnose, clock.now()),
+    summary: await summariseInSlices([...records.all()], matches, diagnose, clock.now()),
   };
+}
+
+/** Lets other work run between the slices, because 100,000 nodes take half a second. */
+async function summariseInSlices(
+  records: readonly NodeRecord[],
+  matches: (record: NodeRecord) => boolean,
+  diagnose: Diagnose,
+  now: number,
+): Promise<Summary> {
+  const summaries: Summary[] = [];
+  for (let start = 0; start < records.length; start += sliceSize) {
+    if (start > 0) await setImmediate();
+    summaries.push(summarise(records.slice(start, start + sliceSize).filter(matches), diagnose, now));
+  }
+  return mergeSummaries(summaries);
 }
 
 function hasProfile(records: Iterable<NodeRecord>, name: string): boolean {

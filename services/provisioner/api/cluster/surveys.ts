@@ -13,22 +13,22 @@ import type { SurveyPeers } from '../../selection/selector.js';
 import type { Peers } from './peers.js';
 import { livePeers } from './routed-call.js';
 
-const known = z.unknown().optional();
+const anyValue = z.unknown().optional();
 
 /** The sender has validated the values. This rejects the filters and orders of a later release. */
 const querySchema = z.strictObject({
   selection: z.strictObject({
-    states: known,
-    reasons: known,
-    match: known,
-    labels: known,
-    identities: known,
-    expiresBy: known,
-    profiles: known,
-    findings: known,
-    health: known,
-    data: known,
-    exclude: known,
+    states: anyValue,
+    reasons: anyValue,
+    match: anyValue,
+    labels: anyValue,
+    identities: anyValue,
+    expiresBy: anyValue,
+    profiles: anyValue,
+    findings: anyValue,
+    health: anyValue,
+    data: anyValue,
+    exclude: anyValue,
   } satisfies Record<keyof NodeSelection, unknown>),
   page: z.looseObject({ order: z.looseObject({ key: z.enum(Object.keys(sortKeys)) }) }).optional(),
 });

@@ -1,14 +1,16 @@
 // Keeps the assessment in each record current, so that lists and metrics need no plan. It evaluates a node when its
-// installation changes, and all nodes when the profiles, the CAs or the store change.
+// installation changes or its update fails, and all nodes when the profiles, the CAs or the store change.
 
 import { isDeepStrictEqual } from 'node:util';
-import type { Clock, Timer } from '../../../../shared/async/clock.js';
+import { type Clock, type Timer, waitAtMost } from '../../../../shared/async/clock.js';
 import { messageOf } from '../../../../shared/errors.js';
 import type { Identity } from '../../../../shared/model/identity.js';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
 import { ThrottledWarning } from '../../../../shared/telemetry/throttled-warning.js';
 import type { NodeRecords } from '../../history/records/node-records.js';
 import { storableText } from '../../history/records/storable-text.js';
+import type { ProvisioningEvent } from '../../model/event.js';
+import { isUpToDate } from '../../model/node-record.js';
 import type { Planner } from '../plan/planner.js';
 
 export interface AssessorOptions {
@@ -21,6 +23,8 @@ export interface AssessorOptions {
 }
 
 const maxMessageLength = 200;
+/** A pass over a large fleet takes longer than a caller can wait. */
+const maxSettleMs = 2_000;
 
 export class Assessor {
   readonly #options: AssessorOptions;
@@ -30,7 +34,7 @@ export class Assessor {
   readonly #closed = new AbortController();
   readonly #warning: ThrottledWarning;
   #basis = '';
-  #isWorking = false;
+  #working: Promise<void> | undefined;
   #timer: Timer | undefined;
 
   constructor(options: AssessorOptions) {
@@ -54,6 +58,18 @@ export class Assessor {
     void this.#work();
   }
 
+  /** An assessment says whether a failed update has since been fixed, which can happen before the update fails. */
+  publish(event: ProvisioningEvent): void {
+    const hasFailed =
+      event.type === 'UPDATE_FAILED' || (event.type === 'UPDATE_FINISHED' && event.state === 'FAILED');
+    if (hasFailed && !event.renewal) this.enqueue(event.identity);
+  }
+
+  /** Waits briefly until the assessments cover the current profiles. Never rejects. */
+  settle(): Promise<void> {
+    return waitAtMost(this.#options.clock, maxSettleMs, this.#poll());
+  }
+
   /** Evaluates all nodes after the next poll. Call it after taking over partitions. */
   invalidate(): void {
     this.#basis = '';
@@ -75,10 +91,15 @@ export class Assessor {
     await this.#work();
   }
 
+  #work(): Promise<void> {
+    this.#working ??= this.#drain();
+    return this.#working;
+  }
+
   /** Evaluates one node at a time. After a failure, the next poll continues with the others. */
-  async #work(): Promise<void> {
-    if (this.#isWorking) return;
-    this.#isWorking = true;
+  async #drain(): Promise<void> {
+    // The caller must store this promise before the last line clears it.
+    await Promise.resolve();
     for (let identity = this.#next(); identity !== undefined; identity = this.#next()) {
       try {
         await this.#assess(identity);
@@ -89,7 +110,7 @@ export class Assessor {
         break;
       }
     }
-    this.#isWorking = false;
+    this.#working = undefined;
   }
 
   #next(): Identity | undefined {
@@ -100,14 +121,21 @@ export class Assessor {
   }
 
   async #assess(identity: Identity): Promise<void> {
-    const { records, planner } = this.#options;
+    const { records, planner, clock } = this.#options;
     const record = records.get(identity);
     if (record?.installation === undefined) return;
     const found = await planner.assess(record, this.#closed.signal);
     const next = { ...found, message: storableText(found.message, maxMessageLength) };
     const { installation, lastDelivered, assessment } = records.get(identity) ?? {};
-    if (installation !== record.installation || lastDelivered !== record.lastDelivered)
+    if (installation !== record.installation || lastDelivered !== record.lastDelivered) {
       this.#changed.add(identity);
-    else if (!isDeepStrictEqual(assessment, next)) records.update(identity, () => ({ assessment: next }));
+      return;
+    }
+    if (isDeepStrictEqual(assessment, next)) return;
+    const hasBecomeCurrent = isUpToDate(next) && !isUpToDate(assessment);
+    records.update(identity, () => ({
+      assessment: next,
+      ...(hasBecomeCurrent && { becameCurrentAt: clock.now() }),
+    }));
   }
 }

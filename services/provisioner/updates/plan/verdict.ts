@@ -55,6 +55,7 @@ const unknownMessages = {
   INSPECTION_PENDING: "the node's facts or files have changed, and have not been fetched yet",
   NODE_REVERTED: "the node has an earlier configuration than the helper's last delivery",
   UPDATE_UNANSWERED: uncertainFilesMessage,
+  REPLACEMENT_PENDING: 'another machine may have replaced the node',
   PLAN_TIMEOUT: "the node's evaluation did not finish before the call's deadline",
 } as const;
 
@@ -121,14 +122,19 @@ export interface PlanContext {
 const failedUpdateCodes: readonly string[] = ['UPDATE_FAILED', 'UPDATE_UNANSWERED'];
 
 /** Returns a node's entry in a plan. */
-export function nodePlanOf(record: NodeRecord, verdict: Verdict, context: PlanContext): NodePlan {
+export function nodePlanOf(record: NodeRecord, compared: Verdict, context: PlanContext): NodePlan {
   const { modifiedPaths = [], modifiedCount = 0 } = reportedFiles(record, installedRun(record)) ?? {};
   const clone = runningClone(record, context.now);
   // The stored assessment can predate the edit that this plan shows.
-  const assessment = assessmentOf(record, verdict, context.authorities);
+  const assessment = assessmentOf(record, compared, context.authorities);
   const findings = context
     .diagnose({ ...record, assessment })
     .findings.filter(({ code }) => !rules[code].isPlanResult);
+  const isReplaced = findings.some(({ code }) => code === 'REPLACEMENT_PENDING');
+  const verdict =
+    isReplaced && compared.result === 'UNCHANGED'
+      ? { ...compared, ...unknown('REPLACEMENT_PENDING') }
+      : compared;
   const hasFailed = findings.some(({ code }) => failedUpdateCodes.includes(code));
   return {
     identity: record.identity,
@@ -138,7 +144,7 @@ export function nodePlanOf(record: NodeRecord, verdict: Verdict, context: PlanCo
     leftOutReason: whyLeftOut({ ...verdict, modifiedCount }, context),
     advice: adviceOf(verdict, modifiedCount),
     findings,
-    repeatsFailure: hasFailed && verdict.supersedes === undefined && verdict.result !== 'UNCHANGED',
+    repeatsFailure: hasFailed && compared.supersedes === undefined && compared.result !== 'UNCHANGED',
   };
 }
 

@@ -131,17 +131,16 @@ export class RolloutAttention {
 }
 
 function adviceFor(rollout: Omit<ListedRollout, 'advice'>): string | undefined {
-  const { id, counts, stop, needsFollowUp, servesFailedProfile, canResume } = rollout;
+  const { id, counts, needsFollowUp, servesFailedProfile, canResume } = rollout;
   const failures = `"slipway rollout show ${id}" lists the failures`;
   if (servesFailedProfile)
     return `Fix or revert the profile, or repair the failed nodes and update them. ${failures}`;
   if (!needsFollowUp) return undefined;
   if (!canResume)
     return 'The profiles have changed since. Run "slipway plan", which shows what is left to do';
-  const resume = `run "slipway rollout resume ${id}"`;
+  const resume = `run "slipway rollout resume ${id}" while the site is ready and not paused`;
   if (counts.FAILED > 0) return `${failures}. Fix their cause, then ${resume}`;
-  const hasSiteStopped = stop?.reason !== 'OPERATOR' && stop?.reason !== 'RESTORED';
-  return hasSiteStopped ? `Once the site is ready and not paused, ${resume}` : `To continue, ${resume}`;
+  return `To continue, ${resume}`;
 }
 
 function sample<T>(items: readonly T[]): T[] {

@@ -1,5 +1,6 @@
 // Describes what a rollout waits for. It uses only the shared stores and the API, so every member gives the same answer.
 
+import { waitAtMost } from '../../../../shared/async/clock.js';
 import { formatDuration } from '../../../../shared/config/durations.js';
 import { count } from '../../../../shared/text.js';
 import { isStillMissed } from '../../diagnosis/updates.js';
@@ -24,6 +25,7 @@ export type WaitSources = Pick<
 const shownNames = 3;
 /** Bounds the records that are read for a rollout's absent nodes. */
 const maxChecked = 1_000;
+const maxStatusWaitMs = 500;
 
 /**
  * Returns text that continues "It waits for", or undefined if the rollout waits for nothing.
@@ -35,7 +37,7 @@ export async function describeWait(sources: WaitSources, rollout: Rollout): Prom
   const { id, operation, open, abandoned = [], waitMs } = rollout;
   const names = async (positions: readonly number[], total: number) =>
     listOf(await sources.store.identities(id, positions.slice(0, shownNames)), total);
-  const obstacle = operations[operation].needsRuns ? await sources.fleet.obstacle(operation) : undefined;
+  const obstacle = operations[operation].needsRuns ? await obstacleOf(sources, operation) : undefined;
   if (obstacle?.isBrief) return `the site: ${obstacle.message}`;
   const untouched = untouchedCount(rollout);
   const isBlocked = abandoned.length >= widthOf(rollout);
@@ -45,6 +47,13 @@ export async function describeWait(sources: WaitSources, rollout: Rollout): Prom
   if (untouched === 0) return undefined;
   const next = await names(untouchedPositions(rollout, 0, shownNames), untouched);
   return `${count(untouched, 'node')} to check in: ${next}. A node counts as absent after ${formatDuration(waitMs)}`;
+}
+
+/** A cluster's status waits for a member that hangs, which must not delay the list of rollouts. */
+async function obstacleOf({ fleet, clock }: WaitSources, operation: Rollout['operation']) {
+  const obstacle = fleet.obstacle(operation);
+  await waitAtMost(clock, maxStatusWaitMs, obstacle);
+  return await Promise.race([obstacle, undefined]);
 }
 
 async function describeAbsent(sources: WaitSources, rollout: Rollout): Promise<string | undefined> {

@@ -34,6 +34,28 @@ export function defineScenarios(currentScene: () => Scene): void {
       .toContain('NAME_GONE');
   });
 
+  test('a failed update is no finding if its profile was fixed before it failed', async ({
+    expect,
+    onTestFinished,
+  }) => {
+    const { site } = currentScene();
+    const node = new SceneNode(currentScene(), 'early.example.net');
+    onTestFinished(() => node.remove());
+    await node.provision();
+    await node.setProfile(motd('wrong'));
+    node.setFlag('hold');
+    node.setFlag('activate.broken');
+    await site.client.update(node.identity);
+    await expect.poll(() => site.record(node.identity)).toMatchObject({ update: { state: 'SENT' } });
+    await node.setProfile(motd('right'));
+    // This filter waits until the node is assessed with the edit.
+    await site.run('fleet', '--health', 'waiting');
+    node.setFlag('hold', false);
+    await expect
+      .poll(() => site.record(node.identity))
+      .toMatchObject({ update: { state: 'FAILED' }, findings: [{ code: 'OUTDATED' }] });
+  });
+
   test("why suggests a node's full name, and shows its files and facts", async ({
     expect,
     onTestFinished,
@@ -44,6 +66,10 @@ export function defineScenarios(currentScene: () => Scene): void {
     await node.provision();
     expect(await site.cli('why', 'short')).toMatchObject({
       code: 3,
+      err: expect.stringContaining('did you mean short.example.net?'),
+    });
+    expect(await site.cli('update', '--exclude', 'short', '--yes')).toMatchObject({
+      code: 2,
       err: expect.stringContaining('did you mean short.example.net?'),
     });
     expect(await site.run('why', node.identity, '--files', '--facts')).toMatch(

@@ -63,8 +63,9 @@ async function expectInPlan({ site }: Scene, identity: string, code: FindingCode
   if (!isPlanResult) expect(plan?.findings.map((each) => each.code)).toContain(code);
   if (severity === 'INFO') return;
   const text = await site.run('plan', identity);
-  if (isPlanResult) expect(text).not.toContain(': 1 unchanged.');
-  else expect(text).toContain(`1 node with ${code}`);
+  const isUnknown = (await site.record(identity))?.installation?.condition === 'UNKNOWN';
+  if (isPlanResult || isUnknown) expect(text).not.toContain(': 1 unchanged.');
+  if (!isPlanResult) expect(text).toContain(`1 node with ${code}`);
 }
 
 async function fromDashboard({ dashboard }: Scene, path: string) {

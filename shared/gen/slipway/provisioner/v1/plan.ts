@@ -75,7 +75,7 @@ export interface NodePlan {
    * For FAILED: a failure reason from host.proto, NOT_UPDATABLE, PROFILE_LOST or PATH_NOT_ALLOWED.
    * For REFUSED: NODE_REFUSED. For DEFERRED: DEFERRED.
    * For UNKNOWN: NO_DELIVERY, INPUT_TOO_LARGE, DIGEST_KEY_CHANGED, HELPER_NOT_CALLED, INSPECTION_PENDING,
-   * NODE_REVERTED, UPDATE_UNANSWERED or PLAN_TIMEOUT.
+   * NODE_REVERTED, UPDATE_UNANSWERED, REPLACEMENT_PENDING or PLAN_TIMEOUT.
    */
   reason: string;
   /** A human-readable message. Set together with `reason`. */
