@@ -14,6 +14,8 @@ export type NodeDiagnosis = Diagnosis<FindingCode>;
 /** Diagnoses records with the site's state at one moment. */
 export type Diagnose = (record: NodeRecord) => NodeDiagnosis;
 
+const orderedRules = findingCodes.map((code) => [code, rules[code]] as const);
+
 const possiblyReplaced: Assessment = {
   condition: 'UNKNOWN',
   message: 'another machine may have replaced the node',
@@ -29,8 +31,7 @@ export function diagnose(record: NodeRecord, site: SiteState, now: number): Node
   const subject: Subject = { record, condition, site, now };
   const findings: Finding<FindingCode>[] = [];
   let health: Health = 'WELL';
-  for (const code of findingCodes) {
-    const rule = rules[code];
+  for (const [code, rule] of orderedRules) {
     if (record.state !== 'CONFIRMED' && !rule.inAnyState) continue;
     const detected = rule.detect(subject);
     if (detected === undefined) continue;

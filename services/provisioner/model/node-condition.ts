@@ -62,11 +62,12 @@ export function conditionOf(record: NodeRecord, now: number): Assessment | undef
   if (assessment.condition === 'UNKNOWN' || assessment.condition === 'OUTDATED') return assessment;
   for (const credential of installation.credentials) {
     const fault = faultOf(credential, now);
+    if (fault === undefined) continue;
     const name =
       installation.source === 'ESTIMATE'
         ? 'a credential'
         : `its ${describeCredential(credentialId(credential))}`;
-    if (fault !== undefined) return { condition: 'OUTDATED', message: `${name} ${faultTexts[fault]}` };
+    return { condition: 'OUTDATED', message: `${name} ${faultTexts[fault]}` };
   }
   return assessment;
 }
