@@ -38,7 +38,7 @@ export function NodeFilters({ page, query, overview, children }: NodeFiltersProp
       {overview?.caller.canOperate && (
         <ListFilter name="data" label="Data" form="column=glob" pattern="[^=]+=.+" query={query} />
       )}
-      <ListFilter name="exclude" label="Exclude" form="full name or glob" pattern=".*\S.*" query={query} />
+      <ListFilter name="exclude" label="Exclude" form="name or glob" pattern=".*\S.*" query={query} />
       {filtersIn(query) !== '' && <a href={href(page)}>Clear filters</a>}
     </div>
   );
