@@ -29,7 +29,7 @@ test('slipway why shows the interrupted run after the provisioner is killed and 
   const isBack = async () => (await outputOf(stack, 'status')) !== '';
   await until(isBack, { what: 'the provisioner is back', timeoutMs: 60_000 });
   const why = await outputOf(stack, 'why', node.identity);
-  expect(why).toMatch(/^slow\.example\.net .*interrupted/);
+  expect(why).toMatch(/^slow\.example\.net .*interrupted/m);
   expect(why).toMatch(/not been sighted.*restarted/);
   expect(why).toMatch(/before .+:\n +\S+ +interrupted.*HELPER\n/);
 

@@ -33,7 +33,8 @@ export function nameScenarios(scene: Scene): void {
     await third.end();
     expect(second.hasDelivery).toBe(false);
     expect(site.helperCalls('db')).toMatchObject([{ node_key: first.key }]);
-    expect(await site.record('db')).toEqual(record);
+    const findings = [expect.objectContaining({ code: 'NAME_CLAIMED' })];
+    await expect.poll(() => site.record('db')).toEqual({ ...record, health: 'WAITING', findings });
     expect(await site.run('why', 'db')).toContain(`slipway identity approve db ${second.key}`);
     expect(await site.run('identity', 'pending')).toContain(`db ${second.key} 127.0.0.1 KEY_MISMATCH`);
     await expect(site.client.approve('db')).rejects.toMatchObject({ reason: 'FINGERPRINT_REQUIRED' });
