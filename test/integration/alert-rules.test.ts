@@ -50,6 +50,8 @@ const healthy: Readonly<Record<string, Values>> = {
   [provisionerSeries('nodes_not_current', 'reason="OUTDATED"')]: '0x150 9x150',
   [provisionerSeries('nodes_not_current', 'reason="PROFILE_LOST"')]: '0x296 1x4',
   [provisionerSeries('nodes_not_current', 'reason="CONDITION_UNKNOWN"')]: '0x150 9x150',
+  [provisionerSeries('nodes_with_finding', 'code="UPDATE_UNANSWERED"')]: '0x296 1x4',
+  [provisionerSeries('nodes_with_finding', 'code="NAME_CLAIMED"')]: '1x300',
   [provisionerSeries('rollouts_stopped')]: '0x296 1x4',
   [provisionerSeries('problems', 'kind="FILE_INVALID",severity="WARNING"')]: '0x296 1x4',
   [provisionerSeries('rollouts_with_failed_profile')]: '0x296 1x4',
@@ -292,6 +294,11 @@ const cases: readonly Case[] = [
     title: 'the profile of a failed update has stayed in use for 5 minutes',
     overrides: { [provisionerSeries('rollouts_with_failed_profile')]: '0x30 1x270' },
     fires: ['FailedProfileServed'],
+  },
+  {
+    title: 'an update stays unanswered',
+    overrides: { [provisionerSeries('nodes_with_finding', 'code="UPDATE_UNANSWERED"')]: '0x260 1x40' },
+    fires: ['NodeFinding'],
   },
   {
     title: 'a clone keeps running',

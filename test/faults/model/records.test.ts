@@ -106,6 +106,7 @@ function loggedFields(record: NodeRecord, now: number) {
     checkIn,
     installation,
     assessment,
+    becameCurrentAt,
     ...logged
   } = rest;
   return logged;
