@@ -66,7 +66,7 @@ export async function fetchPlan(
   };
 }
 
-/** An older provisioner does not say which nodes it selects, so the client applies the same rule. */
+/** An older provisioner does not set `selected`, so the client applies the provisioner's rule itself. */
 function withSelection(node: NodePlan, updatesEnabled: boolean, { force }: PlanOptions): NodePlan {
   if (node.selected !== undefined) return node;
   const reason = whyLeftOut(

@@ -198,7 +198,7 @@ function codesIn(text: string): string[] {
   return text.split(',').map((word) => word.trim().toUpperCase().replaceAll('-', '_'));
 }
 
-/** The provisioner splits a list, because only it knows whether a comma is part of a name. */
+/** Leaves a list unsplit. A profile's name can contain a comma, and only the provisioner has the names. */
 function collectProfile(text: string, before: readonly string[] = []): string[] {
   if (text.trim() === '') throw new InvalidArgumentError(`Expected a profile's name, or '${noProfile}'.`);
   return [...before, text];

@@ -34,7 +34,7 @@ export interface FollowOptions {
 }
 
 const pollIntervalMs = 200;
-/** After this long without progress, the report says what the rollout waits for. */
+/** After this long without progress, the report prints the reason for the wait. */
 const stalledMs = 5_000;
 const unreachableReasons = ['STOPPING', 'NO_OWNER'];
 

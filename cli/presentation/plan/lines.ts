@@ -102,7 +102,7 @@ export function planLines(plan: PlanNodesResponse, layout: PlanLayout, view: Vie
   return [...body, ...findings, summary, nextStep(plan, layout), ...(mustWait ? [`${pausedAdvice}.`] : [])];
 }
 
-/** A plan of the previous profiles says nothing about the edit, so it is not shown. */
+/** Omits the plan, because it was made from the previous profiles and ignores the edit. */
 function invalidProfilesLines(problem: string, view: View): string[] {
   return [
     colourise({ text: 'There is no plan, because the edited profiles are invalid:', style: 'bad' }, view),

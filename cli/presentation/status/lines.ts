@@ -92,7 +92,7 @@ function overviewFields(
   { health, pending, rollouts }: StatusExtras,
 ): Field[] {
   const groups = listed(health)?.findings ?? [];
-  // The findings and the rollouts say the same as these problems, in more detail and without their delay.
+  // These problems duplicate the findings and the rollouts, which are more detailed and appear sooner.
   const repeated = [listed(health) && 'NODE_CREDENTIALS', listed(rollouts) && 'ROLLOUT_UNRESOLVED'];
   const problems = (status.siteProblems?.problems ?? []).filter(({ kind }) => !repeated.includes(kind));
   return [

@@ -110,10 +110,11 @@ function unchecked(sources: Sources): Banner[] {
   const { health, pending, rollouts, webhooks } = sources;
   const tooOld =
     'health' in sources && health === undefined ? 'the provisioner is too old to diagnose nodes' : undefined;
-  const [cause = tooOld] = [health, pending, rollouts, webhooks].flatMap((response) => {
+  const causes = [health, pending, rollouts, webhooks].flatMap((response) => {
     if (response instanceof CommandError) return [response.message];
     return response !== undefined && 'unavailable' in response ? response.unavailable : [];
   });
+  const cause = causes[0] ?? tooOld;
   if (cause === undefined) return [];
   const link = { label: 'View services', page: 'services' } as const;
   const text = sentence(capitalise(printable(cause)));

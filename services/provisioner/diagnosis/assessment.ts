@@ -1,4 +1,4 @@
-// Detects the findings that compare a confirmed node with what the site would deliver.
+// Detects the findings that come from a confirmed node's assessment, which is the stored summary of its plan.
 
 import { hasUncertainFiles } from '../model/failed-update.js';
 import type { Assessment } from '../model/node-record.js';

@@ -28,7 +28,7 @@ export interface Rule {
   readonly yields?: true;
   /** True if no update of the node can succeed while it lasts. */
   readonly blocksUpdates?: true;
-  /** True if a plan's result says the same. */
+  /** True if a plan shows the finding as the node's result, and so does not list it separately. */
   readonly isPlanResult?: true;
   /** True if the rule also applies to nodes that are not confirmed. */
   readonly inAnyState?: true;
@@ -167,7 +167,7 @@ const table = {
     health: 'FAILING',
     title: 'with a dropped service that may still be running',
     meaning:
-      'An update dropped a service from a managed node, and the hook that should stop it failed. Ends with a forced update, or when the profile has the service again',
+      'An update dropped a service from a managed node, and the hook that should stop it failed. Ends with a forced update, or when the profile has the service again. Agents older than 0.5.0 only log the failure',
     advice:
       'Stop the service on the node, whose log has the output of the hook. Then run "slipway update NAME --force" to clear this finding',
     detect: updates.serviceNotStopped,

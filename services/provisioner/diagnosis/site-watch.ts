@@ -1,4 +1,4 @@
-// Caches what a diagnosis needs beyond the records: the refused machines from discovery, and the rollouts from the store.
+// Caches the site's state for diagnoses: the refused machines from discovery, and the rollouts from the store.
 
 import { type Clock, waitAtMost } from '../../../shared/async/clock.js';
 import type { Refusal, RefusalList, RefusalQuery } from '../../../shared/refusals/recent-refusals.js';

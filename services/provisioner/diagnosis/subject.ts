@@ -1,4 +1,4 @@
-// Defines what a diagnosis reads, and what each of its rules returns.
+// Defines the input and the result of a diagnosis rule.
 
 import type { Refusal } from '../../../shared/refusals/recent-refusals.js';
 import type { Health } from '../model/finding.js';
@@ -18,7 +18,7 @@ export interface AbsentUpdate extends MissedUpdate {
   readonly catchUpUntil?: number | undefined;
 }
 
-/** What the site knows beyond the records. Every cluster member has the same. */
+/** The inputs of a diagnosis that are not in a node's record. */
 export interface SiteState {
   readonly claims: ReadonlyMap<string, NameClaim>;
   /** The latest machine that waits for an operator under each name that is not bound. */

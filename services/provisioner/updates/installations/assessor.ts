@@ -58,7 +58,7 @@ export class Assessor {
     void this.#work();
   }
 
-  /** An assessment says whether a failed update has since been fixed, which can happen before the update fails. */
+  /** Assesses a node again when its update fails, because the operator may already have fixed the profile. */
   publish(event: ProvisioningEvent): void {
     const hasFailed =
       event.type === 'UPDATE_FAILED' || (event.type === 'UPDATE_FINISHED' && event.state === 'FAILED');

@@ -1,4 +1,4 @@
-// Describes what a rollout waits for. It uses only the shared stores and the API, so every member gives the same answer.
+// Describes why a rollout is waiting. It reads only the shared stores and the API, so any member can answer.
 
 import { waitAtMost } from '../../../../shared/async/clock.js';
 import { formatDuration } from '../../../../shared/config/durations.js';

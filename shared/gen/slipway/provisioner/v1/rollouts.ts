@@ -190,7 +190,7 @@ export interface Rollout {
     | boolean
     | undefined;
   /**
-   * What the rollout waits for, as human-readable text that continues "It waits for". Set by ListRollouts and GetRollout
+   * The reason for a wait, as human-readable text that continues "It waits for". Set by ListRollouts and GetRollout
    * while the rollout runs, or has absent nodes that it would update.
    */
   waitingFor?:

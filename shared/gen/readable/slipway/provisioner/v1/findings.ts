@@ -11,7 +11,7 @@ export const NodeHealth = {
   UNSPECIFIED: "UNSPECIFIED",
   /** WELL - The node is configured, and nothing is known to be wrong with it. */
   WELL: "WELL",
-  /** OUTDATED - The node differs from what the site would deliver, or cannot be compared with it. */
+  /** OUTDATED - An update would change the node, or the provisioner cannot determine whether it would. */
   OUTDATED: "OUTDATED",
   /** FAILING - Something has failed, and needs an operator. */
   FAILING: "FAILING",
@@ -37,7 +37,7 @@ export namespace NodeHealth {
   export type UNRECOGNIZED = typeof NodeHealth.UNRECOGNIZED;
 }
 
-/** One thing that the site knows about a node. It lasts as long as its cause. */
+/** A problem or a notable state of a node. It lasts as long as its cause. */
 export interface Finding {
   /** A stable name, such as UPDATE_FAILED. Later releases may add codes. */
   code: string;
