@@ -1,7 +1,7 @@
 // Runs the site's hook commands with a time limit, and captures the end of their output.
 
 import { spawn } from 'node:child_process';
-import { once } from 'node:events';
+import { type EventEmitter, once } from 'node:events';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Clock, sleep } from '../../../shared/async/clock.js';
@@ -13,6 +13,13 @@ import { killGroup } from './process-group.js';
 
 export type HookName = 'activate' | 'check' | 'rollback' | 'deactivate' | 'upgrade';
 
+/** Starts a shell script that writes to the file descriptor `output`. The result emits `exit`, as a child process does. */
+export type SpawnHook = (
+  script: string,
+  env: NodeJS.ProcessEnv,
+  output: number,
+) => EventEmitter & { readonly pid?: number | undefined };
+
 export interface HooksOptions {
   readonly commands: { readonly [Name in HookName]?: string | undefined };
   /** The service that the commands belong to. Undefined for the `hooks` setting. */
@@ -23,6 +30,8 @@ export interface HooksOptions {
   /** See `withholdOutput`. */
   readonly withhold?: (service: string | undefined, failure: string) => string | undefined;
   readonly env: NodeJS.ProcessEnv;
+  /** Default: /bin/sh. */
+  readonly spawnHook?: SpawnHook | undefined;
   readonly clock: Clock;
   readonly log: Logger;
 }
@@ -37,6 +46,10 @@ export interface HookResult {
 
 const checkIntervalMs = 1_000;
 const killGraceMs = 2_000;
+
+/** The shell gets a process group of its own, so that a timeout also ends the hook's children. */
+const spawnShell: SpawnHook = (script, env, output) =>
+  spawn('/bin/sh', ['-c', script], { env, stdio: ['ignore', output, output], detached: true });
 
 export class Hooks {
   readonly #options: HooksOptions;
@@ -117,7 +130,7 @@ export class Hooks {
     signal: AbortSignal,
     prologue?: string,
   ): Promise<HookResult> {
-    const { commands, env, clock } = this.#options;
+    const { commands, env, spawnHook = spawnShell, clock } = this.#options;
     const command = commands[name];
     if (command === undefined) return { failure: undefined, timedOut: false, output: '' };
     let output: OutputFile | undefined;
@@ -126,12 +139,8 @@ export class Hooks {
       // A new file, because a daemon from an earlier run may still be writing to the old one.
       rmSync(this.#logPath(name), { force: true });
       output = new OutputFile(this.#logPath(name));
-      const child = spawn('/bin/sh', ['-c', prologue === undefined ? command : `${prologue}\n${command}`], {
-        env: { ...env, ...variables },
-        stdio: ['ignore', output.descriptor, output.descriptor],
-        // A process group of its own, so that a timeout also ends the hook's children.
-        detached: true,
-      });
+      const script = prologue === undefined ? command : `${prologue}\n${command}`;
+      const child = spawnHook(script, { ...env, ...variables }, output.descriptor);
       const timers = [
         clock.setTimer(timeoutMs, () => {
           timedOut = true;

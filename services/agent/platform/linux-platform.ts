@@ -41,7 +41,7 @@ import { FactsWatch } from './facts-watch.js';
 import { describeFailure } from './failure-text.js';
 import { planFiles } from './file-plan.js';
 import { hookEnvironment } from './hook-environment.js';
-import { Hooks, type HooksOptions } from './hooks.js';
+import { Hooks, type HooksOptions, type SpawnHook } from './hooks.js';
 import { FileHashes, readCredentialFile } from './installed-files.js';
 import { readJournal, writeJournal } from './journal.js';
 import { assertStaysUnmanaged, type Management, withServicePaths } from './management.js';
@@ -71,6 +71,10 @@ export interface LinuxPlatformOptions {
   readonly isTrial?: boolean;
   /** The environment that hooks inherit. */
   readonly env: NodeJS.ProcessEnv;
+  /** Default: /bin/sh. */
+  readonly spawnHook?: SpawnHook;
+  /** Default: asks systemd. */
+  readonly isShuttingDown?: () => Promise<boolean>;
   /** Aborted when the agent is stopping. */
   readonly signal: AbortSignal;
   readonly clock: Clock;
@@ -81,7 +85,7 @@ const shutdownWaitMs = 10 * 60_000;
 const systemctlTimeoutMs = 5_000;
 
 export class LinuxPlatform implements Platform {
-  readonly scanIntervalMs = 10_000;
+  readonly scanIntervalMs: number = 10_000;
   readonly readCredentialFile = readCredentialFile;
   readonly #options: LinuxPlatformOptions;
   readonly #facts: FactsWatch;
@@ -102,6 +106,7 @@ export class LinuxPlatform implements Platform {
       withhold: (service, failure) =>
         withholdOutput({ ...config, services: this.#servicesWithAllPaths() }, service, failure, clock.now()),
       env: { ...hookEnvironment(env), SLIPWAY_IDENTITY: identity, SLIPWAY_CONFIG_DIR: config.config_dir },
+      spawnHook: options.spawnHook,
       clock,
       log,
     };
@@ -247,7 +252,7 @@ export class LinuxPlatform implements Platform {
       hooks: this.#hooks,
       services: new ServiceSet(config.services, this.#hookOptions),
       management,
-      isShuttingDown,
+      isShuttingDown: this.#options.isShuttingDown ?? isShuttingDown,
       shutdownWaitMs,
       signal,
       clock,
