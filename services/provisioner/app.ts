@@ -125,7 +125,6 @@ export async function createApp(
       database: stores.database,
       recordStore: stores.records,
       keyedStore: storeProbe.keyed,
-      copyId: stores.copyId,
       recordedEvents: recordedEvents(eventLog),
       membership: membership.isShared ? membership : undefined,
       surveyPeers: cluster.surveyPeers,

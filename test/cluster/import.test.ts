@@ -2,7 +2,7 @@
 // node, then a pause.
 
 import { execFileSync } from 'node:child_process';
-import { existsSync, readdirSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { allPartitions, partitionOf } from '../../services/provisioner/model/partition.js';
@@ -13,7 +13,7 @@ import { nodeRecord } from '../support/node-records.js';
 import { memberAt, sharedPostgres } from '../support/postgres/fixture.js';
 import { follow, startMember } from '../support/postgres/members.js';
 import { event } from '../support/provisioning-events.js';
-import { commit, openTestStores, times } from '../support/store-suite.js';
+import { commit, openTestStores, storeOlderRollouts, times } from '../support/store-suite.js';
 import { temporaryDirectory } from '../support/temporary-directory.js';
 
 const postgres = sharedPostgres();
@@ -70,6 +70,31 @@ it('copies events byte for byte, with gaps, retention, node records and their po
   const { events, records, pause } = await openTestStores({ member: memberAt(url) });
   expect([await events.read(0, 10_000), await records.load(allPartitions)]).toEqual(expected);
   expect([events.logId, await pause.load()]).toEqual([position.logId, undefined]);
+});
+
+it('does not change which rollouts of 0.4.0 are restored', async () => {
+  const { url } = await postgres().createDatabase();
+  const dataDir = temporaryDirectory();
+  const { logId, converted } = await storeOlderRollouts(dataDir);
+  await runImport(url, dataDir);
+  const { events, keyed } = await openTestStores({ member: memberAt(url), dataDir });
+  expect(events.logId).toBe(logId);
+  expect(await keyed.list('rollouts', '', 9)).toMatchObject(converted);
+});
+
+it.each(['open', 'closed'])('leaves enrolment %s, even if it reads a copy of data_dir', async (state) => {
+  const { url } = await postgres().createDatabase();
+  const dataDir = temporaryDirectory();
+  const source = await openTestStores({ dataDir });
+  const enrolment = { logId: state === 'open' ? source.events.logId : '' };
+  await source.keyed.put('site', 'enrolment', enrolment, absent);
+  await source.close();
+  const copy = temporaryDirectory();
+  cpSync(dataDir, copy, { recursive: true });
+  await runImport(url, copy);
+  const { events, keyed } = await openTestStores({ member: memberAt(url) });
+  expect(events.logId).toBe(source.events.logId);
+  expect((await keyed.get('site', 'enrolment'))?.value).toEqual(enrolment);
 });
 
 async function keyedDataDir(): Promise<{ dataDir: string; version: string }> {

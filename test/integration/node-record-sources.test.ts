@@ -49,9 +49,12 @@ it.each([
   discovery.send(eventMessage({ node: { ...wire, source: NodeSource.PROBED } }));
   await node.called('Restart');
   await recordIn(app, state);
-  // A copy of a live data_dir is what a crash leaves behind.
+  // A copy of a live data_dir is what a crash leaves behind. With its mark, it would count as restored.
   const survivor = new Site();
-  cpSync(join(site.folder, 'data'), join(survivor.folder, 'data'), { recursive: true });
+  cpSync(join(site.folder, 'data'), join(survivor.folder, 'data'), {
+    recursive: true,
+    filter: (path) => !path.includes('events.head'),
+  });
   if (!hasJournal) rmSync(join(survivor.folder, 'data/nodes.journal'));
   reply();
   await app.stop();

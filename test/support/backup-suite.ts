@@ -132,7 +132,10 @@ export function describeBackups(createDatabase: () => Promise<string | undefined
       const stores = await storesOf(site);
       await put(stores, 'forgotten', 'a', { changedAt: 1 });
       await put(stores, 'bindings', 'a', { changedAt: at });
-      await put(stores, 'site', 'approved-cas', { TLS_CERTIFICATE: { since: at }, sshTrusted: [] });
+      await put(stores, 'site', 'approved-cas', {
+        TLS_CERTIFICATE: { authority: `ca${at}`, since: at },
+        sshTrusted: [],
+      });
       await stores.close();
     };
     await change(2);

@@ -5,7 +5,7 @@ import { allPartitions, partitionOf } from '../../services/provisioner/model/par
 import type { KeyedStore, PutResult } from '../../services/provisioner/store/keyed-store.js';
 
 /** Creates empty storage for one test, and returns a function that opens a store on it. The suite closes the stores. */
-type KeyedStorage = () => Promise<() => Promise<KeyedStore>>;
+type KeyedStorage = () => Promise<() => Promise<KeyedStore<string>>>;
 
 export const absent = { ifVersion: null };
 export const awkwardValue = {
@@ -43,7 +43,10 @@ export function describeKeyedStore(
     };
     const store = await open();
     const clients = kind === 'shared' ? [store, await open(), await open()] : [store];
-    const concurrently = <T>(length: number, call: (client: KeyedStore, index: number) => Promise<T>) =>
+    const concurrently = <T>(
+      length: number,
+      call: (client: KeyedStore<string>, index: number) => Promise<T>,
+    ) =>
       Promise.all(
         Array.from({ length }, (_, index) => call(clients[index % clients.length] ?? store, index)),
       );

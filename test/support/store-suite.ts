@@ -1,6 +1,7 @@
 // The conformance suite for the event log, the pause and the webhook cursors.
 // Every implementation of the provisioner's stores must pass it.
 
+import { statSync } from 'node:fs';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { eventEncoder } from '../../services/provisioner/api/convert-event.js';
 import type { EventStore } from '../../services/provisioner/history/events/log/event-store.js';
@@ -37,6 +38,23 @@ export async function openTestStores(options: TestStoreOptions): Promise<Stores>
   const close = () => (closing ??= stores.close());
   onTestFinished(close);
   return { ...stores, close };
+}
+
+/** Stores rollouts as 0.4.0 did: one in this data_dir, and one before it was copied. Returns their expected entries. */
+export async function storeOlderRollouts(dataDir: string): Promise<{ logId: string; converted: object[] }> {
+  const stores = await openTestStores({ dataDir });
+  const { logId } = stores.events;
+  const { birthtimeNs } = statSync(`${dataDir}/events`, { bigint: true });
+  const restored = { storeId: `${logId}/1` };
+  await stores.keyed.put(
+    'rollouts',
+    'a',
+    { storeId: `${logId}/${birthtimeNs}`, nodes: 1 },
+    { ifVersion: null },
+  );
+  await stores.keyed.put('rollouts', 'b', restored, { ifVersion: null });
+  await stores.close();
+  return { logId, converted: [{ value: { storeId: logId, nodes: 1 } }, { value: restored }] };
 }
 
 /** Publishes a HOST_QUEUED event for each name, and waits until they are committed. */

@@ -6,7 +6,7 @@ import { connect } from 'node:net';
 import { dirname, join } from 'node:path';
 import { pendingRestoreFolder } from '../../../services/provisioner/config.js';
 import type { Entries } from '../../../services/provisioner/offline/restore.js';
-import { withOldStores } from '../../../services/provisioner/offline/restore.js';
+import { survivorsOf, withOldStores } from '../../../services/provisioner/offline/restore.js';
 import { ConfigError } from '../../../shared/config-error.js';
 import { ignoreErrors } from '../../../shared/errors.js';
 import { readTextFile } from '../../../shared/files/text-file.js';
@@ -26,12 +26,14 @@ import { isSite, layoutOf, placeOf, siteFile } from '../layout.js';
 import { holdersOf } from '../operators.js';
 import { readSettings } from '../settings.js';
 
-/** Returns the revocations in the site's data_dir, if it is on this host. @throws if the provisioner is running */
+/** Returns the surviving entries of the site's data_dir, if it is on this host. @throws if the provisioner is running */
 export async function inspectReplacedSite(site: string, terminal: Terminal): Promise<Entries | undefined> {
   try {
     const store = storeOf(site, terminal);
     if (layoutOf(site) === 'flat' && store.url === undefined)
-      return await withOldStores(store, async (found) => found);
+      return await withOldStores(store, async (found) =>
+        found === undefined ? undefined : survivorsOf(found),
+      );
   } catch (error) {
     // Damaged settings are a reason to restore.
     if (!(error instanceof ConfigError)) throw error;

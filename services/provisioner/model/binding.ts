@@ -40,9 +40,6 @@ export interface Retirement {
   readonly by: string;
 }
 
-/** Spaces of the keyed store. A tombstone, `{changedAt}`, distinguishes a forgotten retirement from a lost one. */
-export const bindingSpaces = { bindings: 'bindings', tombstones: 'forgotten' } as const;
-
 export type BindingChange =
   | 'ENROLLED'
   | 'ADOPTED'

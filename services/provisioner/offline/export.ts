@@ -1,6 +1,7 @@
 // Exports a store without the provisioner's API.
 
 import { messageOf } from '../../../shared/errors.js';
+import type { RestoreTarget } from '../restore/pending-restore.js';
 import { hasKeyedJournal, openKeyedJournal } from '../store/local/keyed-journal.js';
 import { hasEmbeddedLog, LogInUseError, openExistingStore } from '../store/local/open.js';
 import { PauseFile } from '../store/local/pause-file.js';
@@ -8,7 +9,6 @@ import { openRecordJournal } from '../store/local/record-journal.js';
 import { Database } from '../store/postgres/database.js';
 import { exportDatabase, exportEmbedded } from '../store/snapshot/export.js';
 import type { SnapshotSink } from '../store/snapshot/format.js';
-import type { RestoreTarget } from '../store/snapshot/restore.js';
 
 export type { SnapshotSink };
 

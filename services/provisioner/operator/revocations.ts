@@ -19,7 +19,7 @@ export interface RevocationsOptions {
 }
 
 /** `at` is in Unix milliseconds. A key with an unreadable value is still revoked. */
-const revocationSchema = z
+export const revocationSchema = z
   .object({ name: z.string(), by: z.string(), at: z.number() })
   .catch({ name: '', by: '', at: 0 });
 

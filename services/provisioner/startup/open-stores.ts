@@ -8,12 +8,15 @@ import { EventLog } from '../history/events/log/event-log.js';
 import { type EventStore, flushBeforeRead } from '../history/events/log/event-store.js';
 import { SharedEventLog } from '../history/events/log/shared-event-log.js';
 import { SilentMemberGaps } from '../history/events/log/shared-gaps.js';
+import { loadPendingRestore } from '../restore/pending-restore.js';
 import type { MemberConfig } from '../settings/cluster.js';
 import type { DatabaseHealth } from '../store/database-health.js';
 import type { KeyedStore } from '../store/keyed-store.js';
+import { copyIdOf } from '../store/local/copy-id.js';
 import { HighWaterMarkWriter, readHighWaterMark } from '../store/local/high-water-mark.js';
 import { hasKeyedJournal, openKeyedJournal } from '../store/local/keyed-journal.js';
-import { copyIdOf, hasEmbeddedLog, openStore } from '../store/local/open.js';
+import { olderRolloutConverter } from '../store/local/older-rollouts.js';
+import { hasEmbeddedLog, logFolderOf, openStore } from '../store/local/open.js';
 import { LocalOwnershipStore } from '../store/local/ownership.js';
 import { PauseFile } from '../store/local/pause-file.js';
 import { PauseMemo } from '../store/local/pause-memo.js';
@@ -28,7 +31,6 @@ import { PauseGuard } from '../store/postgres/pause-guard.js';
 import { PostgresWebhookStore } from '../store/postgres/postgres-webhooks.js';
 import { exportDatabase, exportEmbedded } from '../store/snapshot/export.js';
 import type { SnapshotSink } from '../store/snapshot/format.js';
-import { loadPendingRestore } from '../store/snapshot/restore.js';
 import type { WebhookStore } from '../store/webhook-store.js';
 
 export interface Stores {
@@ -37,9 +39,7 @@ export interface Stores {
   /** Undefined if the stores need no server. */
   readonly database?: DatabaseHealth;
   readonly records: NodeRecordStore;
-  readonly keyed: KeyedStore;
-  /** Set for `data_dir`. See {@link copyIdOf}. */
-  readonly copyId?: string;
+  readonly keyed: KeyedStore<string>;
   readonly ownership: OwnershipStore;
   readonly webhooks: WebhookStore;
   /** Writes a consistent snapshot for a backup. */
@@ -74,13 +74,16 @@ async function openEmbedded(config: StoreConfig, context: StoreContext): Promise
   const { data_dir: dataDir, site } = config;
   const { clock, log } = context;
   const store = await openStore({ dataDir, site, clock, log });
-  const journals = Promise.all([openRecordJournal(dataDir, log), openKeyedJournal(dataDir, log)]);
+  const journals = Promise.all([
+    openRecordJournal(dataDir, log),
+    openKeyedJournal(dataDir, log, olderRolloutConverter(dataDir, store.logId)),
+  ]);
   const [records, keyed] = await journals.catch(async (error: unknown) => {
     await store.close();
     throw error;
   });
   const events = new EventLog({ store, ...eventLogOptions(config, context) });
-  const highWaterMark = new HighWaterMarkWriter(dataDir, events, clock);
+  const highWaterMark = new HighWaterMarkWriter(dataDir, events, clock, copyIdOf(logFolderOf(dataDir)));
   const pause = new PauseFile(dataDir);
   return {
     events,
@@ -89,7 +92,6 @@ async function openEmbedded(config: StoreConfig, context: StoreContext): Promise
     records,
     keyed,
     webhooks: new WebhookFile(dataDir),
-    copyId: copyIdOf(dataDir),
     export: (sink) =>
       flushBeforeRead(events, clock).then(() => exportEmbedded({ log: store, keyed, records, pause }, sink)),
     close: async () => {

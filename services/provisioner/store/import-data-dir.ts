@@ -4,6 +4,7 @@ import { StartError } from '../../../shared/process/start-error.js';
 import type { Secret } from '../../../shared/trust/secret.js';
 import { allPartitions } from '../model/partition.js';
 import { openKeyedJournal } from './local/keyed-journal.js';
+import { olderRolloutConverter } from './local/older-rollouts.js';
 import { type OpenOptions, openExistingStore } from './local/open.js';
 import { PauseFile } from './local/pause-file.js';
 import { openRecordJournal } from './local/record-journal.js';
@@ -36,7 +37,8 @@ export async function importDataDir(url: Secret, options: OpenOptions): Promise<
     const records = await journal.load(allPartitions).finally(() => journal.close());
     const pause = await new PauseFile(dataDir).load();
     const webhooks = await new WebhookFile(dataDir).list();
-    const keyed = (await openKeyedJournal(dataDir, options.log)).contents();
+    const convert = olderRolloutConverter(dataDir, log.logId);
+    const keyed = (await openKeyedJournal(dataDir, options.log, convert)).contents();
     const database = await openDatabase(url, site);
     const copied = {
       logId: log.logId,

@@ -1,5 +1,31 @@
 // Defines the durable keyed store: versioned JSON values with compare-and-swap writes, and bounded counters.
 
+/** The space of the entries that a site has once. */
+export const siteSpace = 'site';
+
+/** Each space, and each key of {@link siteSpace}, needs a schema and a rule in ../restore/spaces.ts. */
+export type SpaceName =
+  | typeof siteSpace
+  | 'bindings'
+  | 'deliveries'
+  | 'forgotten'
+  | 'revoked-operators'
+  | 'rollout-claims'
+  | 'rollout-pages'
+  | 'rollouts'
+  | 'uses';
+
+export type SiteKey =
+  | 'approved-cas'
+  | 'digest-key'
+  | 'enrolment'
+  | 'problems'
+  | 'pruned-tokens'
+  | 'restore'
+  | 'write-probe';
+
+type KeyIn<Space> = Space extends typeof siteSpace ? SiteKey : string;
+
 export interface KeyedEntry {
   readonly key: string;
   /** Any JSON value. The caller validates it, because another release may have written it. */
@@ -23,15 +49,22 @@ export type PutResult =
 /**
  * A space is a separate set of keys. Writes resolve only when they are durable, and reads see only durable writes.
  * Methods reject if the storage fails; a rejected write may or may not have taken effect, but never in part.
+ *
+ * @typeParam Writable the spaces that accept writes. A back end stores any space.
  */
-export interface KeyedStore {
+export interface KeyedStore<Writable extends string = SpaceName> {
   get(space: string, key: string): Promise<KeyedEntry | undefined>;
   /** Returns the entries whose keys are in the partitions (see `partitionOf`), in any order. */
   load(space: string, partitions: readonly number[]): Promise<KeyedEntry[]>;
   /** Returns up to `limit` entries whose key is greater than `after`, in byte order of the key. */
   list(space: string, after: string, limit: number): Promise<KeyedEntry[]>;
   count(space: string): Promise<number>;
-  put(space: string, key: string, value: unknown, options: PutOptions): Promise<PutResult>;
+  put<Space extends Writable>(
+    space: Space,
+    key: KeyIn<Space>,
+    value: unknown,
+    options: PutOptions,
+  ): Promise<PutResult>;
   /** @param counter is deleted in the same transaction, unless there is a conflict */
   delete(space: string, key: string, ifVersion: string, counter?: string): Promise<'OK' | 'CONFLICT'>;
   /** Returns how often the counter has been spent since it was last deleted. */

@@ -1,25 +1,17 @@
 // Stores which node and SSH host CAs an operator has approved. A changed CA file starts renewals only once it is
 // approved, because one wrong file would otherwise reach the whole fleet.
 
-import { z } from 'zod';
 import type { Clock, Timer } from '../../../shared/async/clock.js';
 import type { CredentialKind } from '../../../shared/model/installation.js';
 import type { Issuer } from '../credentials/certificates/issuer.js';
+import { type Approval, approvalsSchema, approvedKinds } from '../model/ca-approvals.js';
 import type { Authorities } from '../model/update-changes.js';
 import type { KeyedStore } from '../store/keyed-store.js';
 
-const [space, key] = ['site', 'approved-cas'];
-const kinds = ['TLS_CERTIFICATE', 'SSH_HOST_CERTIFICATE'] as const;
+const space = 'site';
+const key = 'approved-cas';
 
-/** `since` is in Unix milliseconds. */
-const approvalSchema = z.object({ authority: z.string(), since: z.number() });
-const storedSchema = z.looseObject({
-  TLS_CERTIFICATE: approvalSchema.optional(),
-  SSH_HOST_CERTIFICATE: approvalSchema.optional(),
-  sshTrusted: z.array(z.string()).default([]),
-});
-
-export type ApprovedCas = Partial<Record<CredentialKind, z.infer<typeof approvalSchema>>>;
+export type ApprovedCas = Partial<Record<CredentialKind, Approval>>;
 
 export interface CaApprovalOptions {
   readonly store: Pick<KeyedStore, 'get' | 'put'>;
@@ -62,7 +54,7 @@ export class CaApproval {
     const { store, clock } = this.#options;
     const { stored, ifVersion } = await this.#read();
     const next = { ...stored, ...(authorities.SSH_HOST_CERTIFICATE && { sshTrusted }) };
-    for (const kind of kinds) {
+    for (const kind of approvedKinds) {
       const authority = authorities[kind];
       if (authority && authority !== stored[kind]?.authority) next[kind] = { authority, since: clock.now() };
     }
@@ -78,12 +70,14 @@ export class CaApproval {
     if (ifVersion === null) return {};
     // Vault's CA is never rotated here, so any earlier answer from it will do.
     const loaded = await this.#options.issuer?.authorities(Number.POSITIVE_INFINITY);
-    const approved = kinds.filter((kind) => stored[kind] && stored[kind].authority === loaded?.[kind]);
+    const approved = approvedKinds.filter(
+      (kind) => stored[kind] && stored[kind].authority === loaded?.[kind],
+    );
     return Object.fromEntries(approved.map((kind) => [kind, stored[kind]]));
   }
 
   async #read() {
     const entry = await this.#options.store.get(space, key);
-    return { stored: storedSchema.parse(entry?.value ?? {}), ifVersion: entry?.version ?? null };
+    return { stored: approvalsSchema.parse(entry?.value ?? {}), ifVersion: entry?.version ?? null };
   }
 }

@@ -6,7 +6,7 @@ import type { Clock, Timer } from '../../../../shared/async/clock.js';
 import { messageOf } from '../../../../shared/errors.js';
 import type { Identity } from '../../../../shared/model/identity.js';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
-import { type Binding, bindingSpaces, type Retirement } from '../../model/binding.js';
+import type { Binding, Retirement } from '../../model/binding.js';
 import { partitionCount, partitionOf } from '../../model/partition.js';
 import type { KeyedEntry, KeyedStore } from '../../store/keyed-store.js';
 
@@ -35,11 +35,12 @@ export interface Updated {
   readonly after: Binding | undefined;
 }
 
-const { bindings: space, tombstones } = bindingSpaces;
+const space = 'bindings';
+const tombstones = 'forgotten';
 const repairRetryMs = 2_000;
 
 /** Unknown properties are kept, because a later release may have written them. */
-const bindingSchema = z.looseObject({
+export const bindingSchema = z.looseObject({
   changedAt: z.number(),
   nodeKey: z.string().optional(),
   claims: z.string().optional(),
@@ -47,6 +48,9 @@ const bindingSchema = z.looseObject({
   ephemeralMs: z.number().optional(),
   retired: z.object({ at: z.number(), by: z.string() }).optional(),
 });
+
+/** A tombstone distinguishes a forgotten retirement from a lost one. */
+export const tombstoneSchema = bindingSchema.pick({ changedAt: true });
 
 /** An entry that cannot be read must not free its name. */
 const unreadable: Binding = { changedAt: 0, retired: { at: 0, by: 'an invalid entry in the keyed store' } };

@@ -1,8 +1,10 @@
 // Closes enrolment if the keyed store may have gone back in time, and so may have lost bindings and spent uses. The
 // store names the event log that it belongs to, and the log gets a new ID after a restore or a failover.
 
+import { z } from 'zod';
 import type { Clock, Timer } from '../../../../shared/async/clock.js';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
+import { isRestoredSince, noLogId } from '../../model/restored.js';
 import type { KeyedStore } from '../../store/keyed-store.js';
 
 export interface EnrolmentSwitchOptions {
@@ -12,7 +14,11 @@ export interface EnrolmentSwitchOptions {
   readonly log: Pick<Logger, 'warn'>;
 }
 
-const [space, key] = ['site', 'enrolment'];
+/** An invalid entry closes enrolment. */
+export const enrolmentSchema = z.object({ logId: z.string() }).catch({ logId: noLogId });
+
+const space = 'site';
+const key = 'enrolment';
 /** Another member may open enrolment. */
 const refreshMs = 5_000;
 
@@ -30,7 +36,7 @@ export class EnrolmentSwitch {
 
   /** As of the last read of the store. */
   get isClosed(): boolean {
-    return this.#openFor !== undefined && this.#openFor !== this.#options.logId();
+    return isRestoredSince(this.#openFor, this.#options.logId());
   }
 
   /** Keeps {@link isClosed} current until {@link stop}. */
@@ -68,7 +74,7 @@ export class EnrolmentSwitch {
   async #read(): Promise<string | undefined> {
     const { store, log } = this.#options;
     const entry = await store.get(space, key);
-    if (entry !== undefined) this.#openFor = String(Object(entry.value).logId);
+    if (entry !== undefined) this.#openFor = enrolmentSchema.parse(entry.value).logId;
     if (this.isClosed && !this.#hasWarned) {
       log.warn(
         { event: 'enrolment_closed' },

@@ -10,9 +10,9 @@ import type { KeyedStore } from '../../store/keyed-store.js';
 type Token = Pick<ProvisioningClaims, 'fingerprint' | 'maxUses' | 'expiresAt' | 'notBefore'>;
 
 /** A token's times in Unix seconds. It is the stored value of a use; older releases stored neither. */
-const timesSchema = z.object({ expiresAt: z.number(), notBefore: z.number().default(0) });
+export const tokenTimesSchema = z.object({ expiresAt: z.number(), notBefore: z.number().default(0) });
 
-type Times = z.infer<typeof timesSchema>;
+type Times = z.infer<typeof tokenTimesSchema>;
 
 const space = 'uses';
 /** The entry with the latest times of any token whose uses were deleted. */
@@ -50,7 +50,7 @@ export async function pruneUses(store: KeyedStore, now: number): Promise<void> {
   for (let after: string | undefined = ''; after !== undefined; ) {
     const page = await store.list(space, after, pageSize);
     const expired = page.flatMap((entry) => {
-      const times = timesSchema.safeParse(entry.value).data;
+      const times = tokenTimesSchema.safeParse(entry.value).data;
       return times && times.expiresAt * 1000 + keptAfterExpiryMs <= now ? [{ ...entry, times }] : [];
     });
     if (expired.length > 0)
@@ -74,7 +74,7 @@ export async function pruneUses(store: KeyedStore, now: number): Promise<void> {
 async function markPruned(store: KeyedStore, tokens: readonly Times[]): Promise<void> {
   for (;;) {
     const entry = await store.get(...pruned);
-    const before = entry ? timesSchema.parse(entry.value) : { expiresAt: 0, notBefore: 0 };
+    const before = entry ? tokenTimesSchema.parse(entry.value) : { expiresAt: 0, notBefore: 0 };
     const latest = (name: keyof Times) => Math.max(before[name], ...tokens.map((each) => each[name]));
     const next = { expiresAt: latest('expiresAt'), notBefore: latest('notBefore') };
     if (next.expiresAt === before.expiresAt && next.notBefore === before.notBefore) return;
@@ -84,7 +84,7 @@ async function markPruned(store: KeyedStore, tokens: readonly Times[]): Promise<
 
 /** The start time exempts new tokens, after a clock that was far ahead has pruned a long-lived one. */
 async function mayBePruned(store: KeyedStore, { expiresAt, notBefore = 0 }: Token): Promise<boolean> {
-  const latest = timesSchema.safeParse((await store.get(...pruned))?.value).data;
+  const latest = tokenTimesSchema.safeParse((await store.get(...pruned))?.value).data;
   if (latest === undefined || expiresAt === undefined) return false;
   return expiresAt <= latest.expiresAt && notBefore <= latest.notBefore;
 }

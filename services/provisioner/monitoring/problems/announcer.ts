@@ -39,7 +39,7 @@ const problemSchema = z.object({
   advice: text,
 });
 /** `levels` has an entry for each member that sees the problem. */
-const storedSchema = z
+export const announcedSchema = z
   .array(z.object({ problem: problemSchema, levels: z.array(z.tuple([text, z.number()])) }))
   .catch([]);
 
@@ -99,7 +99,7 @@ export class ProblemAnnouncer {
   async announce(): Promise<void> {
     const { store, events, member } = this.#options;
     const entry = await store.get('site', 'problems');
-    const before = storedSchema.parse(entry?.value);
+    const before = announcedSchema.parse(entry?.value);
     const announced = new Map(before.map((each) => [problemKey(each.problem), each]));
     const changes: ProvisioningEvent[] = [];
     for (const [key, tracked] of this.#current) {

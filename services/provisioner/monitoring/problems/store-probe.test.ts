@@ -7,7 +7,7 @@ it('reports a failed write until its own write succeeds, and leaves no entry', a
   const store = new MemoryKeyedStore();
   const probe = new StoreProbe(store, undefined);
   const put = vi.spyOn(store, 'put').mockRejectedValue(new StoreError('full'));
-  await expect(probe.keyed.put('site', 'a', 1, { ifVersion: null })).rejects.toThrow(StoreError);
+  await expect(probe.keyed.put('site', 'problems', 1, { ifVersion: null })).rejects.toThrow(StoreError);
   await expect(probe.poll()).rejects.toThrow(StoreError);
   expect(probe.error).toBe('full');
   put.mockRestore();

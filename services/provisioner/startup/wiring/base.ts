@@ -44,8 +44,6 @@ export interface Dependencies {
   readonly database?: DatabaseHealth | undefined;
   readonly recordStore: NodeRecordStore;
   readonly keyedStore: KeyedStore;
-  /** Distinguishes `data_dir` from its copies. */
-  readonly copyId?: string | undefined;
   readonly recordedEvents: RecordedEventSource;
   /** Set in a cluster. Without it, this provisioner is responsible for every node. */
   readonly membership?: Membership | undefined;

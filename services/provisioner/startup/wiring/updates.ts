@@ -34,7 +34,7 @@ export function createUpdater(
 ): Updater {
   const rollouts = new RolloutStore(base.keyedStore);
   const updateChecks: UpdateChecks = {
-    mayBegin: (id, identity) => rollouts.mayBegin(id, identity, storeIdOf(base)),
+    mayBegin: (id, identity) => rollouts.mayBegin(id, identity, logIdOf(base)),
     recheckHelper: (record, fingerprint) => recheckHelper(planner, base.clock, record, fingerprint),
   };
   return new Updater({
@@ -57,9 +57,8 @@ export function createUpdater(
   });
 }
 
-/** The log keeps its ID if the whole `data_dir` is restored. */
-function storeIdOf({ recordedEvents, copyId = '' }: Base): string {
-  return recordedEvents.position().logId + copyId;
+function logIdOf({ recordedEvents }: Base): string {
+  return recordedEvents.position().logId;
 }
 
 export function createRolloutSite(
@@ -80,7 +79,7 @@ export function createRolloutSite(
     presence: new PresenceProbe({ ...timeouts, dial, tunnels, clock }),
     planner,
     revision: () => profiles?.current.revision ?? '',
-    storeId: () => storeIdOf(base),
+    storeId: () => logIdOf(base),
     catchUpMs: config.update_catch_up,
     events: base.events,
     clock,
@@ -121,7 +120,7 @@ export function createSiteWatch(base: Base, { refusals }: Network, isPaused: () 
   const { config, keyedStore, profiles, clock } = base;
   const pending = new PendingUpdates({
     store: new RolloutStore(keyedStore),
-    storeId: () => storeIdOf(base),
+    storeId: () => logIdOf(base),
     catchUpMs: config.update_catch_up,
     clock,
   });

@@ -13,19 +13,21 @@ export interface HighWaterMark {
   readonly logId: string;
   /** The sequence number of a committed event. */
   readonly last: number;
+  /** Identifies the folder that the log was in. Undefined in a cluster, and before 0.5.0. */
+  readonly copyId?: string | undefined;
 }
 
 const fileName = 'events.head';
 /** The delay between a commit and the update of the mark. After a crash, the mark can be this far behind. */
 const delayMs = 2_000;
 
-const schema = z.object({ log_id: z.string(), last: z.int() });
+const schema = z.object({ log_id: z.string(), last: z.int(), copy_id: z.string().optional() });
 
 /** Returns undefined if the file is missing or invalid. */
 export async function readHighWaterMark(dataDir: string): Promise<HighWaterMark | undefined> {
   try {
-    const { log_id: logId, last } = schema.parse(JSON.parse(await readFile(join(dataDir, fileName), 'utf8')));
-    return { logId, last };
+    const mark = schema.parse(JSON.parse(await readFile(join(dataDir, fileName), 'utf8')));
+    return { logId: mark.log_id, last: mark.last, copyId: mark.copy_id };
   } catch {
     return undefined;
   }
@@ -35,14 +37,23 @@ export async function readHighWaterMark(dataDir: string): Promise<HighWaterMark 
 export class HighWaterMarkWriter {
   readonly #path: string;
   readonly #log: Pick<EventLogReader, 'logId' | 'last'>;
+  readonly #copyId: string | undefined;
   readonly #unsubscribe: () => void;
   #timer: Timer | undefined;
   /** Serialises the writes. */
   #writing: Promise<void> = Promise.resolve();
 
-  constructor(dataDir: string, log: Pick<EventLogReader, 'logId' | 'last' | 'onCommitted'>, clock: Clock) {
+  constructor(
+    dataDir: string,
+    log: Pick<EventLogReader, 'logId' | 'last' | 'onCommitted'>,
+    clock: Clock,
+    copyId?: string,
+  ) {
     this.#path = join(dataDir, fileName);
     this.#log = log;
+    this.#copyId = copyId;
+    // A copy must be detected even if this process commits nothing and is killed.
+    if (copyId !== undefined) this.#enqueueWrite();
     this.#unsubscribe = log.onCommitted(() => {
       this.#timer ??= clock.setTimer(delayMs, () => this.#enqueueWrite());
     });
@@ -63,7 +74,7 @@ export class HighWaterMarkWriter {
 
   async #write(): Promise<void> {
     const { logId, last } = this.#log;
-    await replaceFile(this.#path, `${JSON.stringify({ log_id: logId, last })}\n`, {
+    await replaceFile(this.#path, `${JSON.stringify({ log_id: logId, last, copy_id: this.#copyId })}\n`, {
       mode: 0o666,
       isDurable: false,
     });

@@ -27,7 +27,7 @@ function setUp(folder = temporaryDirectory()) {
 }
 
 /** Returns the keys, followed by the counter's value. */
-async function stateOf(store: KeyedStore): Promise<unknown[]> {
+async function stateOf(store: KeyedStore<string>): Promise<unknown[]> {
   return [...(await store.list('s', '', 100)).map(({ key }) => key), await store.used('token')];
 }
 
@@ -38,7 +38,7 @@ async function spyOnFiles(method: 'datasync' | 'sync') {
 }
 
 /** Replaces one large value often enough to cause compaction. */
-async function churn(store: KeyedStore): Promise<void> {
+async function churn(store: KeyedStore<string>): Promise<void> {
   for (let round = 0; round < 20; round += 1) {
     const ifVersion = (await store.get('s', 'large'))?.version ?? null;
     await stored(store.put('s', 'large', 'x'.repeat(100_000), { ifVersion }));

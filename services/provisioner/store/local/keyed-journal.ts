@@ -6,7 +6,7 @@ import { dirname, join } from 'node:path';
 import { messageOf } from '../../../../shared/errors.js';
 import { StartError } from '../../../../shared/process/start-error.js';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
-import type { KeyedContents } from '../keyed-rows.js';
+import type { KeyedContents, KeyedRow } from '../keyed-rows.js';
 import { StoreError } from '../log-store.js';
 import { describeWriteError } from './disk.js';
 import { JournalFile } from './journal-file.js';
@@ -22,11 +22,13 @@ const minObsoleteBytes = 256 * 1_024;
 /**
  * Opens the journal, which the first write creates. The caller must hold the lock on data_dir.
  *
+ * @param convert brings a row of an earlier release up to date. It changes only memory, so it works on a full disk.
  * @throws StartError if the file cannot be read, is damaged or has a later format
  */
 export async function openKeyedJournal(
   dataDir: string,
   log: Pick<Logger, 'warn'>,
+  convert?: (row: KeyedRow) => KeyedRow,
 ): Promise<MemoryKeyedStore> {
   const path = join(dataDir, fileName);
   const journal = new KeyedJournal(path);
@@ -35,6 +37,7 @@ export async function openKeyedJournal(
     const advice = 'fix the file, or restore it from a backup';
     throw new StartError(`cannot read ${path}: ${messageOf(error)}; ${advice}`, { cause: error });
   });
+  if (convert !== undefined) journal.convertRows(convert);
   return journal;
 }
 
@@ -90,6 +93,13 @@ class KeyedJournal extends MemoryKeyedStore {
       { event: 'keyed_journal_torn', path, line: this.#file.lines + 1 },
       'dropped the incomplete last line of the keyed store, which a crash during a write can leave',
     );
+  }
+
+  convertRows(convert: (row: KeyedRow) => KeyedRow): void {
+    for (const row of this.contents().rows) {
+      const entry = convert(row);
+      if (entry !== row) this.apply({ entry });
+    }
   }
 
   async salvage(): Promise<KeyedContents> {

@@ -32,7 +32,7 @@ interface Write extends PutOptions {
   reject(error: unknown): void;
 }
 
-export class MemoryKeyedStore implements KeyedStore {
+export class MemoryKeyedStore implements KeyedStore<string> {
   readonly #spaces = new Map<string, sortedBtree.default<string, KeyedRow>>();
   readonly #counters = new Map<string, number>();
   readonly #waiting: Write[] = [];

@@ -2,7 +2,7 @@
 // a new log replaces it. Any other failure leaves the files untouched.
 
 import { randomUUID } from 'node:crypto';
-import { existsSync, statSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { rename } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Clock } from '../../../../shared/async/clock.js';
@@ -10,9 +10,10 @@ import { messageOf } from '../../../../shared/errors.js';
 import { StartError } from '../../../../shared/process/start-error.js';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
 import type { LogStore } from '../log-store.js';
+import { copyIdOf } from './copy-id.js';
 import { describeWriteError, isFull, makeLockFile, tryToWrite } from './disk.js';
 import { appendMissingPages, checkFile } from './file-check.js';
-import { readHighWaterMark } from './high-water-mark.js';
+import { type HighWaterMark, readHighWaterMark } from './high-water-mark.js';
 import { inspect as inspectInChildProcess } from './inspection/inspect.js';
 import type { InspectionResult } from './inspection/result.js';
 import { LmdbFile } from './lmdb-file.js';
@@ -31,16 +32,18 @@ export interface OpenOptions {
 /** Another process has the log open. */
 export class LogInUseError extends StartError {}
 
-const folderName = 'events';
+/** Whether a copy of the log's folder counts as a restored backup, or as the current log. */
+type CopyPolicy = 'RESTORED' | 'CURRENT';
+
 /** Enough space for a new log and its first events. */
 const newLogBytes = 256 * 1024;
 
 /** @throws StartError if another process has the log open, or it cannot be read or created */
 export async function openStore(options: OpenOptions): Promise<LogStore> {
   const { dataDir, log } = options;
-  const folder = join(dataDir, folderName);
+  const folder = logFolderOf(dataDir);
   try {
-    return await openIn(folder, options);
+    return await openIn(folder, options, 'RESTORED');
   } catch (error) {
     if (error instanceof StartError) throw error;
     if (!isDamage(error)) throw openError(folder, error);
@@ -51,34 +54,38 @@ export async function openStore(options: OpenOptions): Promise<LogStore> {
     );
   }
   try {
-    return await openIn(folder, options);
+    return await openIn(folder, options, 'RESTORED');
   } catch (error) {
     throw error instanceof StartError ? error : openError(folder, error);
   }
+}
+
+export function logFolderOf(dataDir: string): string {
+  return join(dataDir, 'events');
 }
 
 /** Returns true if `dataDir` has a log folder, in whatever condition. */
 export function hasEmbeddedLog(dataDir: string): boolean {
-  return existsSync(join(dataDir, folderName));
+  return existsSync(logFolderOf(dataDir));
 }
 
 /**
- * Opens a log that must exist. A corrupt log stays in place.
+ * Opens a log that must exist. A corrupt log stays in place. A copy keeps its ID, because an import often reads one.
  *
  * @throws StartError
  */
 export async function openExistingStore(options: OpenOptions): Promise<LogStore> {
-  const folder = join(options.dataDir, folderName);
+  const folder = logFolderOf(options.dataDir);
   try {
     const isMissing = !hasEmbeddedLog(options.dataDir) || (await checkFile(folder)).kind === 'NEW';
     if (isMissing) throw new StartError(`${options.dataDir} has no event log; name a provisioner's data_dir`);
-    return await openIn(folder, options);
+    return await openIn(folder, options, 'CURRENT');
   } catch (error) {
     throw error instanceof StartError ? error : openError(folder, error);
   }
 }
 
-async function openIn(folder: string, options: OpenOptions): Promise<LogStore> {
+async function openIn(folder: string, options: OpenOptions, copies: CopyPolicy): Promise<LogStore> {
   const { site, log, inspect = inspectInChildProcess } = options;
   const check = await checkFile(folder);
   await makeLockFile(folder);
@@ -94,7 +101,7 @@ async function openIn(folder: string, options: OpenOptions): Promise<LogStore> {
   try {
     if (file.isOpenElsewhere()) throw inUseError(folder);
     if (check.kind === 'USABLE') await appendMissingPages(folder, check.usedBytes);
-    if (!file.isEmpty) return await resumeLog(file, options);
+    if (!file.isEmpty) return await resumeLog(file, options, copies);
     const logId = randomUUID();
     await file.writeOrigin({ format, logId, site });
     log.info({ event: 'event_log_created', folder, log_id: logId }, 'created a new event log');
@@ -106,24 +113,39 @@ async function openIn(folder: string, options: OpenOptions): Promise<LogStore> {
 }
 
 /**
- * Opens an existing log. A log that is behind its high-water mark is a restored backup. It keeps its events but gets
- * a new ID, so that subscribers can distinguish reused sequence numbers from the original ones.
+ * Opens an existing log. A log that is behind its high-water mark, or in a copied folder, is a restored backup. It keeps
+ * its events but gets a new ID, so that subscribers can distinguish reused sequence numbers from the original ones.
  *
  * @throws UnusableError, or the system error if the new ID cannot be written
  */
-async function resumeLog(file: LmdbFile, { dataDir, site, log }: OpenOptions): Promise<LogStore> {
+async function resumeLog(
+  file: LmdbFile,
+  { dataDir, site, log }: OpenOptions,
+  copies: CopyPolicy,
+): Promise<LogStore> {
   const store = new LmdbStore(file, validateOrigin(file.readOrigin(), site));
   const mark = await readHighWaterMark(dataDir);
-  if (mark?.logId !== store.logId || mark.last <= store.last) return store;
+  if (mark?.logId !== store.logId) return store;
   const { folder } = file;
+  const isBehind = store.last < mark.last;
+  const isRestoredCopy = copies === 'RESTORED' && isCopy(folder, mark);
+  if (!isBehind && !isRestoredCopy) return store;
   await tryToWrite(folder, newLogBytes);
   const logId = randomUUID();
   await file.writeOrigin({ format, logId, site });
   log.warn(
     { event: 'event_log_restored', folder, last: store.last, was_at: mark.last, log_id: logId },
-    'the event log has fallen back, as an older copy that was put back does; it goes on under a new id, and subscribers start over',
+    isBehind
+      ? 'the event log has fallen back, as an older copy that was put back does; it goes on under a new id, and subscribers start over'
+      : 'data_dir is a copy and counts as restored; the event log continues under a new ID, and subscribers receive LOG_REPLACED',
   );
   return new LmdbStore(file, logId);
+}
+
+function isCopy(folder: string, mark: HighWaterMark): boolean {
+  const copyId = copyIdOf(folder);
+  if (copyId === undefined || mark.copyId === undefined) return false;
+  return copyId !== mark.copyId;
 }
 
 /** @throws UnusableError, StartError */
@@ -169,9 +191,4 @@ async function quarantine(folder: string, { clock }: OpenOptions, cause: unknown
     throw new StartError(`${why}; renaming it also failed: ${messageOf(error)}`, { cause: error });
   }
   return aside;
-}
-
-/** Identifies this copy of `data_dir` by the creation time of the log's folder, which copying files does not preserve. */
-export function copyIdOf(dataDir: string): string {
-  return `/${statSync(join(dataDir, folderName), { bigint: true }).birthtimeNs}`;
 }

@@ -26,7 +26,7 @@ export interface PostgresStores {
   readonly log: SharedLogStore;
   readonly pause: PostgresPauseStore;
   readonly records: NodeRecordStore;
-  readonly keyed: KeyedStore;
+  readonly keyed: KeyedStore<string>;
   /** True if the keyed store had no entry or counter when it was opened. */
   readonly wasKeyedEmpty: boolean;
   close(): Promise<void>;

@@ -8,7 +8,7 @@ import { chunks, perStatement } from './postgres-records.js';
 
 const poolLimits = { connections: 3, timeoutMs: 5_000 };
 
-export class PostgresKeyedStore implements KeyedStore {
+export class PostgresKeyedStore implements KeyedStore<string> {
   readonly #shared: Database;
   readonly #own: Database;
   readonly #table: string;

@@ -12,13 +12,15 @@ import { firstOf, gapValue, lastOf, readRecord, type StoredRecord, toLogRecord }
 const name = z.string().refine(isStorableName);
 const natural = z.int().min(0);
 const json = z.string().refine((text) => tryParseJson(text) !== undefined);
+const rowSchema = z.object({ space: name, key: name, version: name, value: json });
+const recordSchema = z.custom<NodeRecord>((record) => typeof Object(record).identity === 'string');
 const lineSchema = z
   .strictObject({
     /** An event or a gap, in the format of ../record.ts. */
     event: z.object({ first: natural, base64: z.string() }),
-    entry: z.object({ space: name, key: name, version: name, value: json }),
+    entry: rowSchema,
     counter: z.object({ key: name, used: natural }),
-    record: z.custom<NodeRecord>((record) => typeof Object(record).identity === 'string'),
+    record: recordSchema,
     /** The partition's records include the events up to `sequence`. */
     position: z.object({ partition: natural, sequence: natural }),
     pause: z.object({ since: z.number(), by: z.string(), message: z.string() }),
@@ -31,6 +33,17 @@ export type SnapshotLine = z.output<typeof lineSchema>;
 
 /** Takes the next part of a snapshot, and resolves when it is ready for more. */
 export type SnapshotSink = (bytes: Buffer) => Promise<void>;
+
+/** The parts of a store that a restore merges. */
+export interface Entries {
+  readonly rows: readonly KeyedRow[];
+  readonly records: readonly NodeRecord[];
+}
+
+export const entriesSchema: z.ZodType<Entries> = z.object({
+  rows: z.array(rowSchema),
+  records: z.array(recordSchema),
+});
 
 /** Everything in a snapshot but the events, which may not fit in memory. */
 export interface Snapshot {

@@ -15,7 +15,7 @@ import { PauseFile } from '../local/pause-file.js';
 import { createRecordJournal, openRecordJournal } from '../local/record-journal.js';
 import type { ImportSource } from '../postgres/import.js';
 import { toLogRecord } from '../record.js';
-import { type Entries, revocationsIn } from './revocations.js';
+import type { Entries } from './format.js';
 
 /** Holds the ID of the last restore that was loaded. */
 export const restoreMarker = 'restore.id';
@@ -42,7 +42,7 @@ const phases = { building: 'restore.new', committed: 'restore.ready', cleared: '
  */
 export async function withOldStores<T>(
   options: OpenOptions,
-  use: (revocations: Entries | undefined) => Promise<T>,
+  use: (old: Entries | undefined) => Promise<T>,
 ): Promise<T> {
   const { dataDir } = options;
   const log = await openExistingStore(options).catch((error: unknown) => {
@@ -55,7 +55,7 @@ export async function withOldStores<T>(
     const { records } = await (await openRecordJournal(dataDir, options.log)).load(allPartitions);
     const used = ['keyed.journal', 'nodes.journal', 'paused.json', ...(log?.last === 0 ? [] : ['events'])];
     const isUsed = used.some((name) => existsSync(join(dataDir, name)));
-    return await use(isUsed ? revocationsIn({ rows, records }) : undefined);
+    return await use(isUsed ? { rows, records } : undefined);
   } finally {
     await log?.close();
   }

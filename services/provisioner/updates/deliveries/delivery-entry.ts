@@ -57,7 +57,7 @@ const issued = z.object({
   terms: text.optional(),
 });
 
-const schema = z.object({
+export const deliveryEntrySchema = z.object({
   inputs: texts,
   // Pairs, because a file can be named __proto__.
   digests: z.array(z.array(z.tuple([text, text]))),
@@ -115,7 +115,7 @@ function encode(deliveries: readonly Delivery[], storedAt: number): object {
 
 /** Returns the deliveries, oldest first. An invalid entry has none, so the node's next run replaces it. */
 export function decodeEntry(value: unknown): Delivery[] {
-  const { data } = schema.safeParse(value);
+  const { data } = deliveryEntrySchema.safeParse(value);
   return (data?.deliveries ?? []).flatMap((delivery) => {
     const digests = data?.digests[delivery.digests];
     const input = data?.inputs[delivery.input ?? -1];

@@ -7,7 +7,8 @@ import { maxFileBytes, readTextFile } from '../../../../shared/files/text-file.j
 import { Secret } from '../../../../shared/trust/secret.js';
 import type { KeyedStore } from '../../store/keyed-store.js';
 
-const [space, name] = ['site', 'digest-key'];
+const space = 'site';
+const name = 'digest-key';
 const minKeyLength = 32;
 
 /** Reads the key without surrounding whitespace. @throws ConfigError */

@@ -25,7 +25,7 @@ export interface RolloutSite {
   readonly planner: Pick<Planner, 'fingerprint'>;
   /** Returns the revision of the profiles, which is empty if there are none. */
   revision(): string;
-  /** Returns a text that changes if the store goes back in time. */
+  /** Returns the event log's ID, which changes if the store is restored. */
   storeId(): string;
   /** The setting `update_catch_up`. */
   readonly catchUpMs: number;

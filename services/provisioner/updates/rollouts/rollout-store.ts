@@ -20,7 +20,12 @@ export interface StoredClaim {
 
 type Store = Pick<KeyedStore, 'get' | 'list' | 'put' | 'delete'>;
 
-const [heads, pages, claims] = ['rollouts', 'rollout-pages', 'rollout-claims'];
+const heads = 'rollouts';
+const pages = 'rollout-pages';
+const claims = 'rollout-claims';
+
+/** A page of names or of their fingerprints. */
+export const selectionPageSchema = z.array(z.string());
 
 /** These sizes are part of the stored format. They keep each value below the store's limit. */
 const identitiesPerPage = 500;
@@ -112,7 +117,7 @@ export class RolloutStore {
     let [low, high] = [0, Math.ceil(rollout.nodes / identitiesPerPage) - 1];
     while (low <= high) {
       const middle = (low + high) >> 1;
-      const names = await this.#page(`${rollout.id}/nodes/${middle}`, z.array(z.string()));
+      const names = await this.#page(`${rollout.id}/nodes/${middle}`, selectionPageSchema);
       const index = names.indexOf(identity);
       if (index >= 0)
         return (await this.fingerprints(rollout, [middle * identitiesPerPage + index]))[0] ?? '';
@@ -134,7 +139,7 @@ export class RolloutStore {
     const pageOf = (position: number) => Math.floor(position / identitiesPerPage);
     const loaded = new Map<number, string[]>();
     for (const page of new Set(positions.map(pageOf)))
-      loaded.set(page, await this.#page(`${prefix}/${page}`, z.array(z.string())));
+      loaded.set(page, await this.#page(`${prefix}/${page}`, selectionPageSchema));
     return positions.map((position) => loaded.get(pageOf(position))?.[position % identitiesPerPage] ?? '');
   }
 

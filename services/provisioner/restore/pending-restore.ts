@@ -4,32 +4,44 @@
 import { randomUUID } from 'node:crypto';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { messageOf } from '../../../../shared/errors.js';
-import { StartError } from '../../../../shared/process/start-error.js';
-import type { Secret } from '../../../../shared/trust/secret.js';
-import { type KeyedRow, newRow } from '../keyed-rows.js';
-import { prepareDataDir } from '../local/data-dir.js';
-import type { OpenOptions } from '../local/open.js';
-import { Database, DatabaseError, type Queryable } from '../postgres/database.js';
-import { copyInto, type ImportSource, inBulkTransaction, lockSchema } from '../postgres/import.js';
-import { checkServer, migrate, toStartError } from '../postgres/open-database.js';
-import { hasKeyedData } from '../postgres/postgres-keyed.js';
-import { parseStored } from '../postgres/record-format.js';
-import { readEvents, readSnapshot } from './format.js';
-import { buildStores, installStores, restoreIdIn, restoreMarker, withOldStores } from './replace-data-dir.js';
-import { type Entries, revocationsIn, withRevocations } from './revocations.js';
+import { z } from 'zod';
+import { messageOf } from '../../../shared/errors.js';
+import { StartError } from '../../../shared/process/start-error.js';
+import type { Secret } from '../../../shared/trust/secret.js';
+import type { KeyedRow } from '../store/keyed-rows.js';
+import { type SiteKey, siteSpace } from '../store/keyed-store.js';
+import { prepareDataDir } from '../store/local/data-dir.js';
+import type { OpenOptions } from '../store/local/open.js';
+import { Database, DatabaseError, type Queryable } from '../store/postgres/database.js';
+import { copyInto, type ImportSource, inBulkTransaction, lockSchema } from '../store/postgres/import.js';
+import { checkServer, migrate, toStartError } from '../store/postgres/open-database.js';
+import { hasKeyedData } from '../store/postgres/postgres-keyed.js';
+import { parseStored } from '../store/postgres/record-format.js';
+import { type Entries, entriesSchema, readEvents, readSnapshot } from '../store/snapshot/format.js';
+import {
+  buildStores,
+  installStores,
+  restoreIdIn,
+  restoreMarker,
+  withOldStores,
+} from '../store/snapshot/replace-data-dir.js';
+import { mergeForRestore } from './merge.js';
 
 /** The files in the folder of a pending restore. */
 export const pendingFiles = { request: 'request.json', snapshot: 'store.jsonl' } as const;
 
-export interface RestoreRequest {
+const requestSchema = z.object({
   /** Unique. It has only digits, small letters and underscores, because it is part of the replaced store's name. */
-  readonly id: string;
+  id: z.string().regex(/^[0-9a-z_]{1,40}$/),
   /** Allows replacing a store that has data. */
-  readonly force: boolean;
-  /** From the replaced site's store, which may be in another place than the new one. */
-  readonly revocations?: Entries | undefined;
-}
+  force: z.boolean().default(false),
+  /** The surviving entries of the replaced site's store, which may be in another place than the new one. */
+  revocations: entriesSchema.optional(),
+});
+
+export type RestoreRequest = Readonly<z.output<typeof requestSchema>>;
+
+const restoreIdKey: SiteKey = 'restore';
 
 export interface RestoreTarget extends OpenOptions {
   /** Undefined for a single provisioner. */
@@ -55,16 +67,14 @@ export async function loadPendingRestore(
   target: RestoreTarget,
 ): Promise<Restored | undefined> {
   try {
-    const { id, force, revocations }: RestoreRequest = JSON.parse(
-      await readFile(join(folder, pendingFiles.request), 'utf8'),
-    );
-    if (!/^[0-9a-z_]{1,40}$/.test(id ?? '')) throw new Error(`${pendingFiles.request} has no valid ID`);
+    const { id, force, revocations } = await readRequest(folder);
     const prepare: Prepare = (store, old) => {
-      if (old !== undefined && force !== true)
+      if (old !== undefined && !force)
         throw new StartError(
           `${store} already has a store; to replace it and keep a copy, repeat "slipway restore" with --force`,
         );
-      return sourceOf(join(folder, pendingFiles.snapshot), id, [revocations, old]);
+      const replaced = [revocations, old].filter((each) => each !== undefined);
+      return sourceOf(join(folder, pendingFiles.snapshot), id, replaced);
     };
     await installStores(target.dataDir);
     if (restoreIdIn(target.dataDir) === id) return undefined;
@@ -83,19 +93,17 @@ export async function loadPendingRestore(
   }
 }
 
-async function sourceOf(
-  path: string,
-  id: string,
-  replaced: readonly (Entries | undefined)[],
-): Promise<ImportSource> {
+async function readRequest(folder: string): Promise<RestoreRequest> {
+  const text = await readFile(join(folder, pendingFiles.request), 'utf8');
+  const request = requestSchema.safeParse(JSON.parse(text)).data;
+  if (request === undefined) throw new Error(`${pendingFiles.request} is damaged; repeat "slipway restore"`);
+  return request;
+}
+
+async function sourceOf(path: string, id: string, replaced: readonly Entries[]): Promise<ImportSource> {
   const { removed, last, counters, pause, positions, ...entries } = await readSnapshot(path);
-  const { rows, records } = replaced.filter((each) => each !== undefined).reduce(withRevocations, entries);
+  const { rows, records } = mergeForRestore(entries, replaced, id);
   const logId = randomUUID();
-  // Enrolment is open only while its entry names the log, or is absent.
-  const own = Object.entries({ enrolment: { logId: '' }, restore: id }).map(([key, value]) =>
-    newRow('site', key, value, { ifVersion: null }),
-  );
-  const others = rows.filter((row) => !own.some(({ space, key }) => row.space === space && row.key === key));
   return {
     log: { logId, removed, last, batches: readEvents(path, removed) },
     records: {
@@ -104,7 +112,7 @@ async function sourceOf(
         [...positions].map(([partition, at]) => [partition, { logId, sequence: Math.min(at, last) }]),
       ),
     },
-    keyed: { rows: [...others, ...own], counters },
+    keyed: { rows, counters },
     pause,
     // A webhook without a cursor starts at the end of the log.
     webhooks: new Map(),
@@ -130,12 +138,14 @@ async function intoSchema(
   const { schema } = transaction;
   // The migration's lock also makes members that start together take turns.
   await migrate(transaction, { excludeReleased: false });
-  const marker = `select from ${schema}.keyed where space = 'site' and key = 'restore' and value = $1`;
-  if ((await transaction.query(marker, [JSON.stringify(id)])).length > 0) return undefined;
+  const marker = `select from ${schema}.keyed where space = $1 and key = $2 and value = $3`;
+  const markers = await transaction.query(marker, [siteSpace, restoreIdKey, JSON.stringify(id)]);
+  if (markers.length > 0) return undefined;
   const { used, live } = await lockSchema(transaction);
   if (live !== null) throw new StartError(`the cluster has running members: ${live}; stop them first`);
-  const old = used || (await hasKeyedData(transaction)) ? await revocationsOf(transaction) : undefined;
-  const [store, aside] = [`the schema ${schema} at ${address}`, `slipway_replaced_${id}`];
+  const old = used || (await hasKeyedData(transaction)) ? await entriesOf(transaction) : undefined;
+  const store = `the schema ${schema} at ${address}`;
+  const aside = `slipway_replaced_${id}`;
   const source = await prepare(store, old);
   if (old !== undefined) {
     await transaction.query(`alter schema ${schema} rename to ${aside}`);
@@ -145,8 +155,8 @@ async function intoSchema(
   return { store, replaced: old && `the schema ${aside}` };
 }
 
-async function revocationsOf({ schema, query }: Queryable): Promise<Entries> {
+async function entriesOf({ schema, query }: Queryable): Promise<Entries> {
   const rows = await query<KeyedRow>(`select space, key, version, value from ${schema}.keyed`);
   const records = await query<{ record: string }>(`select record from ${schema}.node_records`);
-  return revocationsIn({ rows, records: records.map(({ record }) => parseStored(record)) });
+  return { rows, records: records.map(({ record }) => parseStored(record)) };
 }

@@ -1,0 +1,14 @@
+// Defines "restored". The event log gets a new ID exactly when the store may have gone back in time: after
+// `slipway restore`, a failover, a restored dump or a copied data_dir. An import and an upgrade keep the ID.
+
+/** Differs from the ID of every log. */
+export const noLogId = '';
+
+/**
+ * Returns true if the store was restored after a value was written, so that the value may lack later changes.
+ *
+ * @param writtenUnder the log's ID at that time, or undefined if none was stored
+ */
+export function isRestoredSince(writtenUnder: string | undefined, logId: string): boolean {
+  return writtenUnder !== undefined && writtenUnder !== logId;
+}

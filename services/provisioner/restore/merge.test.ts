@@ -1,0 +1,93 @@
+import { expect, expectTypeOf, test } from 'vitest';
+import { nodeRecord } from '../../../test/support/node-records.js';
+import { type Approvals, sshAuthorityOf } from '../model/ca-approvals.js';
+import { newRow, toEntry } from '../store/keyed-rows.js';
+import type { KeyedStore, SiteKey, SpaceName } from '../store/keyed-store.js';
+import { MemoryKeyedStore } from '../store/local/memory-keyed-store.js';
+import type { Entries } from '../store/snapshot/format.js';
+import { mergeForRestore, survivorsOf } from './merge.js';
+
+/** Values by `space/key`. */
+type Values = Record<string, unknown>;
+
+const marks: Values = { 'site/enrolment': { logId: '' }, 'site/restore': 'id' };
+
+function storeWith(values: Values): Entries {
+  const rows = Object.entries(values).map(([path, value]) => {
+    const [space = '', key = ''] = path.split('/');
+    return newRow(space, key, value, { ifVersion: null });
+  });
+  return { rows, records: [] };
+}
+
+function valuesOf({ rows }: Entries): Values {
+  return Object.fromEntries(rows.map((row) => [`${row.space}/${row.key}`, toEntry(row).value]));
+}
+
+/** Also checks that the survivors of the replaced store give the same result as all of it. */
+function restore(backup: Values, replaced: Values): Values {
+  const over = (store: Entries) => valuesOf(mergeForRestore(storeWith(backup), [store], 'id'));
+  const result = over(storeWith(replaced));
+  expect(over(survivorsOf(storeWith(replaced)))).toEqual(result);
+  return result;
+}
+
+test('the store accepts writes only to the declared spaces and site keys', () => {
+  const store: KeyedStore = new MemoryKeyedStore();
+  expectTypeOf(store.put).parameter(0).toEqualTypeOf<SpaceName>();
+  expectTypeOf(store.put<'site'>)
+    .parameter(1)
+    .toEqualTypeOf<SiteKey>();
+});
+
+test("closes enrolment, and keeps the backup's other entries, even those of a later release", () => {
+  const backup = { 'site/digest-key': 'a', 'site/constructor': 1, 'later/a': 1 };
+  const open = { 'site/enrolment': { logId: 'log' } };
+  const replaced = { ...open, 'site/digest-key': 'b', 'later/b': 2, 'rollouts/b': {} };
+  expect(restore({ ...backup, ...open }, replaced)).toEqual({ ...backup, ...marks });
+});
+
+test('takes all of a name from the replaced store only after a later retirement', () => {
+  const retired = { changedAt: 2, retired: { at: 2, by: '' } };
+  const kept = { 'bindings/b': { changedAt: 3 }, 'deliveries/b': 'old', 'bindings/c': { changedAt: 1 } };
+  const backup = { ...kept, 'bindings/a': { changedAt: 1 }, 'deliveries/a': 'old' };
+  const replaced = { 'bindings/a': retired, 'bindings/b': retired, 'bindings/c': { changedAt: 2 } };
+  expect(restore(backup, replaced)).toEqual({ ...kept, 'bindings/a': retired, ...marks });
+});
+
+test('keeps a retirement that only a record has', () => {
+  const records = [{ ...nodeRecord('a'), retiredAt: 2 }];
+  const backup = { ...storeWith({ 'bindings/a': { changedAt: 1 } }), records: [nodeRecord('a')] };
+  expect(mergeForRestore(backup, [{ rows: [], records }], 'id').records).toEqual(records);
+});
+
+test('ignores invalid values of the replaced store, except revocations', () => {
+  const backup = { 'bindings/a': { changedAt: 1 }, 'site/approved-cas': { sshTrusted: [] } };
+  const replaced = { 'forgotten/a': { changedAt: '9' }, 'site/approved-cas': 7, 'revoked-operators/k': null };
+  expect(restore(backup, replaced)).toEqual({
+    ...backup,
+    ...marks,
+    'revoked-operators/k': expect.anything(),
+  });
+});
+
+test('keeps the later of any two steps of CA rotations', () => {
+  const keyOf = (ca: number) => `ssh-ed25519 ${Buffer.of(ca).toString('base64')}`;
+  const step = (node: number, ssh: number, trusted: number[]): Approvals => ({
+    TLS_CERTIFICATE: { authority: `node${node}`, since: node },
+    SSH_HOST_CERTIFICATE: { authority: sshAuthorityOf(keyOf(ssh)), since: ssh },
+    sshTrusted: trusted.map(keyOf),
+  });
+  const steps = [
+    step(1, 1, [1, 2]),
+    step(1, 2, [1, 2]),
+    step(1, 2, []),
+    step(3, 2, []),
+    step(3, 2, [2, 4]),
+    step(3, 4, [2, 4]),
+  ];
+  const path = 'site/approved-cas';
+  for (const [first, backup] of steps.entries())
+    for (const [second, replaced] of steps.entries())
+      expect(restore({ [path]: backup }, { [path]: replaced })[path]).toEqual(steps[Math.max(first, second)]);
+});

@@ -1,0 +1,56 @@
+// Declares the schema and the restore rule of everything in the keyed store. The store's type accepts writes only to
+// a `SpaceName` or a `SiteKey`, and these tables compile only with a row for each.
+
+import { z } from 'zod';
+import { bindingSchema, tombstoneSchema } from '../identity/bindings/bindings.js';
+import { enrolmentSchema } from '../identity/bindings/enrolment-switch.js';
+import { tokenTimesSchema } from '../identity/bindings/token-uses.js';
+import { approvalsSchema, laterApprovals } from '../model/ca-approvals.js';
+import { noLogId } from '../model/restored.js';
+import { announcedSchema } from '../monitoring/problems/announcer.js';
+import { revocationSchema } from '../operator/revocations.js';
+import type { KeyedRow } from '../store/keyed-rows.js';
+import { type SiteKey, type SpaceName, siteSpace } from '../store/keyed-store.js';
+import { deliveryEntrySchema } from '../updates/deliveries/delivery-entry.js';
+import { claimSchema, entriesSchema, rolloutSchema } from '../updates/rollouts/rollout.js';
+import { selectionPageSchema } from '../updates/rollouts/rollout-store.js';
+import { followsName, fromBackup, merged, reset, type SpaceRule } from './rules.js';
+
+const spaceRules: Readonly<Record<Exclude<SpaceName, typeof siteSpace>, SpaceRule>> = {
+  bindings: followsName(bindingSchema, ({ changedAt, retired }) => ({
+    at: changedAt,
+    concernsRetirement: retired !== undefined,
+  })),
+  forgotten: followsName(tombstoneSchema, ({ changedAt }) => ({ at: changedAt, concernsRetirement: true })),
+  deliveries: followsName(deliveryEntrySchema),
+  // The uses must agree with the counters, which come from the backup.
+  uses: fromBackup(tokenTimesSchema.partial()),
+  'revoked-operators': merged(revocationSchema, (backup) => backup),
+  // A rollout names the old log, which stops it.
+  rollouts: fromBackup(rolloutSchema),
+  'rollout-pages': fromBackup(z.union([selectionPageSchema, entriesSchema])),
+  'rollout-claims': fromBackup(claimSchema),
+};
+
+export const siteRules: Readonly<Record<SiteKey, SpaceRule>> = {
+  'approved-cas': merged(approvalsSchema, laterApprovals),
+  // The backup's deliveries have digests under this key.
+  'digest-key': fromBackup(z.string()),
+  // A store without this entry would be open.
+  enrolment: reset(enrolmentSchema, () => ({ logId: noLogId })),
+  // The announced problems must agree with the backup's events.
+  problems: fromBackup(announcedSchema),
+  'pruned-tokens': fromBackup(tokenTimesSchema),
+  restore: reset(z.string(), (restoreId) => restoreId),
+  'write-probe': fromBackup(z.string()),
+};
+
+const rulesBySpace = new Map(Object.entries(spaceRules));
+const rulesBySiteKey = new Map(Object.entries(siteRules));
+const ruleOfLaterRelease = fromBackup(z.unknown());
+
+/** Returns an entry's rule. An entry that only a later release knows comes from the backup. */
+export function ruleOf({ space, key }: Pick<KeyedRow, 'space' | 'key'>): SpaceRule {
+  const rule = space === siteSpace ? rulesBySiteKey.get(key) : rulesBySpace.get(space);
+  return rule ?? ruleOfLaterRelease;
+}
