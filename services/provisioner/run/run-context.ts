@@ -29,7 +29,7 @@ import type { IssuedCredentials } from './configuration.js';
 import type { Confirmations } from './confirmations.js';
 import type { HelperBreaker } from './helper-breaker.js';
 import type { Progress } from './progress.js';
-import type { Fetched, FetchedToken, RunTask, UpdateVerdict } from './run.js';
+import type { Fetched, FetchedToken, RunTask, UpdateOutcome, UpdateVerdict } from './run.js';
 import type { Session } from './session.js';
 
 /** Logs messages that are not provisioning events. A pino logger satisfies this interface. */
@@ -163,7 +163,6 @@ export interface RunContext extends RunDependencies {
   delivery?: Delivery | undefined;
   /** Set when the delivery is stored. */
   credentialList?: CredentialList;
-  verdict?: UpdateVerdict;
   /** Issued once per pass through the steps. */
   credentials?: IssuedCredentials | undefined;
   /** From the node's binding. */
@@ -186,11 +185,13 @@ export type StepResult =
   | { readonly kind: 'COMPLETED'; readonly tries: number; readonly outcome?: Outcome }
   /** The step did not succeed, and the run ends. */
   | { readonly kind: 'ENDED'; readonly outcome: Outcome }
+  /** An update or a renewal ends without a change to the node. */
+  | { readonly kind: 'VERDICT'; readonly outcome: UpdateVerdict }
   /** The cached node data is invalid. `outcome` applies if the run has already started over. */
   | { readonly kind: 'START_OVER'; readonly outcome: Outcome };
 
 /** Returns undefined if the run goes on after the step. */
-export function outcomeOf(result: StepResult): Outcome | undefined {
+export function outcomeOf(result: StepResult): UpdateOutcome | undefined {
   return result.kind === 'SKIPPED' ? undefined : result.outcome;
 }
 

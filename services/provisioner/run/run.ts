@@ -72,13 +72,16 @@ export interface UpdateTask extends Omit<UpdateRequest, 'by' | 'deadline'> {
 
 /** Why an update or a renewal sent nothing. */
 export type UpdateVerdict =
-  /** INSTALLED: an earlier attempt has succeeded. */
-  | { readonly state: 'UNCHANGED' | 'INSTALLED' }
-  | { readonly state: 'FAILED'; readonly reason: UpdateFailureReason; readonly message: string };
+  /** An earlier attempt has succeeded. */
+  | { readonly kind: 'INSTALLED' }
+  | { readonly kind: 'UNCHANGED' }
+  | { readonly kind: 'DECLINED'; readonly reason: UpdateFailureReason; readonly message: string };
 
-export interface RunResult {
+export type UpdateOutcome = Outcome | UpdateVerdict;
+
+export interface RunResult<End = Outcome> {
   readonly runId: RunId;
-  readonly outcome: Outcome;
+  readonly outcome: End;
   /** Node data to cache for the next run of the same boot; undefined clears the cache. */
   readonly fetched: Fetched | undefined;
   /** Set if the run configured the node but the restart was not acknowledged. */
@@ -91,15 +94,13 @@ export interface RunResult {
   readonly credentialExpiresAt?: number | undefined;
   /** Set if a profile replied. */
   readonly profile?: HelperReply['profile'] | undefined;
-  /** If set, it takes the place of the outcome. */
-  readonly verdict?: UpdateVerdict | undefined;
   /** What the node of an update or a renewal had installed, if the run got that far. */
   readonly report?: NodeReport | undefined;
   readonly durationMs: number;
 }
 
 /** A handle on a started run. */
-export interface RunInProgress {
+export interface RunInProgress<End = Outcome> {
   readonly runId: RunId;
   /** The current fence. It changes if the run overtakes another fence. */
   readonly fence: bigint;
@@ -110,7 +111,7 @@ export interface RunInProgress {
   readonly bootId?: BootId | undefined;
   readonly progress: RunProgress;
   /** Resolves when the run has ended; never rejects. */
-  readonly finished: Promise<RunResult>;
+  readonly finished: Promise<RunResult<End>>;
   /** Stops the run, unless it is past the point of no return. Safe to call more than once. */
   interrupt(cause: Interruption): void;
   /**
@@ -126,4 +127,4 @@ export interface RunInProgress {
 }
 
 /** Starts a run. The run publishes step events; the fleet publishes RUN_STARTED and RUN_FINISHED. */
-export type StartRun = (task: RunTask) => RunInProgress;
+export type StartRun<End = Outcome> = (task: RunTask) => RunInProgress<End>;

@@ -8,7 +8,7 @@ import type { Span, Tracer } from '../model/trace.js';
 import { RunCancellation } from './cancellation.js';
 import type { Fences } from './fences.js';
 import { Progress } from './progress.js';
-import type { RunInProgress, RunResult, RunTask, StartRun } from './run.js';
+import type { RunInProgress, RunResult, RunTask, StartRun, UpdateOutcome, UpdateVerdict } from './run.js';
 import {
   type RunContext,
   type RunDependencies,
@@ -20,6 +20,7 @@ import { sequence } from './sequence.js';
 import { Session } from './session.js';
 import { endWithOutcome } from './spans.js';
 import { recheckRight, reject } from './steps/enrol.js';
+import { isVerdict } from './steps/update-verdict.js';
 
 export interface RunnerDependencies extends RunDependencies {
   readonly dial: Dial;
@@ -30,6 +31,18 @@ export interface RunnerDependencies extends RunDependencies {
 
 /** Returns the function with which the fleet starts runs. */
 export function createRunner(dependencies: RunnerDependencies): StartRun {
+  return runnerOf<never>(dependencies, ({ kind }) => {
+    throw new Error(`a provisioning run cannot end as ${kind}`);
+  });
+}
+
+/** Returns the verdict if this kind of run can end with one, and otherwise throws. */
+type AcceptVerdict<Verdict> = (verdict: UpdateVerdict) => Verdict;
+
+function runnerOf<Verdict extends UpdateVerdict>(
+  dependencies: RunnerDependencies,
+  accept: AcceptVerdict<Verdict>,
+): StartRun<Outcome | Verdict> {
   const { clock, settings, fences, tokens, newRunId } = dependencies;
   return (task) => {
     const runId = task.update?.runId ?? newRunId(task.node.identity);
@@ -40,26 +53,27 @@ export function createRunner(dependencies: RunnerDependencies): StartRun {
       session,
       cancellation,
       progress,
-      perform(dependencies, task, { session, cancellation, progress }),
+      perform(dependencies, task, { session, cancellation, progress }, accept),
     );
   };
 }
 
 /** Like {@link createRunner}, for updates and renewals. Their own events replace those of steps and confirmations. */
-export function createUpdateRunner(dependencies: RunnerDependencies): StartRun {
+export function createUpdateRunner(dependencies: RunnerDependencies): StartRun<UpdateOutcome> {
   const ignore = () => {};
-  return createRunner({
+  const forUpdates: RunnerDependencies = {
     ...dependencies,
     settings: { ...dependencies.settings, restartSplayMs: 0 },
     events: { publish: ignore },
     confirmations: { expect: ignore, runEnded: ignore },
     // A helper that fails only for configured nodes must not keep new ones from being provisioned.
     breaker: { allowsCall: () => true, answered: ignore, failed: (_runId, failure) => failure },
-  });
+  };
+  return runnerOf(forUpdates, (verdict) => verdict);
 }
 
-class Run implements RunInProgress {
-  readonly finished: Promise<RunResult>;
+class Run<End> implements RunInProgress<End> {
+  readonly finished: Promise<RunResult<End>>;
   readonly progress: Progress;
   readonly #session: Session;
   readonly #cancellation: RunCancellation;
@@ -68,7 +82,7 @@ class Run implements RunInProgress {
     session: Session,
     cancellation: RunCancellation,
     progress: Progress,
-    finished: Promise<RunResult>,
+    finished: Promise<RunResult<End>>,
   ) {
     this.#session = session;
     this.#cancellation = cancellation;
@@ -104,7 +118,12 @@ class Run implements RunInProgress {
 /** The objects created for each run. */
 type RunParts = Pick<RunContext, 'session' | 'cancellation' | 'progress'>;
 
-async function perform(dependencies: RunnerDependencies, task: RunTask, parts: RunParts): Promise<RunResult> {
+async function perform<Verdict extends UpdateVerdict>(
+  dependencies: RunnerDependencies,
+  task: RunTask,
+  parts: RunParts,
+  accept: AcceptVerdict<Verdict>,
+): Promise<RunResult<Outcome | Verdict>> {
   const { clock, confirmations, dial, tracer } = dependencies;
   const { session, cancellation, progress } = parts;
   const { runId } = session;
@@ -115,12 +134,13 @@ async function perform(dependencies: RunnerDependencies, task: RunTask, parts: R
   if (task.incompleteRun !== undefined) warnOfIncompleteRun(dependencies, task, session, task.incompleteRun);
   let agent: NodeAgent | undefined;
   let run: RunContext | undefined;
-  let outcome: Outcome;
+  let outcome: Outcome | Verdict;
   let { fetched } = task;
   try {
     agent = dial(task.node);
     run = { task, agent, fetched, ...dependencies, ...parts };
-    outcome = await executeSteps(run, span);
+    const end = await executeSteps(run, span);
+    outcome = isVerdict(end) ? accept(end) : end;
     fetched = run.fetched;
   } catch (error) {
     outcome = outcomeOfError(error, dependencies, task, parts);
@@ -129,13 +149,13 @@ async function perform(dependencies: RunnerDependencies, task: RunTask, parts: R
   endWithOutcome(span, outcome);
   agent?.close();
   cancellation.close();
-  const incomplete = incompleteStateOf(outcome, run?.configured);
+  const incomplete = isVerdict(outcome) ? undefined : incompleteStateOf(outcome, run?.configured);
   const provisioned = outcome.kind === 'PROVISIONED';
   confirmations.runEnded(runId, { provisioned, incomplete, fence: session.fence });
   const durationMs = clock.monotonic() - startedAt;
   const lastStep = progress.step;
   const configurationDigest = run?.configurationDigest;
-  const annotated = annotateIncomplete(outcome, incomplete);
+  const annotated = isVerdict(outcome) ? outcome : annotateIncomplete(outcome, incomplete);
   const credentialExpiresAt = run?.configurationDigest === undefined ? undefined : credentialExpiry(run);
   return {
     runId,
@@ -145,7 +165,6 @@ async function perform(dependencies: RunnerDependencies, task: RunTask, parts: R
     configurationDigest,
     credentialExpiresAt,
     profile: run?.reply?.profile?.name ? run.reply.profile : undefined,
-    verdict: run?.verdict,
     report: run?.report,
     durationMs,
     lastStep,
@@ -188,9 +207,9 @@ function outcomeOfError(
 }
 
 /** Executes the steps, and starts over once if the node's keys changed. */
-async function executeSteps(run: RunContext, runSpan: Span | undefined): Promise<Outcome> {
+async function executeSteps(run: RunContext, runSpan: Span | undefined): Promise<UpdateOutcome> {
   const first = await executePass(run, runSpan);
-  if (first.kind === 'ENDED') return first.outcome;
+  if (first.kind !== 'START_OVER') return first.outcome;
   // Credentials issued for the old keys are useless.
   run.credentials = undefined;
   run.certificates = undefined;
@@ -200,10 +219,11 @@ async function executeSteps(run: RunContext, runSpan: Span | undefined): Promise
 async function executePass(
   run: RunContext,
   runSpan: Span | undefined,
-): Promise<Extract<StepResult, { kind: 'ENDED' | 'START_OVER' }>> {
+): Promise<Extract<StepResult, { kind: 'ENDED' | 'VERDICT' | 'START_OVER' }>> {
   for (const { name, gate, maxAttempts, execute, prepare, delivers } of sequence) {
     const withdrawn =
       delivers && gate(run) ? ((await prepare?.(run)) ?? (await recheckRight(run))) : undefined;
+    if (withdrawn !== undefined && isVerdict(withdrawn)) return { kind: 'VERDICT', outcome: withdrawn };
     // After a freeze, a reply can arrive before the timer that reports the lapsed lease.
     if (run.hasLease?.() === false) run.cancellation.interrupt('NO_LEASE');
     // The step starts synchronously after this check, so it need not repeat it.
@@ -213,9 +233,11 @@ async function executePass(
     const startedAt = run.clock.monotonic();
     run.span = runSpan?.child(name);
     const result = withdrawn ? reject(run, name, withdrawn, 0) : await execute(run, maxAttempts);
-    if (result.kind === 'ENDED' || result.kind === 'START_OVER') endWithOutcome(run.span, result.outcome);
-    else run.span?.end();
-    if (result.kind === 'ENDED' || result.kind === 'START_OVER') return result;
+    if (result.kind !== 'COMPLETED' && result.kind !== 'SKIPPED') {
+      endWithOutcome(run.span, result.outcome);
+      return result;
+    }
+    run.span?.end();
     if (result.kind === 'SKIPPED') continue;
     const { identity } = run.task.node;
     const durationMs = run.clock.monotonic() - startedAt;

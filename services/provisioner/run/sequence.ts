@@ -2,6 +2,7 @@
 
 import type { Rejection } from '../model/binding.js';
 import type { StepName } from '../model/event.js';
+import type { UpdateVerdict } from './run.js';
 import type { RunContext, RunFeatures, StepResult } from './run-context.js';
 import { certificatesToIssue } from './sent-credentials.js';
 import { askForRenewal } from './steps/ask-for-renewal.js';
@@ -31,7 +32,7 @@ export interface Step {
   /** The step sends the helper's decision to the node, so the node's token or binding is checked again first. */
   readonly delivers?: true;
   /** Slow work that must precede that check. */
-  readonly prepare?: (run: RunContext) => Promise<Rejection | undefined>;
+  readonly prepare?: (run: RunContext) => Promise<Rejection | UpdateVerdict | undefined>;
   readonly execute: (run: RunContext, maxAttempts: number) => Promise<StepResult>;
 }
 

@@ -1,11 +1,11 @@
 // Ends a run's spans with the codes that describe their results.
 
 import type { CallFailure } from '../model/node-agent.js';
-import type { Outcome } from '../model/outcome.js';
 import type { Span } from '../model/trace.js';
+import type { UpdateOutcome } from './run.js';
 
 /** Ends the span of a run, or of the step that ended it. */
-export function endWithOutcome(span: Span | undefined, outcome: Outcome): void {
+export function endWithOutcome(span: Span | undefined, outcome: UpdateOutcome): void {
   span?.end({ 'slipway.outcome': outcome.kind }, 'reason' in outcome ? outcome.reason : undefined);
 }
 

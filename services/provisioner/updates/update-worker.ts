@@ -13,13 +13,13 @@ import type { RecordedUpdate, RecordOf } from '../model/node-record.js';
 import { isOpen } from '../model/node-record.js';
 import type { CancelCause } from '../model/outcome.js';
 import type { RunProgress } from '../run/progress.js';
-import type { RunInProgress, StartRun, UpdateTask } from '../run/run.js';
+import type { RunInProgress, StartRun, UpdateOutcome, UpdateTask } from '../run/run.js';
 import { type Attempt, attemptOf, expiryOf, type Finish, failed } from './attempt.js';
 import type { InstallationTracker } from './installations/tracker.js';
 
 export interface UpdateWorkerOptions {
   readonly recordOf: RecordOf;
-  readonly startRun: StartRun;
+  readonly startRun: StartRun<UpdateOutcome>;
   /** Separate, so that an operator's update never waits behind many renewals. */
   readonly slots: Readonly<Record<UpdateTask['kind'], Semaphore>>;
   readonly tracker: Pick<InstallationTracker, 'follow'>;
@@ -62,7 +62,7 @@ export class UpdateWorker {
   readonly #stopped = new AbortController();
   #wake = () => {};
   #wasWoken = false;
-  #run: RunInProgress | undefined;
+  #run: RunInProgress<UpdateOutcome> | undefined;
   readonly #sending = new Map<RunId, Sending>();
 
   constructor(identity: Identity, options: UpdateWorkerOptions) {
@@ -70,7 +70,7 @@ export class UpdateWorker {
     this.#options = options;
   }
 
-  get run(): RunInProgress | undefined {
+  get run(): RunInProgress<UpdateOutcome> | undefined {
     return this.#run;
   }
 
@@ -240,13 +240,13 @@ export class UpdateWorker {
       },
     });
     const result = await this.#run.finished;
-    const { outcome, verdict, profile, report } = result;
+    const { outcome, profile, report } = result;
     const { lastError } = this.#run.progress;
     this.#run = undefined;
     // No new check-in follows these results, although they can change the node's condition.
-    if (report && (verdict?.state === 'UNCHANGED' || outcome.kind === 'REFUSED'))
+    if (report && (outcome.kind === 'UNCHANGED' || outcome.kind === 'REFUSED'))
       await tracker.follow(identity, report);
-    switch (verdict?.state) {
+    switch (outcome.kind) {
       case 'INSTALLED':
         await tracker.follow(identity, { runId });
         // If the store has failed, the node's next check-in confirms the run.
@@ -255,10 +255,10 @@ export class UpdateWorker {
         return {
           finish: { state: 'UNCHANGED', profile: profile?.name ?? '', revision: profile?.revision ?? '' },
         };
-      case 'FAILED':
-        return { finish: verdict };
-      case undefined:
-        return attemptOf(result, lastError, kind, isCallHome(address) && !update.rollout);
+      case 'DECLINED':
+        return { finish: failed(outcome.reason, outcome.message) };
+      default:
+        return attemptOf({ ...result, outcome }, lastError, kind, isCallHome(address) && !update.rollout);
     }
   }
 

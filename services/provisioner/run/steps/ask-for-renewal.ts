@@ -61,15 +61,15 @@ export async function askForRenewal(run: RunContext): Promise<StepResult> {
       (isRequested || isRotated(each) || isRenewable(each, run.clock.now())) &&
       wasReported(each, record.installation?.credentials),
   );
-  if (due.length === 0) return endUpdate(run, { state: 'UNCHANGED' });
+  if (due.length === 0) return endUpdate({ kind: 'UNCHANGED' });
   run.due = due;
   if (match.installed?.hasSecrets && !run.node?.features.secrets)
-    return endUpdate(run, { state: 'FAILED', reason: 'FEATURE_MISSING', message: secretsUnsupported });
+    return endUpdate({ kind: 'DECLINED', reason: 'FEATURE_MISSING', message: secretsUnsupported });
 
   const asked = await askAndNoteRefusal(run);
   if (run.reply?.refuse || run.cancellation.end !== undefined) return asked;
   const fresh = outcomeOf(asked) === undefined ? run.reply : undefined;
-  if (fresh?.shutdown) return endUpdate(run, notUpdatable('the reply requests a shutdown'));
+  if (fresh?.shutdown) return endUpdate(notUpdatable('the reply requests a shutdown'));
   const current = await orDeferral(deliveries.describe(runId, inputOf(run), fresh ?? emptyReply));
   if ('outcome' in current) return current;
   // Once the node has activated a renewal in place of a lost delivery, later edits wait for an update again.
@@ -89,7 +89,7 @@ export async function askForRenewal(run: RunContext): Promise<StepResult> {
   if (fresh === undefined && (helperSigns || hasFixedExpiry || match.isRefused || run.reply?.shutdown))
     return asked;
   const update = `run "slipway update ${run.task.node.identity}"`;
-  const fail = (why: string, remedy = update) => endUpdate(run, notUpdatable(`${why}; ${remedy}`));
+  const fail = (why: string, remedy = update) => endUpdate(notUpdatable(`${why}; ${remedy}`));
   if (!due.some((each) => ids.includes(credentialId(each))))
     return fail(
       `the site no longer grants the node's ${due.map(credentialId).map(describeCredential).join(' or ')}`,

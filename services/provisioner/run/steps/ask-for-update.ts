@@ -30,7 +30,7 @@ export async function askForUpdate(run: RunContext): Promise<StepResult> {
   const reply = required(run.reply, "the helper's reply");
   if (loss && !reply.profile?.name) {
     const message = `${loss.message}; correct the profiles, or pass --allow-removal to let the helper configure it`;
-    return endUpdate(run, checkRevision(run, reply) ?? failed(loss.reason, message));
+    return endUpdate(checkRevision(run, reply) ?? failed(loss.reason, message));
   }
   const noted = await noteRefusal(run, asked);
   if (outcomeOf(noted) !== undefined) return noted;
@@ -44,7 +44,7 @@ async function compare(run: RunContext, match: DeliveryMatch, reply: HelperReply
   const next = await deliveries.describe(runId, inputOf(run), reply);
   const verdict =
     (await checkPlan(run, reply, next)) ?? checkUpgrade(run, reply) ?? checkRemovals(run, match, next);
-  if (verdict !== undefined) return endUpdate(run, verdict);
+  if (verdict !== undefined) return endUpdate(verdict);
 
   const authorities = { ...(await run.enrolment.issuer?.authorities()) };
   // A CA that has changed since the plan needs a plan of its own.
@@ -57,7 +57,7 @@ async function compare(run: RunContext, match: DeliveryMatch, reply: HelperReply
       ...(configurationIdOf(each) === match.configurationId && { ...next, runId: each.runId }),
       refused: undefined,
     }));
-    return endUpdate(run, { state: 'UNCHANGED' });
+    return endUpdate({ kind: 'UNCHANGED' });
   }
   const staying = force ? [] : keptCertificates(match, context);
   run.delivery = next;
@@ -131,5 +131,5 @@ function checkRemovals(run: RunContext, match: DeliveryMatch, next: Delivery): U
 }
 
 function failed(reason: UpdateFailureReason, message: string): UpdateVerdict {
-  return { state: 'FAILED', reason, message };
+  return { kind: 'DECLINED', reason, message };
 }

@@ -25,7 +25,7 @@ export async function configure(run: RunContext, maxAttempts: number): Promise<S
     return failStep(run, 'CONFIGURE', refusal, 0);
   const expiresAt = credentialExpiry(run);
   const futile = isRenewal ? checkExtends(run) : undefined;
-  if (futile !== undefined) return endUpdate(run, futile);
+  if (futile !== undefined) return endUpdate(futile);
   const configuration = configurationFrom({
     // An agent that predates these fields may hash every field that it receives.
     validForMs:

@@ -21,7 +21,7 @@ export async function identify(run: RunContext, maxAttempts: number): Promise<St
   const refusal = check(run, result.value);
   if (refusal !== undefined) return failStep(run, 'IDENTIFY', refusal, run.clock.monotonic() - startedAt);
   const verdict = run.task.update && checkUpdatable(result.value, run.task.update.runId);
-  if (verdict !== undefined) return endUpdate(run, verdict);
+  if (verdict !== undefined) return endUpdate(verdict);
   run.node = result.value;
   run.session.setNode(result.value);
   if (!isFromSameBoot(run.fetched, run)) run.fetched = undefined;

@@ -4,19 +4,22 @@ import type { RunId } from '../../../../shared/model/identity.js';
 import { credentialId, earliestExpiry, isBroken } from '../../../../shared/model/installation.js';
 import type { Rejection } from '../../model/binding.js';
 import type { NodeDescription } from '../../model/node-agent.js';
-import type { UpdateVerdict } from '../run.js';
+import type { UpdateOutcome, UpdateVerdict } from '../run.js';
 import type { RunContext, StepResult } from '../run-context.js';
 import { sentCredentials } from '../sent-credentials.js';
 import { storeUnavailable } from './store-delivery.js';
 
 /** Ends the run without a change to the node. */
-export function endUpdate(run: RunContext, verdict: UpdateVerdict): StepResult {
-  run.verdict = verdict;
-  return { kind: 'ENDED', outcome: { kind: 'CANCELLED', cause: 'RELEASED' } };
+export function endUpdate(verdict: UpdateVerdict): StepResult {
+  return { kind: 'VERDICT', outcome: verdict };
+}
+
+export function isVerdict(outcome: UpdateOutcome): outcome is UpdateVerdict {
+  return outcome.kind === 'INSTALLED' || outcome.kind === 'UNCHANGED' || outcome.kind === 'DECLINED';
 }
 
 export function notUpdatable(message: string): UpdateVerdict {
-  return { state: 'FAILED', reason: 'NOT_UPDATABLE', message };
+  return { kind: 'DECLINED', reason: 'NOT_UPDATABLE', message };
 }
 
 /** Returns undefined if the node accepts updates and does not have this one yet. */
@@ -24,7 +27,7 @@ export function checkUpdatable(node: NodeDescription, runId: RunId): UpdateVerdi
   if (node.provisioning) return notUpdatable('the node is in provisioning mode');
   if (node.enrolment !== 'bound') return notUpdatable('the name is not bound to the node key');
   if (!node.features.updates) return notUpdatable("the node's agent does not support updates; upgrade it");
-  return node.updateRunId === runId ? { state: 'INSTALLED' } : undefined;
+  return node.updateRunId === runId ? { kind: 'INSTALLED' } : undefined;
 }
 
 /** A renewal that gains no time would run the node's hooks again and again. */
@@ -45,8 +48,8 @@ export function checkExtends(run: RunContext): UpdateVerdict | undefined {
   );
 }
 
-/** Cancels the run if its rollout has stopped. The rollout's own call to cancel it can be late or lost. */
-export async function checkRollout(run: RunContext): Promise<Rejection | undefined> {
+/** Returns a verdict if the rollout has stopped. The rollout's own call to cancel the update can be late or lost. */
+export async function checkRollout(run: RunContext): Promise<Rejection | UpdateVerdict | undefined> {
   const { node, update } = run.task;
   try {
     if (!update?.rollout || (await run.updateChecks?.mayBegin(update.rollout, node.identity)))
@@ -54,7 +57,5 @@ export async function checkRollout(run: RunContext): Promise<Rejection | undefin
   } catch (error) {
     return storeUnavailable(error);
   }
-  run.verdict = { state: 'FAILED', reason: 'CANCELLED', message: 'its rollout has stopped' };
-  run.cancellation.interrupt('RELEASED');
-  return undefined;
+  return { kind: 'DECLINED', reason: 'CANCELLED', message: 'its rollout has stopped' };
 }
