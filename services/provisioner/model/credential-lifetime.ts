@@ -3,6 +3,7 @@
 import { type Credential, earliestExpiry } from '../../../shared/model/installation.js';
 import { type CredentialFault, faultOf } from './node-condition.js';
 import { installedRun, type NodeRecord, type RecordedUpdate } from './node-record.js';
+import { isEstimate } from './older-agents.js';
 import { createdAt } from './run-id.js';
 
 /** A renewal is due by two thirds of the lifetime, so it has had half of the remaining time by then. */
@@ -27,7 +28,7 @@ export function currentInstallation(record: NodeRecord): NodeRecord['installatio
 /** Returns the node's credentials, or none if they are unknown or only estimated. */
 export function knownCredentials(record: NodeRecord): readonly Credential[] {
   const installation = currentInstallation(record);
-  return installation === undefined || installation.source === 'ESTIMATE' ? [] : installation.credentials;
+  return installation === undefined || isEstimate(installation) ? [] : installation.credentials;
 }
 
 /** Returns the credentials with a fault other than expiry, which {@link overdueExpiry} covers. */

@@ -11,7 +11,12 @@ import {
 import { configurationIdOf, credentialIdsOf, type Delivery, hasKnownFiles } from './delivery.js';
 import { isRenewable } from './node-condition.js';
 import { installedRun, lastDeliveredRun, type NodeRecord, type RecordedInstallation } from './node-record.js';
-import { createdAt } from './run-id.js';
+import {
+  inferCredentials,
+  lastKnownDelivery,
+  mayBePrunedRenewal,
+  type NodeCredentials,
+} from './older-agents.js';
 
 /** What a node says that it has. */
 export interface NodeReport {
@@ -51,22 +56,20 @@ export function matchDeliveries(
   const exact = ofRun(report.runId);
   const configurationId = idOf(exact?.runId ?? report.installation?.configurationId ?? report.runId);
   const installed = exact ?? newestOf(configurationId);
+  const node = credentialsOf(report, installed);
   const recorded = lastRun ? idOf(lastRun) : stored.map(configurationIdOf).sort().at(-1);
   const lastDelivered =
-    recorded === undefined || isLater(stored, report, configurationId, recorded) ? configurationId : recorded;
+    recorded === undefined || isLater(stored, node, configurationId, recorded) ? configurationId : recorded;
   return {
     configurationId,
     installed,
     lastDelivered,
     granted: newestOf(lastDelivered),
-    lastKnown:
-      report.installation || (installed && hasKnownFiles(installed)) || lastDelivered !== configurationId
-        ? undefined
-        : stored.findLast(hasKnownFiles),
+    lastKnown: lastDelivered === configurationId ? lastKnownDelivery(node, installed, stored) : undefined,
     profile: [...stored, installed, newestOf(lastDelivered)].findLast((each) => each && hasKnownFiles(each))
       ?.profile,
     isRefused: stored.some(({ refused }) => refused),
-    ...credentialsOf(report, installed),
+    ...node,
   };
 }
 
@@ -100,13 +103,12 @@ export function supersededIds(
 }
 
 /** Compares two configurations. Their IDs are ordered by time, but the order in the store also survives a wrong clock. */
-function isLater(stored: readonly Delivery[], { installation }: NodeReport, id: RunId, than: RunId): boolean {
+function isLater(stored: readonly Delivery[], node: NodeCredentials, id: RunId, than: RunId): boolean {
   const own = stored.find((each) => configurationIdOf(each) === id);
   const others = stored.filter((each) => configurationIdOf(each) === than);
   const [other] = others;
-  // The ID from an older agent can also be that of a renewal whose delivery was pruned.
-  const mayBeRenewal = installation === undefined && others.some(({ runId }) => runId > id);
-  if (own === undefined || other === undefined || !hasKnownFiles(own)) return id > than && !mayBeRenewal;
+  if (own === undefined || other === undefined || !hasKnownFiles(own))
+    return id > than && !mayBePrunedRenewal(node, id, others);
   // The renewal of an old configuration is stored after the newer ones.
   return own.runId === id && stored.indexOf(own) > stored.indexOf(other);
 }
@@ -114,7 +116,7 @@ function isLater(stored: readonly Delivery[], { installation }: NodeReport, id: 
 function credentialsOf(
   { runId, installation }: NodeReport,
   installed: Delivery | undefined,
-): Pick<DeliveryMatch, 'credentials' | 'source'> {
+): NodeCredentials {
   const ids =
     installed && hasKnownFiles(installed) ? credentialIdsOf(installed.credentials) : credentialKinds;
   const kinds = credentialKinds.filter((kind) => ids.includes(kind));
@@ -125,15 +127,5 @@ function credentialsOf(
       credentials: installation.credentials.filter(({ kind, name }) => name || kinds.includes(kind)),
     };
   }
-  const estimate = (dates: Partial<Credential>) =>
-    kinds.map((kind): Credential => ({ kind, state: 'INTACT', ...dates }));
-  if (installed?.runId !== runId) return { source: 'ESTIMATE', credentials: estimate({}) };
-  const { issued, credentialExpiresAt: expiresAt } = installed;
-  if (issued !== undefined) return { source: 'DELIVERY', credentials: issued };
-  // Older releases stored only the first expiry.
-  const issuedAt = createdAt(runId);
-  return {
-    source: 'ESTIMATE',
-    credentials: expiresAt === undefined ? [] : estimate({ issuedAt, expiresAt }),
-  };
+  return inferCredentials(runId, installed, kinds);
 }

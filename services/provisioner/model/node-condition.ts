@@ -11,6 +11,7 @@ import {
 import { hasUncertainFiles, uncertainFilesMessage } from './failed-update.js';
 import { isWithin } from './node-past.js';
 import { type Assessment, installedRun, type NodeRecord, type RenewalFailure } from './node-record.js';
+import { isEstimate } from './older-agents.js';
 
 export type CredentialFault = 'MISSING' | 'KEY_MISMATCH' | 'NOT_YET_VALID' | 'EXPIRED';
 
@@ -63,10 +64,9 @@ export function conditionOf(record: NodeRecord, now: number): Assessment | undef
   for (const credential of installation.credentials) {
     const fault = faultOf(credential, now);
     if (fault === undefined) continue;
-    const name =
-      installation.source === 'ESTIMATE'
-        ? 'a credential'
-        : `its ${describeCredential(credentialId(credential))}`;
+    const name = isEstimate(installation)
+      ? 'a credential'
+      : `its ${describeCredential(credentialId(credential))}`;
     return { condition: 'OUTDATED', message: `${name} ${faultTexts[fault]}` };
   }
   return assessment;

@@ -124,6 +124,10 @@ export interface RenewalFailure extends Pick<RecordedUpdate, 'runId' | 'since' |
   readonly name?: string | undefined;
   /** How often the credential has failed alone. At 0, another credential may have been the cause. */
   readonly attempts: number;
+  /** How often it has failed in a group since it last failed alone. Older releases did not store it. */
+  readonly groupAttempts?: number | undefined;
+  /** How often an older agent has rejected it. See `countRejections`. */
+  readonly rejections?: number | undefined;
   /** True if the node or a CA rotation asked for the renewal before the credential was due. */
   readonly wasRequested?: boolean | undefined;
 }

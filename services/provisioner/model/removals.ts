@@ -1,10 +1,10 @@
 // Detects that a node has lost its profile, or that an update would remove its certificates.
 
 import type { CredentialId } from '../../../shared/model/installation.js';
-import { credentialId } from '../../../shared/model/installation.js';
 import { continuedCertificates, credentialIdsOf, type Delivery } from './delivery.js';
 import type { DeliveryMatch } from './delivery-match.js';
 import type { NodeRecord } from './node-record.js';
+import { likelyIds } from './older-agents.js';
 
 /** Returns the failure that applies if no profile matches the node, or undefined if the helper already configures it. */
 export function profileLoss(
@@ -25,11 +25,10 @@ export function profileLoss(
 
 /** Returns the certificates that the node has and that the next configuration lacks. */
 export function removedCertificates(
-  { source, credentials, installed, lastKnown, granted }: DeliveryMatch,
+  match: DeliveryMatch,
   next: Pick<Delivery, 'credentials'>,
 ): CredentialId[] {
-  const terms = (installed ?? lastKnown ?? granted)?.credentials;
-  const present = source === 'ESTIMATE' ? terms && credentialIdsOf(terms) : credentials.map(credentialId);
+  const terms = (match.installed ?? match.lastKnown ?? match.granted)?.credentials;
   const remaining = [...credentialIdsOf(next.credentials), ...continuedCertificates(terms, next.credentials)];
-  return present?.filter((id) => !remaining.includes(id)) ?? [];
+  return likelyIds(match, terms).filter((id) => !remaining.includes(id));
 }

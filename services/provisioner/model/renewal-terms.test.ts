@@ -39,7 +39,7 @@ test("keeps the key out of the certificate's file if the agent does not report i
   const { terms } = renewalTerms(
     { credentials } as unknown as DeliveryMatch,
     grant as unknown as Delivery,
-    undefined,
+    [],
   );
   expect(terms.issueCertificate?.named?.[0]?.paths).toEqual(named('/a').paths);
 });

@@ -19,6 +19,7 @@ import {
 import { type CredentialTerms, credentialIdsOf, type Delivery, hasKnownFiles, termsOf } from './delivery.js';
 import type { DeliveryMatch } from './delivery-match.js';
 import type { RenewalFailure } from './node-record.js';
+import { guessTerms } from './older-agents.js';
 
 export interface RenewalTerms {
   readonly terms: CredentialTerms;
@@ -30,14 +31,12 @@ export interface RenewalTerms {
 export function renewalTerms(
   match: DeliveryMatch,
   grant: Delivery,
-  lastFailure: RenewalFailure | undefined,
+  failures: readonly RenewalFailure[],
 ): RenewalTerms {
   const { installed, lastKnown } = match;
   if (installed !== undefined && hasKnownFiles(installed))
     return withGrant(installed.credentials, grant.credentials);
-  // An older agent rejects other paths and claims than it has, but reports neither. Every other retry assumes that
-  // the store has lost only renewals.
-  if (lastKnown !== undefined && lastFailure?.reason === 'RPC_FAILED' && lastFailure.attempts % 2 === 0) {
+  if (lastKnown !== undefined && guessTerms(failures) === 'LAST_KNOWN') {
     const { terms, grantedIds } = withGrant(lastKnown.credentials, grant.credentials);
     return { terms: { ...terms, serverClaims: lastKnown.credentials.serverClaims }, grantedIds };
   }

@@ -5,6 +5,7 @@ import { type CredentialId, credentialId } from '../../../shared/model/installat
 import { continuedCertificates, type Delivery, partNameOf, partNames, termsOf } from './delivery.js';
 import type { DeliveryMatch } from './delivery-match.js';
 import { faultOf } from './node-condition.js';
+import { keepableCredentials } from './older-agents.js';
 
 /** Each list is sorted. */
 export interface PathChanges {
@@ -77,13 +78,10 @@ export function changedPaths({ added = [], changed = [], removed = [] }: Partial
   return [...added, ...changed, ...removed];
 }
 
-/** Returns the issued certificates that are sound and unchanged. Older agents delete what an update omits. */
-export function keptCertificates(
-  { installed, credentials, source }: DeliveryMatch,
-  context: UpdateContext,
-): Credential[] {
-  if (source !== 'FILES') return [];
-  return credentials.filter((credential) => {
+/** Returns the issued certificates that are sound and unchanged. */
+export function keptCertificates(match: DeliveryMatch, context: UpdateContext): Credential[] {
+  const { installed } = match;
+  return keepableCredentials(match).filter((credential) => {
     const id = credentialId(credential);
     const { kind, state, terms = installed && termsOf(installed.digests, id) } = credential;
     if (kind === 'SERVER_TOKEN' || state !== 'INTACT' || isUnsound(credential, context)) return false;

@@ -21,6 +21,7 @@ import type { Inventory } from '../model/inventory.js';
 import type { CertificateKeys, NodeAgent, NodeCsr, NodeDescription, NodeKey } from '../model/node-agent.js';
 import type { NodeRecord } from '../model/node-record.js';
 import type { Outcome } from '../model/outcome.js';
+import type { RenewalSite } from '../model/renewal-cause.js';
 import type { RunBindings } from '../model/run-bindings.js';
 import type { VerifiedTpm } from '../model/tpm.js';
 import type { Span } from '../model/trace.js';
@@ -124,6 +125,7 @@ export interface RunDependencies {
   /** Returns undefined if the site has no profiles. */
   readonly profilesRevision?: () => string | undefined;
   readonly updateChecks?: UpdateChecks;
+  readonly renewalSite?: () => RenewalSite;
   readonly bindings?: RunBindings;
   /** In a cluster, returns false if this member's lease may have expired. */
   readonly hasLease?: () => boolean;

@@ -9,7 +9,7 @@ import type { IncompleteState } from '../model/incomplete-run.js';
 import type { Inventory } from '../model/inventory.js';
 import type { NodeKey } from '../model/node-agent.js';
 import type { SightedNode } from '../model/node-event.js';
-import type { NodeRecord, RenewalFailure } from '../model/node-record.js';
+import type { NodeRecord } from '../model/node-record.js';
 import type { Interruption, Outcome, UpdateFailureReason } from '../model/outcome.js';
 import type { RunProgress } from './progress.js';
 
@@ -66,8 +66,6 @@ export interface UpdateTask extends Omit<UpdateRequest, 'by' | 'deadline'> {
   /** Every attempt of an update has the same ID. */
   readonly runId: RunId;
   readonly kind: 'update' | 'renewal';
-  /** Set if the run retries one credential. */
-  readonly lastFailure?: RenewalFailure | undefined;
 }
 
 /** Why an update or a renewal sent nothing. */

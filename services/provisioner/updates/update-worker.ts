@@ -6,7 +6,6 @@ import type { Clock, Timer } from '../../../shared/async/clock.js';
 import type { Random } from '../../../shared/async/random.js';
 import type { Semaphore } from '../../../shared/async/semaphore.js';
 import type { BootId, Identity, RunId } from '../../../shared/model/identity.js';
-import { credentialId } from '../../../shared/model/installation.js';
 import { isCallHome } from '../../../shared/model/route.js';
 import type { EventSink } from '../model/event.js';
 import type { RecordedUpdate, RecordOf } from '../model/node-record.js';
@@ -225,19 +224,14 @@ export class UpdateWorker {
       return { finish: failed('NOT_UPDATABLE', 'the node is no longer confirmed') };
 
     const { identity, address, certificateSha256, discovery = '' } = record;
-    const { runId, credentials } = update;
+    const { runId } = update;
     const bootId = record.bootId as BootId;
     this.#wasWoken = false;
     this.#run = startRun({
       node: { identity, bootId, address, certificateSha256, source: 'REPORTED', discovery, epoch: '' },
       fetched: undefined,
       previous: { ...record.confirmed, requested: true },
-      update: {
-        ...update,
-        kind,
-        record,
-        lastFailure: record.renewalFailures?.find((each) => credentials?.includes(credentialId(each))),
-      },
+      update: { ...update, kind, record },
     });
     const result = await this.#run.finished;
     const { outcome, profile, report } = result;

@@ -7,7 +7,6 @@ import { activationReason } from '../../../shared/model/activation-failure.js';
 import type { CheckIn } from '../../../shared/model/check-in.js';
 import type { BootId, Identity, RunId } from '../../../shared/model/identity.js';
 import { newRunId } from '../../../shared/model/identity.js';
-import type { Credential } from '../../../shared/model/installation.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
 import { ThrottledWarning } from '../../../shared/telemetry/throttled-warning.js';
 import { checkedIn } from '../history/records/apply-update-event.js';
@@ -18,11 +17,11 @@ import type { HostEvent, SightedNode } from '../model/node-event.js';
 import type { NodeRecord, RecordedUpdate } from '../model/node-record.js';
 import { installedRun, isOpen } from '../model/node-record.js';
 import type { CancelCause } from '../model/outcome.js';
+import type { RenewalSite } from '../model/renewal-cause.js';
 import { ControlError, refuseIfRetired } from '../operator/control-error.js';
-import type { CaApproval } from './ca-approval.js';
 import type { InstallationTracker } from './installations/tracker.js';
-import { nextRenewal } from './next-renewal.js';
-import { RenewalPacer } from './renewal-pacer.js';
+import { nextRenewal } from './renewals/next-renewal.js';
+import { RenewalPacer } from './renewals/renewal-pacer.js';
 import { rolloutCaller } from './rollouts/context.js';
 import type { UpdateWorkerOptions } from './update-worker.js';
 import { UpdateWorker } from './update-worker.js';
@@ -31,10 +30,9 @@ export interface UpdaterOptions extends Omit<UpdateWorkerOptions, 'recordOf' | '
   readonly records: Pick<NodeRecords, 'get' | 'update' | 'flushBriefly' | 'size'>;
   readonly bindingOf: (identity: Identity) => Binding | undefined;
   readonly tracker: Pick<InstallationTracker, 'follow' | 'checkedIn'>;
-  readonly caApproval: Pick<CaApproval, 'current'>;
+  readonly renewalSite: () => RenewalSite;
   /** Returns when the profiles last changed, in Unix milliseconds. */
   readonly profilesLoadedAt: () => number;
-  readonly endsWithCa?: (credential: Credential) => boolean;
   /** The limit for updates, and separately for renewals. */
   readonly concurrency: number;
   readonly log: Pick<Logger, 'warn' | 'error'>;
@@ -194,10 +192,11 @@ export class Updater {
   }
 
   #renew(record: NodeRecord, checkIn: CheckIn): void {
-    const { records, isPaused, caApproval, clock } = this.#options;
-    const { identity } = record;
+    const { records, isPaused, renewalSite, clock } = this.#options;
+    const { identity, installation: node } = record;
+    if (node === undefined) return;
     if (isOpen(record.update) || isOpen(record.renewal) || isPaused() || this.#isStopped) return;
-    const renewal = nextRenewal(record, checkIn, clock.now(), caApproval.current, this.#options.endsWithCa);
+    const renewal = nextRenewal({ record, node, checkIn, site: renewalSite(), now: clock.now() });
     if (renewal === undefined) return;
     const { credentials, cause, timing } = renewal;
     if (this.#pacer.admit(identity, renewal, records.size, clock.monotonic())) {

@@ -1,9 +1,10 @@
 // Computes how a node's reported installation changes its record. No event is needed to recover this change after a
 // crash, because the node's next check-in repeats it.
 
-import { type Credential, credentialId, earliestExpiry } from '../../../../shared/model/installation.js';
+import { type Credential, credentialId } from '../../../../shared/model/installation.js';
 import type { DeliveryMatch } from '../../model/delivery-match.js';
 import { installedRun, type NodeRecord, type RecordedInstallation } from '../../model/node-record.js';
+import { firstExpiry } from '../../model/older-agents.js';
 import type { Change } from './record-change.js';
 
 export function installed(
@@ -16,7 +17,6 @@ export function installed(
   // The record's own values are right for its run, even if the store lacks that run's delivery.
   const recorded = runId === installedRun(record) ? record : undefined;
   const { profile, revision } = delivery ?? recorded ?? {};
-  const expiresAt = earliestExpiry(credentials);
   const unchanged = credentials.filter((each) => before?.credentials.some((old) => isSame(old, each)));
   const failures = record.renewalFailures?.filter((each) =>
     unchanged.map(credentialId).includes(credentialId(each)),
@@ -25,7 +25,7 @@ export function installed(
     installation: { ...details, configurationId, credentials, source },
     ...(before?.configurationId !== configurationId && { assessment: undefined }),
     updatedBy: runId === confirmed?.runId ? undefined : runId,
-    credentialExpiresAt: source === 'ESTIMATE' ? (expiresAt ?? recorded?.credentialExpiresAt) : expiresAt,
+    credentialExpiresAt: firstExpiry({ source, credentials }, recorded?.credentialExpiresAt),
     profile: profile || undefined,
     revision: revision || undefined,
     renewalFailures: failures?.length ? failures : undefined,

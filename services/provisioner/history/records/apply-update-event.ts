@@ -13,6 +13,7 @@ import {
   lastDeliveredRun,
   type RenewalFailure,
 } from '../../model/node-record.js';
+import { countRejections } from '../../model/older-agents.js';
 import { maxMessageLength } from './apply-to-run.js';
 import type { Change } from './record-change.js';
 import { storableText } from './storable-text.js';
@@ -102,15 +103,23 @@ function isOnRequest({ cause }: RecordedUpdate): boolean {
 function renewalFailed({ installation, renewalFailures = [] }: NodeRecord, renewal: RecordedUpdate): Change {
   const { runId, since, reason, message, credentials } = renewal;
   if (concernsWholeNode(reason)) return undefined;
-  const wasRequested = isOnRequest(renewal);
-  const failures = (installation?.credentials ?? []).flatMap((credential): RenewalFailure | [] => {
+  const wasAlone = credentials?.length === 1;
+  const failures = installation?.credentials.flatMap((credential): RenewalFailure | [] => {
     const { kind, name } = credential;
     const id = credentialId(credential);
     const last = renewalFailures.find((each) => credentialId(each) === id);
-    if (credentials?.includes(id) === false || !(wasRequested || isRenewable(credential, since)))
-      return last ?? [];
-    const attempts = (last?.attempts ?? 0) + Number(credentials?.length === 1 && last?.runId !== runId);
-    return { kind, ...(name && { name }), attempts, runId, since, reason, message, wasRequested };
+    if (credentials?.includes(id) === false) return last ?? [];
+    const wasRequested = isOnRequest(renewal) || last?.wasRequested === true;
+    if (!wasRequested && !isRenewable(credential, since)) return last ?? [];
+    // A run fails twice if the node reports its rollback after the timeout.
+    if (last?.runId === runId) return { ...last, since, reason, message };
+    const { attempts = 0, groupAttempts = 0 } = last ?? {};
+    const counts = {
+      attempts: wasAlone ? attempts + 1 : attempts,
+      groupAttempts: wasAlone ? 0 : groupAttempts + 1,
+      rejections: countRejections(installation, last, reason, wasAlone),
+    };
+    return { kind, ...(name && { name }), ...counts, runId, since, reason, message, wasRequested };
   });
   return { renewalFailures: failures };
 }

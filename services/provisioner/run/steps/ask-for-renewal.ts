@@ -2,10 +2,12 @@
 
 import { type Credential, credentialId, describeCredential } from '../../../../shared/model/installation.js';
 import { isAbsoluteExp } from '../../credentials/tokens/server-claims.js';
-import { hasKnownFiles } from '../../model/delivery.js';
+import { type Delivery, hasKnownFiles } from '../../model/delivery.js';
+import type { DeliveryMatch } from '../../model/delivery-match.js';
 import type { HelperReply } from '../../model/helper.js';
-import { isRenewable } from '../../model/node-condition.js';
-import { failedOnNode } from '../../model/node-record.js';
+import { failedOnNode, type RenewalFailure } from '../../model/node-record.js';
+import { confirmsRequest, guessTerms, likelyCredentials } from '../../model/older-agents.js';
+import { causeOf } from '../../model/renewal-cause.js';
 import { renewalTerms } from '../../model/renewal-terms.js';
 import { secretsUnsupported } from '../decision.js';
 import { outcomeOf, type RunContext, required, type StepResult } from '../run-context.js';
@@ -31,6 +33,17 @@ const emptyReply: HelperReply = {
   retryAfterMs: undefined,
 };
 
+/** The part of a renewal that the node has confirmed on the run's own connection. */
+interface Scope {
+  readonly match: DeliveryMatch;
+  /** The credentials to replace. */
+  readonly selected: readonly Credential[];
+  /** The selected credentials that justify the renewal. */
+  readonly due: readonly Credential[];
+  /** The last failures of the selected credentials. */
+  readonly failures: readonly RenewalFailure[];
+}
+
 const unknownFiles = { profile: '', revision: '', digestKey: '', digests: {} };
 
 /**
@@ -39,28 +52,11 @@ const unknownFiles = { profile: '', revision: '', digestKey: '', digests: {} };
  * of a node which it has refused.
  */
 export async function askForRenewal(run: RunContext): Promise<StepResult> {
-  const {
-    runId,
-    credentials: requested,
-    record,
-    cause,
-    lastFailure,
-  } = required(run.task.update, 'the update');
+  const { runId } = required(run.task.update, 'the update');
   const deliveries = required(run.deliveries, 'the deliveries');
-  const match = await orDeferral(matchInstalled(run));
-  if ('outcome' in match) return match;
-  const selected = match.credentials.filter((each) => requested?.includes(credentialId(each)) ?? true);
-  // An older agent cannot confirm its request, so only the rate limits apply to it.
-  const isRequested =
-    cause === 'REQUESTED' && (failedOnNode(lastFailure) || run.inventory?.renewalDue !== false);
-  const cas = cause === 'CA_ROTATED' ? await run.enrolment.issuer?.authorities() : undefined;
-  const isRotated = ({ kind, authority }: Credential) =>
-    cas !== undefined && (match.source === 'ESTIMATE' || authority !== cas[kind]);
-  const due = selected.filter(
-    (each) =>
-      (isRequested || isRotated(each) || isRenewable(each, run.clock.now())) &&
-      wasReported(each, record.installation?.credentials),
-  );
+  const scope = await orDeferral(confirmScope(run));
+  if ('outcome' in scope) return scope;
+  const { match, selected, due, failures } = scope;
   if (due.length === 0) return endUpdate({ kind: 'UNCHANGED' });
   run.due = due;
   if (match.installed?.hasSecrets && !run.node?.features.secrets)
@@ -72,16 +68,10 @@ export async function askForRenewal(run: RunContext): Promise<StepResult> {
   if (fresh?.shutdown) return endUpdate(notUpdatable('the reply requests a shutdown'));
   const current = await orDeferral(deliveries.describe(runId, inputOf(run), fresh ?? emptyReply));
   if ('outcome' in current) return current;
-  // Once the node has activated a renewal in place of a lost delivery, later edits wait for an update again.
-  const last = match.granted;
-  const isActivated =
-    match.installed?.runId === run.report?.runId && match.configurationId === match.lastDelivered;
-  const wasRejected = match.source !== 'FILES' && lastFailure?.reason === 'RPC_FAILED';
-  const wasDelivered = last && (hasKnownFiles(last) || (isActivated && !wasRejected));
-  const grant = fresh && !wasDelivered ? current : last;
+  const grant = fresh === undefined ? match.granted : chooseGrant(run, scope, current);
   if (grant === undefined) return asked;
 
-  const { terms, grantedIds } = renewalTerms(match, grant, lastFailure);
+  const { terms, grantedIds } = renewalTerms(match, grant, failures);
   const granted = grantedIds.filter((id) => id !== 'SERVER_TOKEN' || run.settings.features.ed25519);
   const ids = selected.map(credentialId).filter((id) => granted.includes(id));
   const hasFixedExpiry = ids.includes('SERVER_TOKEN') && isAbsoluteExp(grant.credentials.serverClaims?.exp);
@@ -107,8 +97,7 @@ export async function askForRenewal(run: RunContext): Promise<StepResult> {
     serverClaims: { ...claims, ...(exp !== undefined && { exp }) },
     ...(terms.issueCertificate && { issueCertificate: terms.issueCertificate }),
   };
-  // An estimate lists credentials that the node may not have.
-  const known = match.credentials.filter(({ kind }) => match.source !== 'ESTIMATE' || granted.includes(kind));
+  const known = likelyCredentials(match, granted);
   run.selection = { ids, staying: known.filter((each) => !ids.includes(credentialId(each))) };
   run.delivery = {
     ...(installed ?? unknownFiles),
@@ -117,6 +106,34 @@ export async function askForRenewal(run: RunContext): Promise<StepResult> {
     ...{ input: current.input, factsDigest: current.factsDigest },
   };
   return { kind: 'COMPLETED', tries: 1 };
+}
+
+/** @throws the store's error */
+async function confirmScope(run: RunContext): Promise<Scope> {
+  const { credentials: requested, record, cause } = required(run.task.update, 'the update');
+  const match = await matchInstalled(run);
+  const site = required(run.renewalSite, "the site's state")();
+  const facts = { node: match, site, now: run.clock.now() };
+  const selected = match.credentials.filter((each) => requested?.includes(credentialId(each)) ?? true);
+  const ids = selected.map(credentialId);
+  const failures = record.renewalFailures?.filter((each) => ids.includes(credentialId(each))) ?? [];
+  const isRequested =
+    cause === 'REQUESTED' && (failures.some(failedOnNode) || confirmsRequest(run.inventory));
+  const due = selected
+    .filter((each) => wasReported(each, record.installation?.credentials))
+    .filter((each) => isRequested || causeOf([each], facts) !== 'REQUESTED');
+  return { match, selected, due, failures };
+}
+
+/** Returns the site's last delivery, or `current` if that is lost. */
+function chooseGrant({ report }: RunContext, { match, failures }: Scope, current: Delivery): Delivery {
+  const last = match.granted;
+  if (last === undefined) return current;
+  if (hasKnownFiles(last)) return last;
+  // Once the node has activated a renewal in place of a lost delivery, later edits wait for an update again.
+  const isActivated =
+    match.installed?.runId === report?.runId && match.configurationId === match.lastDelivered;
+  return isActivated && guessTerms(failures) === 'STORED' ? last : current;
 }
 
 /** The rate limits were applied to the check-in, which came through discovery, so the node itself must confirm it. */

@@ -2,6 +2,7 @@
 
 import type { Identity } from '../../../../shared/model/identity.js';
 import { SiteWatch } from '../../diagnosis/site-watch.js';
+import type { RenewalSite } from '../../model/renewal-cause.js';
 import type { UpdateChecks } from '../../run/run-context.js';
 import { createUpdateRunner } from '../../run/runner.js';
 import type { NodeSelector } from '../../selection/selector.js';
@@ -37,14 +38,17 @@ export function createUpdater(
     mayBegin: (id, identity) => rollouts.mayBegin(id, identity, logIdOf(base)),
     recheckHelper: (record, fingerprint) => recheckHelper(planner, base.clock, record, fingerprint),
   };
+  const renewalSite = (): RenewalSite => ({
+    approvedCas: caApproval.current,
+    endsWithCa: (credential) => runs.runner.enrolment.issuer?.endsWithCa(credential) ?? false,
+  });
   return new Updater({
     records: base.records,
     tracker,
-    caApproval,
+    renewalSite,
     owns: runs.owns,
-    startRun: createUpdateRunner({ ...runs.runner, updateChecks }),
+    startRun: createUpdateRunner({ ...runs.runner, updateChecks, renewalSite }),
     profilesLoadedAt: () => base.profiles?.status.loadedAt ?? 0,
-    endsWithCa: (credential) => runs.runner.enrolment.issuer?.endsWithCa(credential) ?? false,
     receivesReports: () => sightings.connected > 0,
     bindingOf: (identity) => nodeKeys.bindings.get(identity),
     confirmTimeoutMs: runs.resultTimeoutMs,

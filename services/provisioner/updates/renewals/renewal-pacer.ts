@@ -1,8 +1,8 @@
 // Rate-limits renewals, so that no backlog, wrong clock or forged report runs the hooks of a whole fleet at once.
 
 import { LRUCache } from 'lru-cache';
-import { TokenBucket } from '../../../shared/async/token-bucket.js';
-import type { Identity } from '../../../shared/model/identity.js';
+import { TokenBucket } from '../../../../shared/async/token-bucket.js';
+import type { Identity } from '../../../../shared/model/identity.js';
 import type { Renewal } from './next-renewal.js';
 
 /** The whole fleet could renew in `drainShare` of the time that its credentials have left. */

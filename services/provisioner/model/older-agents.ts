@@ -1,0 +1,127 @@
+// Adapts renewals and updates to agents of 0.3.0. They report only their last run, so the site infers their credentials.
+
+import type { RunId } from '../../../shared/model/identity.js';
+import {
+  type Credential,
+  type CredentialId,
+  type CredentialKind,
+  credentialId,
+  earliestExpiry,
+} from '../../../shared/model/installation.js';
+import { type CredentialTerms, credentialIdsOf, type Delivery, hasKnownFiles } from './delivery.js';
+import type { Inventory } from './inventory.js';
+import type { RecordedInstallation, RenewalFailure } from './node-record.js';
+import { createdAt } from './run-id.js';
+
+/** A node's credentials, and how the site knows them. */
+export type NodeCredentials = Pick<RecordedInstallation, 'credentials' | 'source'>;
+
+/**
+ * Returns the credentials of the run's delivery, or an estimate if they are not stored.
+ *
+ * @param kinds those that the node may have
+ */
+export function inferCredentials(
+  runId: RunId,
+  installed: Delivery | undefined,
+  kinds: readonly CredentialKind[],
+): NodeCredentials {
+  if (installed?.runId !== runId) return estimate(kinds, {});
+  const { issued, credentialExpiresAt: expiresAt } = installed;
+  if (issued !== undefined) return { source: 'DELIVERY', credentials: issued };
+  // Older releases stored only the first expiry.
+  if (expiresAt === undefined) return estimate([], {});
+  return estimate(kinds, { issuedAt: createdAt(runId), expiresAt });
+}
+
+function estimate(kinds: readonly CredentialKind[], dates: Partial<Credential>): NodeCredentials {
+  return { source: 'ESTIMATE', credentials: kinds.map((kind) => ({ kind, state: 'INTACT', ...dates })) };
+}
+
+/** Returns true if the list can have credentials that the node lacks, and shows none of their CAs. */
+export function isEstimate({ source }: NodeCredentials): boolean {
+  return source === 'ESTIMATE';
+}
+
+/** Returns true if only the node's request can show that the credential is due. */
+export function isUndated({ source }: NodeCredentials, { expiresAt }: Credential): boolean {
+  return source !== 'FILES' && expiresAt === undefined;
+}
+
+/** Returns the first expiry. An estimate without dates keeps the recorded one. */
+export function firstExpiry(node: NodeCredentials, recorded: number | undefined): number | undefined {
+  const expiresAt = earliestExpiry(node.credentials);
+  return isEstimate(node) ? (expiresAt ?? recorded) : expiresAt;
+}
+
+/** Returns the IDs of the node's credentials. The terms of its likely configuration replace an estimate. */
+export function likelyIds(
+  node: NodeCredentials,
+  terms: CredentialTerms | undefined,
+): readonly CredentialId[] {
+  if (!isEstimate(node)) return node.credentials.map(credentialId);
+  return terms === undefined ? [] : credentialIdsOf(terms);
+}
+
+/** Returns the node's credentials, without the estimated ones that the site does not grant. */
+export function likelyCredentials(node: NodeCredentials, granted: readonly CredentialId[]): Credential[] {
+  return node.credentials.filter(({ kind }) => !isEstimate(node) || granted.includes(kind));
+}
+
+/** Returns the credentials that an update can leave in place. An older agent deletes those that it omits. */
+export function keepableCredentials({ source, credentials }: NodeCredentials): readonly Credential[] {
+  return source === 'FILES' ? credentials : [];
+}
+
+/** Returns true if the node asks for a renewal. An older agent cannot confirm that, so only the rate limits apply. */
+export function confirmsRequest(inventory: Inventory | undefined): boolean {
+  return inventory?.renewalDue ?? true;
+}
+
+/** Returns true if a reported run can be a renewal of the configuration in `deliveries`, whose own delivery was pruned. */
+export function mayBePrunedRenewal(
+  { source }: NodeCredentials,
+  id: RunId,
+  deliveries: readonly Delivery[],
+): boolean {
+  return source !== 'FILES' && deliveries.some(({ runId }) => runId > id);
+}
+
+/** For a node whose configuration is unknown, returns the one that it has if the store has lost only renewals. */
+export function lastKnownDelivery(
+  { source }: NodeCredentials,
+  installed: Delivery | undefined,
+  stored: readonly Delivery[],
+): Delivery | undefined {
+  if (source === 'FILES') return undefined;
+  if (installed !== undefined && hasKnownFiles(installed)) return undefined;
+  return stored.findLast(hasKnownFiles);
+}
+
+/**
+ * Returns a credential's count of rejections after a failed renewal. An older agent rejects other paths and claims than it
+ * has. A group's rejection counts only as the first, because another credential may have caused it.
+ */
+export function countRejections(
+  { source }: NodeCredentials,
+  last: RenewalFailure | undefined,
+  reason: string,
+  wasAlone: boolean,
+): number | undefined {
+  const count = last?.rejections;
+  if (source === 'FILES' || reason !== 'RPC_FAILED') return count;
+  if (count === undefined) return 1;
+  return wasAlone ? count + 1 : count;
+}
+
+/**
+ * Guesses which paths and claims the node has: the stored ones, those of its last known configuration, or those that the
+ * site grants now. Only a rejection changes the guess, so an accepted one lasts through any order of retries.
+ *
+ * @param failures those of the credentials to renew
+ */
+export function guessTerms(failures: readonly RenewalFailure[]): 'STORED' | 'LAST_KNOWN' | 'CURRENT' {
+  const rejections = Math.max(0, ...failures.map((each) => each.rejections ?? 0));
+  if (rejections === 0) return 'STORED';
+  return rejections % 2 === 1 ? 'LAST_KNOWN' : 'CURRENT';
+}

@@ -1,0 +1,46 @@
+// The third step of choosing a renewal: classifies its timing, which selects its rate limit.
+
+import { credentialId, isBroken } from '../../../../shared/model/installation.js';
+import { concernsWholeNode, failedOnNode } from '../../model/node-record.js';
+import type { Group } from './grouping.js';
+import { failureOf, type Situation } from './need.js';
+
+export type Timing = 'REQUESTED' | 'ROTATION' | 'RETRY' | 'UNREQUESTED' | 'REPAIR' | 'REPEATED' | 'REGULAR';
+
+type Rule = readonly [Timing, applies: (group: Group, situation: Situation) => boolean];
+
+/** The first rule that applies decides. */
+const rules: readonly Rule[] = [
+  // Only the node finds it due.
+  ['REQUESTED', ({ kind }) => kind === 'REQUEST'],
+  // An operator has approved other CAs than the node has.
+  ['ROTATION', ({ kind }) => kind === 'ROTATION'],
+  // It follows a failure, and has had its own delay.
+  ['RETRY', ({ kind }, { record }) => kind === 'RETRY' || concernsWholeNode(record.renewal?.reason)],
+  // Only the provisioner's clock calls for it.
+  ['UNREQUESTED', (group, situation) => !nodeAsks(situation) && !nodeReportsFault(group, situation)],
+  // Both sides find a credential unusable before its time.
+  ['REPAIR', ({ kind }, situation) => kind === 'REPAIR' || !nodeAsks(situation)],
+  // The site has just issued newer credentials than the node reports.
+  ['REPEATED', isSuperseded],
+];
+
+/** Returns REGULAR if the node and the provisioner agree that it is time. */
+export function timingOf(group: Group, situation: Situation): Timing {
+  const [timing = 'REGULAR'] = rules.find(([, applies]) => applies(group, situation)) ?? [];
+  return timing;
+}
+
+/** A request stands after a failed activation, although the agent stops repeating it. */
+function nodeAsks(situation: Situation): boolean {
+  const { checkIn, node } = situation;
+  return checkIn.renewalDue || node.credentials.some((each) => failedOnNode(failureOf(each, situation)));
+}
+
+function nodeReportsFault({ due }: Group, { checkIn }: Situation): boolean {
+  return checkIn.outsideValidity === true || due.some(isBroken);
+}
+
+function isSuperseded({ due }: Group, { record }: Situation): boolean {
+  return due.every((each) => record.installation?.superseded?.includes(credentialId(each)));
+}
