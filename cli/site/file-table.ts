@@ -1,5 +1,6 @@
 // Lists the files that Slipway creates in a site. Mounts, owners, .gitignore, backups and restores follow this table.
 
+import { approvalFileNames, parseApprovals } from '../../services/provisioner/offline/ca-approvals.js';
 import { parseCertificates } from '../../shared/tls/certificate-chain.js';
 import { parseStatements } from '../../shared/trust/ca-statement.js';
 import { decodeToken } from '../../shared/trust/compact-token.js';
@@ -36,12 +37,15 @@ export interface SiteFile {
   readonly restore: RestoreRule;
   /** True if `init` uses an existing file, instead of asking for `--force`. */
   readonly isAdopted?: true;
+  /** True if a CA rotation creates the file, instead of `init`. A restore can derive it from that rotation. */
+  readonly isFromRotation?: true;
 }
 
 const isText = (text: string) => text !== '';
 const isKey = (text: string) => /-----END [A-Z ]*PRIVATE KEY-----/.test(text);
 const isCertificate = (text: string) => parseCertificates(text).length > 0;
 const isStatements = (text: string) => Array.isArray(parseStatements(text));
+const isApproval = (text: string) => parseApprovals(text) !== undefined;
 const isToken = (text: string) => decodeToken(text) !== undefined;
 
 const table = {
@@ -66,6 +70,8 @@ const table = {
   nodeCa: adopted(file('node-ca.pem', 'provisioner', 'public', isCertificate, 'node-ca')),
   nodeCaKey: adopted(file('node-ca-key.pem', 'provisioner', 'secret', isKey, 'node-ca')),
   sshCaKey: adopted(file('ssh-ca-key.pem', 'provisioner', 'secret', isKey, 'ssh-ca')),
+  nodeCaApproval: fromRotation(file(approvalFileNames.node, 'provisioner', 'public', isApproval, 'node-ca')),
+  sshCaApproval: fromRotation(file(approvalFileNames.ssh, 'provisioner', 'public', isApproval, 'ssh-ca')),
 
   token: file('provisioning.jwt', 'provisioner', 'secret', isToken, 'issued'),
   userData: file('cloud-init.yaml', 'host', 'secret', isText, 'issued'),
@@ -113,4 +119,8 @@ function file(
 
 function adopted(entry: SiteFile): SiteFile {
   return { ...entry, isAdopted: true };
+}
+
+function fromRotation(entry: SiteFile): SiteFile {
+  return { ...adopted(entry), isFromRotation: true };
 }

@@ -16,12 +16,16 @@ import { join } from 'node:path';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { create, extract } from 'tar';
 import { expect, test, vi } from 'vitest';
-import { readArchive } from '../../cli/site/backup/archive.js';
+import { readArchive } from '../../cli/site/backup/read-archive.js';
 import { readRotations, rotationSteps, saveRotation } from '../../cli/site/ca/rotation.js';
 import { createRotation, currentCa, missingWrites } from '../../cli/site/ca/rotation-files.js';
 import { reissueSiteCredentials } from '../../cli/site/certs/renew.js';
 import { type CaKind, caKinds } from '../../cli/site/file-table.js';
 import { siteFile } from '../../cli/site/layout.js';
+import { createApp } from '../../services/provisioner/app.js';
+import { loadProvisionerConfig } from '../../services/provisioner/config.js';
+import { sshAuthorityOf } from '../../services/provisioner/model/ca-approvals.js';
+import { silentLogger } from '../../shared/telemetry/logger.js';
 import { describeBackups, siteToBackUp, storesOf } from '../support/backup-suite.js';
 import { newCa } from '../support/ca-statements.js';
 import { snapshot } from '../support/directory-snapshot.js';
@@ -175,6 +179,34 @@ test.each([[[]], [['--compose']]])(
     expect(Object.fromEntries(credentials())).toEqual(before);
   },
 );
+
+test('a finished rotation stays approved, although only the files have it', async () => {
+  const { site, file, ok, address } = await siteToBackUp();
+  await ok('backup', file);
+  const old = currentCa(site, 'ssh').signer;
+  await rotate(site, ['node', 'ssh']);
+  const { signer } = currentCa(site, 'ssh');
+  const stores = await storesOf(site);
+  const atSwitch = {
+    SSH_HOST_CERTIFICATE: { authority: sshAuthorityOf(signer), since: 1 },
+    sshTrusted: [old, signer],
+  };
+  await stores.keyed.put('site', 'approved-cas', atSwitch, { ifVersion: null });
+  await stores.close();
+  await ok('restore', file, site, '--force');
+
+  const { config } = loadProvisionerConfig({ file: join(site, 'provisioner.yaml'), env: {} });
+  const app = await createApp(config, silentLogger(), { env: {} });
+  try {
+    await expect
+      .poll(() => ok('ca', 'show', '--ssh', '--provisioner', address), { timeout: 60_000 })
+      .not.toContain(old);
+  } finally {
+    await app.stop();
+  }
+  const { keyed } = await storesOf(site);
+  expect((await keyed.get('site', 'approved-cas'))?.value).toHaveProperty('TLS_CERTIFICATE');
+});
 
 test('--force keeps no CA or rotation of an unrelated site', async () => {
   const [{ site, file, ok }, other] = [await siteToBackUp(), await siteToBackUp()];

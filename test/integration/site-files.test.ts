@@ -69,9 +69,10 @@ function staged(directory: string): string[] {
 
 test('the table lists every file that init writes, and accepts its content', async () => {
   const site = await composeSite();
-  const paths = siteFiles.map(({ path }) => placeOf(path, 'compose'));
+  const written = siteFiles.filter(({ isFromRotation }) => !isFromRotation);
+  const paths = written.map(({ path }) => placeOf(path, 'compose'));
   expect(listFiles(site).sort()).toEqual([...paths, 'provisioner/.gitignore'].sort());
-  for (const { path, validate } of siteFiles)
+  for (const { path, validate } of written)
     expect(validate(readFileSync(join(site, placeOf(path, 'compose')), 'utf8')), path).toBe(true);
 });
 

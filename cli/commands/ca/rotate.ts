@@ -16,6 +16,7 @@ import { allRecords } from '../../connection/records.js';
 import { writeAtomically } from '../../files/write.js';
 import { filterOf } from '../../options/node-filter.js';
 import { viewOf } from '../../presentation/text/view.js';
+import { approvedCas, saveApproval } from '../../site/ca/approvals.js';
 import { nameCas, type Rotation, readRotations, type Step, saveRotation } from '../../site/ca/rotation.js';
 import {
   assertReplaceable,
@@ -32,7 +33,14 @@ import { findSite, type SiteChoice, siteOption } from '../../site/find.js';
 import type { Terminal } from '../../terminal.js';
 import { approveCas, fetchCas } from './loaded.js';
 import { type LaggingNode, nextStep, type SiteState, serviceProblems, stepAfter } from './next-step.js';
-import { checklist, filesToCopy, nodeTable, skipWarnings } from './rotation-notes.js';
+import {
+  approvalsToCopy,
+  checklist,
+  discoveryWarnings,
+  filesToCopy,
+  nodeTable,
+  skipWarnings,
+} from './rotation-notes.js';
 
 interface Options extends ConnectionOptions, SiteChoice {
   readonly skip?: string[];
@@ -89,6 +97,7 @@ export function defineRotate(ca: Command, terminal: Terminal): void {
         throw new UsageError(`a ${message}`);
       return terminal.out(`Nothing was changed: the ${message}\n`);
     }
+    if (cas.includes('site')) for (const warning of discoveryWarnings(site)) terminal.err(`${warning}\n`);
     await advance({ site, cas, options, terminal }, last, open);
     if (readRotations(site).at(-1)?.step !== 'finish' || open === undefined)
       throw new SilentExitError(exitCodes.unfinished);
@@ -133,10 +142,8 @@ async function advance(call: Call, last: Rotation | undefined, open: Rotation | 
 }
 
 /** Reads the files and the provisioner's CAs. If they agree during a rotation, lets the provisioner renew the nodes. */
-async function synchronize(
-  { site, cas, options, terminal }: Call,
-  open: Rotation | undefined,
-): Promise<SiteState> {
+async function synchronize(call: Call, open: Rotation | undefined): Promise<SiteState> {
+  const { site, cas, options, terminal } = call;
   const loaded = await fetchCas(options, terminal, { omitNode: !cas.includes('node'), compareMembers: true });
   for (const kind of cas) {
     if (!loaded[kind]?.signer)
@@ -152,16 +159,28 @@ async function synchronize(
   // The provisioner would not reload a file whose signing CA has expired.
   if (files.get('node')?.own.every(({ validTo }) => new Date(validTo) <= terminal.now()))
     throw new CommandError('cannot rotate the node CA: it has expired. Run "slipway certs renew" first');
-  if (serviceProblems(state).length === 0) {
-    // Before the first step, an empty approval shows that the caller may continue the rotation.
-    const digestOf = (kind: CaKind) => (open && files.has(kind) && loaded[kind]?.digest) || '';
-    await approveCas(options, terminal, {
-      nodeDigest: digestOf('node'),
-      sshDigest: digestOf('ssh'),
-      sshTrusted: sshKeysOf(open),
-    });
-  }
+  if (serviceProblems(state).length === 0) await approve(call, open, state);
   return state;
+}
+
+/** Stores the approval in the provisioner, and then its copy in the site. */
+async function approve(
+  { site, options, terminal }: Call,
+  open: Rotation | undefined,
+  { loaded }: SiteState,
+): Promise<void> {
+  // Before the first step, an empty approval shows that the caller may continue the rotation.
+  const digestOf = (kind: CaKind) => (open?.cas.includes(kind) ? (loaded[kind]?.digest ?? '') : '');
+  const sshTrusted = sshKeysOf(open);
+  await approveCas(options, terminal, {
+    nodeDigest: digestOf('node'),
+    sshDigest: digestOf('ssh'),
+    sshTrusted,
+  });
+  for (const ca of approvedCas) {
+    const authority = digestOf(ca);
+    if (authority !== '') await saveApproval(site, ca, { authority, sshTrusted, at: terminal.now() });
+  }
 }
 
 async function takeStep(call: Call, before: Rotation, step: Step): Promise<void> {
@@ -189,6 +208,7 @@ async function takeStep(call: Call, before: Rotation, step: Step): Promise<void>
   if (step === 'finish')
     return print(call, [
       `Remove the old CAs from outside clients, and take a backup. The old keys are in ${rotation.directory}/old, and copies of the new ones in ${rotation.directory}/new.`,
+      ...approvalsToCopy(site, cas),
     ]);
   if (step === 'add') print(call, ['Run "slipway backup" now, because earlier backups lack the new keys.']);
   print(call, [...filesToCopy(site, cas), ...checklist(site, rotation, stepAfter[step])]);
@@ -211,9 +231,9 @@ async function awaitReload(call: Call, rotation: Rotation): Promise<void> {
   ]);
 }
 
-function printNodes({ site, cas, terminal }: Call, verb: string, nodes: readonly LaggingNode[]): void {
+function printNodes({ cas, terminal }: Call, verb: string, nodes: readonly LaggingNode[]): void {
   terminal.out(`${verb} ${count(nodes.length, 'node')}:\n${nodeTable(nodes, viewOf(terminal)).join('\n')}\n`);
-  if (cas.includes('site')) for (const warning of skipWarnings(site, nodes)) terminal.err(`${warning}\n`);
+  if (cas.includes('site')) for (const warning of skipWarnings(nodes)) terminal.err(`${warning}\n`);
 }
 
 function print({ terminal }: Call, lines: readonly string[]): void {

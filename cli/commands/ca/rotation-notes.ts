@@ -6,6 +6,7 @@ import { printable } from '../../../shared/telemetry/printable.js';
 import { table } from '../../presentation/text/table.js';
 import { formatTime } from '../../presentation/text/time.js';
 import type { View } from '../../presentation/text/view.js';
+import { approvalFileOf, approvedCas } from '../../site/ca/approvals.js';
 import type { Rotation, Step } from '../../site/ca/rotation.js';
 import { casOf } from '../../site/ca/rotation-files.js';
 import type { CaKind, Service } from '../../site/file-table.js';
@@ -84,6 +85,16 @@ export function filesToCopy(site: string, cas: readonly CaKind[]): string[] {
   ];
 }
 
+/** Lists the copies of the approvals, which one provisioner needs to repair an older store. */
+export function approvalsToCopy(site: string, cas: readonly CaKind[]): string[] {
+  const paths = approvedCas.filter((ca) => cas.includes(ca)).map((ca) => `  ${approvalFileOf(site, ca)}`);
+  if (paths.length === 0) return [];
+  return [
+    "If no provisioner reads these files from here, copy them beside the provisioners' CA keys:",
+    ...paths,
+  ];
+}
+
 /** Lists the nodes that were seen longest ago. */
 export function nodeTable(nodes: readonly LaggingNode[], view: View): string[] {
   const rows = nodes
@@ -102,17 +113,18 @@ export function nodeTable(nodes: readonly LaggingNode[], view: View): string[] {
 }
 
 /** Warns about the nodes that would not recover by themselves if a rotation of the site CA skipped them. */
-export function skipWarnings(site: string, nodes: readonly LaggingNode[]): string[] {
+export function skipWarnings(nodes: readonly LaggingNode[]): string[] {
   const names = nodes.flatMap(({ needsVisit, record }) => (needsVisit ? record.identity : [])).join(', ');
-  const settings = siteFile(site, sitePaths.discovery);
-  const warnings: string[] = [];
-  if (names)
-    warnings.push(
-      `warning: agents of 0.3.0 or older cannot fetch CA statements, and these nodes may have one: ${names}. If such a node misses the new CA, set "ca" in its settings to a file with that CA, and restart its agent.`,
-    );
-  if (!readSettings(site, 'discovery').has('ca_statements'))
-    warnings.push(
-      `warning: ${settings} does not set ca_statements. A skipped node cannot recover until discovery runs with it.`,
-    );
-  return warnings;
+  if (names === '') return [];
+  return [
+    `warning: agents of 0.3.0 or older cannot fetch CA statements, and these nodes may have one: ${names}. If such a node misses the new CA, set "ca" in its settings to a file with that CA, and restart its agent.`,
+  ];
+}
+
+/** Warns if discovery would not serve the CA statements to a node that missed them. */
+export function discoveryWarnings(site: string): string[] {
+  if (readSettings(site, 'discovery').has('ca_statements')) return [];
+  return [
+    `warning: ${siteFile(site, sitePaths.discovery)} does not set ca_statements. A node that is skipped, or returns to an older disk, cannot recover until discovery runs with it.`,
+  ];
 }

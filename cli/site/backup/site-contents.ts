@@ -10,7 +10,7 @@ import { services, siteDirectories, siteFiles } from '../file-table.js';
 import { siteFile, stagingPrefix } from '../layout.js';
 import { readSettings } from '../settings.js';
 import { type UsedFiles, usedFiles } from '../used-files.js';
-import { isArchive } from './archive.js';
+import { isArchive } from './read-archive.js';
 
 /** Paths are relative to the site. */
 export interface SiteContents {

@@ -24,8 +24,9 @@ import type { Terminal } from '../../terminal.js';
 import { findReaders } from '../access/grant.js';
 import { sitePaths } from '../file-table.js';
 import { layoutOf, mounts, stagingPrefix } from '../layout.js';
-import { archivePaths, assertWithinLimits, isArchive, readArchive, writeArchive } from './archive.js';
+import { archivePaths, assertWithinLimits, writeArchive } from './archive.js';
 import { findKeys, type HeldKeys } from './held-keys.js';
+import { isArchive, readArchive } from './read-archive.js';
 import { readStore } from './read-store.js';
 import { listSite } from './site-contents.js';
 

@@ -51,9 +51,14 @@ export function currentCa(site: string, kind: CaKind): StoredCa {
 }
 
 /** Reads the two CAs of a rotation. @throws CommandError */
-export function casOf({ directory }: Rotation, kind: CaKind): [old: StoredCa, next: StoredCa] {
-  const read = (folder: string) => readCa(kind, (name) => join(directory, folder, basename(name)));
-  return [read('old'), read('new')];
+export function casOf(rotation: Rotation, kind: CaKind): [old: StoredCa, next: StoredCa] {
+  const old = readCa(kind, (name) => join(rotation.directory, 'old', basename(name)));
+  return [old, newCaOf(rotation, kind)];
+}
+
+/** Reads the CA that a rotation introduces. @throws CommandError */
+export function newCaOf({ directory }: Rotation, kind: CaKind): StoredCa {
+  return readCa(kind, (name) => join(directory, 'new', basename(name)));
 }
 
 /** Returns the SSH host CAs of a rotation while clients need both. */

@@ -6,6 +6,7 @@ import { basename, join } from 'node:path';
 import { ignoreErrors } from '../../../shared/errors.js';
 import { maxFileBytes, readTextFile } from '../../../shared/files/text-file.js';
 import { keysOf, wouldAccept } from '../../../shared/trust/ca-statement.js';
+import { recoverApprovals } from '../ca/approvals.js';
 import { type Rotation, readRotations, rotationSteps, rotationsDirectory } from '../ca/rotation.js';
 import { statementsOf } from '../ca/rotation-files.js';
 import { reissueSiteCredentials } from '../certs/renew.js';
@@ -43,9 +44,11 @@ export async function keepNewerCas(site: string, staged: string, now: Date): Pro
     const from = siteFile(site, file.path);
     const to = siteFile(staged, file.path);
     if (isUsable(from, file)) copyTree(from, to);
+    else if (file.isFromRotation) rmSync(to, { force: true });
     else if (existsSync(to) && !ignoreErrors(() => recoverFromRotation(staged, file, rotated)))
       stale.push(file);
   }
+  await recoverApprovals(staged);
   if (stale.some(({ restore }) => restore === 'issued')) {
     const isReissued = await reissueSiteCredentials(staged, now).then(
       () => true,

@@ -18,6 +18,14 @@ export const approvalsSchema = z.looseObject({
 export type Approval = z.infer<typeof approvalSchema>;
 export type Approvals = z.infer<typeof approvalsSchema>;
 
+/** The site's copy of each approval, which is in the directory of the CA's key. */
+export const approvalFileNames = { node: 'node-ca-approval.json', ssh: 'ssh-ca-approval.json' } as const;
+
+/** @throws if the text is not such a copy */
+export function parseApprovals(text: string): Approvals {
+  return approvalsSchema.parse(JSON.parse(text));
+}
+
 /** The approvals of one SSH host CA in their order. They all have the same `since`. */
 const sshStages = { replacesOld: 0, alone: 1, awaitsNew: 2 } as const;
 

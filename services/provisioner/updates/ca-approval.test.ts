@@ -20,3 +20,28 @@ test('an approval reaches other members, and applies only while its CA is loaded
   expect(Object.keys((await memberWith('new')).current)).toHaveLength(2);
   expect(Object.keys((await memberWith('wrong')).current)).toEqual(['SSH_HOST_CERTIFICATE']);
 });
+
+test.each([
+  ['repairs an older store', 'copied', 1, 'copied'],
+  ['does not apply to another CA', 'wrong', 1, 'stored'],
+  ['of a member with old files does not undo a later approval', 'copied', 3, 'stored'],
+])("the site's copy %s", async (_name, loaded, storedAt, expected) => {
+  const approvalOf = (authority: string, since: number) => ({
+    TLS_CERTIFICATE: { authority, since },
+    sshTrusted: [],
+  });
+  const store = new MemoryKeyedStore();
+  await store.put('site', 'approved-cas', approvalOf('stored', storedAt), { ifVersion: null });
+  const approval = new CaApproval({
+    store,
+    issuer: { authorities: async () => ({ TLS_CERTIFICATE: loaded }) },
+    readCopies: () => [approvalOf('copied', 2)],
+    clock: systemClock,
+  });
+  await approval.start();
+  approval.close();
+  expect((await store.get('site', 'approved-cas'))?.value).toMatchObject({
+    TLS_CERTIFICATE: { authority: expected },
+  });
+  expect('TLS_CERTIFICATE' in approval.current).toBe(loaded === expected);
+});

@@ -1,10 +1,17 @@
 // Stores which node and SSH host CAs an operator has approved. A changed CA file starts renewals only once it is
 // approved, because one wrong file would otherwise reach the whole fleet.
 
+import { isDeepStrictEqual } from 'node:util';
 import type { Clock, Timer } from '../../../shared/async/clock.js';
 import type { CredentialKind } from '../../../shared/model/installation.js';
 import type { Issuer } from '../credentials/certificates/issuer.js';
-import { type Approval, approvalsSchema, approvedKinds } from '../model/ca-approvals.js';
+import {
+  type Approval,
+  type Approvals,
+  approvalsSchema,
+  approvedKinds,
+  laterApprovals,
+} from '../model/ca-approvals.js';
 import type { Authorities } from '../model/update-changes.js';
 import type { KeyedStore } from '../store/keyed-store.js';
 
@@ -16,6 +23,8 @@ export type ApprovedCas = Partial<Record<CredentialKind, Approval>>;
 export interface CaApprovalOptions {
   readonly store: Pick<KeyedStore, 'get' | 'put'>;
   readonly issuer: Pick<Issuer, 'authorities'> | undefined;
+  /** Returns the copies of approvals in the site's files. */
+  readonly readCopies?: () => readonly Approvals[];
   readonly pollIntervalMs?: number | undefined;
   readonly clock: Clock;
 }
@@ -35,6 +44,7 @@ export class CaApproval {
   async start(): Promise<void> {
     const { clock, pollIntervalMs = 2_000 } = this.#options;
     // A renewal needs the store too, and the store reports its own outages.
+    await this.#reinstate().catch(() => {});
     this.current = await this.#inForce().catch(() => ({}));
     if (!this.#isClosed) this.#timer = clock.setTimer(pollIntervalMs, () => void this.start());
   }
@@ -65,19 +75,38 @@ export class CaApproval {
     return true;
   }
 
+  /** Writes back the approvals of the loaded CAs that a restore has undone. The next poll retries after a conflict. */
+  async #reinstate(): Promise<void> {
+    const { store, issuer, readCopies } = this.#options;
+    const copies = readCopies?.() ?? [];
+    if (copies.length === 0) return;
+    const loaded = await issuer?.authorities(Number.POSITIVE_INFINITY);
+    const { stored, ifVersion } = await this.#read();
+    const next = copies
+      .filter((copy) => kindsInForce(copy, loaded).length > 0)
+      .reduce(laterApprovals, stored);
+    if (!isDeepStrictEqual(next, stored)) await store.put(space, key, next, { ifVersion });
+  }
+
   async #inForce(): Promise<ApprovedCas> {
     const { stored, ifVersion } = await this.#read();
     if (ifVersion === null) return {};
     // Vault's CA is never rotated here, so any earlier answer from it will do.
     const loaded = await this.#options.issuer?.authorities(Number.POSITIVE_INFINITY);
-    const approved = approvedKinds.filter(
-      (kind) => stored[kind] && stored[kind].authority === loaded?.[kind],
-    );
-    return Object.fromEntries(approved.map((kind) => [kind, stored[kind]]));
+    return Object.fromEntries(kindsInForce(stored, loaded).map((kind) => [kind, stored[kind]]));
   }
 
   async #read() {
     const entry = await this.#options.store.get(space, key);
     return { stored: approvalsSchema.parse(entry?.value ?? {}), ifVersion: entry?.version ?? null };
   }
+}
+
+function kindsInForce(
+  approvals: Approvals,
+  loaded: Authorities | undefined,
+): (typeof approvedKinds)[number][] {
+  return approvedKinds.filter(
+    (kind) => approvals[kind] !== undefined && approvals[kind].authority === loaded?.[kind],
+  );
 }

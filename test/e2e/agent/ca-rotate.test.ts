@@ -10,6 +10,7 @@ import {
   sshFingerprintOf,
   sshPublicKeyOf,
 } from '../../../services/provisioner/credentials/certificates/ssh-authority.js';
+import { authorityDigest } from '../../../shared/tls/certificate-chain.js';
 import { parseSshCertificate } from '../../../shared/trust/ssh.js';
 import { slipway } from '../../support/fakes/fake-terminal.js';
 import { Service, Site, timeoutMs } from './site.js';
@@ -79,7 +80,13 @@ test('rotates all CAs with one agent running and one off, and ships no profile e
   };
 
   expect((await as('viewer', 'ca', 'rotate', '--site', site.directory)).code).toBe(5);
-  expect(await rotate()).toMatchObject(prints(/Step 1 of 3/));
+  const settings = read('discovery.yaml');
+  writeFileSync(path('discovery.yaml'), settings.replace(/^ca_statements:.*/m, ''));
+  expect(await rotate()).toMatchObject({
+    ...prints(/Step 1 of 3/),
+    err: expect.stringContaining('does not set ca_statements'),
+  });
+  writeFileSync(path('discovery.yaml'), settings);
   await rotateUntil(prints(/Waiting for 1 node:\n.*\noff /), '--yes');
   await shows(2);
   expect((await rotate('--skip', 'of')).err).toContain('--skip of matches no node');
@@ -96,6 +103,13 @@ test('rotates all CAs with one agent running and one off, and ships no profile e
   await rotateUntil(prints(/Finished/, 0), ...flags);
   expect(await rotate(...flags)).toMatchObject(prints(/Nothing was changed/, 0));
   await shows(1);
+  expect(['node', 'ssh'].map((ca) => JSON.parse(read(`${ca}-ca-approval.json`)))).toMatchObject([
+    { TLS_CERTIFICATE: { authority: authorityDigest([read('node-ca.pem')]) } },
+    {
+      SSH_HOST_CERTIFICATE: { authority: sshFingerprintOf(parseSshAuthority(read('ssh-ca-key.pem'))) },
+      sshTrusted: [],
+    },
+  ]);
   expect(read('provisioning.jwt')).not.toBe(read('image.jwt'));
   for (const name of keyFiles) expect(oldKeys).not.toContain(read(name));
   expect(keyFiles.map((name) => read(`certs/rotations/1/old/${name.replace('certs/', '')}`))).toEqual(

@@ -8,6 +8,7 @@ import { createUpdateRunner } from '../../run/runner.js';
 import type { NodeSelector } from '../../selection/selector.js';
 import { PresenceProbe } from '../../transport/presence.js';
 import { CaApproval } from '../../updates/ca-approval.js';
+import { readApprovalFiles } from '../../updates/ca-approval-files.js';
 import { Assessor } from '../../updates/installations/assessor.js';
 import { Inspector } from '../../updates/installations/inspector.js';
 import { InstallationTracker } from '../../updates/installations/tracker.js';
@@ -158,9 +159,10 @@ export function createPlanner(
   });
 }
 
-export function createCaApproval({ keyedStore: store, trust, overrides, clock }: Base): CaApproval {
+export function createCaApproval({ config, keyedStore: store, trust, overrides, clock }: Base): CaApproval {
   const { issuer } = trust.enrolment;
-  return new CaApproval({ store, issuer, pollIntervalMs: overrides.assessmentPollMs, clock });
+  const readCopies = () => readApprovalFiles(config.certificates);
+  return new CaApproval({ store, issuer, readCopies, pollIntervalMs: overrides.assessmentPollMs, clock });
 }
 
 export function createCaDistribution(base: Base, network: Network, isPaused: () => boolean): CaDistribution {

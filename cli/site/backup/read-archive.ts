@@ -1,0 +1,148 @@
+// Verifies and unpacks a backup, also one that was repacked. Only the manifest decides its files and their modes.
+
+import { createHash } from 'node:crypto';
+import { appendFileSync, mkdirSync, writeFileSync } from 'node:fs';
+import { basename, dirname, join } from 'node:path';
+import type { ReadEntry } from 'tar';
+import { errorCode, messageOf } from '../../../shared/errors.js';
+import { printable } from '../../../shared/telemetry/printable.js';
+import { CommandError } from '../../command-error.js';
+import { archivePaths, type Manifest, parseManifest } from './archive.js';
+import { readTar, type TarLimits, type TarVisitor } from './tar-file.js';
+
+type ListedFile = Manifest['files'][number];
+
+interface FoundManifest {
+  /** The enclosing folders with a final slash, or empty. */
+  readonly prefix: string;
+  readonly text: string;
+}
+
+/** These leave room for the directories and the metadata files that repacking adds to the largest backup. */
+const tarLimits: TarLimits = { entries: 200_000, bytes: 18 * 2 ** 30 };
+const maxManifestBytes = 16 << 20;
+const regularTypes: readonly string[] = ['File', 'OldFile', 'ContiguousFile'];
+/** The files that macOS and Windows add to folders and archives. */
+const desktopMetadata = /^(?:\._.*|\.DS_Store|Thumbs\.db|desktop\.ini)$/s;
+
+/** Returns true if the file has a backup's manifest. */
+export function isArchive(file: string): Promise<boolean> {
+  return findManifest(file).then(
+    () => true,
+    () => false,
+  );
+}
+
+/**
+ * Checks every entry against the manifest.
+ *
+ * @param into an empty directory that receives the files, with mode 0600
+ * @throws CommandError, or a system error
+ */
+export async function readArchive(file: string, into?: string): Promise<Manifest> {
+  try {
+    const { prefix, text } = await findManifest(file);
+    const manifest = parseManifest(text);
+    const verifier = new EntryVerifier(manifest, prefix, into);
+    await readTar(file, tarLimits, verifier);
+    verifier.finish();
+    return manifest;
+  } catch (cause) {
+    if (cause instanceof Error && 'syscall' in cause) throw cause;
+    const why = /^(Z|TAR)_/.test(errorCode(cause) ?? '')
+      ? `it is truncated, altered or not a backup (${messageOf(cause)})`
+      : messageOf(cause);
+    throw new CommandError(printable(`cannot use ${file}: ${why}. Nothing was changed.`), { cause });
+  }
+}
+
+async function findManifest(file: string): Promise<FoundManifest> {
+  const finder = new ManifestFinder();
+  await readTar(file, tarLimits, finder);
+  if (finder.found !== undefined) return finder.found;
+  throw new Error(
+    `it lacks ${archivePaths.manifest}, so it is truncated or not a backup; if it contains a backup, extract that first`,
+  );
+}
+
+/** Finds the outermost manifest, because a site can have a file of the same name. */
+class ManifestFinder implements TarVisitor {
+  found: FoundManifest | undefined;
+  isDone = false;
+
+  visit(path: string, entry: ReadEntry): void {
+    const prefix = path.slice(0, -archivePaths.manifest.length);
+    const isManifest = basename(path) === archivePaths.manifest && regularTypes.includes(entry.type);
+    const isOutermost = this.found === undefined || prefix.length < this.found.prefix.length;
+    if (isManifest && isOutermost) this.#read(prefix, entry);
+    else entry.resume();
+  }
+
+  #read(prefix: string, entry: ReadEntry): void {
+    if (entry.size > maxManifestBytes) throw new Error('its manifest exceeds the limit of 16 MiB');
+    const chunks: Buffer[] = [];
+    entry.on('end', () => {
+      this.found = { prefix, text: Buffer.concat(chunks).toString() };
+      this.isDone = !prefix.split('/').includes(archivePaths.site);
+    });
+    entry.on('data', (chunk) => chunks.push(chunk));
+  }
+}
+
+class EntryVerifier implements TarVisitor {
+  readonly #prefix: string;
+  readonly #into: string | undefined;
+  /** By their paths in the archive. */
+  readonly #missing: Map<string, ListedFile>;
+  #hasSeenManifest = false;
+
+  constructor({ files }: Manifest, prefix: string, into: string | undefined) {
+    this.#prefix = prefix;
+    this.#into = into;
+    this.#missing = new Map(files.map((each) => [prefix + each.path, each]));
+  }
+
+  visit(path: string, entry: ReadEntry): void {
+    const listed = entry.type === 'Directory' ? undefined : this.#claim(path, entry);
+    if (listed === undefined) entry.resume();
+    else this.#readFile(listed, entry);
+  }
+
+  finish(): void {
+    const [missing] = this.#missing.values();
+    if (missing !== undefined) throw new Error(`it lacks ${missing.path}`);
+  }
+
+  /** Returns the file that an entry holds, or undefined if the entry is to be skipped. */
+  #claim(path: string, { type }: ReadEntry): ListedFile | undefined {
+    if (!regularTypes.includes(type)) throw new Error(`its entry ${path} is not a regular file`);
+    if (path === this.#prefix + archivePaths.manifest && !this.#hasSeenManifest) {
+      this.#hasSeenManifest = true;
+      return undefined;
+    }
+    // macOS decomposes the accented letters in a name.
+    const composed = path.slice(0, this.#prefix.length) + path.slice(this.#prefix.length).normalize('NFC');
+    const listed = this.#missing.get(path) ?? this.#missing.get(composed);
+    if (listed !== undefined || desktopMetadata.test(basename(path))) return listed;
+    throw new Error(`its entry ${path} is repeated, or is not in the manifest`);
+  }
+
+  #readFile({ path, size, sha256 }: ListedFile, entry: ReadEntry): void {
+    if (entry.size !== size) throw new Error(`${path} was altered: its size differs from the manifest's`);
+    const target = this.#into === undefined ? undefined : join(this.#into, path);
+    if (target !== undefined) {
+      mkdirSync(dirname(target), { recursive: true });
+      writeFileSync(target, '', { flag: 'wx', mode: 0o600 });
+    }
+    const hash = createHash('sha256');
+    entry.on('end', () => {
+      if (hash.digest('hex') !== sha256)
+        throw new Error(`${path} was altered: its checksum differs from the manifest's`);
+      this.#missing.delete(this.#prefix + path);
+    });
+    entry.on('data', (chunk) => {
+      hash.update(chunk);
+      if (target !== undefined) appendFileSync(target, chunk);
+    });
+  }
+}
