@@ -15,6 +15,7 @@ export const quietSite: SiteState = {
   applicants: new Map(),
   missedUpdates: new Map(),
   queuedIn: () => undefined,
+  isEnrolmentClosed: false,
   areProfilesInvalid: false,
   isPaused: false,
 };

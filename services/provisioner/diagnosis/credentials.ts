@@ -3,10 +3,16 @@
 import { posix } from 'node:path';
 import { credentialId, describeCredential } from '../../../shared/model/installation.js';
 import { isWithdrawn } from '../../../shared/model/withdrawn-update.js';
-import { knownCredentials, overdueExpiry, unusableCredentials } from '../model/credential-lifetime.js';
+import {
+  currentInstallation,
+  knownCredentials,
+  overdueExpiry,
+  unusableCredentials,
+} from '../model/credential-lifetime.js';
 import { faultTexts, renewalFailureOf } from '../model/node-condition.js';
 import type { NodeRecord, RecordedUpdate } from '../model/node-record.js';
 import { refusalReason } from '../model/outcome.js';
+import { currentWait } from '../model/waiting-renewals.js';
 import { formatTimestamp } from './format.js';
 import type { Detected, Subject } from './subject.js';
 import { describeFailure, type Failure } from './updates.js';
@@ -51,6 +57,21 @@ function otherAdvice({ record, now }: Subject): string | undefined {
   if (failedRenewals(record, now).length > 0) return 'Follow the advice for RENEWAL_FAILED';
   if (record.checkIn !== undefined) return undefined;
   return 'If the node is enrolled and switched off, it renews when it starts. Otherwise, run "slipway reprovision NAME"';
+}
+
+export function renewalWaiting({ record, site, now }: Subject): Detected {
+  if (record.waitingRenewals === undefined) return undefined;
+  const credentials = currentInstallation(record)?.credentials ?? [];
+  const waits = credentials.flatMap((each) => currentWait(record, each, site.isEnrolmentClosed, now) ?? []);
+  const [first] = waits.toSorted((a, b) => a.until - b.until);
+  if (first === undefined) return undefined;
+  const areKnown = knownCredentials(record).length > 0;
+  const names = areKnown ? waits.map(({ id }) => describeCredential(id)).join(' and ') : 'certificates';
+  return {
+    cause: `waits to renew its ${names}, because the restored site may grant other names`,
+    details: `A renewal goes ahead at ${formatTimestamp(first.until)} at the latest`,
+    since: first.since,
+  };
 }
 
 export function renewalFailed({ record, now }: Subject): Detected {

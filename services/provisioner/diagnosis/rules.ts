@@ -189,6 +189,16 @@ const table = {
     advice: `${adviceFor('NODE_GONE')}. If the machine is gone for good, run "slipway identity retire NAME"`,
     detect: machines.notCheckingIn,
   },
+  RENEWAL_WAITING: {
+    severity: 'WARNING',
+    health: 'WAITING',
+    title: 'with a renewal that waits for the site to be reopened',
+    meaning:
+      "After a restore, a renewal [could change a usable certificate's names](updates.md#renewals-after-a-restore). Ends when enrolment is opened, or when the certificate is replaced, unusable or past three quarters of its lifetime",
+    advice:
+      'Repeat the changes that you made since the backup, including those to certificate names. Then run "slipway identity open"',
+    detect: credentials.renewalWaiting,
+  },
   UPDATE_MISSED: {
     severity: 'WARNING',
     health: 'OUTDATED',

@@ -13,6 +13,7 @@ export interface SiteWatchOptions {
   /** @throws the store's error */
   readonly loadRollouts: () => Promise<RolloutState>;
   readonly areProfilesInvalid: () => boolean;
+  readonly isEnrolmentClosed: () => boolean;
   readonly isPaused: () => boolean;
   readonly clock: Clock;
 }
@@ -37,11 +38,12 @@ export class SiteWatch {
 
   /** Returns a function that diagnoses with the cached state. */
   cached(): Diagnose {
-    const { areProfilesInvalid, isPaused, clock } = this.#options;
+    const { areProfilesInvalid, isEnrolmentClosed, isPaused, clock } = this.#options;
     const site = {
       ...this.#rollouts,
       ...this.#refused,
       areProfilesInvalid: areProfilesInvalid(),
+      isEnrolmentClosed: isEnrolmentClosed(),
       isPaused: isPaused(),
     };
     const now = clock.now();

@@ -28,6 +28,7 @@ export interface SiteState {
   /** Returns the ID of a running update that has yet to reach the node. */
   queuedIn(identity: string): string | undefined;
   readonly areProfilesInvalid: boolean;
+  readonly isEnrolmentClosed: boolean;
   readonly isPaused: boolean;
 }
 

@@ -132,6 +132,16 @@ export interface RenewalFailure extends Pick<RecordedUpdate, 'runId' | 'since' |
   readonly wasRequested?: boolean | undefined;
 }
 
+/** A credential whose renewal could change its names, and so waits while enrolment is closed. */
+export interface WaitingRenewal {
+  readonly id: CredentialId;
+  readonly since: number;
+  /** When the credential is overdue. */
+  readonly until: number;
+  /** True if the wait must be decided again when the node asks for a renewal. */
+  readonly endsOnRequest?: true | undefined;
+}
+
 export interface OperatorCall {
   readonly action: StopAction;
   readonly by: string;
@@ -229,6 +239,8 @@ export interface NodeRecord {
   /** Ignores the credentials' faults, which change with time. Read it through `conditionOf`. */
   readonly assessment?: Assessment | undefined;
   readonly renewalFailures?: readonly RenewalFailure[] | undefined;
+  /** Each is kept until its credential changes. Read them through `currentWait`. */
+  readonly waitingRenewals?: readonly WaitingRenewal[] | undefined;
   /** When the rollback of an update or renewal failed. It outlasts later attempts, until the node activates one. */
   readonly rollbackFailedAt?: number | undefined;
   readonly checkIn?: RecordedCheckIn | undefined;

@@ -10,7 +10,12 @@ import {
 } from '../../../shared/model/installation.js';
 import { type CredentialTerms, credentialIdsOf, type Delivery, hasKnownFiles } from './delivery.js';
 import type { Inventory } from './inventory.js';
-import type { RecordedInstallation, RenewalFailure } from './node-record.js';
+import {
+  failedOnNode,
+  type RecordedInstallation,
+  type RenewalFailure,
+  type WaitingRenewal,
+} from './node-record.js';
 import { createdAt } from './run-id.js';
 
 /** A node's credentials, and how the site knows them. */
@@ -48,8 +53,9 @@ export function isUndated({ source }: NodeCredentials, { expiresAt }: Credential
   return source !== 'FILES' && expiresAt === undefined;
 }
 
-/** Returns the first expiry. An estimate without dates keeps the recorded one. */
+/** Returns the first expiry, if it is known. An estimate without dates keeps the recorded one. */
 export function firstExpiry(node: NodeCredentials, recorded: number | undefined): number | undefined {
+  if (node.credentials.some((each) => isLeftBehind(node, each))) return undefined;
   const expiresAt = earliestExpiry(node.credentials);
   return isEstimate(node) ? (expiresAt ?? recorded) : expiresAt;
 }
@@ -124,4 +130,55 @@ export function guessTerms(failures: readonly RenewalFailure[]): 'STORED' | 'LAS
   const rejections = Math.max(0, ...failures.map((each) => each.rejections ?? 0));
   if (rejections === 0) return 'STORED';
   return rejections % 2 === 1 ? 'LAST_KNOWN' : 'CURRENT';
+}
+
+/** The facts from which the site estimates how long an older agent's certificates can wait. */
+export interface WaitClues {
+  readonly node: NodeCredentials & Pick<RecordedInstallation, 'configurationId'>;
+  readonly granted: CredentialTerms;
+  /** Undefined if the site issues no server tokens. */
+  readonly tokenLifetimeMs: number | undefined;
+  /** False if only a CA rotation calls for the renewal. */
+  readonly isRequested: boolean;
+  readonly failures: readonly RenewalFailure[];
+  readonly now: number;
+}
+
+/** An agent asks from half of the lifetime on. This leaves a margin for its clock. */
+const earliestRequestShare = 0.4;
+
+/** Dates an undated certificate as if the node's unknown run had issued it with the lifetime that the site grants now. */
+export function withEstimatedDates(credential: Credential, clues: WaitClues): Credential {
+  const { node, granted, tokenLifetimeMs = Number.POSITIVE_INFINITY, isRequested, failures, now } = clues;
+  // After a failed activation, the time of the node's first request is unknown.
+  if (!isUndated(node, credential) || failures.some(failedOnNode)) return credential;
+  const { tls, ssh } = granted.issueCertificate ?? {};
+  const lifetimes = [tls, ssh].flatMap((each) => each?.lifetimeMs ?? []);
+  if (lifetimes.length === 0) return credential;
+  const issuedAt = createdAt(node.configurationId);
+  const expectedAt = issuedAt + Math.min(tokenLifetimeMs, ...lifetimes) * earliestRequestShare;
+  // An earlier request shows that the node's credentials expire sooner than that.
+  if (isRequested && now < expectedAt) return credential;
+  const request = credential.kind === 'SSH_HOST_CERTIFICATE' ? ssh : tls;
+  return { ...credential, issuedAt, expiresAt: issuedAt + (request?.lifetimeMs ?? Math.min(...lifetimes)) };
+}
+
+/**
+ * Makes an estimated token wait with the certificates, unless the node may need a new one. Waits that began without the
+ * node's request end with it, because its time tests the estimate.
+ */
+export function withEstimatedWaits(
+  waits: WaitingRenewal[],
+  { node, isRequested, tokenLifetimeMs }: WaitClues,
+): WaitingRenewal[] {
+  const [first] = waits.toSorted((a, b) => a.until - b.until);
+  if (first === undefined || !isEstimate(node)) return waits;
+  const withToken: WaitingRenewal[] = [...waits, { ...first, id: 'SERVER_TOKEN' }];
+  if (!isRequested) return withToken.map((each) => ({ ...each, endsOnRequest: true }));
+  return tokenLifetimeMs === undefined ? withToken : waits;
+}
+
+/** Returns true if a renewal has skipped an undated credential. The agent then no longer asks in time for it. */
+export function isLeftBehind(node: NodeCredentials, credential: Credential): boolean {
+  return !isEstimate(node) && isUndated(node, credential);
 }

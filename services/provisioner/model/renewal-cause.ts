@@ -1,6 +1,7 @@
 // Defines why a credential may be renewed. The rule is applied to a check-in, and again to the node's own answer in the run.
 
 import type { Credential, CredentialKind } from '../../../shared/model/installation.js';
+import type { Approval } from './ca-approvals.js';
 import { type CredentialFault, faultOf, isRenewable } from './node-condition.js';
 import { isEstimate, type NodeCredentials } from './older-agents.js';
 
@@ -8,16 +9,18 @@ export type RenewalCause = CredentialFault | 'CA_ROTATED' | 'DUE' | 'REQUESTED';
 
 /** The state of the site that renewals depend on. */
 export interface RenewalSite {
-  /** The CAs that an operator has approved. `since` is in Unix milliseconds. */
-  readonly approvedCas: Partial<
-    Record<CredentialKind, { readonly authority: string; readonly since: number }>
-  >;
+  /** The CAs that an operator has approved. */
+  readonly approvedCas: Partial<Record<CredentialKind, Approval>>;
+  /** True from a restore until an operator reopens the site. */
+  readonly isEnrolmentClosed: boolean;
   readonly endsWithCa: (credential: Credential) => boolean;
 }
 
 export interface RenewalFacts {
   readonly node: NodeCredentials;
   readonly site: RenewalSite;
+  /** Undefined in a run. */
+  readonly checkIn?: { readonly renewalDue: boolean };
   /** Unix milliseconds, by the provisioner's clock. */
   readonly now: number;
 }
@@ -33,8 +36,9 @@ export function causeOf(credentials: readonly Credential[], facts: RenewalFacts)
   return credentials.some((each) => isRenewable(each, facts.now)) ? 'DUE' : 'REQUESTED';
 }
 
-export function lacksApprovedCa(credential: Credential, { node, site }: RenewalFacts): boolean {
-  if (isEstimate(node)) return Object.keys(site.approvedCas).length > 0;
+export function lacksApprovedCa(credential: Credential, { node, site, checkIn }: RenewalFacts): boolean {
+  // Only a new delivery shows the CAs of an estimate, and the node's request causes one anyway.
+  if (isEstimate(node)) return !checkIn?.renewalDue && Object.keys(site.approvedCas).length > 0;
   const { kind, state, authority, issuedAt = Number.POSITIVE_INFINITY } = credential;
   const approval = site.approvedCas[kind];
   if (approval === undefined || approval.authority === authority) return false;

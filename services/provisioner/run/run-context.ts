@@ -94,12 +94,14 @@ export interface Enrolment {
   readonly serverJwtValidityMs: number;
 }
 
-/** The checks that apply only to updates. Both reject if the store fails. */
+/** The checks that apply only to updates and renewals. They reject if the store fails. */
 export interface UpdateChecks {
   /** Returns true if the rollout still runs, and the node is still in progress in it. */
   mayBegin(rollout: string, identity: Identity): Promise<boolean>;
   /** Compares the helper's current dry runs with the plan. */
   recheckHelper(record: NodeRecord, fingerprint: Fingerprint): Promise<Comparison>;
+  /** Reads the store, because a process that has just started may not know yet. */
+  isEnrolmentOpen(): Promise<boolean>;
 }
 
 /** The services that a run uses. */

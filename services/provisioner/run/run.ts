@@ -9,7 +9,7 @@ import type { IncompleteState } from '../model/incomplete-run.js';
 import type { Inventory } from '../model/inventory.js';
 import type { NodeKey } from '../model/node-agent.js';
 import type { SightedNode } from '../model/node-event.js';
-import type { NodeRecord } from '../model/node-record.js';
+import type { NodeRecord, WaitingRenewal } from '../model/node-record.js';
 import type { Interruption, Outcome, UpdateFailureReason } from '../model/outcome.js';
 import type { RunProgress } from './progress.js';
 
@@ -72,7 +72,8 @@ export interface UpdateTask extends Omit<UpdateRequest, 'by' | 'deadline'> {
 export type UpdateVerdict =
   /** An earlier attempt has succeeded. */
   | { readonly kind: 'INSTALLED' }
-  | { readonly kind: 'UNCHANGED' }
+  /** If some credentials must wait, the next renewal leaves them out. */
+  | { readonly kind: 'UNCHANGED'; readonly waits?: readonly WaitingRenewal[] }
   | { readonly kind: 'DECLINED'; readonly reason: UpdateFailureReason; readonly message: string };
 
 export type UpdateOutcome = Outcome | UpdateVerdict;

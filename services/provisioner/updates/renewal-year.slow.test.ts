@@ -44,7 +44,7 @@ test('1,000 nodes keep valid credentials through restarts and a week of outage, 
 
   const startProvisioner = () => {
     const started = new Updater({
-      renewalSite: () => ({ approvedCas: {}, endsWithCa: () => false }),
+      renewalSite: () => ({ approvedCas: {}, isEnrolmentClosed: false, endsWithCa: () => false }),
       profilesLoadedAt: () => 0,
       receivesReports: () => true,
       records: {

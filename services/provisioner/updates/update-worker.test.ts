@@ -32,6 +32,7 @@ test.each([
         isPaused: () => false,
         confirmTimeoutMs: () => 60_000,
       },
+      recordWaits: () => expect.fail(),
       tracker: { follow: async () => true },
       slots: { update: new Semaphore(1), renewal: new Semaphore(1) },
     });

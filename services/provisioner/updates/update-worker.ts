@@ -8,7 +8,7 @@ import type { Semaphore } from '../../../shared/async/semaphore.js';
 import type { BootId, Identity, RunId } from '../../../shared/model/identity.js';
 import { isCallHome } from '../../../shared/model/route.js';
 import type { EventSink } from '../model/event.js';
-import type { RecordedUpdate, RecordOf } from '../model/node-record.js';
+import type { RecordedUpdate, RecordOf, WaitingRenewal } from '../model/node-record.js';
 import { isOpen } from '../model/node-record.js';
 import type { CancelCause } from '../model/outcome.js';
 import type { RunProgress } from '../run/progress.js';
@@ -18,6 +18,7 @@ import type { InstallationTracker } from './installations/tracker.js';
 
 export interface UpdateWorkerOptions {
   readonly recordOf: RecordOf;
+  readonly recordWaits: (identity: Identity, waits: readonly WaitingRenewal[]) => void;
   readonly startRun: StartRun<UpdateOutcome>;
   /** Separate, so that an operator's update never waits behind many renewals. */
   readonly slots: Readonly<Record<UpdateTask['kind'], Semaphore>>;
@@ -246,6 +247,7 @@ export class UpdateWorker {
         // If the store has failed, the node's next check-in confirms the run.
         return this.#isStill(update) ? { finish: { state: 'SENT' } } : undefined;
       case 'UNCHANGED':
+        if (outcome.waits !== undefined) this.#options.recordWaits(identity, outcome.waits);
         return {
           finish: { state: 'UNCHANGED', profile: profile?.name ?? '', revision: profile?.revision ?? '' },
         };

@@ -9,7 +9,7 @@ import type { BootId, Identity, RunId } from '../../../shared/model/identity.js'
 import { newRunId } from '../../../shared/model/identity.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
 import { ThrottledWarning } from '../../../shared/telemetry/throttled-warning.js';
-import { checkedIn } from '../history/records/apply-update-event.js';
+import { checkedIn, renewalsWait } from '../history/records/apply-update-event.js';
 import type { NodeRecords } from '../history/records/node-records.js';
 import type { Binding } from '../model/binding.js';
 import type { UpdateRequest } from '../model/event.js';
@@ -26,7 +26,7 @@ import { rolloutCaller } from './rollouts/context.js';
 import type { UpdateWorkerOptions } from './update-worker.js';
 import { UpdateWorker } from './update-worker.js';
 
-export interface UpdaterOptions extends Omit<UpdateWorkerOptions, 'recordOf' | 'slots'> {
+export interface UpdaterOptions extends Omit<UpdateWorkerOptions, 'recordOf' | 'recordWaits' | 'slots'> {
   readonly records: Pick<NodeRecords, 'get' | 'update' | 'flushBriefly' | 'size'>;
   readonly bindingOf: (identity: Identity) => Binding | undefined;
   readonly tracker: Pick<InstallationTracker, 'follow' | 'checkedIn'>;
@@ -60,6 +60,8 @@ export class Updater {
     this.#workerOptions = {
       ...options,
       recordOf: options.records.get,
+      recordWaits: (identity, waits) =>
+        options.records.update(identity, (record) => renewalsWait(record, waits)),
       slots: { update: new Semaphore(options.concurrency), renewal: new Semaphore(options.concurrency) },
     };
   }

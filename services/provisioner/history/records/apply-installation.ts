@@ -18,12 +18,13 @@ export function installed(
   const recorded = runId === installedRun(record) ? record : undefined;
   const { profile, revision } = delivery ?? recorded ?? {};
   const unchanged = credentials.filter((each) => before?.credentials.some((old) => isSame(old, each)));
-  const failures = record.renewalFailures?.filter((each) =>
-    unchanged.map(credentialId).includes(credentialId(each)),
-  );
+  const unchangedIds = unchanged.map(credentialId);
+  const failures = record.renewalFailures?.filter((each) => unchangedIds.includes(credentialId(each)));
+  const waits = record.waitingRenewals?.filter(({ id }) => unchangedIds.includes(id));
   return {
+    waitingRenewals: waits?.length ? waits : undefined,
     installation: { ...details, configurationId, credentials, source },
-    ...(before?.configurationId !== configurationId && { assessment: undefined }),
+    ...(before?.configurationId !== configurationId && { assessment: undefined, waitingRenewals: undefined }),
     updatedBy: runId === confirmed?.runId ? undefined : runId,
     credentialExpiresAt: firstExpiry({ source, credentials }, recorded?.credentialExpiresAt),
     profile: profile || undefined,

@@ -12,6 +12,7 @@ import {
   isOpen,
   lastDeliveredRun,
   type RenewalFailure,
+  type WaitingRenewal,
 } from '../../model/node-record.js';
 import { countRejections } from '../../model/older-agents.js';
 import { maxMessageLength } from './apply-to-run.js';
@@ -124,6 +125,16 @@ function renewalFailed({ installation, renewalFailures = [] }: NodeRecord, renew
   return { renewalFailures: failures };
 }
 
+/** Replaces the credentials' earlier waits and failures. It needs no event, because after a crash the next run repeats it. */
+export function renewalsWait(record: NodeRecord, waits: readonly WaitingRenewal[]): Change {
+  const ids = waits.map(({ id }) => id);
+  const others = record.waitingRenewals?.filter(({ id }) => !ids.includes(id)) ?? [];
+  return {
+    waitingRenewals: [...others, ...waits],
+    renewalFailures: record.renewalFailures?.filter((each) => !ids.includes(credentialId(each))),
+  };
+}
+
 /** Makes the run that an enrolled node reports the confirmed one. The site's last delivery stays what it was. */
 export function runReplaced(
   record: NodeRecord,
@@ -158,6 +169,7 @@ export function updatesEnded({ update, renewal }: NodeRecord): Change {
     installation: undefined,
     assessment: undefined,
     renewalFailures: undefined,
+    waitingRenewals: undefined,
     update: isOpen(update) ? update : undefined,
     renewal: isOpen(renewal) ? renewal : undefined,
   };

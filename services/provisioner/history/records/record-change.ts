@@ -58,6 +58,7 @@ export function newRecord(identity: Identity, at: number): NodeRecord {
     installation: undefined,
     assessment: undefined,
     renewalFailures: undefined,
+    waitingRenewals: undefined,
     rollbackFailedAt: undefined,
     checkIn: undefined,
     admittedAt: undefined,

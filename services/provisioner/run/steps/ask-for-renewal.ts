@@ -1,18 +1,17 @@
 // HELPER step of a renewal: confirms that the node needs new credentials, and decides their names, claims and paths.
 
-import { type Credential, credentialId, describeCredential } from '../../../../shared/model/installation.js';
+import { credentialId, describeCredential } from '../../../../shared/model/installation.js';
 import { isAbsoluteExp } from '../../credentials/tokens/server-claims.js';
-import { type Delivery, hasKnownFiles } from '../../model/delivery.js';
-import type { DeliveryMatch } from '../../model/delivery-match.js';
+import { type CredentialTerms, type Delivery, hasKnownFiles } from '../../model/delivery.js';
 import type { HelperReply } from '../../model/helper.js';
-import { failedOnNode, type RenewalFailure } from '../../model/node-record.js';
-import { confirmsRequest, guessTerms, likelyCredentials } from '../../model/older-agents.js';
-import { causeOf } from '../../model/renewal-cause.js';
+import type { WaitingRenewal } from '../../model/node-record.js';
+import { guessTerms, likelyCredentials } from '../../model/older-agents.js';
 import { renewalTerms } from '../../model/renewal-terms.js';
 import { secretsUnsupported } from '../decision.js';
 import { outcomeOf, type RunContext, required, type StepResult } from '../run-context.js';
 import { inputOf } from './ask-helper.js';
-import { askAndNoteRefusal, matchInstalled } from './installed.js';
+import { askAndNoteRefusal } from './installed.js';
+import { confirmScope, findWaits, type Scope } from './renewal-scope.js';
 import { orDeferral } from './store-delivery.js';
 import { endUpdate, notUpdatable } from './update-verdict.js';
 
@@ -32,17 +31,6 @@ const emptyReply: HelperReply = {
   directories: [],
   retryAfterMs: undefined,
 };
-
-/** The part of a renewal that the node has confirmed on the run's own connection. */
-interface Scope {
-  readonly match: DeliveryMatch;
-  /** The credentials to replace. */
-  readonly selected: readonly Credential[];
-  /** The selected credentials that justify the renewal. */
-  readonly due: readonly Credential[];
-  /** The last failures of the selected credentials. */
-  readonly failures: readonly RenewalFailure[];
-}
 
 const unknownFiles = { profile: '', revision: '', digestKey: '', digests: {} };
 
@@ -72,15 +60,20 @@ export async function askForRenewal(run: RunContext): Promise<StepResult> {
   if (grant === undefined) return asked;
 
   const { terms, grantedIds } = renewalTerms(match, grant, failures);
+  const waits = scope.isSiteOpen ? [] : await orDeferral(waitsOf(run, scope, grant.credentials, terms));
+  if ('outcome' in waits) return waits;
+  if (waits.length > 0) return endUpdate({ kind: 'UNCHANGED', waits });
   const granted = grantedIds.filter((id) => id !== 'SERVER_TOKEN' || run.settings.features.ed25519);
   const ids = selected.map(credentialId).filter((id) => granted.includes(id));
   const hasFixedExpiry = ids.includes('SERVER_TOKEN') && isAbsoluteExp(grant.credentials.serverClaims?.exp);
   const helperSigns = ids.includes('HELPER_CERTIFICATE');
-  if (fresh === undefined && (helperSigns || hasFixedExpiry || match.isRefused || run.reply?.shutdown))
-    return asked;
+  const isGranted = due.some((each) => ids.includes(credentialId(each)));
+  const lacksGrant = !isGranted && !hasKnownFiles(grant);
+  const needsReply = helperSigns || hasFixedExpiry || lacksGrant || match.isRefused || run.reply?.shutdown;
+  if (fresh === undefined && needsReply) return asked;
   const update = `run "slipway update ${run.task.node.identity}"`;
   const fail = (why: string, remedy = update) => endUpdate(notUpdatable(`${why}; ${remedy}`));
-  if (!due.some((each) => ids.includes(credentialId(each))))
+  if (!isGranted)
     return fail(
       `the site no longer grants the node's ${due.map(credentialId).map(describeCredential).join(' or ')}`,
       `add it again if the node needs it, then ${update}`,
@@ -101,28 +94,11 @@ export async function askForRenewal(run: RunContext): Promise<StepResult> {
   run.selection = { ids, staying: known.filter((each) => !ids.includes(credentialId(each))) };
   run.delivery = {
     ...(installed ?? unknownFiles),
-    credentials: installed ? terms : { ...grant.credentials, serverClaims: terms.serverClaims },
+    credentials: installed ? terms : substituteTerms(scope, grant, terms),
     ...{ runId, configurationId: match.configurationId, renewal: true, refused: undefined },
     ...{ input: current.input, factsDigest: current.factsDigest },
   };
   return { kind: 'COMPLETED', tries: 1 };
-}
-
-/** @throws the store's error */
-async function confirmScope(run: RunContext): Promise<Scope> {
-  const { credentials: requested, record, cause } = required(run.task.update, 'the update');
-  const match = await matchInstalled(run);
-  const site = required(run.renewalSite, "the site's state")();
-  const facts = { node: match, site, now: run.clock.now() };
-  const selected = match.credentials.filter((each) => requested?.includes(credentialId(each)) ?? true);
-  const ids = selected.map(credentialId);
-  const failures = record.renewalFailures?.filter((each) => ids.includes(credentialId(each))) ?? [];
-  const isRequested =
-    cause === 'REQUESTED' && (failures.some(failedOnNode) || confirmsRequest(run.inventory));
-  const due = selected
-    .filter((each) => wasReported(each, record.installation?.credentials))
-    .filter((each) => isRequested || causeOf([each], facts) !== 'REQUESTED');
-  return { match, selected, due, failures };
 }
 
 /** Returns the site's last delivery, or `current` if that is lost. */
@@ -133,18 +109,38 @@ function chooseGrant({ report }: RunContext, { match, failures }: Scope, current
   // Once the node has activated a renewal in place of a lost delivery, later edits wait for an update again.
   const isActivated =
     match.installed?.runId === report?.runId && match.configurationId === match.lastDelivered;
-  return isActivated && guessTerms(failures) === 'STORED' ? last : current;
+  if (!isActivated || guessTerms(failures) !== 'STORED') return current;
+  if (last.credentials.issueCertificate !== undefined) return last;
+  const { issueCertificate } = current.credentials;
+  return { ...current, credentials: { ...last.credentials, issueCertificate } };
 }
 
-/** The rate limits were applied to the check-in, which came through discovery, so the node itself must confirm it. */
-function wasReported(
-  { kind, name, state, expiresAt }: Credential,
-  reported: readonly Credential[] | undefined,
-): boolean {
-  return (
-    reported?.some(
-      (each) =>
-        each.kind === kind && each.name === name && each.state === state && each.expiresAt === expiresAt,
-    ) ?? true
-  );
+/** Digests the certificates both at the granted paths and at the node's. @throws the store's error */
+async function waitsOf(
+  run: RunContext,
+  scope: Scope,
+  granted: CredentialTerms,
+  terms: CredentialTerms,
+): Promise<WaitingRenewal[]> {
+  const deliveries = required(run.deliveries, 'the deliveries');
+  const digests: Delivery['digests'][] = [];
+  for (const { issueCertificate = {} } of [granted, terms]) {
+    const described = await deliveries.digest(run.task.node.identity, { ...emptyReply, issueCertificate });
+    digests.push(described.digests);
+  }
+  return findWaits(run, scope, granted, digests);
+}
+
+/**
+ * Returns the terms that take the place of a lost delivery. A closed site adds no certificates to them, because the operator
+ * may still have to repeat an edit of their names.
+ */
+function substituteTerms(
+  { match, isSiteOpen }: Scope,
+  grant: Delivery,
+  { serverClaims }: CredentialTerms,
+): CredentialTerms {
+  const isSettled = isSiteOpen || grant === match.granted;
+  const issueCertificate = isSettled ? grant.credentials.issueCertificate : undefined;
+  return { ...grant.credentials, serverClaims, issueCertificate };
 }

@@ -38,9 +38,11 @@ export function createUpdater(
   const updateChecks: UpdateChecks = {
     mayBegin: (id, identity) => rollouts.mayBegin(id, identity, logIdOf(base)),
     recheckHelper: (record, fingerprint) => recheckHelper(planner, base.clock, record, fingerprint),
+    isEnrolmentOpen: () => nodeKeys.enrolmentSwitch.allows(),
   };
   const renewalSite = (): RenewalSite => ({
     approvedCas: caApproval.current,
+    isEnrolmentClosed: nodeKeys.enrolmentSwitch.isClosed,
     endsWithCa: (credential) => runs.runner.enrolment.issuer?.endsWithCa(credential) ?? false,
   });
   return new Updater({
@@ -121,7 +123,11 @@ export function createTracking(
   return { tracker, inspector, assessor };
 }
 
-export function createSiteWatch(base: Base, { refusals }: Network, isPaused: () => boolean): SiteWatch {
+export function createSiteWatch(
+  base: Base,
+  { refusals, nodeKeys }: Network,
+  isPaused: () => boolean,
+): SiteWatch {
   const { config, keyedStore, profiles, clock } = base;
   const pending = new PendingUpdates({
     store: new RolloutStore(keyedStore),
@@ -132,6 +138,7 @@ export function createSiteWatch(base: Base, { refusals }: Network, isPaused: () 
   return new SiteWatch({
     listRefusals: (query) => refusals.list(query),
     loadRollouts: () => pending.load(),
+    isEnrolmentClosed: () => nodeKeys.enrolmentSwitch.isClosed,
     areProfilesInvalid: () => Boolean(profiles?.status.problem),
     isPaused,
     clock,

@@ -4,8 +4,9 @@ import type { CheckIn } from '../../../../shared/model/check-in.js';
 import type { Credential } from '../../../../shared/model/installation.js';
 import { faultOf, isRenewable, renewalFailureOf } from '../../model/node-condition.js';
 import type { NodeRecord, RenewalFailure } from '../../model/node-record.js';
-import { isUndated } from '../../model/older-agents.js';
+import { isLeftBehind, isUndated } from '../../model/older-agents.js';
 import { lacksApprovedCa, overdueShare, type RenewalFacts, shareUsed } from '../../model/renewal-cause.js';
+import { currentWait, recordedWait } from '../../model/waiting-renewals.js';
 
 /** The input of every step. */
 export interface Situation extends RenewalFacts {
@@ -30,11 +31,14 @@ const triggers: Readonly<Record<string, Condition>> = {
   failed: (credential, situation) => failureOf(credential, situation) !== undefined,
   overdue: (credential, { now }) => shareUsed(credential, now) >= overdueShare,
   requested: (credential, { checkIn, now }) => checkIn.renewalDue && isRenewable(credential, now),
+  postponed: wasPostponed,
 };
 
 export function findNeed(situation: Situation): Need {
   const { credentials } = situation.node;
-  const eligible = credentials.filter((each) => !awaitsCa(each, situation));
+  const eligible = credentials.filter(
+    (each) => !awaitsCa(each, situation) && !awaitsReopening(each, situation),
+  );
   const needed = eligible.filter((each) => isTriggered(each, situation) || lacksApprovedCa(each, situation));
   const isExplained = needed.length > 0 || eligible.length < credentials.length;
   return { eligible, needed, isUnexplained: situation.checkIn.renewalDue && !isExplained };
@@ -51,6 +55,18 @@ export function failureOf(credential: Credential, { record, now }: Situation): R
 /** Returns true if one of the credentials is old enough for its regular renewal. */
 export function isOnSchedule(credentials: readonly Credential[], { node, now }: Situation): boolean {
   return credentials.some((each) => shareUsed(each, now) >= 1 / 2 || isUndated(node, each));
+}
+
+/** Returns true if the credential is due, and an earlier renewal has left it out. The node may not ask for it again. */
+export function wasPostponed(credential: Credential, { record, node, now }: Situation): boolean {
+  if (isLeftBehind(node, credential)) return true;
+  return recordedWait(record, credential) !== undefined && isRenewable(credential, now);
+}
+
+function awaitsReopening(credential: Credential, { record, site, checkIn, now }: Situation): boolean {
+  const wait = currentWait(record, credential, site.isEnrolmentClosed, now);
+  if (wait === undefined) return false;
+  return !(wait.endsOnRequest && checkIn.renewalDue);
 }
 
 /** A renewal could not extend a certificate that ends with its CA, and would halve the time until the next one. */

@@ -34,7 +34,7 @@ function renewalOf(
   now: number,
   changes: Partial<RenewalSite> = {},
 ) {
-  const site = { approvedCas: {}, endsWithCa: () => false, ...changes };
+  const site = { approvedCas: {}, isEnrolmentClosed: false, endsWithCa: () => false, ...changes };
   return nextRenewal({ record, node: record.installation ?? expect.fail(), checkIn, site, now });
 }
 

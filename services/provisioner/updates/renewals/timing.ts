@@ -3,7 +3,7 @@
 import { credentialId, isBroken } from '../../../../shared/model/installation.js';
 import { concernsWholeNode, failedOnNode } from '../../model/node-record.js';
 import type { Group } from './grouping.js';
-import { failureOf, type Situation } from './need.js';
+import { failureOf, type Situation, wasPostponed } from './need.js';
 
 export type Timing = 'REQUESTED' | 'ROTATION' | 'RETRY' | 'UNREQUESTED' | 'REPAIR' | 'REPEATED' | 'REGULAR';
 
@@ -18,9 +18,9 @@ const rules: readonly Rule[] = [
   // It follows a failure, and has had its own delay.
   ['RETRY', ({ kind }, { record }) => kind === 'RETRY' || concernsWholeNode(record.renewal?.reason)],
   // Only the provisioner's clock calls for it.
-  ['UNREQUESTED', (group, situation) => !nodeAsks(situation) && !nodeReportsFault(group, situation)],
+  ['UNREQUESTED', (group, situation) => !nodeAsks(group, situation) && !nodeReportsFault(group, situation)],
   // Both sides find a credential unusable before its time.
-  ['REPAIR', ({ kind }, situation) => kind === 'REPAIR' || !nodeAsks(situation)],
+  ['REPAIR', (group, situation) => group.kind === 'REPAIR' || !nodeAsks(group, situation)],
   // The site has just issued newer credentials than the node reports.
   ['REPEATED', isSuperseded],
 ];
@@ -31,10 +31,11 @@ export function timingOf(group: Group, situation: Situation): Timing {
   return timing;
 }
 
-/** A request stands after a failed activation, although the agent stops repeating it. */
-function nodeAsks(situation: Situation): boolean {
+/** A request stands after a wait or a failed activation, even if the agent stops repeating it. */
+function nodeAsks({ due }: Group, situation: Situation): boolean {
   const { checkIn, node } = situation;
-  return checkIn.renewalDue || node.credentials.some((each) => failedOnNode(failureOf(each, situation)));
+  if (checkIn.renewalDue || due.some((each) => wasPostponed(each, situation))) return true;
+  return node.credentials.some((each) => failedOnNode(failureOf(each, situation)));
 }
 
 function nodeReportsFault({ due }: Group, { checkIn }: Situation): boolean {

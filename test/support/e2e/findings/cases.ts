@@ -21,12 +21,13 @@ export interface FindingCase {
   /** The words that start the commands which the operator then copies from the advice. */
   readonly commands?: readonly string[];
   /** The node's health afterwards, or GONE if it has no record. The default is WELL. */
-  readonly result?: 'INACTIVE' | 'GONE';
+  readonly result?: 'INACTIVE' | 'OUTDATED' | 'GONE';
 }
 
 const minute = 60_000;
 const brokenTemplate = motd('{{ facts.missing }}');
 const shortLived = { certificate: { directory: 'tls', lifetime: '1h' } };
+const renamed = { certificate: { ...shortLived.certificate, names: ['new.example.net'] } };
 
 async function outdate(node: SceneNode, settings = {}): Promise<void> {
   await node.provision({}, settings);
@@ -375,5 +376,23 @@ export const cases: readonly FindingCase[] = [
     isExclusive: true,
     cause: switchOffFor(121 * minute),
     repair: (node) => node.start(),
+  },
+  {
+    code: 'RENEWAL_WAITING',
+    ends: 'when the site is reopened',
+    isExclusive: true,
+    cause: async (node, scene) => {
+      await node.provision(shortLived);
+      const restore = await scene.backUp();
+      await node.setProfile(renamed);
+      await scene.site.run('update', node.identity);
+      await node.machine.stop();
+      await restore(node.machine);
+      scene.advance(40 * minute);
+      await node.start();
+    },
+    repair: (node) => node.setProfile(renamed),
+    commands: ['identity open'],
+    result: 'OUTDATED',
   },
 ];

@@ -1,9 +1,11 @@
 // A site with the settings of `slipway init`, its dashboard, and real agents that each have their own profile.
 
 import { mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { parse, stringify } from 'yaml';
 import { startUiProcess, type UiProcess } from '../../../browser/ui-process.js';
 import { MovableClock } from '../../movable-clock.js';
+import { temporaryDirectory } from '../../temporary-directory.js';
 import { Machine } from '../node-keys/machine.js';
 import { eventually } from '../node-keys/program.js';
 import { KeySite, type Settings } from '../node-keys/site.js';
@@ -43,6 +45,24 @@ export class Scene {
   advance(ms: number): void {
     this.aheadMs += ms;
     this.#clock.advance(ms);
+  }
+
+  /** Returns a function that restores the site, without the disk of a stopped machine, which is in its directory. */
+  async backUp(): Promise<(machine: Machine) => Promise<void>> {
+    const { site } = this;
+    const archive = join(temporaryDirectory(), 'site.tar.gz');
+    await site.run('backup', archive, '--site', site.directory);
+    return async (machine) => {
+      const disk = join(temporaryDirectory(), 'disk');
+      await site.provisioner.end('SIGTERM');
+      await site.discovery.end('SIGTERM');
+      renameSync(machine.path(), disk);
+      await site.run('restore', archive, site.directory, '--force');
+      rmSync(machine.path(), { recursive: true, force: true });
+      renameSync(disk, machine.path());
+      await site.startDiscovery();
+      await site.startProvisioner();
+    };
   }
 
   async close(keep: boolean): Promise<void> {
