@@ -2,12 +2,13 @@
 
 import { execFile, execFileSync } from 'node:child_process';
 import { mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { expect } from 'vitest';
+import { parse } from 'yaml';
 import { readOrEmpty } from '../../shared/files/text-file.js';
 import { slipway, testFolder } from './fakes/fake-terminal.js';
 
-const basics = 'cat cut dirname grep gzip mkdir mktemp mv od rm sha256sum tail tar tr'.split(' ');
+const basics = 'cat cut dirname grep gzip head mkdir mktemp mv od rm sha256sum tail tar tr wc'.split(' ');
 
 export function pathOf(program: string): string {
   return execFileSync('sh', ['-c', 'command -v "$1"', 'sh', program], { encoding: 'utf8' }).trim();
@@ -18,7 +19,7 @@ export async function newMachine() {
   const root = testFolder();
   const at = (path: string) => join(root, path);
   await slipway(['init', at('site'), '--host', '127.0.0.1'], { env: { HOME: root } });
-  for (const directory of ['bin', 'local']) mkdirSync(at(directory));
+  for (const directory of ['bin', 'local', 'tmp']) mkdirSync(at(directory));
   writeFileSync(at('console'), '');
 
   const remove = (name: string) => rmSync(at(`bin/${name}`), { force: true });
@@ -38,20 +39,39 @@ export async function newMachine() {
   const userData = (...flags: string[]) =>
     slipway(['user-data', '--site', at('site'), ...flags], { env: { HOME: root } });
 
-  async function boot(flags: readonly string[], shell = '/bin/sh') {
-    const { code, out, err } = await userData('--format', 'shell', ...flags);
+  async function render(...flags: string[]): Promise<string> {
+    const { code, out, err } = await userData(...flags);
     expect(code, err).toBe(0);
-    const script = out
+    return out
       .replaceAll('/etc/slipway', at('etc'))
       .replaceAll('/usr/local', at('local'))
       .replaceAll('/dev/console', at('console'));
+  }
+
+  const boot = async (flags: readonly string[], shell = '/bin/sh') =>
+    run(await render('--format', 'shell', ...flags), shell);
+
+  /** Writes the document's files, and runs its command, which it also returns. */
+  async function bootCloudConfig(flags: readonly string[]) {
+    const { write_files: files, runcmd } = parse(await render(...flags), { version: '1.1' });
+    for (const { path, content } of files) {
+      mkdirSync(dirname(path), { recursive: true });
+      writeFileSync(path, content);
+    }
+    const command: string = runcmd[0][2];
+    return { command, ...(await run(command, '/bin/sh')) };
+  }
+
+  /** Resolves when the script has ended and its output is closed, which is what cloud-init waits for. */
+  async function run(script: string, shell: string) {
     writeFileSync(at('script'), script);
+    const env = { HOME: root, PATH: at('bin'), TMPDIR: at('tmp'), no_proxy: '127.0.0.1' };
     const { failed, stderr } = await new Promise<{ failed: boolean; stderr: string }>((resolve) => {
-      execFile(shell, [at('script')], { env: { HOME: root, PATH: at('bin') } }, (error, _out, stderr) =>
+      execFile(shell, [at('script')], { env }, (error, _out, stderr) =>
         resolve({ failed: error !== null, stderr }),
       );
     });
     return { failed, stderr, calls: readOrEmpty(at('calls')), console: readOrEmpty(at('console')) };
   }
-  return { at, link, remove, program, userData, boot };
+  return { at, link, remove, program, userData, boot, bootCloudConfig };
 }

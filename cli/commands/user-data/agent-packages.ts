@@ -1,5 +1,6 @@
 // Resolves --package-url into the packages that a node can choose from.
 
+import { posix } from 'node:path';
 import {
   checksumFile,
   type PackageFormat,
@@ -11,14 +12,19 @@ import { decodeText } from '../../../shared/files/text-file.js';
 import { productVersion } from '../../../shared/telemetry/version.js';
 import { CommandError, UsageError } from '../../command-error.js';
 import type { Terminal } from '../../terminal.js';
+import { type Checksum, parseChecksums } from './checksum-list.js';
 import { describeSource, packageHash, readSource } from './package-hash.js';
 
 export interface AgentPackage {
   readonly url: URL;
+  /** The node tries this if the server has nothing at `url`. */
+  readonly otherUrl?: URL | undefined;
   readonly sha256: string;
   /** Undefined if the file was renamed. Every node then tries it. */
   readonly name: PackageName | undefined;
 }
+
+type ListedPackage = Checksum & { readonly name: PackageName };
 
 export interface PackageOptions {
   readonly packageUrl?: URL;
@@ -57,20 +63,59 @@ export async function agentPackagesOf(
 async function listedPackages(url: URL, source: URL | string): Promise<AgentPackage[]> {
   const chunks: Uint8Array[] = [];
   await readSource(source, 1, (chunk) => chunks.push(chunk));
-  const lines = decodeText(Buffer.concat(chunks)).matchAll(/^([0-9a-f]{64}) [ *](?:\.\/)?(\S+)$/gim);
-  const listed = [...lines].flatMap(([, hash = '', file = '']) => {
-    const name = parsePackageName(file);
-    // The query may hold a token for the whole directory.
-    return name ? { url: new URL(file + url.search, url), sha256: hash.toLowerCase(), name } : [];
+  const checksums = parseChecksums(decodeText(Buffer.concat(chunks)));
+  const listed = ofOneVersion(packagesAmong(checksums), source);
+  return withoutRepeats(listed, source)
+    .toSorted((a, b) => preference.indexOf(a.name.format) - preference.indexOf(b.name.format))
+    .map((each) => locate(each, url));
+}
+
+/** Packages beside the list take precedence, because a directory then holds other builds. */
+function packagesAmong(checksums: readonly Checksum[]): ListedPackage[] {
+  const all = checksums.flatMap((checksum) => {
+    const name = parsePackageName(posix.basename(checksum.path));
+    return name === undefined ? [] : { ...checksum, name };
   });
+  const beside = all.filter(({ path }) => !path.includes('/'));
+  return beside.length > 0 ? beside : all;
+}
+
+function ofOneVersion(listed: readonly ListedPackage[], source: URL | string): ListedPackage[] {
   const versions = [...new Set(listed.map(({ name }) => name.version))];
+  if (versions.length === 0) throw unusable(source, 'it lists no agent package');
   const version = versions.length === 1 ? versions[0] : productVersion();
   const chosen = listed.filter(({ name }) => name.version === version);
-  if (chosen.length > 0)
-    return chosen.toSorted((a, b) => preference.indexOf(a.name.format) - preference.indexOf(b.name.format));
-  const why =
-    versions.length === 0
-      ? 'it lists no agent package'
-      : `it lists the versions ${versions.join(', ')}, and this command is version ${version}. Give each version a directory of its own.`;
-  throw new CommandError(`cannot use ${describeSource(source)}: ${why}`);
+  if (chosen.length > 0) return chosen;
+  throw unusable(
+    source,
+    `it lists the versions ${versions.join(', ')}, and this command is version ${version}. Give each version a directory of its own.`,
+  );
+}
+
+function withoutRepeats(listed: readonly ListedPackage[], source: URL | string): ListedPackage[] {
+  const byFile = new Map<string, ListedPackage>();
+  for (const each of listed) {
+    const file = posix.basename(each.path);
+    const first = byFile.get(file) ?? each;
+    if (first.sha256 !== each.sha256)
+      throw unusable(source, `it lists ${file} with different checksums; remove the outdated line`);
+    byFile.set(file, first);
+  }
+  return [...byFile.values()];
+}
+
+/** A relative directory is either the one in which the packages were built, or one on the server. */
+function locate({ path, sha256, name }: ListedPackage, list: URL): AgentPackage {
+  // The query may hold a token for the whole directory.
+  const file = posix.basename(path) + list.search;
+  const url = new URL(file, list);
+  const directory = posix.dirname(path);
+  const isOutside = /^(?:\/|\.\.\/|[a-z]:)/i.test(path);
+  if (directory === '.' || isOutside) return { url, sha256, name };
+  const encoded = directory.split('/').map(encodeURIComponent).join('/');
+  return { url, otherUrl: new URL(`${encoded}/${file}`, list), sha256, name };
+}
+
+function unusable(source: URL | string, why: string): CommandError {
+  return new CommandError(`cannot use ${describeSource(source)}: ${why}`);
 }

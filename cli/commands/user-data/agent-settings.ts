@@ -1,11 +1,17 @@
 // Builds and validates the agent.yaml that user data installs.
 
+import { join } from 'node:path';
 import { stringify } from 'yaml';
 import { type AgentConfig, loadAgentConfig } from '../../../services/agent/config.js';
+import type { HttpProxy } from '../../../shared/agent/call-home/connect-proxy.js';
 import { parseConfig, readConfigFile } from '../../../shared/config/config-file.js';
 import { UsageError } from '../../command-error.js';
+import { sitePaths } from '../../site/file-table.js';
 import { systemDirectory } from '../../site/layout.js';
 import { readReportAddress } from '../../site/settings.js';
+
+/** The settings' path on the node. */
+export const agentSettingsPath: string = join(systemDirectory, sitePaths.agent);
 
 export interface AgentSettings {
   readonly text: string;
@@ -37,10 +43,21 @@ export function agentSettings(site: string, path: string | undefined, managed: b
     { file: undefined, env: {} },
     { ...file, settings, folder: systemDirectory },
   );
-  const text = stringify(settings, { lineWidth: 0 });
+  const { proxy } = loaded.config;
+  // The script of a cloud-config document reads this line.
+  const written = proxy === undefined ? settings : { ...settings, proxy: proxyUrlOf(proxy) };
+  const text = stringify(written, { lineWidth: 0 });
   if (text.includes('\ufffd'))
     throw new UsageError(`${file.source} is not valid UTF-8 or UTF-16; save it as UTF-8`);
   const isEmpty = path !== undefined && Object.keys(file.settings).length === 0;
   const warnings = [...loaded.warnings, ...(isEmpty ? [`${file.source} has no settings`] : [])];
   return { config: loaded.config, text, warnings };
+}
+
+/** Returns the URL, with its password, in a form that the agent, curl and wget read alike, and that YAML does not quote. */
+export function proxyUrlOf({ address, credentials }: HttpProxy): string {
+  if (credentials === undefined) return `http://${address}`;
+  // The first colon separates the user from the password.
+  const userInfo = encodeURIComponent(credentials.reveal()).replace('%3A', ':');
+  return `http://${userInfo}@${address}`;
 }

@@ -1,7 +1,7 @@
 // The `slipway user-data` command, which prints everything that a new machine needs to be provisioned.
 
 import { chmodSync, existsSync, lstatSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { resolve } from 'node:path';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { ignoreErrors } from '../../../shared/errors.js';
 import { expandHome } from '../../../shared/files/home.js';
@@ -26,10 +26,10 @@ import {
 } from '../../options/token.js';
 import { sitePaths } from '../../site/file-table.js';
 import { findSite, type SiteChoice, siteOption } from '../../site/find.js';
-import { siteFile, systemDirectory } from '../../site/layout.js';
+import { siteFile } from '../../site/layout.js';
 import type { Terminal } from '../../terminal.js';
 import { agentPackagesOf, type PackageOptions } from './agent-packages.js';
-import { agentSettings } from './agent-settings.js';
+import { agentSettings, agentSettingsPath } from './agent-settings.js';
 import { notice, renderers } from './render.js';
 import { readSite } from './site.js';
 import { readSshKeys } from './ssh-keys.js';
@@ -166,13 +166,15 @@ async function printUserData(options: Options, terminal: Terminal): Promise<void
 
   const files = [
     { path: agent.config.jwt_file, content: token },
-    { path: join(systemDirectory, sitePaths.agent), content: agent.text },
+    { path: agentSettingsPath, content: agent.text },
   ];
   const text = renderers[options.format]({
     files,
     sshKeys,
     packages: options.install ?? [],
     agentPackages,
+    proxy: agent.config.proxy,
+    cloudInitTimeoutMs: agent.config.cloud_init_timeout,
     retrySeconds: options.retryFor,
   });
   if (output === '-') terminal.out(text);

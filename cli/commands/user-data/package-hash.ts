@@ -4,9 +4,9 @@ import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { messageOf } from '../../../shared/errors.js';
 import { CommandError } from '../../command-error.js';
+import { download } from './download.js';
 
 const maxPackageMebibytes = 512;
-const downloadTimeoutMs = 5 * 60_000;
 
 /** The first bytes of a Debian archive, an RPM and a gzip file. */
 const signatures = ['!<arch>', '\xed\xab\xee\xdb', '\x1f\x8b'];
@@ -40,13 +40,13 @@ export async function readSource(
 ): Promise<void> {
   let size = 0;
   try {
-    for await (const chunk of source instanceof URL ? await download(source) : createReadStream(source)) {
+    for await (const chunk of source instanceof URL ? download(source) : createReadStream(source)) {
       size += chunk.length;
       if (size > maxMebibytes * 2 ** 20) throw new Error(`it is larger than ${maxMebibytes} MiB`);
       consume(chunk);
     }
   } catch (cause) {
-    const why = messageOf(cause instanceof Error ? (cause.cause ?? cause) : cause);
+    const why = messageOf(cause instanceof AggregateError ? cause.errors[0] : cause);
     const message =
       source instanceof URL
         ? `cannot download ${describeSource(source)}: ${why}. If only nodes can reach it, pass --package-file with a local copy.`
@@ -58,14 +58,4 @@ export async function readSource(
 /** Omits a URL's credentials and query. */
 export function describeSource(source: URL | string): string {
   return source instanceof URL ? `${source.origin}${source.pathname}` : source;
-}
-
-async function download(url: URL): Promise<AsyncIterable<Uint8Array>> {
-  if (url.username + url.password !== '') throw new Error('the URL contains credentials');
-  // Nodes hash the bytes as they arrive, so the server must not compress them for this request.
-  const headers = { 'accept-encoding': 'identity' };
-  const { ok, status, body } = await fetch(url, { headers, signal: AbortSignal.timeout(downloadTimeoutMs) });
-  if (ok && body !== null) return body;
-  await body?.cancel();
-  throw new Error(`the server replied with status ${status}`);
 }

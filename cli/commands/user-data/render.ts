@@ -9,7 +9,7 @@ export const notice = '# Keep this user data private: it contains a provisioning
 
 export const renderers = { 'cloud-config': cloudConfig, shell: shellScript };
 
-/** The token is in no command line, where other users and cloud-init's log could see it. */
+/** The token and the proxy's password are in no command line, where other users and cloud-init's log could see them. */
 function cloudConfig(data: UserData): string {
   const document = new Document(
     {

@@ -1,16 +1,32 @@
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { existsSync, mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
-import { createServer, type ServerResponse } from 'node:http';
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { createServer, type RequestListener, type ServerResponse } from 'node:http';
 import { join } from 'node:path';
-import { describe, expect, test } from 'vitest';
+import { gzipSync } from 'node:zlib';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import { productVersion } from '../../../shared/telemetry/version.js';
 import { listenAnywhere } from '../../../test/support/e2e/listen.js';
 import { testFolder } from '../../../test/support/fakes/fake-terminal.js';
-import { newMachine } from '../../../test/support/user-data-machine.js';
+import { newMachine, pathOf } from '../../../test/support/user-data-machine.js';
 
 const sha256 = (content: Buffer) => createHash('sha256').update(content).digest('hex');
 const started = /systemctl restart --no-block slipway-agent.service\n$/;
+
+const announcement =
+  'slipway: if this node needs approval, run: slipway identity approve web-1 SHA256:a+/b\n';
+/** The node key is announced in the background, so it may be on the console already. */
+const noError = expect.toBeOneOf(['', announcement]);
+
+/** Returns shell code that prints an agent's status. */
+function printStatus(over: object): string {
+  const status = { running: true, identity: 'web-1', nodeKey: 'SHA256:a+/b', ...over };
+  return `echo '${JSON.stringify(status, null, 2)}'`;
+}
+
+async function listen(listener: RequestListener): Promise<string> {
+  return `127.0.0.1:${await listenAnywhere(createServer(listener), '127.0.0.1')}`;
+}
 
 function tarball(agent: string): Buffer {
   const tree = testFolder();
@@ -25,8 +41,8 @@ function release(version: string): Record<string, Buffer> {
   return {
     [`slipway-agent-${version}-1.aarch64.rpm`]: rpm('arm'),
     [`slipway-agent-${version}-1.x86_64.rpm`]: rpm('x64'),
-    [`slipway-agent-${version}-linux-amd64.tar.gz`]: tarball('echo x64'),
-    [`slipway-agent-${version}-linux-arm64.tar.gz`]: tarball('echo arm'),
+    [`slipway-agent-${version}-linux-amd64.tar.gz`]: tarball(printStatus({ version: 'x64' })),
+    [`slipway-agent-${version}-linux-arm64.tar.gz`]: tarball(printStatus({ version: 'arm' })),
     [`slipway-agent_${version}_amd64.deb`]: deb('x64'),
     [`slipway-agent_${version}_arm64.deb`]: deb('arm'),
   };
@@ -63,7 +79,7 @@ describe('the choice of a package', () => {
     machine.program('uname', `echo ${architecture}`);
     for (const manager of managers.split(' ')) machine.program(manager);
     const result = await machine.boot(['--package-url', `${base}/SHA256SUMS?sig=1`], '/bin/bash');
-    expect(result).toMatchObject({ failed: false, console: '', calls: expect.stringMatching(started) });
+    expect(result).toMatchObject({ failed: false, console: noError, calls: expect.stringMatching(started) });
     expect(result.calls).toMatch(call);
     expect(requests).toEqual([`${file}?sig=1`]);
     expect(existsSync(machine.at('local/bin/slipway-agent'))).toBe(file.endsWith('.tar.gz'));
@@ -144,9 +160,106 @@ describe.each(['curl', 'wget'])('a download with %s', (client) => {
     ];
     const { flags } = await serve(release('1.2.3'), faults);
     const result = await (await machineWithClient()).boot(flags);
-    expect(result).toMatchObject({ failed: false, console: '', calls: expect.stringMatching(started) });
+    expect(result).toMatchObject({ failed: false, console: noError, calls: expect.stringMatching(started) });
     expect(result.calls).toContain('sleep 1\nsleep 2\nsleep 4\nsleep 8\nsleep 15\nsleep 15\n');
     expect(faults).toEqual([]);
+  });
+
+  const file = 'slipway-agent-1-linux-amd64.tar.gz';
+  const archive = () => tarball(printStatus({}));
+  const flagsFor = (url: string, body: Buffer) => ['--package-url', url, '--package-sha256', sha256(body)];
+
+  test('resumes a transfer beyond the retry period while it makes progress', async () => {
+    const body = archive();
+    const offsets: number[] = [];
+    const address = await listen(({ headers }, response) => {
+      const from = Number(/\d+/.exec(headers.range ?? '0'));
+      offsets.push(from);
+      if (from > 0) response.setHeader('content-range', `bytes ${from}-${body.length - 1}/${body.length}`);
+      response.writeHead(from > 0 ? 206 : 200, { 'content-length': body.length - from });
+      if (from > 0) return void response.end(body.subarray(from));
+      response.write(body.subarray(0, 20));
+      setTimeout(() => response.socket?.end(), 5_000);
+    });
+    const machine = await machineWithClient();
+    const { failed } = await machine.boot([...flagsFor(`http://${address}/a`, body), '--retry-for', '4s']);
+    expect({ failed, offsets }).toEqual({ failed: false, offsets: [0, 20] });
+    expect(readdirSync(machine.at('tmp'))).toEqual([]);
+  });
+
+  test.each(['boot', 'bootCloudConfig'] as const)(
+    "uses the agent's proxy, and hides its password: %s",
+    async (boot) => {
+      const body = archive();
+      const password = `SECRET '"$(id):@/#é`;
+      const expected = `Basic ${Buffer.from(`user:${password}`).toString('base64')}`;
+      const server = createServer(({ headers }, response) =>
+        response.writeHead(headers['proxy-authorization'] === expected ? 200 : 407).end(body),
+      );
+      server.on('connect', (_request, socket) => socket.end('HTTP/1.1 403 Forbidden\r\n\r\n'));
+      const proxy = `127.0.0.1:${await listenAnywhere(server, '127.0.0.1')}`;
+      const origin = await listen((_request, response) => response.writeHead(404).end());
+      const machine = await machineWithClient();
+      machine.program(client, `exec ${pathOf(client)} "$@"`);
+      const run = async (scheme: string, secret: string) => {
+        writeFileSync(machine.at('a.yaml'), `proxy: http://user:${encodeURIComponent(secret)}@${proxy}/`);
+        writeFileSync(machine.at('console'), '');
+        const result = await machine[boot]([
+          ...flagsFor(`${scheme}://${origin}/a`, body),
+          '--agent-config',
+          machine.at('a.yaml'),
+        ]);
+        expect(JSON.stringify(result)).not.toContain('SECRET');
+        return result;
+      };
+      const refused = new RegExp(`through the proxy ${proxy}.*the proxy refused.*permanent`);
+      expect((await run('http', 'SECRET')).console).toMatch(refused);
+      expect((await run('https', password)).console).toMatch(refused);
+      expect(await run('http', password)).toMatchObject({ failed: false });
+    },
+  );
+
+  test.each([
+    ['unchanged', (body: Buffer) => body],
+    ['compressed again', (body: Buffer) => gzipSync(body)],
+  ])('accepts an archive with Content-Encoding: gzip that is %s', async (_name, encode) => {
+    const body = archive();
+    const sums = gzipSync(`${sha256(body)}  ${file}\n`);
+    const address = await listen(({ url }, response) =>
+      response
+        .writeHead(200, { 'content-encoding': 'gzip' })
+        .end(url === '/SHA256SUMS' ? sums : encode(body)),
+    );
+    const machine = await machineWithClient();
+    for (const name of ['SHA256SUMS', file])
+      expect(await machine.boot(['--package-url', `http://${address}/${name}`])).toMatchObject({
+        failed: false,
+      });
+  });
+
+  test('starts again in the same attempt if the server cannot resume', async () => {
+    const breakOff: Fault = (response, body) =>
+      response.write(body.subarray(0, 20), () => response.socket?.end());
+    const { flags } = await serve({ [file]: archive() }, [breakOff]);
+    const { failed, calls } = await (await machineWithClient()).boot(flags);
+    expect({ failed, waits: calls.match(/sleep/g)?.length }).toEqual({ failed: false, waits: 1 });
+  });
+
+  test('finds a package in the directory that the list names', async () => {
+    const { flags, requests } = await serve({ [`amd64/${file}`]: archive() });
+    expect(await (await machineWithClient()).boot(flags)).toMatchObject({ failed: false });
+    expect(requests).toEqual([file, `amd64/${file}`]);
+  });
+
+  test('names a full disk, and leaves no file (needs the right to mount)', async ({ skip }) => {
+    const { flags } = await serve({ [file]: Buffer.alloc(1 << 20) });
+    const machine = await machineWithClient();
+    skip(spawnSync('mount', ['-t', 'tmpfs', '-o', 'size=256k', 'tmpfs', machine.at('tmp')]).status !== 0);
+    onTestFinished(() => void execFileSync('umount', [machine.at('tmp')]));
+    expect((await machine.boot(flags)).console).toMatch(
+      /cannot write to .*No space left on device.*permanent/,
+    );
+    expect(readdirSync(machine.at('tmp'))).toEqual([]);
   });
 
   test('gives up after the stated time, and writes the cause to the console', async () => {
@@ -233,3 +346,21 @@ test('a file that cannot be written is reported on the console', async () => {
     console: expect.stringMatching(/File exists\nslipway: cannot write \S+provisioning.jwt\n$/),
   });
 });
+
+test.each(['/bin/sh', '/bin/bash'])(
+  '%s ends before the agent starts, and then announces its key',
+  async (shell) => {
+    const machine = await newMachine();
+    const ofImage = printStatus({ running: false, nodeKey: 'SHA256:image' });
+    machine.program(
+      'slipway-agent',
+      `if [ -e "$HOME/started" ]; then ${printStatus({})}; else ${ofImage}; fi`,
+    );
+    expect(await machine.boot([], shell)).toMatchObject({ failed: false, console: '' });
+    const poll = (name: string) =>
+      expect.poll(() => readFileSync(machine.at(name), 'utf8'), { timeout: 30_000 });
+    await poll('calls').toContain('sleep');
+    writeFileSync(machine.at('started'), '');
+    await poll('console').toBe(announcement);
+  },
+);

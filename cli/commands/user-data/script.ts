@@ -1,14 +1,20 @@
 // Builds the POSIX shell commands that install and start the agent on a node.
 
+import type { HttpProxy } from '../../../shared/agent/call-home/connect-proxy.js';
 import { formatDuration } from '../../../shared/config/durations.js';
 import { quoteWord } from '../../../shared/process/shell-words.js';
 import type { AgentPackage } from './agent-packages.js';
+import { agentSettingsPath, proxyUrlOf } from './agent-settings.js';
+import { downloadCommands, type ScriptProxy } from './script-download.js';
 
 export interface Installation {
   /** Names for the distribution's package manager. */
   readonly packages: readonly string[];
   /** The node takes the first that fits. Empty if its image has the agent. */
   readonly agentPackages: readonly AgentPackage[];
+  /** The agent's settings `proxy` and `cloud_init_timeout`. */
+  readonly proxy: HttpProxy | undefined;
+  readonly cloudInitTimeoutMs: number;
   /** How long the node retries each download and installation. */
   readonly retrySeconds: number;
 }
@@ -25,7 +31,7 @@ export interface Setup {
  * else changes, and the agent starts after everything else is in place.
  */
 export function script(
-  { packages, agentPackages, retrySeconds }: Installation,
+  { packages, agentPackages, proxy, cloudInitTimeoutMs, retrySeconds }: Installation,
   { files, sshKeys }: Setup,
 ): string {
   const hasAgent = agentPackages.length > 0;
@@ -34,7 +40,7 @@ export function script(
     ...(sshKeys.length > 0 ? [authorizeFunction] : []),
     ...sshKeys.map((key) => `authorize ${quoteWord(key)} || report "cannot authorize an SSH key"`),
     ...(hasAgent || packages.length > 0 ? [retryFunction(retrySeconds), installFunctions(retrySeconds)] : []),
-    ...(hasAgent ? [choose(agentPackages), download] : []),
+    ...(hasAgent ? [choose(agentPackages), downloadCommands(scriptProxy(proxy, files))] : []),
     ...(packages.length > 0 ? [installPackages(packages)] : []),
     ...(files.length > 0 ? [writeFunction] : []),
     ...files.map(({ path, content }) => {
@@ -44,29 +50,49 @@ export function script(
     'step "cannot enable the agent; it needs systemd, and must be in the image or at --package-url" systemctl enable slipway-agent.service',
     // The agent waits for cloud-init, so this script must not wait for the agent.
     'step "cannot start the agent" systemctl restart --no-block slipway-agent.service',
+    announceKey(cloudInitTimeoutMs),
   ];
   return `${lines.join('\n')}\n`;
 }
 
-/** `$log` holds the output of the last command if it failed, so that the console shows the cause. */
+/** A script that does not write the settings is itself a command line, so it reads the URL from their file. */
+function scriptProxy(proxy: HttpProxy | undefined, files: Setup['files']): ScriptProxy | undefined {
+  if (proxy === undefined) return undefined;
+  const { address } = proxy;
+  if (files.some(({ path }) => path === agentSettingsPath))
+    return { address, urlWord: quoteWord(proxyUrlOf(proxy)) };
+  return { address, urlWord: `$(grep '^proxy: ' ${quoteWord(agentSettingsPath)} | cut -d' ' -f2)` };
+}
+
+/**
+ * `$log` holds the output of the last command if it failed, so that the console shows the cause. A full disk has no room
+ * for that output, and curl does not name it, so `check_disk` tries a write and keeps the error in `$cause`.
+ */
 const prelude = `set -eu +x
-log=/dev/null
+log=/dev/null cause=
 has() { command -v "$1" >/dev/null; }
 report() {
   printf 'slipway: %s\\n' "$1" >&2
   [ ! -w /dev/console ] || (tail -n 15 "$log" >>/dev/console; printf 'slipway: %s\\n' "$1" >>/dev/console) 2>/dev/null || true
 }
 fail() { report "$1"; exit 1; }
-directory=$(mktemp -d) || fail "cannot create a temporary directory"
+directory=$(mktemp -d 2>&1) || fail "cannot create a temporary directory: \${directory##*: }"
 trap 'rm -rf "$directory"' EXIT
+trap 'exit 1' HUP INT TERM
 log=$directory/log
+check_disk() {
+  error=$(head -c 65536 /dev/zero 2>&1 >"$directory/probe") || cause=": cannot write to $directory: \${error##*: }"
+  rm -f "$directory/probe"
+  [ -z "$cause" ]
+}
 logged() {
+  cause=
   : >"$log"
   "$@" </dev/null >>"$log" 2>&1 && status=0 || status=$?
   cat "$log" >&2 || true
-  [ $status = 0 ] && : >"$log"
+  if [ $status = 0 ]; then : >"$log"; else check_disk; return 1; fi
 }
-step() { what=$1; shift; logged "$@" || fail "$what"; }`;
+step() { what=$1; shift; logged "$@" || fail "$what$cause"; }`;
 
 /** The extra newline ends a last line that has none. */
 const authorizeFunction = `authorize() (
@@ -85,14 +111,16 @@ const writeFunction = `write_file() { mkdir -p "$(dirname "$1")" && rm -f "$1" &
 function retryFunction(seconds: number): string {
   return `permanent=99
 now() { cut -d. -f1 /proc/uptime; }
+set_deadline() { deadline=$(($(now) + ${seconds})); }
 retry() {
   what=$1; shift
-  deadline=$(($(now) + ${seconds})) delay=1 repeats=0
+  set_deadline
+  delay=1 repeats=0
   until logged "$@"; do
     repeats=$((status == permanent ? repeats + 1 : 0))
-    [ $repeats -lt 6 ] || fail "$what; the error looks permanent"
-    [ "$(now)" -lt $deadline ] || fail "$what; gave up after ${formatDuration(seconds * 1000)}"
-    printf 'slipway: %s; retrying in %ss\\n' "$what" $delay >&2
+    [ $repeats -lt 6 ] || fail "$what$cause; the error looks permanent"
+    [ "$(now)" -lt $deadline ] || fail "$what$cause; gave up after ${formatDuration(seconds * 1000)}"
+    printf 'slipway: %s; retrying in %ss\\n' "$what$cause" $delay >&2
     sleep $delay
     delay=$((delay < 8 ? delay * 2 : 15))
   done
@@ -134,9 +162,9 @@ const installers = { deb: 'apt-get', rpm: 'dnf', tar: 'tar' };
 const machines = { amd64: 'x86_64', arm64: 'aarch64' };
 
 function choose(agentPackages: readonly AgentPackage[]): string {
-  const branches = agentPackages.map(({ url, sha256, name }) => {
+  const branches = agentPackages.map(({ url, otherUrl, sha256, name }) => {
     const fits = name && `[ "$machine" = ${machines[name.architecture]} ] && has ${installers[name.format]}`;
-    return `if ${fits ?? 'true'}; then\n  url=${quoteWord(url.href)} expected=${sha256}\nel`;
+    return `if ${fits ?? 'true'}; then\n  url=${quoteWord(url.href)} other_url=${quoteWord(otherUrl?.href ?? '')} expected=${sha256}\nel`;
   });
   const offered = agentPackages.flatMap(({ name }) =>
     name ? `${machines[name.architecture]} with ${installers[name.format]}` : [],
@@ -146,33 +174,6 @@ ${branches.join('')}se
   fail "no agent package fits this $machine machine; the user data has packages for: ${offered.join(', ')}"
 fi`;
 }
-
-/**
- * A 4xx status other than 408 and 42x counts as permanent. So does the same wrong hash again, because a download
- * without a length can end early without an error. The content decides the format, because a URL need not have a file name.
- */
-const download = `package=$directory/slipway-agent previous=
-download() {
-  if has curl; then
-    curl -fsSLg --connect-timeout 20 --speed-limit 1000 --speed-time 60 -o "$package" "$url"
-  else
-    # wget prints the URL, whose query can be a secret.
-    wget -nv --tries 1 --timeout 60 -O "$package" "$url" 2>"$log.wget" || { cut -d'?' -f1 "$log.wget"; false; }
-  fi || if grep -Eiq 'error:? 4(0[0-79]|1[0-9])' "$log"; then return $permanent; else return 1; fi
-  actual=$(sha256sum <"$package" | cut -c1-64)
-  [ "$actual" != "$expected" ] || return 0
-  echo "the agent package has the SHA-256 $actual instead of $expected"
-  if [ "$actual" = "\${previous:-$actual}" ]; then previous=$actual; return $permanent; else previous=$actual; return 1; fi
-}
-has curl || has wget || fail "cannot download the agent package: this machine has neither curl nor wget"
-retry "cannot download the agent package, so nothing was installed" download
-case $(od -An -N4 -tx1 "$package" | tr -d ' ') in
-  213c6172) format=deb installer=apt-get ;;
-  edabeedb) format=rpm installer=dnf ;;
-  *) format=tar.gz installer=tar ;;
-esac
-has $installer || fail "the agent package is a .$format, and this machine has no $installer; nothing was installed"
-mv "$package" "$package.$format"`;
 
 /** dnf fails if it cannot reach a repository, although the package rarely needs one. */
 const installAgent = `install_rpm() { dnf_install --disablerepo='*' "$1" || dnf_install "$1"; }
@@ -185,3 +186,33 @@ case $format in
     [ ! -e "$agent" ] || step "the agent does not run on this $machine machine" "$agent" --version
     ;;
 esac`;
+
+const keyPollSeconds = 5;
+/** How long the agent may take to start, after its wait for cloud-init. */
+const agentStartSeconds = 15 * 60;
+
+/**
+ * The agent creates its key only after cloud-init has finished, so a background job waits for it. Until the agent runs,
+ * its status can show the key of the machine from which the image was taken.
+ */
+function announceKey(cloudInitTimeoutMs: number): string {
+  const polls = Math.ceil((cloudInitTimeoutMs / 1000 + agentStartSeconds) / keyPollSeconds);
+  return `field() { printf '%s\\n' "$state" | grep "^  .$1.: " | cut -d' ' -f4 | tr -d '",'; }
+announce_key() {
+  trap '' HUP
+  log=/dev/null polls=0
+  while [ $polls -lt ${polls} ]; do
+    state=$(slipway-agent status --json --config ${quoteWord(agentSettingsPath)}) || state=
+    key=$(field nodeKey)
+    if [ "$(field running)" = true ] && [ -n "$key" ]; then
+      report "if this node needs approval, run: slipway identity approve $(field identity) $key"
+      return
+    fi
+    sleep ${keyPollSeconds}
+    polls=$((polls + 1))
+  done
+  report 'the agent has not reported a node key; see "journalctl -u slipway-agent"'
+}
+PATH=$PATH:/usr/local/bin
+if has slipway-agent; then (exec </dev/null >/dev/null 2>&1; announce_key) & fi`;
+}

@@ -1,0 +1,68 @@
+// Downloads a file for the command itself. `fetch` would not do, because it always decodes a Content-Encoding.
+
+import { get as getHttp, type IncomingMessage } from 'node:http';
+import { get as getHttps } from 'node:https';
+import { constants, gunzipSync } from 'node:zlib';
+import { formatDuration } from '../../../shared/config/durations.js';
+import { type Chunks, gunzip, isGzip, isTar, peek } from '../../files/streams.js';
+
+/** A download fails after this long without data, here and on the nodes. */
+export const stallSeconds = 60;
+
+const maxRedirects = 20;
+const redirectStatuses = [301, 302, 303, 307, 308];
+/** Enough gzip data for a tar header. */
+const sniffedBytes = 4_096;
+
+/** Yields the file at the URL. @throws an Error with the cause */
+export async function* download(url: URL, stallMs: number = stallSeconds * 1000): Chunks {
+  const response = await followRedirects(url, stallMs);
+  try {
+    yield* await decode(response);
+  } finally {
+    response.destroy();
+  }
+}
+
+async function followRedirects(first: URL, stallMs: number): Promise<IncomingMessage> {
+  let url = first;
+  for (let redirects = 0; redirects <= maxRedirects; redirects++) {
+    if (url.username + url.password !== '') throw new Error('the URL contains credentials');
+    const response = await request(url, stallMs);
+    const { statusCode = 0, headers } = response;
+    if (statusCode >= 200 && statusCode < 300) return response;
+    response.destroy();
+    if (!redirectStatuses.includes(statusCode) || headers.location === undefined)
+      throw new Error(`the server replied with status ${statusCode}`);
+    url = new URL(headers.location, url);
+  }
+  throw new Error(`the server redirected more than ${maxRedirects} times`);
+}
+
+function request(url: URL, stallMs: number): Promise<IncomingMessage> {
+  const get = url.protocol === 'https:' ? getHttps : getHttp;
+  const headers = { accept: '*/*', 'accept-encoding': 'identity', 'user-agent': 'slipway' };
+  return new Promise((resolve, reject) => {
+    let response: IncomingMessage | undefined;
+    const outgoing = get(url, { headers, timeout: stallMs }, (incoming) => {
+      response = incoming;
+      resolve(incoming);
+    });
+    outgoing.on('error', reject);
+    outgoing.on('timeout', () => {
+      (response ?? outgoing).destroy(new Error(`no data arrived for ${formatDuration(stallMs)}`));
+    });
+  });
+}
+
+/** Some servers compress a file unasked. Others give an unchanged .tar.gz the same header. */
+async function decode(response: IncomingMessage): Promise<Chunks> {
+  const encoding = response.headers['content-encoding'] ?? '';
+  if (/^(?:br|deflate|zstd)$/i.test(encoding))
+    throw new Error(`the server sent it with Content-Encoding: ${encoding}, and only gzip is supported`);
+  if (!/gzip/i.test(encoding)) return response;
+  const { start, chunks } = await peek(response, sniffedBytes);
+  if (!isGzip(start)) return chunks;
+  const content = gunzipSync(start, { finishFlush: constants.Z_SYNC_FLUSH });
+  return isTar(content) ? chunks : gunzip(chunks);
+}
