@@ -3,10 +3,10 @@
 import type { NodeRpc } from '../../../services/provisioner/transport/node-client/node-client.js';
 
 /**
- * A place for fault injection: a node RPC, a node's report, the helper process, the signing files, the certificate
- * signer, or a write to a space of the keyed store.
+ * A place for fault injection: a node RPC, a node's report or hook, the helper process, the signing files, the
+ * certificate signer, or a write to a space of the keyed store.
  */
-export type FaultPoint = NodeRpc | 'Report' | 'Helper' | 'Signing' | 'Signer' | `Store ${string}`;
+export type FaultPoint = NodeRpc | 'Report' | 'Hook' | 'Helper' | 'Signing' | 'Signer' | `Store ${string}`;
 
 export type Fault =
   /** The connection breaks before the request arrives. */

@@ -1,5 +1,6 @@
 // One provisioner process's view of the keyed store, with injected faults at each write.
 
+import type { KeyedContents } from '../../../services/provisioner/store/keyed-rows.js';
 import type { KeyedStore } from '../../../services/provisioner/store/keyed-store.js';
 import { MemoryKeyedStore } from '../../../services/provisioner/store/local/memory-keyed-store.js';
 import { StoreError } from '../../../services/provisioner/store/log-store.js';
@@ -7,18 +8,32 @@ import type { Faults } from './faults.js';
 import type { ProcessInstance } from './process-instance.js';
 
 export class CopyableKeyedStore extends MemoryKeyedStore {
+  static of({ rows, counters }: KeyedContents): CopyableKeyedStore {
+    const store = new CopyableKeyedStore();
+    for (const entry of rows) store.apply({ entry });
+    for (const counter of counters) store.apply({ counter });
+    return store;
+  }
+
   /** Returns an independent copy with the same versions. */
   copy(): CopyableKeyedStore {
-    const copy = new CopyableKeyedStore();
-    const { rows, counters } = this.contents();
-    for (const entry of rows) copy.apply({ entry });
-    for (const counter of counters) copy.apply({ counter });
-    return copy;
+    return CopyableKeyedStore.of(this.contents());
+  }
+
+  /** Reads a value synchronously. */
+  peek(space: string, key: string): Record<string, unknown> | undefined {
+    const row = this.contents().rows.find((each) => each.space === space && each.key === key);
+    return row && JSON.parse(row.value);
   }
 }
 
 /** A write fails without effect on LOSE_REQUEST, and after taking effect on LOSE_REPLY. */
-export function simulatedKeyedStore(store: KeyedStore, proc: ProcessInstance, faults: Faults): KeyedStore {
+export function simulatedKeyedStore(
+  store: KeyedStore,
+  proc: ProcessInstance,
+  faults: Faults,
+  onStored?: (space: string, value: unknown) => void,
+): KeyedStore {
   const write = <T>(space: string, commit: () => Promise<T>) =>
     proc.during(async () => {
       const call = faults.take('*', `Store ${space}`);
@@ -35,7 +50,12 @@ export function simulatedKeyedStore(store: KeyedStore, proc: ProcessInstance, fa
     list: (...args) => proc.during(() => store.list(...args)),
     count: (space) => proc.during(() => store.count(space)),
     used: (counter) => proc.during(() => store.used(counter)),
-    put: (space, ...rest) => write(space, () => store.put(space, ...rest)),
+    put: (space, key, value, condition) =>
+      write(space, async () => {
+        const result = await store.put(space, key, value, condition);
+        if (result.status === 'OK') onStored?.(space, value);
+        return result;
+      }),
     delete: (space, ...rest) => write(space, () => store.delete(space, ...rest)),
     close: async () => {},
   };

@@ -1,25 +1,45 @@
-// A simulated machine: a mock node on a fake disk, which a test can start, crash and reboot.
+// A simulated machine: by default a mock node on a fake disk. A test can start, crash and reboot it.
 
 import { randomBytes, randomUUID } from 'node:crypto';
+import { MockPlatform } from '../../../services/mock-node/platform/mock-platform.js';
 import { Node, type Phase } from '../../../services/mock-node/swarm/node.js';
 import type { Agent } from '../../../shared/agent/core/agent.js';
+import type { Platform } from '../../../shared/agent/core/platform.js';
 import type { Report } from '../../../shared/agent/reports/report.js';
+import type { Files } from '../../../shared/agent/state/files.js';
 import { NodeKey } from '../../../shared/agent/state/node-key.js';
 import { NodeStore } from '../../../shared/agent/state/node-store.js';
+import type { Clock } from '../../../shared/async/clock.js';
 import type { Random } from '../../../shared/async/random.js';
 import { Semaphore } from '../../../shared/async/semaphore.js';
 import type { Identity, RunId } from '../../../shared/model/identity.js';
-import { loggerTo } from '../../../shared/telemetry/logger.js';
+import { type Logger, loggerTo } from '../../../shared/telemetry/logger.js';
 import type { Secret } from '../../../shared/trust/secret.js';
 import { CrashingFiles } from '../../support/fakes/crashing-files.js';
 import type { FakeClock } from '../../support/fakes/fake-clock.js';
 import { type NodeOnDisk, readNodeState } from '../../support/node-state/read-node-state.js';
 import { newCertificate, newCsr } from './boot-keys.js';
-import { HookedPlatform } from './hooked-platform.js';
 import { withPowerLossCallback } from './power-loss.js';
 import { ProcessInstance } from './process-instance.js';
 
+/** One process of a node's agent. Its clock stops when it exits. */
+export interface AgentProcess {
+  readonly identity: Identity;
+  readonly clock: Clock;
+  readonly log: Logger;
+}
+
+/** The disk and the platform that an agent runs on. */
+export interface Machine {
+  /** Holds the agent's state. */
+  readonly directory: string;
+  readonly files: Files;
+  newPlatform(agent: AgentProcess): Platform;
+}
+
 export interface SimulatedNodeOptions {
+  /** Replaces the mock platform and the fake disk. */
+  readonly machine?: Machine | undefined;
   readonly identity: Identity;
   /** All nodes use the same port. */
   readonly ip: string;
@@ -71,8 +91,6 @@ export class SimulatedNode {
   crashes = 0;
   /** The error of the wall clock. */
   clockOffsetMs = 0;
-  /** While true, an update or a renewal that includes the TLS certificate is rolled back. */
-  hookFails = false;
   #proc = new ProcessInstance();
   #node: Node | undefined;
   #changesSeen = 0;
@@ -157,6 +175,11 @@ export class SimulatedNode {
     return true;
   }
 
+  /** Returns a file of the fake disk, by its path in the node's directory. */
+  readText(path: string): string | undefined {
+    return this.files.snapshot().get(`${this.directory}/${path}`)?.content.toString();
+  }
+
   onDisk(): Promise<NodeOnDisk> {
     return readNodeState(this.directory, this.files);
   }
@@ -173,25 +196,31 @@ export class SimulatedNode {
     });
   }
 
+  #mockMachine(proc: ProcessInstance): Machine {
+    const { directory } = this;
+    const files = withPowerLossCallback(this.files, () => this.crash({ kept: () => 0 }));
+    const options = { directory, files: proc.files(files), upgradable: true, upgradeTimeMs };
+    return { directory, files, newPlatform: (agent) => new MockPlatform({ ...agent, ...options }) };
+  }
+
   #boot(): void {
-    const { identity, ip, clock, random, secret, token, version, report } = this.#options;
+    const { identity, ip, random, secret, token, version, report } = this.#options;
     const proc = new ProcessInstance();
-    const disk = withPowerLossCallback(this.files, () => this.crash({ kept: () => 0 }));
+    const machine = this.#options.machine ?? this.#mockMachine(proc);
+    const { directory } = machine;
+    const files = proc.files(machine.files);
+    const clock = proc.clock(this.#options.clock, () => this.clockOffsetMs);
+    const log = loggerTo(
+      { write: (line) => this.errors.push(line) },
+      { service: 'node', site: 'default', level: 'error' },
+    );
     this.#proc = proc;
     const node = new Node({
       identity,
       host: ip,
       port,
       version,
-      platform: new HookedPlatform({
-        hookFails: () => this.hookFails,
-        identity,
-        directory: this.directory,
-        files: proc.files(disk),
-        upgradable: true,
-        upgradeTimeMs,
-        clock: proc.clock(clock, () => this.clockOffsetMs),
-      }),
+      platform: machine.newPlatform({ identity, clock, log }),
       boots: new Semaphore(1),
       downMs,
       newCredentials: async () => {
@@ -207,25 +236,15 @@ export class SimulatedNode {
       },
       newCsr,
       newStore: () => {
-        this.#store = new NodeStore({
-          identity,
-          directory: this.directory,
-          files: proc.files(disk),
-          disk: new Semaphore(4),
-        });
+        this.#store = new NodeStore({ identity, directory, files, disk: new Semaphore(4) });
         return this.#store;
       },
-      openNodeKey: this.#options.hasNodeKey
-        ? () => NodeKey.open(proc.files(disk), this.directory, identity)
-        : undefined,
+      openNodeKey: this.#options.hasNodeKey ? () => NodeKey.open(files, directory, identity) : undefined,
       randomBytes,
       newEventId: randomUUID,
-      clock: proc.clock(clock, () => this.clockOffsetMs),
+      clock,
       random,
-      log: loggerTo(
-        { write: (line) => this.errors.push(line) },
-        { service: 'node', site: 'default', level: 'error' },
-      ),
+      log,
       onPhase: (_from, to) => this.#entered(proc, to),
       onCommitted: () => this.#committed(),
       cutConnections: () => this.#connections.abort(),

@@ -3,7 +3,13 @@
 import type { PauseRecord, PauseStore } from '../../../services/provisioner/store/pause-store.js';
 
 export class MemoryPauseStore implements PauseStore {
+  readonly pollMs?: number;
   #record: PauseRecord | undefined;
+
+  /** @param pollMs set if the members of a cluster share the store */
+  constructor(pollMs?: number) {
+    if (pollMs !== undefined) this.pollMs = pollMs;
+  }
 
   async load(): Promise<PauseRecord | undefined> {
     return this.#record;

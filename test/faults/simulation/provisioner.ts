@@ -1,6 +1,7 @@
 // One simulated provisioner process: the production wiring with a simulated network, helper and storage.
 
 import { randomUUID } from 'node:crypto';
+import { Membership } from '../../../services/provisioner/cluster/membership.js';
 import { type ProvisionerConfig, provisionerSchema } from '../../../services/provisioner/config.js';
 import type { ProfileSource } from '../../../services/provisioner/configuration/profiles/profile-source.js';
 import {
@@ -17,6 +18,7 @@ import type { DatabaseHealth } from '../../../services/provisioner/store/databas
 import type { KeyedStore } from '../../../services/provisioner/store/keyed-store.js';
 import { MemoryRecordStore } from '../../../services/provisioner/store/local/memory-record-store.js';
 import type { NodeRecordStore } from '../../../services/provisioner/store/node-record-store.js';
+import type { OwnershipStore } from '../../../services/provisioner/store/ownership-store.js';
 import type { PauseStore } from '../../../services/provisioner/store/pause-store.js';
 import { createProvisioner, type Provisioner } from '../../../services/provisioner/wiring.js';
 import type { Clock } from '../../../shared/async/clock.js';
@@ -54,6 +56,8 @@ export interface ProvisionerExtensions {
   readonly database?: DatabaseHealth;
   /** Real stores, in place of those in memory. */
   readonly stores?: { readonly keyed: KeyedStore; readonly records: NodeRecordStore };
+  /** Called after each successful write to the keyed store. */
+  readonly onStored?: (space: string, value: unknown) => void;
   /** Intercepts the calls to each dialled node. */
   readonly wrapAgent?: (agent: NodeAgent) => NodeAgent;
 }
@@ -72,6 +76,8 @@ export interface SimulatedProvisionerOptions extends ProvisionerExtensions {
   readonly discovery: (address?: string) => SimulatedDiscovery | undefined;
   readonly pauseStore: PauseStore;
   readonly keyedStore: KeyedStore;
+  /** Used if `config.member` is set. */
+  readonly ownership: OwnershipStore;
   /** Without it, a restarted provisioner knows no earlier run. */
   readonly storage: SimulatedStorage | undefined;
   readonly events: EventSink;
@@ -81,6 +87,11 @@ export interface SimulatedProvisionerOptions extends ProvisionerExtensions {
 export class SimulatedProvisioner {
   readonly proc = new ProcessInstance();
   readonly clock: Clock;
+  /** Undefined outside a cluster, as is `membership`. */
+  readonly name: string | undefined;
+  readonly membership: Membership | undefined;
+  readonly issuer: Trust['enrolment']['issuer'];
+  readonly caApproval: Provisioner['caApproval'];
   readonly planner: Provisioner['planner'];
   readonly rolloutSite: Provisioner['rolloutSite'];
   readonly readiness: Provisioner['readiness'];
@@ -93,6 +104,8 @@ export class SimulatedProvisioner {
   readonly refusals: Provisioner['refusals']['own'];
   /** False until the records are restored. A real provisioner serves its API from then on. */
   isServing = false;
+  /** Close the parts that a test has added to the process. */
+  readonly beforeStop: (() => Promise<void>)[] = [];
   readonly #provisioner: Provisioner;
 
   constructor(options: SimulatedProvisionerOptions) {
@@ -119,6 +132,11 @@ export class SimulatedProvisioner {
       staleFiles: () => [],
       close: () => {},
     };
+    if (config.member !== undefined) {
+      const { name, leaseMs } = config.member;
+      this.name = name;
+      this.membership = new Membership({ store: options.ownership, name, leaseMs, instance, clock, log });
+    }
     this.#provisioner = createProvisioner(
       config,
       {
@@ -138,11 +156,13 @@ export class SimulatedProvisioner {
         },
         pauseStore,
         database,
+        membership: this.membership,
         recordStore: stores ? work.tracking(stores.records) : (storage?.records ?? new MemoryRecordStore()),
         keyedStore: simulatedKeyedStore(
           stores ? work.tracking(stores.keyed) : options.keyedStore,
           proc,
           faults,
+          options.onStored,
         ),
         recordedEvents: storage?.events ?? noRecordedEvents,
         subscribers: () => 0,
@@ -168,6 +188,8 @@ export class SimulatedProvisioner {
       },
     );
     this.clock = clock;
+    this.issuer = trust.enrolment.issuer;
+    this.caApproval = this.#provisioner.caApproval;
     this.rolloutSite = this.#provisioner.rolloutSite;
     this.readiness = this.#provisioner.readiness;
     this.planner = this.#provisioner.planner;
@@ -182,14 +204,18 @@ export class SimulatedProvisioner {
 
   async start(): Promise<void> {
     await this.pause.restore();
-    await this.#provisioner.restore(allPartitions);
+    if (this.membership === undefined) await this.#provisioner.restore(allPartitions);
+    else await this.membership.join(`${this.name}:7420`, this.#provisioner.work);
     this.#provisioner.start();
     this.isServing = true;
   }
 
   /** Simulates SIGTERM: gives active runs `graceMs` to finish, then exits. */
   async stop(graceMs: number): Promise<void> {
+    for (const close of this.beforeStop) await close();
+    this.membership?.beginLeaving();
     await this.#provisioner.stopRuns(graceMs);
+    await this.membership?.leave();
     this.isServing = false;
     await this.#provisioner.close();
     await this.#provisioner.records.close();

@@ -10,13 +10,14 @@ import { loggerTo } from '../../../shared/telemetry/logger.js';
 import { readProvisioningToken } from '../../../shared/trust/provisioning-token.js';
 import type { Secret } from '../../../shared/trust/secret.js';
 import { FakeClock, settle } from '../../support/fakes/fake-clock.js';
+import { clusterTimes, memberConfig, memberNames, SharedOwnershipStore } from './cluster.js';
 import { SimulatedDiscovery } from './discovery.js';
 import { EventHistory } from './event-history.js';
 import { Faults } from './faults.js';
 import { Invariants } from './invariants.js';
 import { CopyableKeyedStore } from './keyed-store.js';
 import { Network } from './network.js';
-import { SimulatedNode } from './node.js';
+import { type Machine, SimulatedNode } from './node.js';
 import { MemoryPauseStore } from './pause-store.js';
 import { simulatedProber } from './prober.js';
 import { RealWork } from './process-instance.js';
@@ -34,6 +35,8 @@ export interface SimulationOptions extends ProvisionerExtensions {
   readonly decide?: Decide;
   /** Keeps events and records across restarts. A second provisioner does not share it. */
   readonly storage?: SimulatedStorage | undefined;
+  /** Runs two members that share all stores, in place of the single provisioner. */
+  readonly isCluster?: boolean | undefined;
   /** Requires node keys, and gives the nodes a token with one use. */
   readonly nodeKeys?: boolean;
   /** If false, nodes have no certificates, so a run can reach a later boot than the sighted one. Default: true. */
@@ -88,15 +91,21 @@ export class Simulation {
   readonly #invariants = new Invariants();
   readonly #work = new RealWork();
   readonly #network: Network;
-  readonly #pauseStore = new MemoryPauseStore();
+  readonly #pauseStore: PauseStore;
+  readonly #ownership = new SharedOwnershipStore(this.clock);
+  /** A single provisioner counts as the only member. */
+  readonly #memberNames: readonly string[];
+  /** The members that are running, by name. */
+  readonly #members = new Map<string, SimulatedProvisioner>();
   #discovery: SimulatedDiscovery | undefined;
-  #provisioner: SimulatedProvisioner | undefined;
   #epochs = 0;
 
   private constructor(site: Site, options: SimulationOptions) {
     this.#site = site;
     this.#options = options;
     this.storage = options.storage;
+    this.#memberNames = options.isCluster ? memberNames : memberNames.slice(0, 1);
+    this.#pauseStore = new MemoryPauseStore(options.isCluster ? clusterTimes.pausePollMs : undefined);
     this.#network = new Network({
       clock: this.clock,
       faults: this.faults,
@@ -121,9 +130,20 @@ export class Simulation {
     return simulation;
   }
 
-  /** Undefined while the provisioner is down. */
+  /** Undefined while the provisioner is down. In a cluster, it is the member that has run longest. */
   get provisioner(): SimulatedProvisioner | undefined {
-    return this.#provisioner;
+    return this.#members.values().next().value;
+  }
+
+  /** Returns the running provisioner that is responsible for a node, if there is one. */
+  ownerOf(identity: string): SimulatedProvisioner | undefined {
+    return [...this.#members.values()].find(({ membership }) => membership?.owns(identity) ?? true);
+  }
+
+  /** True if no service or node is waiting for its restart. */
+  get isAllUp(): boolean {
+    const isServing = this.#memberNames.every((name) => this.#members.get(name)?.isServing);
+    return isServing && this.#discovery !== undefined && this.nodes.every(({ phase }) => phase !== 'DOWN');
   }
 
   /** Undefined while discovery is down. */
@@ -139,6 +159,7 @@ export class Simulation {
   addNode(
     name: string,
     token: Secret = this.#options.nodeKeys ? this.#site.oneUseToken : this.#site.token,
+    machine?: Machine,
   ): SimulatedNode {
     const identity = parseIdentity(name);
     if (identity === undefined) throw new Error(`${name} is not a valid identity`);
@@ -147,6 +168,7 @@ export class Simulation {
     const reporting = { clock: this.clock, faults: this.faults, discovery: () => this.#discovery };
     const node = new SimulatedNode({
       identity,
+      machine,
       ip: `10.0.${number >> 8}.${number & 255}`,
       clock: this.clock,
       random: noJitter,
@@ -184,16 +206,28 @@ export class Simulation {
   }
 
   startProvisioner(): void {
-    if (this.#provisioner !== undefined) return;
-    this.#provisioner = this.#startProvisioner(this.#pauseStore, this.storage);
+    for (const name of this.#memberNames) this.#startMember(name);
+  }
+
+  #startMember(name: string): void {
+    if (this.#members.has(name)) return;
+    const member = this.#options.isCluster ? { member: memberConfig(name) } : {};
+    this.#members.set(
+      name,
+      this.#startProvisioner({ ...this.#config, ...member }, this.#pauseStore, this.storage),
+    );
   }
 
   /** Starts another provisioner for the same site, with its own pause state. The caller must stop it. */
   addProvisioner(): SimulatedProvisioner {
-    return this.#startProvisioner(new MemoryPauseStore());
+    return this.#startProvisioner(this.#config, new MemoryPauseStore());
   }
 
-  #startProvisioner(pauseStore: PauseStore, storage?: SimulatedStorage): SimulatedProvisioner {
+  #startProvisioner(
+    config: ProvisionerConfig,
+    pauseStore: PauseStore,
+    storage?: SimulatedStorage,
+  ): SimulatedProvisioner {
     const instance = this.provisioners.length + 1;
     const { decide = this.#site.defaultReply } = this.#options;
     const provisioner = new SimulatedProvisioner({
@@ -201,7 +235,8 @@ export class Simulation {
       clockOffsetMs: () => this.clockOffsetMs,
       clock: this.clock,
       random: noJitter,
-      config: this.#config,
+      config,
+      ownership: this.#ownership,
       site: this.#site,
       decide,
       network: this.#network,
@@ -222,30 +257,39 @@ export class Simulation {
     return provisioner;
   }
 
-  /** Kills the provisioner. It restarts after `ms` without its in-memory state. */
+  /** Kills the provisioner, or all members. Each restarts after `ms` without its in-memory state. */
   crashProvisioner(ms = downMs): void {
-    if (this.#provisioner === undefined) return;
-    this.#provisioner.proc.end();
-    this.#provisioner = undefined;
-    this.clock.setTimer(ms, () => this.startProvisioner());
+    for (const name of this.#memberNames) this.crashMember(name, ms);
   }
 
-  /** Stops the provisioner gracefully, and restarts it `ms` after it exits. */
-  async restartProvisioner(graceMs = 20_000, ms = downMs): Promise<void> {
-    const provisioner = this.#provisioner;
-    if (provisioner === undefined) return;
-    await provisioner.stop(graceMs);
-    if (this.#provisioner === provisioner) this.#provisioner = undefined;
-    this.clock.setTimer(ms, () => this.startProvisioner());
+  crashMember(name: string, ms: number): void {
+    const member = this.#members.get(name);
+    if (member === undefined) return;
+    member.proc.end();
+    this.#members.delete(name);
+    this.clock.setTimer(ms, () => this.#startMember(name));
+  }
+
+  /** Stops the single provisioner gracefully, and restarts it `ms` after it exits. */
+  restartProvisioner(graceMs = 20_000, ms = downMs): Promise<void> {
+    return this.restartMember(memberNames[0], graceMs, ms);
+  }
+
+  async restartMember(name: string, graceMs: number, ms: number): Promise<void> {
+    const member = this.#members.get(name);
+    if (member === undefined) return;
+    await member.stop(graceMs);
+    if (this.#members.get(name) === member) this.#members.delete(name);
+    this.clock.setTimer(ms, () => this.#startMember(name));
   }
 
   /** Pauses the provisioner as an operator. The pause survives restarts. */
   pause(): void {
-    void this.#provisioner?.pause.pause('operator', 'test');
+    void this.provisioner?.pause.pause('operator', 'test');
   }
 
   resume(): void {
-    void this.#provisioner?.pause.resume('operator', 'test');
+    void this.provisioner?.pause.resume('operator', 'test');
   }
 
   /** Stops simulated time until the work is done. The work must not wait for a timer. */

@@ -8,10 +8,12 @@ import type { ProvisioningEvent } from '../../../services/provisioner/model/even
 import type { LogEvent } from '../../../services/provisioner/model/log-reader.js';
 import { allPartitions } from '../../../services/provisioner/model/partition.js';
 import { MemoryRecordStore } from '../../../services/provisioner/store/local/memory-record-store.js';
+import type { LogStore } from '../../../services/provisioner/store/log-store.js';
+import type { LoadedRecords } from '../../../services/provisioner/store/node-record-store.js';
 
 export class SimulatedStorage {
   readonly records = new MemoryRecordStore();
-  logId = randomUUID();
+  logId: string = randomUUID();
   readonly events = recordedEvents(this);
   readonly #items: LogEvent[] = [];
 
@@ -19,15 +21,22 @@ export class SimulatedStorage {
     return this.#items.length;
   }
 
-  /** Returns an independent copy of the state at the time of the call. */
-  async copy(): Promise<SimulatedStorage> {
+  /** Returns an independent copy of the state at the time of the call, with other records if they are given. */
+  async copy(replacement?: LoadedRecords): Promise<SimulatedStorage> {
     const copy = new SimulatedStorage();
     copy.logId = this.logId;
     copy.#items.push(...this.#items);
-    const { records, positions } = await this.records.load(allPartitions);
+    const { records, positions } = replacement ?? (await this.records.load(allPartitions));
     for (const [partition, position] of positions)
       await copy.records.write({ records, position, partitions: [partition] });
     return copy;
+  }
+
+  /** Returns the part of a log store that a backup reads. */
+  forExport(): LogStore {
+    const read: LogStore['read'] = (from, max) =>
+      this.#items.slice(from - 1, from - 1 + max).map((item) => ({ at: 0, item }));
+    return { logId: this.logId, removed: 0, last: this.last, read } as LogStore;
   }
 
   append(event: ProvisioningEvent, provisioner: string, at: number): void {

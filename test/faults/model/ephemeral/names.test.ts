@@ -112,7 +112,7 @@ test('a rollout skips a forgotten node, and leaves no claim on one that vanishes
   await site.forgotten('early');
   simulation.faults.at('vanishing', 'Restart', 1, { kind: 'DO', when: 'DONE', act: () => late.vanish() });
   const provisioner = simulation.provisioner ?? expect.fail();
-  const { rollouts } = new Operator(provisioner, {} as RolloutMonitor);
+  const { rollouts } = new Operator(provisioner, simulation, {} as RolloutMonitor);
   const request = {
     identities: ['early', 'permanent', 'vanishing'],
     fingerprints: [],

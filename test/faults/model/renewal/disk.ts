@@ -1,20 +1,15 @@
 // Reads what a node really has from its installed files, without the agent's manifest or its credential parsers.
 
-import { createPrivateKey, createPublicKey, type KeyObject, X509Certificate } from 'node:crypto';
+import { createPrivateKey, createPublicKey, hash, type KeyObject, X509Certificate } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import { decodeJwt } from 'jose';
 import { ed25519KeyFromSeed } from '../../../../shared/trust/raw-keys.js';
+import type { DirectoryDisk } from '../../simulation/directory-disk.js';
+import { stateDirectory } from '../../simulation/linux-machine.js';
 import type { SimulatedNode } from '../../simulation/node.js';
-import { type SiteConfiguration, tlsDirectories } from './site-configuration.js';
-
-/** Relative to the node's directory. */
-export const paths = {
-  motd: 'helper-files/etc/motd',
-  issue: 'helper-files/etc/issue',
-  token: 'server.jwt',
-  seed: 'server.seed',
-  ssh: 'helper-files/etc/ssh/ssh_host_ed25519_key-cert.pub',
-};
+import type { CaKind } from './ca-files.js';
+import { paths, tlsDirectories } from './paths.js';
+import type { SiteConfiguration } from './site-configuration.js';
 
 /** A local edit appends this, so that the delivered content stays recognisable. */
 export const localEdit = ' # edited';
@@ -29,47 +24,91 @@ export interface DiskTruth {
   readonly isModified: boolean;
 }
 
-export function readText(node: SimulatedNode, path: string): string | undefined {
-  return node.files.snapshot().get(`${node.directory}/${path}`)?.content.toString();
+/** Times are Unix milliseconds. */
+export interface Certificate {
+  readonly x509: X509Certificate;
+  /** The sorted DNS names. */
+  readonly names: readonly string[];
+  readonly from: number;
+  readonly to: number;
 }
 
-/** Returns the sorted DNS names. */
-export function namesOf({ subjectAltName = '' }: X509Certificate): string[] {
-  return subjectAltName.replaceAll('DNS:', '').split(', ').sort();
+export function parseCertificate(pem: string): Certificate {
+  const x509 = new X509Certificate(pem);
+  const names = (x509.subjectAltName ?? '').replaceAll('DNS:', '').split(', ').sort();
+  return { x509, names, from: Date.parse(x509.validFrom), to: Date.parse(x509.validTo) };
+}
+
+/** Reads a cert.pem with the key.pem beside it, or a file that has both. */
+export function readCertificate(
+  disk: DirectoryDisk,
+  path: string,
+): (Certificate & { readonly hasKey: boolean }) | undefined {
+  const pem = disk.read(path);
+  if (pem === undefined) return undefined;
+  const certificate = parseCertificate(pem);
+  const key = disk.read(path.replace('/cert.pem', '/key.pem'));
+  return {
+    ...certificate,
+    hasKey: key !== undefined && certificate.x509.checkPrivateKey(createPrivateKey(key)),
+  };
+}
+
+/** Returns a digest of everything but the agent's state. */
+export function digestOfFiles(disk: DirectoryDisk): string {
+  const installed = [...disk.snapshot()].filter(([path]) => !path.startsWith(stateDirectory));
+  return hash('sha256', JSON.stringify(installed));
+}
+
+/** Returns the rotated CAs that have not signed all the node's certificates. */
+export function missedRotations(node: SimulatedNode, site: SiteConfiguration, now: number): CaKind[] {
+  const { outdated } = readDisk(node, site, now);
+  return [...site.rotatedAt.keys()].filter((kind) =>
+    outdated.includes(kind === 'TLS_CERTIFICATE' ? 'tlsCa' : 'sshCa'),
+  );
 }
 
 /** @param now the true time, in Unix milliseconds */
-export function readDisk(node: SimulatedNode, site: SiteConfiguration, now: number): DiskTruth {
-  const [token, tls, ssh] = [readToken(node), readTls(node, now), readSsh(node)];
-  const problems = Object.entries({ token, tls, ssh }).flatMap(([name, credential]) => {
+export function readDisk({ identity }: SimulatedNode, site: SiteConfiguration, now: number): DiskTruth {
+  const disk = site.diskOf(identity);
+  const token = readToken(disk);
+  const tls = readTls(disk, now);
+  const ssh = readSsh(disk);
+  const proxy = site.proxies.includes(identity) ? readProxy(disk) : undefined;
+  const credentials = { token, tls, ssh, ...proxy };
+  const problems = Object.entries(credentials).flatMap(([name, credential]) => {
     if (credential === undefined) return `${name} is missing`;
     if (!credential.hasKey) return `${name} lacks its key`;
     if (credential.from > now) return `${name} is not yet valid`;
     return credential.to <= now ? `${name} has expired` : [];
   });
-  const wanted = site.grant(node.identity);
-  const motd = readText(node, paths.motd);
+  const wanted = site.grant(identity);
+  const motd = disk.read(paths.motd);
   const [ca] = site.authorities.tls.current.chain;
+  const isSigned = Object.values({ tls, ...proxy }).every((each) => ca && each?.x509.verify(ca.publicKey));
   const isCurrent = {
     motd: motd?.replaceAll(localEdit, '') === wanted.motd,
     claims: isDeepStrictEqual(token?.collectives, [wanted.collective]),
-    names: tls && isDeepStrictEqual(namesOf(tls.certificate), wanted.names),
+    names: isDeepStrictEqual(tls?.names, wanted.names),
+    proxyNames: proxy === undefined || isDeepStrictEqual(proxy.site?.names, wanted.names),
+    password: disk.read(paths.password) === wanted.password,
     directory: tls?.directory === wanted.directory,
-    tlsCa: ca && tls?.certificate.verify(ca.publicKey) && tls.caPem?.includes(ca.toString().trim()),
+    tlsCa: isSigned && tls?.caPem?.includes(String(ca).trim()),
     sshCa: ssh?.bytes.includes(publicBytes(site.authorities.ssh.current)),
   };
   const outdated = Object.entries(isCurrent).flatMap(([part, matches]) => (matches ? [] : part));
   return {
     problems,
-    expiresAt: Math.min(...[token, tls, ssh].flatMap((credential) => credential?.to ?? [])),
+    expiresAt: Math.min(...Object.values(credentials).flatMap((credential) => credential?.to ?? [])),
     outdated,
     isOutdated: outdated.length > 0,
-    isModified: motd?.includes(localEdit) === true || readText(node, paths.issue) === undefined,
+    isModified: motd?.includes(localEdit) === true || disk.read(paths.issue) === undefined,
   };
 }
 
-function readToken(node: SimulatedNode) {
-  const [text, seed] = [readText(node, paths.token), readText(node, paths.seed)];
+function readToken(disk: DirectoryDisk) {
+  const text = disk.read(paths.token);
+  const seed = disk.read(paths.seed);
   if (text === undefined) return undefined;
   const { iat = 0, exp = 0, public_key: publicKey, collectives } = decodeJwt(text.trim());
   const key = seed && publicBytes(ed25519KeyFromSeed(Buffer.from(seed.trim(), 'hex'))).toString('hex');
@@ -77,23 +116,24 @@ function readToken(node: SimulatedNode) {
 }
 
 /** A renewal can leave a certificate behind in the other directory, so the newest one that has started counts. */
-function readTls(node: SimulatedNode, now: number) {
+function readTls(disk: DirectoryDisk, now: number) {
   const found = tlsDirectories.flatMap((directory) => {
-    const [pem, key, caPem] = ['cert', 'key', 'ca'].map((name) =>
-      readText(node, `helper-files${directory}/${name}.pem`),
-    );
-    if (pem === undefined) return [];
-    const certificate = new X509Certificate(pem);
-    const hasKey = key !== undefined && certificate.checkPrivateKey(createPrivateKey(key));
-    const [from, to] = [Date.parse(certificate.validFrom), Date.parse(certificate.validTo)];
-    return { from, to, hasKey, certificate, directory, caPem };
+    const certificate = readCertificate(disk, `${directory}/cert.pem`);
+    return certificate ? { ...certificate, directory, caPem: disk.read(`${directory}/ca.pem`) } : [];
   });
   return found.sort((a, b) => b.from - a.from).find(({ from }) => from <= now) ?? found[0];
 }
 
-/** The layout is in OpenSSH's PROTOCOL.certkeys. A mock node's host key never changes. */
-function readSsh(node: SimulatedNode) {
-  const base64 = readText(node, paths.ssh)?.split(' ')[1];
+function readProxy(disk: DirectoryDisk) {
+  return {
+    site: readCertificate(disk, paths.siteCertificate),
+    client: readCertificate(disk, paths.clientCertificate),
+  };
+}
+
+/** The layout is in OpenSSH's PROTOCOL.certkeys. A node's host key never changes. */
+function readSsh(disk: DirectoryDisk) {
+  const base64 = disk.read(paths.ssh)?.split(' ')[1];
   if (base64 === undefined) return undefined;
   const bytes = Buffer.from(base64, 'base64');
   const skip = (at: number) => at + 4 + bytes.readUInt32BE(at);

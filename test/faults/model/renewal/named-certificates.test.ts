@@ -7,7 +7,6 @@ import { FakeClock } from '../../../support/fakes/fake-clock.js';
 import { newAuthority } from '../../simulation/issuer.js';
 import { Simulation } from '../../simulation/simulation.js';
 import { SimulatedStorage } from '../../simulation/storage.js';
-import { readText } from './disk.js';
 import { complete } from './scene.js';
 import { hourMs, minuteMs } from './site-configuration.js';
 
@@ -41,7 +40,7 @@ async function open(request: object = { tls: plain, certificates: [short, long] 
   /** Checks that every certificate is usable, and returns those with a key that has not been seen before. */
   const replaced = () =>
     Object.entries(files).flatMap(([name, paths]) => {
-      const [pem, key] = [paths[0], paths.at(-1)].map((path) => readText(node, `helper-files${path}`));
+      const [pem, key] = [paths[0], paths.at(-1)].map((path) => node.readText(`helper-files${path}`));
       if (pem === undefined || key === undefined) return [];
       const certificate = new X509Certificate(pem);
       expect(certificate.checkPrivateKey(createPrivateKey(key))).toBe(true);
@@ -95,7 +94,7 @@ test('an update replaces only the certificates that its plan lists', async () =>
     removed: ['(TLS certificate /long.crt)'],
   });
   expect(await update()).toEqual(['plain']);
-  expect(readText(node, 'helper-files/keys/long.key')).toBeUndefined();
+  expect(node.readText('helper-files/keys/long.key')).toBeUndefined();
   authorities.tls.current = await newAuthority(simulation.clock.now());
   expect((await plan())?.changed).toHaveLength(2);
   expect(await update()).toEqual(['plain', 'short']);
@@ -119,7 +118,7 @@ test('a combined file alone is a configuration', async () => {
 });
 
 const certificateAt = ({ node }: Awaited<ReturnType<typeof open>>, path: string) =>
-  new X509Certificate(readText(node, `helper-files${path}`) ?? '');
+  new X509Certificate(node.readText(`helper-files${path}`) ?? '');
 
 test.each([
   ['moved into the list', { tls: plain }, { certificates: [plain, short] }, ['plain']],

@@ -11,8 +11,11 @@ import {
   rolloutCaller,
 } from '../../../../services/provisioner/updates/rollouts/context.js';
 import { type RolloutRequest, Rollouts } from '../../../../services/provisioner/updates/rollouts/rollouts.js';
+import { raceAbort } from '../../../../shared/async/clock.js';
 import type { Identity } from '../../../../shared/model/identity.js';
 import type { SimulatedProvisioner } from '../../simulation/provisioner.js';
+import type { Simulation } from '../../simulation/simulation.js';
+import type { CaFiles, CaKind } from './ca-files.js';
 import type { RolloutMonitor } from './rollout-monitor.js';
 
 const by = 'operator';
@@ -24,10 +27,16 @@ const defaultPollMs = 30_000;
 export class Operator {
   readonly provisioner: SimulatedProvisioner;
   readonly rollouts: Rollouts;
+  readonly #simulation: Simulation;
   readonly #monitor: RolloutMonitor;
 
-  constructor(provisioner: SimulatedProvisioner, monitor: RolloutMonitor, minPollMs = defaultPollMs) {
-    const { clock, updater, pause, readiness, rolloutSite } = provisioner;
+  constructor(
+    provisioner: SimulatedProvisioner,
+    simulation: Simulation,
+    monitor: RolloutMonitor,
+    minPollMs = defaultPollMs,
+  ) {
+    const { clock, pause, readiness, rolloutSite } = provisioner;
     const fleet: RolloutFleet = {
       send: ({ id: rollout, force, allowRemoval, waitMs }, { identity, fingerprint, revision }) =>
         this.update(identity as Identity, force, {
@@ -41,7 +50,9 @@ export class Operator {
           throw error;
         }),
       cancelUpdate: ({ id }, identity, runId) =>
-        updater.cancel(identity as Identity, runId, rolloutCaller(id)),
+        this.#atOwner(identity, ({ updater }) =>
+          updater.cancel(identity as Identity, runId, rolloutCaller(id)),
+        ),
       obstacle: async () => {
         if (pause.record) return { isBrief: false, message: 'the provisioner is paused' };
         return readiness().ready ? undefined : { isBrief: true, message: 'the provisioner is not ready' };
@@ -49,26 +60,51 @@ export class Operator {
     };
     const self = { instance: randomUUID(), state: 'ACTIVE' } as Member;
     this.provisioner = provisioner;
+    this.#simulation = simulation;
     this.#monitor = monitor;
     this.rollouts = new Rollouts({
       ...rolloutSite,
       fleet,
-      membership: { self, hasLease: true, view: { members: [self], owners: new Map() } },
+      membership: provisioner.membership ?? {
+        self,
+        hasLease: true,
+        view: { members: [self], owners: new Map() },
+      },
       clock: { ...clock, setTimer: (ms, callback) => clock.setTimer(Math.max(ms, minPollMs), callback) },
       log: { info: () => {}, warn: () => {} },
     });
+    provisioner.beforeStop.push(() => this.rollouts.close());
     void this.rollouts.watch();
   }
 
   update(identity: Identity, force: boolean, options: Partial<UpdateRequest> = {}): Promise<string> {
-    const { updater, clock } = this.provisioner;
-    return updater.request(identity, {
-      by,
-      force,
-      revision: '',
-      deadline: Math.round(clock.now() + waitMs),
-      ...options,
-    });
+    const deadline = Math.round(this.provisioner.clock.now() + waitMs);
+    const request = { by, force, revision: '', deadline, ...options };
+    return this.#atOwner(identity, ({ updater }) => updater.request(identity, request));
+  }
+
+  reprovision(identity: Identity): Promise<unknown> {
+    const { signal } = new AbortController();
+    return this.#atOwner(identity, ({ control }) =>
+      control.stop('REPROVISION', { identity, by, address: '' }, signal),
+    );
+  }
+
+  retire(identity: Identity): Promise<unknown> {
+    return this.#atOwner(identity, ({ bindingCommands }) => bindingCommands.retire(identity, by));
+  }
+
+  openEnrolment(): Promise<unknown> {
+    return this.provisioner.bindingCommands.openEnrolment(by);
+  }
+
+  /** Approves a loaded CA, as `slipway ca rotate` does. */
+  async approveCa(kind: CaKind, files: CaFiles): Promise<void> {
+    const { issuer, caApproval, clock } = this.provisioner;
+    const loaded = await issuer?.authorities(Number.POSITIVE_INFINITY);
+    const authority = loaded?.[kind] ?? '';
+    await caApproval.approve({ [kind]: authority }, []);
+    await files.saveApproval(kind, authority, clock.now());
   }
 
   async plan(allowRemoval = false, after = ''): Promise<PlanPage> {
@@ -81,13 +117,11 @@ export class Operator {
     };
   }
 
-  /** Selects nodes as `slipway update --all` does, and returns the ID of their rollout, or empty text if there is none. */
+  /** Updates the nodes that the plan selects, and returns the ID of their rollout, or empty text if there is none. */
   async updateAll(over: Partial<RolloutRequest> = {}): Promise<string> {
     const watch = this.#monitor.beforePlan();
     const { nodes, revision } = await this.plan(over.allowRemoval);
-    const selected = nodes
-      .filter(({ leftOutReason }) => leftOutReason === undefined)
-      .filter(({ identity }) => this.provisioner.records.get(identity)?.reason !== 'NODE_RETIRED');
+    const selected = nodes.filter(({ leftOutReason }) => leftOutReason === undefined);
     if (selected.length === 0) return '';
     const identities = selected.map(({ identity }) => identity);
     const fingerprints = selected.map(({ fingerprint }) =>
@@ -107,4 +141,19 @@ export class Operator {
     const [newest] = await this.provisioner.rolloutSite.store.list();
     if (newest !== undefined) await this.rollouts[command](newest.id, by);
   }
+
+  /** Stands in for the API's routing between members. */
+  #atOwner<T>(identity: string, call: (owner: SimulatedProvisioner) => Promise<T>): Promise<T> {
+    return this.provisioner.proc.during(async () => {
+      const owner = this.#simulation.ownerOf(identity);
+      if (owner === undefined) throw ownerError('NO_OWNER');
+      return await raceAbort(call(owner), owner.proc.ended).catch((error: unknown) => {
+        throw owner.proc.hasExited ? ownerError('OWNER_LOST') : error;
+      });
+    });
+  }
+}
+
+function ownerError(reason: string): ControlError {
+  return new ControlError('UNREACHABLE', reason, "the node's owner does not answer");
 }

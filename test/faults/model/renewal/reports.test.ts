@@ -10,7 +10,7 @@ import { keyFingerprint } from '../../../../shared/trust/node-key.js';
 import { Secret } from '../../../../shared/trust/secret.js';
 import { Simulation } from '../../simulation/simulation.js';
 import { SimulatedStorage } from '../../simulation/storage.js';
-import { paths, readText } from './disk.js';
+import { paths } from './paths.js';
 import { hourMs, minuteMs } from './site-configuration.js';
 
 async function open(count = 1) {
@@ -66,7 +66,7 @@ test('tokens from a slow clock are repaired soon after it is corrected', async (
   const { simulation } = await open(12);
   const expired = () =>
     simulation.nodes.filter(
-      (node) => Number(decodeJwt(readText(node, paths.token) ?? '').exp) * 1_000 < simulation.clock.now(),
+      (node) => Number(decodeJwt(node.readText(paths.token) ?? '').exp) * 1_000 < simulation.clock.now(),
     );
   simulation.clockOffsetMs = -48 * hourMs;
   await simulation.advance(5 * minuteMs);
@@ -138,7 +138,7 @@ test('a forged run does not change what the node is granted', async () => {
   await simulation.advance(5 * minuteMs);
   site.forge = (report) => report;
   await simulation.advance(3 * hourMs);
-  expect([calls('Configure'), decodeJwt(readText(node, paths.token) ?? '').ou]).toEqual([1, 'choria']);
+  expect([calls('Configure'), decodeJwt(node.readText(paths.token) ?? '').ou]).toEqual([1, 'choria']);
 });
 
 test('a node that keeps going back to an expired token is renewed only a few times', async () => {
@@ -191,7 +191,7 @@ test('an approved replacement renews after the restore of a backup in which it w
   storage.logId = crypto.randomUUID();
   Object.assign(simulation, { keyedStore, storage });
   await simulation.advance(5 * hourMs);
-  expect(decodeJwt(readText(replacement, paths.token) ?? '').exp).toBeGreaterThan(
+  expect(decodeJwt(replacement.readText(paths.token) ?? '').exp).toBeGreaterThan(
     simulation.clock.now() / 1_000,
   );
 });

@@ -1,18 +1,19 @@
 // Checks the rules of rollouts at each Configure: an update does what its plan said, no node begins after a stop, and no
 // more nodes change at once than the batch size.
 
-import { hash, X509Certificate } from 'node:crypto';
 import { decodeJwt } from 'jose';
 import type { ProvisioningEvent } from '../../../../services/provisioner/model/event.js';
 import type { NodePlan } from '../../../../services/provisioner/updates/plan/verdict.js';
-import type { Rollout } from '../../../../services/provisioner/updates/rollouts/rollout.js';
+import { absentPositions, type Rollout } from '../../../../services/provisioner/updates/rollouts/rollout.js';
 import type { Report } from '../../../../shared/agent/reports/report.js';
 import type { ConfigureRequest } from '../../../../shared/gen/slipway/node/v1/node.js';
 import type { SimulatedNode } from '../../simulation/node.js';
 import type { Simulation } from '../../simulation/simulation.js';
-import { namesOf, paths, readDisk, readText } from './disk.js';
+import { digestOfFiles, parseCertificate, readDisk } from './disk.js';
 import type { NodeMonitor } from './node-monitor.js';
+import { paths, proxyCertificates } from './paths.js';
 import type { SiteConfiguration, Version } from './site-configuration.js';
+import type { Situation } from './situations.js';
 
 interface Planned {
   readonly plan: NodePlan;
@@ -30,6 +31,11 @@ export class RolloutMonitor {
   readonly #site: SiteConfiguration;
   readonly #monitors: ReadonlyMap<string, NodeMonitor>;
   readonly #simulation: () => Simulation;
+  readonly #reached: Set<Situation>;
+  /** Each rollout as it was last written, and the nodes that it has found absent. */
+  readonly #stored = new Map<string, { rollout: Rollout; absent: ReadonlySet<string> }>();
+  /** Each rollout's nodes, by position. */
+  readonly #selections = new Map<string, readonly string[]>();
   readonly #plans = new Map<string, Planned>();
   /** By run. A node is changing from its first Configure until its result. */
   readonly #runs = new Map<
@@ -41,8 +47,10 @@ export class RolloutMonitor {
   constructor(
     site: SiteConfiguration,
     monitors: ReadonlyMap<string, NodeMonitor>,
+    reached: Set<Situation>,
     simulation: () => Simulation,
   ) {
+    this.#reached = reached;
     this.#site = site;
     this.#monitors = monitors;
     this.#simulation = simulation;
@@ -55,6 +63,10 @@ export class RolloutMonitor {
       [...this.#monitors].map(([identity, { node }]) => [identity, this.#knownDisk(node)]),
     );
     return (rollout, plans) => {
+      this.#selections.set(
+        rollout,
+        plans.map(({ identity }) => identity),
+      );
       for (const plan of plans) {
         const versions = this.#site.versions
           .slice(loaded)
@@ -68,7 +80,33 @@ export class RolloutMonitor {
     const { node } = this.#monitors.get(identity) ?? {};
     const digest = checkIn?.installationDigest;
     if (node && digest !== this.#reports.get(identity)?.digest)
-      this.#reports.set(identity, { digest, disk: filesOf(node) });
+      this.#reports.set(identity, { digest, disk: digestOfFiles(this.#site.diskOf(node.identity)) });
+  }
+
+  onStored(rollout: Rollout): void {
+    const { id, state, stop, driver, open, recent } = rollout;
+    const before = this.#stored.get(id);
+    const nowAbsent = absentPositions(rollout).flatMap(
+      (position) => this.#selections.get(id)?.[position] ?? [],
+    );
+    const absent = new Set([...(before?.absent ?? []), ...nowAbsent]);
+    this.#stored.set(id, { rollout, absent });
+    if (stop?.reason === 'MAX_FAILURES') this.#reached.add('a rollout stops at its limit on failures');
+    if (state === 'RUNNING' && stop && open.length > 0)
+      this.#reached.add('a stopping rollout waits for a node that has begun');
+    const hasNewDriver = before?.rollout.state === 'RUNNING' && before.rollout.driver !== driver;
+    if (hasNewDriver && this.#memberOf(before.rollout.driver) !== this.#memberOf(driver))
+      this.#reached.add('a member takes over a rollout');
+    for (const { node } of recent) {
+      if (node === undefined || !absent.has(node.identity)) continue;
+      if (node.result === 'SUCCEEDED') this.#reached.add('an absent node receives its update');
+      if (node.reason === 'PLAN_CHANGED') this.#reached.add('an absent node returns to changed content');
+    }
+  }
+
+  #memberOf(instance: string): string | undefined {
+    return this.#simulation().provisioners.find(({ membership }) => membership?.self.instance === instance)
+      ?.name;
   }
 
   onEvent(event: ProvisioningEvent): void {
@@ -91,10 +129,9 @@ export class RolloutMonitor {
       monitor.violations.add(`not planned: ${problem}`);
     if (run.isChanging !== undefined) return;
 
-    const row = keyedStore
-      .contents()
-      .rows.find(({ space, key }) => space === 'rollouts' && key === run.rollout);
-    const { state, stop, storeId, batchSize }: Rollout = JSON.parse(row?.value ?? '{}');
+    const stored = keyedStore.peek('rollouts', run.rollout) ?? {};
+    const { state, stop, storeId, batchSize, failures, maxFailures } = stored as Rollout;
+    if (failures >= maxFailures) monitor.violations.add(`began after ${failures} of ${maxFailures} failures`);
     if (state !== 'RUNNING' || stop)
       monitor.violations.add(`began in a rollout that is ${state}: ${stop?.reason}`);
     if (storeId !== storage?.logId) monitor.violations.add('began in a restored rollout');
@@ -111,28 +148,32 @@ export class RolloutMonitor {
   #differences(
     { plan, versions, disk }: Planned,
     node: SimulatedNode,
-    { files, serverJwt }: ConfigureRequest,
+    { files, namedKeys, serverJwt }: ConfigureRequest,
   ): string[] {
     if (plan.result === 'UNKNOWN' && !this.#site.profiles) return [];
-    const file = (suffix: string) =>
-      files?.items.find(({ path }) => path.endsWith(suffix))?.content.toString();
+    const sent = [...(files?.items ?? []), ...(namedKeys?.items ?? [])];
+    const file = (suffix: string) => sent.find(({ path }) => path.endsWith(suffix))?.content.toString();
     const claimsOf = (jwt = '') => String(decodeJwt(jwt.trim()).collectives);
     const [motd, certificate] = [file('/etc/motd'), file('/cert.pem')];
-    const names = certificate && namesOf(new X509Certificate(certificate)).join();
+    const names = certificate && parseCertificate(certificate).names.join();
     const isPlanned = (each: Version) =>
       each.motd === motd &&
+      each.password === file(paths.password) &&
       each.collective === claimsOf(serverJwt) &&
       (!names || names === each.names.join());
     if (!versions.some(isPlanned)) return [`the content ${motd}, ${names}, ${claimsOf(serverJwt)}`];
     if (plan.result !== 'CHANGED' || disk === undefined || disk !== this.#knownDisk(node)) return [];
 
     this.compared += 1;
+    const installed = this.#site.diskOf(node.identity);
     const effects = {
+      ...Object.fromEntries(proxyCertificates.map((path) => [`${path})`, file(path) !== undefined])),
+      [paths.password]: file(paths.password) !== installed.read(paths.password),
       '(SSH host certificate)': file('-cert.pub') !== undefined,
       '(TLS certificate)': certificate !== undefined,
-      '(server token claims)': claimsOf(serverJwt) !== claimsOf(readText(node, paths.token)),
-      '/etc/issue': file('/etc/issue') !== readText(node, paths.issue),
-      '/etc/motd': motd !== readText(node, paths.motd),
+      '(server token claims)': claimsOf(serverJwt) !== claimsOf(installed.read(paths.token)),
+      '/etc/issue': file('/etc/issue') !== installed.read(paths.issue),
+      '/etc/motd': motd !== installed.read(paths.motd),
     };
     const { added = [], changed = [], modifiedPaths = [] } = plan;
     const isListed = (path: string) =>
@@ -144,22 +185,12 @@ export class RolloutMonitor {
 
   /** Returns undefined if the record lags behind the disk, or if the passing of time alone can change the plan. */
   #knownDisk(node: SimulatedNode): string | undefined {
-    const { provisioner, clock, clockOffsetMs } = this.#simulation();
+    const { clock, clockOffsetMs } = this.#simulation();
+    const provisioner = this.#simulation().ownerOf(node.identity);
     const { digest, disk } = this.#reports.get(node.identity) ?? {};
     if (digest === undefined || provisioner?.records.get(node.identity)?.installation?.digest !== digest)
       return undefined;
     const isSound = clockOffsetMs === 0 && readDisk(node, this.#site, clock.now()).problems.length === 0;
-    return isSound && disk === filesOf(node) ? disk : undefined;
+    return isSound && disk === digestOfFiles(this.#site.diskOf(node.identity)) ? disk : undefined;
   }
-}
-
-function filesOf(node: SimulatedNode): string {
-  const installed = [...node.files.snapshot()].filter(([path]) => !path.includes('/state/'));
-  return hash(
-    'sha256',
-    installed
-      .flatMap(([path, file]) => (file ? `${path} ${file.content}` : []))
-      .sort()
-      .join(),
-  );
 }

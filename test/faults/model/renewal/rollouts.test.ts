@@ -10,12 +10,13 @@ import {
 } from '../../../../services/provisioner/updates/rollouts/rollout.js';
 import type { RolloutRequest } from '../../../../services/provisioner/updates/rollouts/rollouts.js';
 import { newAuthority } from '../../simulation/issuer.js';
-import { paths, readDisk, readText } from './disk.js';
+import { readDisk } from './disk.js';
+import { paths } from './paths.js';
 import { complete, openScene, type SceneOptions } from './scene.js';
 import { hourMs, identities, minuteMs, SiteConfiguration } from './site-configuration.js';
 
 const [n1, n2, n3] = identities;
-const keyPath = 'helper-files/etc/tls/key.pem';
+const keyPath = 'etc/tls/key.pem';
 
 /** Opens a site of four nodes whose motd has been edited. */
 async function open({
@@ -38,10 +39,11 @@ async function open({
   const operator = () => scene.operator() ?? expect.fail();
   const node = (identity: string) =>
     simulation.nodes.find((each) => each.identity === identity) ?? expect.fail();
+  const workload = (identity: string) =>
+    monitors.find((each) => each.node.identity === identity)?.workload ?? expect.fail();
   const record = (identity: string) => operator().provisioner.records.get(node(identity).identity);
   /** One character for each node: + if it has the edit. */
-  const updated = () =>
-    simulation.nodes.map((each) => (readText(each, paths.motd) === 'motd 0' ? '-' : '+')).join('');
+  const updated = () => monitors.map(({ disk }) => (disk.read(paths.motd) === 'motd 0' ? '-' : '+')).join('');
   const start = (over: Partial<RolloutRequest> = {}) =>
     complete(scene, operator().updateAll({ batchSize: 2, ...over }));
   /** Waits for the end of the newest rollout. */
@@ -86,7 +88,7 @@ async function open({
       await simulation.advance(minuteMs);
     };
   };
-  return { ...scene, operator, node, record, updated, start, end, roll, update, until, backUp };
+  return { ...scene, operator, node, workload, record, updated, start, end, roll, update, until, backUp };
 }
 
 describe('the plan', () => {
@@ -112,13 +114,13 @@ describe('the plan', () => {
   );
 
   test('a certificate is removed only if the plan says so, or on request', async () => {
-    const { site, node, roll, update, backUp } = await open();
+    const { site, roll, update, backUp } = await open();
     const restore = await backUp();
     await update(n1);
     await restore();
     for (const identity of [n1, n2]) site.overrides[identity] = { certificate: undefined };
     await site.edit({});
-    const haveKeys = () => [n1, n2].map((identity) => readText(node(identity), keyPath) !== undefined);
+    const haveKeys = () => [n1, n2].map((identity) => site.diskOf(identity).read(keyPath) !== undefined);
     expect(await roll()).toMatchObject({ end: 'FINISHED', reasons: { [n1]: 'REMOVAL_NOT_PLANNED' } });
     expect([(await update(n1, true))?.reason, ...haveKeys()]).toEqual(['REMOVAL_NOT_PLANNED', true, false]);
     await roll({ allowRemoval: true });
@@ -175,7 +177,7 @@ describe('the plan', () => {
     ['fails', 'PLAN_CHANGED'],
     ['varies', 'REMOVAL_NOT_PLANNED'],
   ])('a helper whose dry run %s removes no certificate unplanned', async (kind, reason) => {
-    const { site, simulation, node, start, end } = await open({ hasProfiles: false });
+    const { site, simulation, start, end } = await open({ hasProfiles: false });
     const stamped = {
       get action_policies() {
         return { 'stamp.policy': String(simulation.clock.now()) };
@@ -185,7 +187,7 @@ describe('the plan', () => {
     await start();
     site.overrides[n3] = Object.assign(stamped, { certificate: undefined });
     expect(await end()).toMatchObject({ end: 'FINISHED', updated: '++-+', reasons: { [n3]: reason } });
-    expect(readText(node(n3), keyPath)).toBeDefined();
+    expect(site.diskOf(n3).read(keyPath)).toBeDefined();
   });
 
   test.each(['new labels', 'no stored input'])(
@@ -233,6 +235,18 @@ describe('deadlines and cancellation', () => {
     await operator().steer('stop');
     await simulation.advance(10 * minuteMs);
     expect([updated(), record(n3)?.update?.reason]).toEqual(['+---', 'CANCELLED']);
+  });
+
+  test('no node begins while a stop waits for other nodes, even if no call cancels its update', async () => {
+    const { site, simulation, operator, workload, record, roll } = await open({
+      delayMs: (identity) => (identity > n2 ? 30_000 : 0),
+    });
+    await site.edit({ names: [] });
+    workload(n2).hookFails = true;
+    operator().provisioner.updater.cancel = async () => false;
+    expect(await roll({ batchSize: 10 })).toMatchObject({ end: 'MAX_FAILURES', updated: '+---' });
+    await simulation.advance(10 * minuteMs);
+    expect([simulation.faults.count(n3, 'Configure'), record(n3)?.update?.reason]).toEqual([1, 'CANCELLED']);
   });
 
   test("an operator's cancellation is audited, and stops the rollout", async () => {
@@ -293,9 +307,9 @@ describe('deadlines and cancellation', () => {
   });
 
   test('the limit on failures withdraws the updates that have not begun', async () => {
-    const { site, node, roll } = await open({ delayMs: (identity) => (identity > n2 ? 30_000 : 0) });
+    const { site, workload, roll } = await open({ delayMs: (identity) => (identity > n2 ? 30_000 : 0) });
     await site.edit({ names: [] });
-    node(n2).hookFails = true;
+    workload(n2).hookFails = true;
     expect(await roll({ batchSize: 10 })).toMatchObject({
       end: 'MAX_FAILURES',
       updated: '+---',
@@ -348,7 +362,7 @@ describe('deadlines and cancellation', () => {
     await expect(request(true)).rejects.toMatchObject({ reason: 'NODE_BUSY' });
     await until(() => simulation.faults.count(n1, 'Configure') === 2);
     await site.edit({ motd: 'corrected' });
-    expect([(await roll()).failed, readText(node(n1), paths.motd)]).toEqual([0, 'corrected']);
+    expect([(await roll()).failed, site.diskOf(n1).read(paths.motd)]).toEqual([0, 'corrected']);
   });
 
   test('a restore stops the restored rollout and its pending updates', async () => {
@@ -390,8 +404,8 @@ describe('absent nodes', () => {
   );
 
   test('stop the rollout when they reach its limit on failures', async () => {
-    const { node, later } = await miss();
-    for (const identity of identities) node(identity).hookFails = true;
+    const { workload, later } = await miss();
+    for (const identity of identities) workload(identity).hookFails = true;
     expect(await later()).toMatchObject({ end: 'MAX_FAILURES', failed: 1 });
   });
 

@@ -4,22 +4,28 @@ import { expect } from 'vitest';
 import type { ProvisionerConfig } from '../../../../services/provisioner/config.js';
 import type { Caller, CallLimits, NodeAgent } from '../../../../services/provisioner/model/node-agent.js';
 import { toConfigureRequest } from '../../../../services/provisioner/transport/node-client/convert.js';
+import { rolloutSchema } from '../../../../services/provisioner/updates/rollouts/rollout.js';
 import type { Report } from '../../../../shared/agent/reports/report.js';
 import { sleep } from '../../../../shared/async/clock.js';
 import { Secret } from '../../../../shared/trust/secret.js';
+import { LinuxMachine } from '../../simulation/linux-machine.js';
+import { simulateRunDates } from '../../simulation/run-dates.js';
 import { Simulation } from '../../simulation/simulation.js';
 import { SimulatedStorage } from '../../simulation/storage.js';
-import { NodeMonitor } from './node-monitor.js';
+import { ephemeralMs, NodeMonitor } from './node-monitor.js';
 import { Operator } from './operator.js';
 import { RolloutMonitor } from './rollout-monitor.js';
 import { lifetimesMs, minuteMs, type SiteConfiguration } from './site-configuration.js';
+import type { Situation } from './situations.js';
+import { Workload } from './workload.js';
 
 export interface Scene {
   readonly simulation: Simulation;
   readonly site: SiteConfiguration;
   readonly monitors: readonly NodeMonitor[];
   readonly rollouts: RolloutMonitor;
-  /** Returns undefined while the provisioner is down. */
+  readonly reached: Set<Situation>;
+  /** Returns undefined while no provisioner is up. */
   operator(): Operator | undefined;
   isRetired(identity: string): boolean;
   /** Adds a line to the history. */
@@ -30,10 +36,13 @@ export interface Scene {
 
 export interface SceneOptions {
   readonly settings?: Partial<ProvisionerConfig>;
+  readonly isCluster?: boolean | undefined;
+  /** The nodes that have ephemeral tokens. */
+  readonly ephemeral?: readonly string[];
   /** The shortest interval of the rollout engine's polls. */
   readonly pollMs?: number;
   /** Returns how long an update waits before GetInventory, and again before Restart. */
-  readonly delayMs?: (identity: string) => number;
+  readonly delayMs?: ((identity: string) => number) | undefined;
   /** Returns facts that replace those of a node, without its agent announcing them. */
   readonly factsJson?: (identity: string) => string;
 }
@@ -42,20 +51,17 @@ export interface SceneOptions {
 export async function openScene(site: SiteConfiguration, options: SceneOptions = {}): Promise<Scene> {
   const { identities } = site;
   const monitors = new Map<string, NodeMonitor>();
-  const rollouts = new RolloutMonitor(site, monitors, () => simulation);
+  const reached = new Set<Situation>();
+  const rollouts = new RolloutMonitor(site, monitors, reached, () => simulation);
   const lines: { readonly identity: string; readonly text: string }[] = [];
-  let operator: Operator | undefined;
+  const operators: Operator[] = [];
 
   const note = (line: string, identity = '') =>
     lines.push({ identity, text: `  ${(simulation.clock.monotonic() / minuteMs).toFixed(2)} min: ${line}` });
   const linesOf = (identity: string) =>
     lines.filter((line) => line.identity === identity).map(({ text }) => text);
   const isRetired = (identity: string) =>
-    simulation.keyedStore
-      .contents()
-      .rows.some(
-        ({ space, key, value }) => space === 'bindings' && key === identity && JSON.parse(value).retired,
-      );
+    simulation.keyedStore.peek('bindings', identity)?.retired !== undefined;
   const delay = ({ identity, update }: Caller, { signal }: CallLimits) =>
     update === 'update' && options.delayMs && sleep(simulation.clock, options.delayMs(identity), signal);
   const wrapAgent = (agent: NodeAgent): NodeAgent => ({
@@ -85,7 +91,7 @@ export async function openScene(site: SiteConfiguration, options: SceneOptions =
   });
   const mapReport = (report: Report): Report => {
     const { identity, checkIn } = report;
-    monitors.get(identity)?.inspect();
+    monitors.get(identity)?.onReport(report);
     rollouts.onReport(report);
     return identity === site.released && checkIn ? { ...report, checkIn: asReleased(checkIn) } : report;
   };
@@ -94,18 +100,28 @@ export async function openScene(site: SiteConfiguration, options: SceneOptions =
     nodeKeys: true,
     features: { files: true },
     isLongRunning: true,
+    isCluster: options.isCluster,
     storage: new SimulatedStorage(),
-    settings: { server_jwt_validity: lifetimesMs.token, helper_dry_run: true, ...options.settings },
+    settings: {
+      server_jwt_validity: lifetimesMs.token,
+      helper_dry_run: true,
+      certificates: site.caFiles.settings,
+      ...options.settings,
+    },
     profiles: site.profiles,
     authorities: site.authorities,
     decide: ({ identity }) => site.helperReply(identity),
     wrapAgent,
     mapReport,
-    onServing: (provisioner) => {
-      operator = new Operator(provisioner, rollouts, options.pollMs);
+    onServing: (provisioner, opened) =>
+      operators.push(new Operator(provisioner, opened, rollouts, options.pollMs)),
+    onStored: (space, value) => {
+      if (space === 'rollouts') rollouts.onStored(rolloutSchema.parse(value));
     },
   });
+  const dateRun = simulateRunDates(simulation);
   simulation.history.onEvent = (event) => {
+    dateRun(event);
     if (!('identity' in event) || event.type === 'STEP_COMPLETED') return;
     monitors.get(event.identity)?.onEvent(event);
     rollouts.onEvent(event);
@@ -113,12 +129,15 @@ export async function openScene(site: SiteConfiguration, options: SceneOptions =
     const words = [type, runId?.slice(-6), renewal && 'renewal', step, outcome, reason, message];
     note(words.filter(Boolean).join(' '), event.identity);
   };
-  const token = await simulation.site.keys.token(simulation.clock.now() / 1_000, {
-    maxUses: identities.length,
-  });
   for (const identity of identities) {
-    const node = simulation.addNode(identity, new Secret(token));
-    monitors.set(identity, new NodeMonitor(node, site));
+    const isEphemeral = options.ephemeral?.includes(identity) ?? false;
+    const limits = isEphemeral ? { maxUses: 1, ephemeralSeconds: ephemeralMs / 1_000 } : { maxUses: 1 };
+    const token = await simulation.site.keys.token(simulation.clock.now() / 1_000, limits);
+    const disk = site.diskOf(identity);
+    const workload = new Workload(disk, simulation.clock, reached);
+    const machine = new LinuxMachine(disk, workload.services, simulation.faults);
+    const node = simulation.addNode(identity, new Secret(token), machine);
+    monitors.set(identity, new NodeMonitor(node, { workload, isEphemeral, site, simulation, reached }));
     node.start();
     await simulation.until(() => simulation.confirmed(node), 10 * minuteMs, 'the first provisioning');
   }
@@ -127,7 +146,8 @@ export async function openScene(site: SiteConfiguration, options: SceneOptions =
     site,
     monitors: [...monitors.values()],
     rollouts,
-    operator: () => (operator?.provisioner.proc.hasExited ? undefined : operator),
+    reached,
+    operator: () => operators.find(({ provisioner }) => !provisioner.proc.hasExited),
     isRetired,
     note,
     describe: (identity) =>

@@ -1,25 +1,34 @@
 // The site's editable configuration and CAs, served from real profiles or by the helper.
 
 import { generateKeyPairSync } from 'node:crypto';
+import { EventEmitter } from 'node:events';
+import { join } from 'node:path';
 import { ProfileSource } from '../../../../services/provisioner/configuration/profiles/profile-source.js';
 import { loggerTo } from '../../../../shared/telemetry/logger.js';
+import { Secret } from '../../../../shared/trust/secret.js';
 import { FakeClock } from '../../../support/fakes/fake-clock.js';
 import { writeProfiles } from '../../../support/profiles.js';
-import { temporaryDirectory } from '../../../support/temporary-directory.js';
+import { DirectoryDisk, memoryDirectory } from '../../simulation/directory-disk.js';
 import { type Authorities, newAuthority } from '../../simulation/issuer.js';
 import { defaultSettings } from '../../simulation/provisioner.js';
+import { CaFiles, type CaKind } from './ca-files.js';
+import { paths, tlsDirectories } from './paths.js';
 
 export const minuteMs = 60_000;
 export const hourMs = 60 * minuteMs;
 export const lifetimesMs = { token: 3.5 * hourMs, tls: 3 * hourMs, ssh: 4 * hourMs };
 export const identities = ['n1.example.net', 'n2.example.net', 'n3.example.net'] as const;
-export const tlsDirectories = ['/etc/tls', '/srv/tls'] as const;
+/** Every version of the secret starts with this. */
+export const secretPrefix = 'planted-secret-';
 
 export interface Version {
   readonly motd: string;
   readonly names: readonly string[];
   readonly collective: string;
   readonly directory: string;
+  readonly password: string | undefined;
+  /** The node that its profile or the helper refuses. */
+  readonly refused: string | undefined;
 }
 
 const first: Version = {
@@ -27,6 +36,8 @@ const first: Version = {
   names: ['a.example.net'],
   collective: 'c0',
   directory: tlsDirectories[0],
+  password: `${secretPrefix}0`,
+  refused: undefined,
 };
 
 export class SiteConfiguration {
@@ -35,12 +46,21 @@ export class SiteConfiguration {
   loaded = 0;
   profiles: ProfileSource | undefined;
   readonly authorities: Authorities;
+  readonly caFiles = new CaFiles();
   /** The node that behaves like a released agent. Its claims and directory never change. */
   released: string | undefined;
   readonly identities: readonly string[];
   /** By node: keys that replace those of its profile from the next edit on. */
   readonly overrides: Record<string, object> = {};
-  readonly #folder = temporaryDirectory();
+  /** The nodes that run the proxy. It has two named certificates and, with profiles, the secret. */
+  proxies: readonly string[] = [];
+  /** When each CA in use was rotated in, in monotonic milliseconds. A CA that was replaced by hand has no entry. */
+  readonly rotatedAt = new Map<CaKind, number>();
+  /** True from a restore that the provisioner can detect until the operator opens enrolment. */
+  isClosed = false;
+  #hasSecrets = false;
+  readonly #folder = memoryDirectory();
+  readonly #disks = memoryDirectory();
 
   private constructor(authorities: Authorities, released: string | undefined, nodes: number) {
     this.identities = Array.from({ length: nodes }, (_, index) => `n${index + 1}.example.net`);
@@ -52,6 +72,7 @@ export class SiteConfiguration {
     hasProfiles: boolean,
     released: string | undefined,
     nodes: number = identities.length,
+    proxies: readonly string[] = [],
   ): Promise<SiteConfiguration> {
     const clock = new FakeClock();
     const tls = { current: await newAuthority(clock.now()) };
@@ -60,6 +81,8 @@ export class SiteConfiguration {
       released,
       nodes,
     );
+    site.proxies = proxies;
+    site.#hasSecrets = hasProfiles;
     if (!hasProfiles) return site;
     const log = loggerTo({ write: () => {} }, { service: 'provisioner', site: 'default', level: 'error' });
     site.profiles = await ProfileSource.open(site.#write(), {
@@ -67,6 +90,11 @@ export class SiteConfiguration {
       clock,
       log,
     });
+    await site.profiles.useDigestKey(async () => new Secret('k'.repeat(32)));
+    // A source has one listener, but the members of a cluster share this one.
+    const changes = new EventEmitter().setMaxListeners(0);
+    site.profiles.onChange(() => changes.emit('change'));
+    site.profiles.onChange = (listener) => changes.on('change', listener);
     // Each edit reloads the profiles itself, and real file access would race with the fake clock.
     site.profiles.awaitReload = async () => {};
     return site;
@@ -79,7 +107,19 @@ export class SiteConfiguration {
   /** Returns what a version grants to one node. */
   grant(identity: string, version = this.latest): Version {
     const { collective, directory } = identity === this.released ? first : version;
-    return { motd: version.motd, names: [identity, ...version.names].sort(), collective, directory };
+    const password = this.#hasSecrets && this.proxies.includes(identity) ? version.password : undefined;
+    return { ...version, names: [identity, ...version.names].sort(), collective, directory, password };
+  }
+
+  diskOf(identity: string): DirectoryDisk {
+    return new DirectoryDisk(join(this.#disks, identity));
+  }
+
+  /** Replaces a CA's files, without approving it. */
+  async replaceCa(kind: CaKind, now: number): Promise<void> {
+    if (kind === 'TLS_CERTIFICATE') this.authorities.tls.current = await newAuthority(now);
+    else this.authorities.ssh.current = generateKeyPairSync('ed25519').privateKey;
+    this.rotatedAt.delete(kind);
   }
 
   async edit(change: Partial<Version>): Promise<void> {
@@ -94,21 +134,35 @@ export class SiteConfiguration {
   }
 
   helperReply(identity: string): object {
-    const { certificate: tls, ssh_host_certificate: ssh, ...rest } = this.#profile(identity);
-    return { ...rest, issue_certificate: { tls, ssh } };
+    if (identity === this.latest.refused) return { refuse: true };
+    const { certificate: tls, ssh_host_certificate: ssh, certificates, ...rest } = this.#profile(identity);
+    return { ...rest, issue_certificate: { tls, ssh, certificates } };
   }
 
   #profile(identity: string) {
-    const { motd, names, collective, directory } = this.grant(identity);
+    const { motd, names, collective, directory, password } = this.grant(identity);
+    const disk = this.diskOf(identity);
+    const files = [
+      { path: disk.absolute(paths.motd), content: motd },
+      { path: disk.absolute(paths.issue), content: 'issue' },
+    ];
+    if (password) files.push({ path: disk.absolute(paths.password), content: '{{ secrets.password }}' });
+    const certificates = [
+      // It outlasts a history, so no regular renewal hides a repair or a rotation that never happens.
+      { bundle: disk.absolute(paths.siteCertificate), names, lifetime: '30d' },
+      { bundle: disk.absolute(paths.clientCertificate), usage: 'client', lifetime: '6h' },
+    ];
     return {
       configuration: { 'plugin.choria.server.provision': 'false' },
-      files: [
-        { path: '/etc/motd', content: motd },
-        { path: '/etc/issue', content: 'issue' },
-      ],
+      secrets: password ? 'password' : undefined,
+      files,
       server_claims: { collectives: [collective] },
-      certificate: { directory, names, lifetime: `${lifetimesMs.tls / minuteMs}m` },
-      ssh_host_certificate: { lifetime: `${lifetimesMs.ssh / minuteMs}m` },
+      certificate: { directory: disk.absolute(directory), names, lifetime: `${lifetimesMs.tls / minuteMs}m` },
+      certificates: this.proxies.includes(identity) ? certificates : undefined,
+      ssh_host_certificate: {
+        directory: disk.absolute('etc/ssh'),
+        lifetime: `${lifetimesMs.ssh / minuteMs}m`,
+      },
       ...this.overrides[identity],
     };
   }
@@ -117,11 +171,11 @@ export class SiteConfiguration {
     const profiles = this.identities.map((name) => ({
       name,
       match: { identity: name },
-      ...this.#profile(name),
+      ...(name === this.latest.refused ? { refuse: 'not in the inventory' } : this.#profile(name)),
     }));
     return writeProfiles(
       JSON.stringify({ secrets_dir: 'secrets', profiles }),
-      { 'secrets/password': 'planted' },
+      { 'secrets/password': this.latest.password ?? '' },
       this.#folder,
     );
   }

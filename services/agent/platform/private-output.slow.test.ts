@@ -1,0 +1,17 @@
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { LinuxAgentHarness } from '../../../test/support/harnesses/linux-agent-harness.js';
+
+test("withholds a hook's output while a dropped file that was left in place holds its secret", async () => {
+  const node = new LinuxAgentHarness();
+  // The agent does not remove a file that it did not create.
+  node.write('password', "the machine's own");
+  const secrets = { paths: [join(node.allowed, 'password')], standardFiles: false };
+  await node.provision({ files: [node.file('password', 'planted')], secrets });
+  await node.provision({ files: [node.file('other')] });
+  expect(node.read('password')).toBe('planted');
+
+  node.hooks = { activate: 'cat $APP/password; false', rollback: 'true' };
+  await node.provision({ files: [node.file('another')] });
+  expect(await node.failure()).toMatch(/code 1\nThe output may contain a secret.*hook-failures.log$/);
+});

@@ -1,0 +1,69 @@
+// Checks that every accepted node gets valid credentials after a random history, and that the views match its disk.
+// The monitors check the rules of deliveries and rollouts throughout.
+// RENEWAL_SEEDS and RENEWAL_FIRST_SEED select the histories. RENEWAL_SKIP omits actions, such as "revert,restore".
+
+import { afterAll, expect, test } from 'vitest';
+import type { Random } from '../../../../shared/async/random.js';
+import { oneOf, seededRandom } from '../../../fleets/personas/seeded-random.js';
+import { playHistory } from './history.js';
+import { expectPlannedRollout, expectRecovery } from './recovery.js';
+import { openScene, type Scene } from './scene.js';
+import { hourMs, identities, SiteConfiguration } from './site-configuration.js';
+import { SituationCounts } from './situations.js';
+import { type Theme, themes } from './themes.js';
+
+const { RENEWAL_SEEDS, RENEWAL_FIRST_SEED = '1' } = process.env;
+const isGate = RENEWAL_SEEDS === undefined;
+
+/** If a change makes these miss a situation, a longer run prints seeds that reach it. */
+const gateSeeds = range(1, 28);
+const seeds = isGate ? gateSeeds : range(Number(RENEWAL_FIRST_SEED), Number(RENEWAL_SEEDS));
+const counts = new SituationCounts();
+
+test.each(seeds)('nodes recover from the history of seed %i', async (seed) => {
+  counts.add(seed, (await play(seed)).reached);
+});
+
+test.runIf(isGate)('the histories reach every counted situation', () => {
+  expect(counts.missing).toEqual([]);
+});
+
+test.runIf(isGate)('a seed has the same history each time', async () => {
+  const first = await play(2);
+  const second = await play(2);
+  expect(second.simulation.faults.calls).toEqual(first.simulation.faults.calls);
+});
+
+afterAll(() => {
+  if (!isGate) process.stdout.write(counts.format());
+});
+
+async function play(seed: number): Promise<Scene> {
+  const random = seededRandom(seed);
+  const theme = themes[seed % themes.length] ?? expect.fail();
+  const scene = await openRandomScene(theme, seededRandom(random() * 2 ** 32));
+  await playHistory(scene, theme, random);
+  await expectRecovery(scene);
+  if (theme.hasSlowCalls) await expectPlannedRollout(scene);
+  return scene;
+}
+
+async function openRandomScene(theme: Theme, random: Random): Promise<Scene> {
+  const [first, second, third] = identities;
+  const hasProfiles = random() < 0.75;
+  const released = random() < 0.3 ? first : undefined;
+  const ephemeral = random() < 0.4 ? [second, third] : [];
+  const site = await SiteConfiguration.open(hasProfiles, released, theme.nodes, [second, third]);
+  const scene = await openScene(site, {
+    ephemeral,
+    isCluster: theme.isCluster,
+    settings: { update_catch_up: 3 * hourMs },
+    delayMs: theme.hasSlowCalls ? () => oneOf(random, [0, 10_000, 45_000]) : undefined,
+  });
+  scene.note(JSON.stringify({ theme: theme.name, hasProfiles, released, ephemeral }));
+  return scene;
+}
+
+function range(first: number, length: number): number[] {
+  return Array.from({ length }, (_, index) => first + index);
+}

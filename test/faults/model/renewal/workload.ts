@@ -1,0 +1,62 @@
+// The services on a node, whose hooks a history can make fail.
+
+import type { Clock } from '../../../../shared/async/clock.js';
+import type { DirectoryDisk } from '../../simulation/directory-disk.js';
+import type { SimulatedService } from '../../simulation/linux-machine.js';
+import { parseCertificate } from './disk.js';
+import { paths, proxyCertificates, tlsDirectories } from './paths.js';
+import type { Situation } from './situations.js';
+
+export class Workload {
+  /** While true, the hook for the TLS certificate fails. */
+  hookFails = false;
+  /** How many more times the proxy's hook fails for a passing reason. */
+  proxyFailures = 0;
+  #hasLostBoth = false;
+  readonly #disk: DirectoryDisk;
+  readonly #clock: Clock;
+  readonly #reached: Set<Situation>;
+
+  readonly services: Readonly<Record<string, SimulatedService>> = {
+    web: { paths: tlsDirectories, activate: () => (this.hookFails ? 'the hook failed' : undefined) },
+    proxy: { paths: [paths.proxy], activate: () => this.#reloadProxy() },
+  };
+
+  constructor(disk: DirectoryDisk, clock: Clock, reached: Set<Situation>) {
+    this.#disk = disk;
+    this.#clock = clock;
+    this.#reached = reached;
+  }
+
+  loseProxyCertificates(): void {
+    for (const path of proxyCertificates) this.#disk.remove(path);
+    this.#hasLostBoth = true;
+  }
+
+  /** The proxy needs both its certificates. Like many servers, it quotes its configuration in an error. */
+  #reloadProxy(): string | undefined {
+    const problem = this.#proxyProblem();
+    if (problem === undefined) {
+      this.#hasLostBoth = false;
+      return undefined;
+    }
+    if (this.#hasLostBoth) this.#reached.add('a repair of both lost certificates fails');
+    const password = this.#disk.read(paths.password);
+    if (password === undefined) return problem;
+    this.#reached.add('a hook fails after it has read a secret');
+    return `${problem}, near ${password}`;
+  }
+
+  #proxyProblem(): string | undefined {
+    if (this.proxyFailures > 0) {
+      this.proxyFailures -= 1;
+      return 'the port is busy';
+    }
+    for (const path of proxyCertificates) {
+      const pem = this.#disk.read(path);
+      if (pem === undefined) return `${path} is missing`;
+      if (parseCertificate(pem).to <= this.#clock.now()) return `${path} has expired`;
+    }
+    return undefined;
+  }
+}

@@ -1,0 +1,69 @@
+// Passes the simulated stores through the real snapshot format and the real restore.
+
+import { appendFileSync, mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { allPartitions } from '../../../services/provisioner/model/partition.js';
+import { loadPendingRestore, pendingFiles } from '../../../services/provisioner/restore/pending-restore.js';
+import {
+  createKeyedJournal,
+  salvageKeyedJournal,
+} from '../../../services/provisioner/store/local/keyed-journal.js';
+import {
+  createRecordJournal,
+  openRecordJournal,
+} from '../../../services/provisioner/store/local/record-journal.js';
+import { exportEmbedded } from '../../../services/provisioner/store/snapshot/export.js';
+import type { Clock } from '../../../shared/async/clock.js';
+import { memoryDirectory } from './directory-disk.js';
+import { CopyableKeyedStore } from './keyed-store.js';
+import { MemoryPauseStore } from './pause-store.js';
+import type { SimulatedStorage } from './storage.js';
+
+export interface Stores {
+  readonly keyedStore: CopyableKeyedStore;
+  readonly storage: SimulatedStorage;
+}
+
+const log = { info: () => {}, warn: () => {} };
+
+export async function copyStores({ keyedStore, storage }: Stores): Promise<Stores> {
+  return { keyedStore: keyedStore.copy(), storage: await storage.copy() };
+}
+
+/**
+ * Returns the stores that `slipway restore` makes of a backup.
+ *
+ * @param replaced the stores that `--force` replaces; undefined on a new host
+ */
+export async function restoreStores(
+  backup: Stores,
+  replaced: Stores | undefined,
+  clock: Clock,
+): Promise<Stores> {
+  const folder = memoryDirectory();
+  const dataDir = join(folder, 'data');
+  mkdirSync(dataDir, { mode: 0o700 });
+  if (replaced !== undefined) {
+    await createKeyedJournal(dataDir, replaced.keyedStore.contents());
+    await createRecordJournal(dataDir, await replaced.storage.records.load(allPartitions));
+  }
+  await writeRequest(folder, backup);
+  await loadPendingRestore(folder, { dataDir, site: 'default', url: undefined, clock, log });
+
+  const journal = await openRecordJournal(dataDir, log);
+  const records = await journal.load(allPartitions);
+  await journal.close();
+  const [position] = records.positions.values();
+  if (position === undefined) throw new Error('the restored records have no position in the log');
+  const storage = await backup.storage.copy(records);
+  storage.logId = position.logId;
+  return { keyedStore: CopyableKeyedStore.of(await salvageKeyedJournal(dataDir)), storage };
+}
+
+async function writeRequest(folder: string, { keyedStore, storage }: Stores): Promise<void> {
+  writeFileSync(join(folder, pendingFiles.request), JSON.stringify({ id: 'simulated', force: true }));
+  await exportEmbedded(
+    { log: storage.forExport(), keyed: keyedStore, records: storage.records, pause: new MemoryPauseStore() },
+    async (bytes) => appendFileSync(join(folder, pendingFiles.snapshot), bytes),
+  );
+}
