@@ -98,9 +98,12 @@ export class EphemeralNames {
 
   /** Takes every event from discovery, also of other members' nodes, as evidence that the site can be reached. */
   observe(event: NodeEvent): void {
+    if (event.node.source !== 'REPORTED') return;
+    // A stopping node's silence starts now, and it promises no further report.
+    if (event.type === 'SHUTDOWN') this.#reachable.reported(0);
     // Discovery repeats a sighting without a new report.
     const isReport = event.type === 'STARTUP' || (event.type === 'PROVISIONED' && !event.isReplayed);
-    if (isReport && event.node.source === 'REPORTED') this.#reachable.reported(this.#intervalOf(event.node));
+    if (isReport) this.#reachable.reported(this.#intervalOf(event.node));
   }
 
   /** Ends a node's silence. Call it with the events that have passed the gate. */

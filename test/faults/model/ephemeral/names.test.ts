@@ -18,6 +18,17 @@ test('forgets a silent name with all its data, and gives it to another machine',
   expect(site.changes('n1')).toEqual(['ENROLLED', 'FORGOTTEN', 'ENROLLED']);
 });
 
+test.each([0, 2, 4])(
+  'counts the silence from a stop that is announced in minute %i of an hour',
+  async (minutes) => {
+    const site = await EphemeralSite.open();
+    const node = await site.confirmed('n1');
+    await site.simulation.advance(hourMs + minutes * minuteMs);
+    node.reboot(2 * hourMs);
+    expect(await site.forgotten('n1', 37 * minuteMs)).toBeGreaterThanOrEqual(30);
+  },
+);
+
 test('waits for four missed check-ins if they take longer than the duration', async () => {
   const site = await EphemeralSite.open();
   const node = await site.confirmed('n1', await site.token({ ephemeralSeconds: 60 }));
