@@ -1,5 +1,6 @@
 // Passes the simulated stores through the real snapshot format and the real restore.
 
+import { randomUUID } from 'node:crypto';
 import { appendFileSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { allPartitions } from '../../../services/provisioner/model/partition.js';
@@ -54,9 +55,9 @@ export async function restoreStores(
   const records = await journal.load(allPartitions);
   await journal.close();
   const [position] = records.positions.values();
-  if (position === undefined) throw new Error('the restored records have no position in the log');
   const storage = await backup.storage.copy(records);
-  storage.logId = position.logId;
+  // A backup that directly follows a restore has no positions, and then any new ID will do.
+  storage.logId = position?.logId ?? randomUUID();
   return { keyedStore: CopyableKeyedStore.of(await salvageKeyedJournal(dataDir)), storage };
 }
 

@@ -27,8 +27,9 @@ export class SimulatedStorage {
     copy.logId = this.logId;
     copy.#items.push(...this.#items);
     const { records, positions } = replacement ?? (await this.records.load(allPartitions));
+    await copy.records.write({ records, position: copy.events.position(), partitions: [] });
     for (const [partition, position] of positions)
-      await copy.records.write({ records, position, partitions: [partition] });
+      await copy.records.write({ records: [], position, partitions: [partition] });
     return copy;
   }
 
