@@ -1,6 +1,8 @@
 // Reads the message and the system error code of a caught value, or ignores the error.
 
 export function messageOf(error: unknown): string {
+  // Node.js gives no message if the connections to all addresses of a host fail.
+  if (error instanceof AggregateError && error.message === '') return error.errors.map(messageOf).join('; ');
   return error instanceof Error ? error.message : String(error);
 }
 

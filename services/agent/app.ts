@@ -23,13 +23,14 @@ import { statusOf } from './control/status.js';
 import type { Credentials } from './credentials.js';
 import { Lifecycle } from './lifecycle.js';
 import { ManagedNode } from './managed/managed-node.js';
-import { guardStart } from './managed/start-guard.js';
+import { guardStart, upgradedExitCode } from './managed/start-guard.js';
 import { trialRegistry } from './managed/trial.js';
 import { Versions } from './managed/versions.js';
 import { checkFiles, readSavedState } from './offline/check.js';
 import { LinuxPlatform } from './platform/linux-platform.js';
+import type { SiteProbe } from './platform/reconnect.js';
 import { Reporting } from './reporting.js';
-import { probeSite } from './site-probe.js';
+import { probeConnection, probeSite } from './site-probe.js';
 import { Tpm } from './tpm/tpm.js';
 
 export interface AgentDependencies {
@@ -43,9 +44,6 @@ export interface AgentDependencies {
   readonly isTrial?: boolean;
   readonly clock?: Clock;
 }
-
-/** EX_TEMPFAIL in sysexits.h. The systemd unit restarts the agent on it. */
-const upgradedExitCode = 75;
 
 const listenerGraceMs = 1_000;
 
@@ -86,13 +84,15 @@ async function start(
   const { signal } = stopping;
 
   let lifecycle: Lifecycle | undefined;
-  ca.onChange(() => lifecycle?.current?.reporter?.reportNow());
+  const checkInNow = () => lifecycle?.current?.reporter?.reportNow();
+  ca.onChange(checkInNow);
   const addresses = () => management?.addresses ?? config.discovery;
   let management: ManagedNode | undefined;
   const recovery = new CaRecovery({ ca, addresses, proxy: config.proxy, clock, random: systemRandom, log });
   const server = await listen({
     listen: config.call_home ? undefined : config.listen,
     currentBoot: () => lifecycle?.current,
+    management: () => management,
     ca,
     recovery,
     tpm: new Tpm(config.tpm_tcti, env),
@@ -109,11 +109,15 @@ async function start(
     reporting.close();
     reporting = new Reporting(reportingTo(addresses()));
   };
-  const probe = (next?: readonly string[]) =>
-    probeSite(
-      { ...reportingTo(next ?? addresses()), identity, port: server.port, signal },
-      next && addresses(),
-    );
+  const probing = (targets: readonly string[]) => ({
+    ...reportingTo(targets),
+    identity,
+    port: server.port,
+    signal,
+  });
+  const probe = (next?: readonly string[]) => probeSite(probing(next ?? addresses()), next && addresses());
+  const probeAnyAddress: SiteProbe = (next) =>
+    probeConnection(probing([...addresses(), ...(next?.discovery ?? config.discovery)]));
   const versions = isTrial ? undefined : Versions.ofThisProcess();
   if (config.managed) {
     const onMoved = () => running.beforeNextBoot(reconnect);
@@ -126,6 +130,7 @@ async function start(
       probe,
       onMoved,
       onUpgraded,
+      checkInNow,
       clock,
       signal,
       log,
@@ -147,6 +152,7 @@ async function start(
         config,
         identity,
         management,
+        probe: probeAnyAddress,
         settingsPath,
         isTrial,
         env,
@@ -157,6 +163,7 @@ async function start(
       newStore: () => newStore(stateDir, identity),
       openNodeKey: () => NodeKey.open(diskFiles, stateDir, identity),
       caTrust: () => ca.trust,
+      upgradeState: () => management?.upgradeState,
       newCsr,
       randomBytes,
       newEventId: randomUUID,
@@ -215,7 +222,7 @@ async function start(
     });
   };
 
-  const stopGuard = versions && guardStart(versions, running, clock);
+  const stopGuard = versions && guardStart(versions, running, clock, checkInNow);
   let exitCode = 0;
   const done = running.run().then((cause) => {
     if (cause === 'UPGRADED') exitCode = upgradedExitCode;

@@ -13,7 +13,7 @@ import { type AgentConfig, loadAgentConfig } from './config.js';
 import { resetCommand, statusCommand } from './control/commands.js';
 import { forgetCommand } from './control/forget.js';
 import { recoverCommand } from './control/recover.js';
-import { restartIfUnproven } from './managed/start-guard.js';
+import { guardExit } from './managed/start-guard.js';
 import { trialVariable } from './managed/trial.js';
 import { Versions } from './managed/versions.js';
 import { checkAgent } from './offline/check.js';
@@ -48,7 +48,7 @@ export async function runAgent(process: NodeJS.Process): Promise<void> {
   try {
     const { command, config: file, help, version, ...flags } = parseCommandLine(process.argv.slice(2));
     if (help) process.stdout.write(usage);
-    else if (command === undefined || version) await serve(process, file);
+    else if (command === undefined || version) await serve(process, file, version);
     else process.stdout.write(await runCommand(command, { file, env: process.env }, flags, process));
   } catch (error) {
     const isInvalid = error instanceof UsageError || error instanceof ConfigError;
@@ -58,13 +58,13 @@ export async function runAgent(process: NodeJS.Process): Promise<void> {
   }
 }
 
-function serve(process: NodeJS.Process, file: string | undefined): Promise<void> {
+function serve(process: NodeJS.Process, file: string | undefined, printsVersion: boolean): Promise<void> {
   const { env } = process;
   const isTrial = Boolean(env[trialVariable]);
   // It is not a setting.
   delete env[trialVariable];
-  const versions = Versions.ofThisProcess();
-  if (versions !== undefined) restartIfUnproven(versions, process);
+  const versions = printsVersion ? undefined : Versions.ofThisProcess();
+  const onLocalFault = versions === undefined ? undefined : guardExit(versions, process);
   const settingsPath = resolve(chooseFile({ file, env }, 'agent').path);
   return runService<AgentConfig>(
     {
@@ -72,7 +72,12 @@ function serve(process: NodeJS.Process, file: string | undefined): Promise<void>
       load: loadAgentConfig,
       logging: ({ loglevel, logfile }) => ({ service: 'agent', site: 'default', level: loglevel, logfile }),
       start: (config, log) =>
-        createApp(config, log, { env, args: process.argv.slice(2), settingsPath, isTrial }),
+        createApp(config, log, { env, args: process.argv.slice(2), settingsPath, isTrial }).catch(
+          (error: unknown) => {
+            onLocalFault?.();
+            throw error;
+          },
+        ),
     },
     process,
   );

@@ -2,6 +2,7 @@
 
 import { randomUUID } from 'node:crypto';
 import { networkInterfaces } from 'node:os';
+import { status } from '@grpc/grpc-js';
 import { newBootCertificate } from '../../shared/agent/reports/boot-certificate.js';
 import { messageOf } from '../../shared/errors.js';
 import { describeCallFailure } from '../../shared/grpc/client/describe-failure.js';
@@ -20,6 +21,8 @@ export interface ProbeOptions extends ReportingOptions {
 interface ProbeResult {
   readonly failure?: string;
   readonly isRateLimited?: boolean;
+  /** True if discovery refused the node only because it is overloaded, or has just started. */
+  readonly isSiteUnready?: boolean;
   /** The address at which the provisioner would dial the node, if discovery returns it. */
   readonly sourceIp?: string | undefined;
 }
@@ -51,6 +54,21 @@ export async function probeSite(
   return failed(
     `discovery sees the node at ${sourceIp}, as through a load balancer, so the provisioner could not dial it; the node needs call_home`,
   );
+}
+
+/**
+ * Like {@link probeSite}, but only tests the connection, so it also passes if discovery is not ready for the node.
+ *
+ * @throws the signal's reason
+ */
+export async function probeConnection(options: ProbeOptions): Promise<string | undefined> {
+  const failures: string[] = [];
+  for (const address of new Set(options.addresses)) {
+    const { failure, isSiteUnready } = await sendProbe({ ...options, addresses: [address] });
+    if (failure === undefined || isSiteUnready) return undefined;
+    failures.push(`${address}: ${failure}`);
+  }
+  return failures.join('; ');
 }
 
 /**
@@ -86,7 +104,12 @@ async function sendProbe({ identity, port, signal, ...options }: ProbeOptions): 
       reason === 'KEY_UNKNOWN'
         ? "no provisioner has sent this discovery service the node's key"
         : describeCallFailure(messageOf(error));
-    return { failure: why, isRateLimited: reason === 'RATE_LIMITED' };
+    const isOverloaded = error instanceof RpcError && error.code === status.RESOURCE_EXHAUSTED;
+    return {
+      failure: why,
+      isRateLimited: reason === 'RATE_LIMITED',
+      isSiteUnready: isOverloaded || reason === 'KEY_UNKNOWN',
+    };
   } finally {
     await registry.close?.(0);
     reporting.close();

@@ -47,6 +47,8 @@ export interface BootOptions
   readonly openNodeKey?: (() => Promise<NodeKey>) | undefined;
   /** Returns the site CAs that the node trusts, for its check-ins. */
   readonly caTrust?: () => Pick<CheckIn, 'trustedCas' | 'caStatement'>;
+  /** Returns the state of a managed node's agent upgrade, for its check-ins. */
+  readonly upgradeState?: () => Pick<CheckIn, 'download' | 'agentUnproven'> | undefined;
   readonly randomBytes: (size: number) => Uint8Array;
   readonly newEventId: () => string;
 }
@@ -123,6 +125,7 @@ export async function startBoot(
       installed().some((each) => isNotYetValid(each, clock.now()) || hasExpired(each, clock.now())) ||
       undefined,
     ...installation?.current,
+    ...options.upgradeState?.(),
     ...(options.caTrust?.() ?? { trustedCas: [], caStatement: 0 }),
     activationFailure: store.state.activationFailure,
   });

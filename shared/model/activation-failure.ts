@@ -28,3 +28,6 @@ export function activationReason(message = ''): 'ACTIVATION_FAILED' | 'ROLLBACK_
   const hasFailed = message.startsWith(rollbackFailedPrefix) || message.startsWith(rollbackIncompletePrefix);
   return hasFailed ? 'ROLLBACK_FAILED' : 'ACTIVATION_FAILED';
 }
+
+/** Starts the message of an update that the node rolled back because it could no longer connect to its site. */
+export const cutOffPrefix = 'the node could not connect to its site after the update';

@@ -1,5 +1,6 @@
 // Defines the state that an enrolled, configured node includes in each of its reports.
 
+import type { DownloadProgress } from './agent-upgrade.js';
 import type { RunId } from './identity.js';
 import type { Installation } from './installation.js';
 
@@ -20,4 +21,8 @@ export interface CheckIn {
   readonly factsDigest?: string | undefined;
   /** True if a credential has expired or is not valid yet by the node's clock. */
   readonly outsideValidity?: boolean | undefined;
+  /** Set while the node downloads an agent release. */
+  readonly download?: DownloadProgress | undefined;
+  /** True from an agent upgrade until the new agent has stayed up. */
+  readonly agentUnproven?: boolean | undefined;
 }

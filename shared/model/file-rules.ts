@@ -21,7 +21,7 @@ export const fileRulesSchema = bounded(
     configDir: text,
     allowed: texts,
     denied: texts,
-    services: z.array(z.object({ name: text, paths: texts })),
+    services: z.array(z.object({ name: text, paths: texts, lacksUndo: z.boolean().optional() })),
     nodeHooks: z.boolean(),
     links,
   }),
@@ -33,6 +33,14 @@ export const fileOriginsSchema = bounded(z.object({ restorable: texts, permanent
 
 export type FileRules = NonNullable<z.output<typeof fileRulesSchema>>;
 export type FileOrigins = NonNullable<z.output<typeof fileOriginsSchema>>;
+
+type ServiceHooks = { readonly [Name in 'activate' | 'rollback' | 'deactivate']?: string | undefined };
+
+/** Returns true if a service has no hook to undo its activate hook, and otherwise undefined. */
+export function lacksUndo({ activate, rollback, deactivate }: ServiceHooks): true | undefined {
+  if (activate === undefined) return undefined;
+  return rollback === undefined && deactivate === undefined ? true : undefined;
+}
 
 /** Returns the short ID by which {@link FileOrigins} lists an absolute path without symbolic links. */
 export function fileId(path: string): string {

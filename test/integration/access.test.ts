@@ -137,7 +137,7 @@ interface Rpc {
 }
 
 /** A mock node without a key does not serve these. The tests in test/e2e/agent check their access. */
-const realAgentOnly = ['SiteCaService', 'TpmService'];
+const realAgentOnly = ['AgentReleaseService', 'SiteCaService', 'TpmService'];
 
 /** Every RPC of every contract, from the descriptors that buf builds. */
 const contracts: readonly Rpc[] = (() => {

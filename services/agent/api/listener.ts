@@ -16,6 +16,7 @@ import { siteCaService } from '../../../shared/agent/site-ca/service.js';
 import type { SiteCa } from '../../../shared/agent/site-ca/site-ca.js';
 import type { Clock } from '../../../shared/async/clock.js';
 import { errorCode, messageOf } from '../../../shared/errors.js';
+import { AgentReleaseServiceService } from '../../../shared/gen/slipway/node/v1/agent_release.js';
 import { NodeAgentServiceService } from '../../../shared/gen/slipway/node/v1/node.js';
 import { TpmServiceService } from '../../../shared/gen/slipway/node/v1/tpm.js';
 import { RpcError } from '../../../shared/grpc/errors.js';
@@ -27,6 +28,7 @@ import {
 } from '../../../shared/grpc/server/server-credentials.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
 import type { Tpm } from '../tpm/tpm.js';
+import { createReleaseApi, type ReleaseApiOptions } from './release-service.js';
 import { createTpmApi } from './tpm-service.js';
 
 /** The boot that serves calls. */
@@ -35,7 +37,7 @@ export interface ServedBoot {
   readonly certificate: BootCertificate;
 }
 
-export interface ListenerOptions {
+export interface ListenerOptions extends Pick<ReleaseApiOptions, 'management'> {
   /** Undefined if the node calls home, in which case the server receives only tunnels. */
   readonly listen: string | undefined;
   /** Returns undefined between boots and during activation. */
@@ -98,6 +100,11 @@ export async function startListener(options: ListenerOptions): Promise<RunningSe
         limits: agentLimits,
       },
       siteCaService(options.ca, log),
+      {
+        definition: AgentReleaseServiceService,
+        implementation: createReleaseApi(options),
+        access: { DownloadRelease: ['provisioner'] },
+      },
       {
         definition: TpmServiceService,
         implementation: createTpmApi(options.tpm, () => currentBoot()?.agent, log),

@@ -7,12 +7,20 @@ import type {
   Architecture,
   ManagedSettings,
 } from '../../../shared/agent/state/managed-settings.js';
-import { type Clock, sleep } from '../../../shared/async/clock.js';
+import type { Clock } from '../../../shared/async/clock.js';
 import { ignoreErrors, messageOf } from '../../../shared/errors.js';
+import {
+  type DownloadProgress,
+  fallbackMessage,
+  maxFailedStarts,
+} from '../../../shared/model/agent-upgrade.js';
+import type { CheckIn } from '../../../shared/model/check-in.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
+import { productVersion } from '../../../shared/telemetry/version.js';
 import { readJournal, writeJournal } from '../platform/journal.js';
 import type { Management } from '../platform/management.js';
-import { installArchive } from './download.js';
+import { probeUntil } from '../platform/reconnect.js';
+import { Downloader, type Target } from './downloader.js';
 import { tryVersion } from './trial.js';
 import { type Versions, versionAt } from './versions.js';
 
@@ -35,6 +43,7 @@ export interface ManagedNodeOptions {
   /** Both are called during an activation. The boot that follows must end before it reports. */
   readonly onMoved: () => void;
   readonly onUpgraded: () => void;
+  readonly checkInNow: () => void;
   readonly clock: Clock;
   readonly signal: AbortSignal;
   readonly log: Logger;
@@ -42,7 +51,6 @@ export interface ManagedNodeOptions {
 
 const architectureOfCpu: Readonly<Record<string, Architecture>> = { x64: 'amd64', arm64: 'arm64' };
 const addressWaitMs = 30_000;
-const addressRetryMs = 2_000;
 
 /**
  * Returns the site's addresses, unless an administrator has since edited the node's own. That repairs a node that was
@@ -66,11 +74,15 @@ function addressesAtStart({ discovery: own, state_dir: stateDir }: Settings, log
 export class ManagedNode implements Management {
   readonly architecture: Architecture | undefined;
   readonly #options: ManagedNodeOptions;
+  readonly #downloader: Downloader;
   #addresses: readonly string[];
+  /** Why the last activation could not switch to its agent, until that is reported. */
+  #switchFailure: string | undefined;
 
   constructor(options: ManagedNodeOptions) {
     const { config, versions } = options;
     this.#options = options;
+    this.#downloader = new Downloader({ ...options, proxy: config.proxy });
     this.#addresses = addressesAtStart(config, options.log);
     // The new version starts only if a service manager restarts the agent.
     this.architecture = versions && config.exit_after_upgrade ? architectureOfCpu[process.arch] : undefined;
@@ -80,12 +92,30 @@ export class ManagedNode implements Management {
     return this.#addresses;
   }
 
+  get upgradeState(): Pick<CheckIn, 'download' | 'agentUnproven'> {
+    const isUnproven = this.#options.versions?.isUnproven;
+    return { download: this.#downloader.progress, agentUnproven: isUnproven ? true : undefined };
+  }
+
+  /**
+   * Downloads a release ahead of its activation, which reports any failure. Returns undefined once that can begin.
+   *
+   * @param updateId undefined in provisioning mode
+   */
+  download(release: AgentRelease, updateId: string | undefined): DownloadProgress | undefined {
+    const target = this.#targetOf(release);
+    if (target === undefined) return undefined;
+    this.#downloader.request(target, updateId);
+    return this.#downloader.progress;
+  }
+
   async prepare(next: ManagedSettings | undefined): Promise<string | undefined> {
     const { versions, signal } = this.#options;
     const release = next?.agent_release;
     try {
       versions?.stage(undefined);
-      if (release !== undefined) await this.#prepareRelease(release);
+      if (release === undefined) await this.#downloader.cancel();
+      else await this.#prepareRelease(release);
       return undefined;
     } catch (error) {
       signal.throwIfAborted();
@@ -94,18 +124,16 @@ export class ManagedNode implements Management {
   }
 
   async verify(next: ManagedSettings | undefined): Promise<string | undefined> {
-    const { config, probe, clock, signal } = this.#options;
+    const { config, probe, clock } = this.#options;
     const addresses = next?.discovery ?? config.discovery;
     if (isDeepStrictEqual(addresses, this.#addresses)) return undefined;
     // Each added address must work. If none is added, at least one of the remaining addresses must work.
     const added = addresses.filter((address) => !this.#addresses.includes(address));
     const deadline = clock.monotonic() + addressWaitMs;
     for (const group of added.length > 0 ? added.map((address) => [address]) : [addresses]) {
-      for (let failure = await probe(group); failure !== undefined; failure = await probe(group)) {
-        if (clock.monotonic() >= deadline)
-          return `the node keeps its discovery addresses, because it did not reach its site within ${addressWaitMs / 1000} s at ${failure}`;
-        await sleep(clock, addressRetryMs, signal);
-      }
+      const failure = await probeUntil(deadline, () => probe(group), this.#options);
+      if (failure !== undefined)
+        return `the node keeps its discovery addresses, because it did not reach its site within ${addressWaitMs / 1000} s at ${failure}`;
     }
     return undefined;
   }
@@ -127,6 +155,10 @@ export class ManagedNode implements Management {
       onUpgraded();
     } catch (error) {
       log.error({ event: 'agent_upgrade_failed', why: messageOf(error) }, 'cannot switch to the new agent');
+      const problem = `could not be linked (${messageOf(error)})`;
+      this.#switchFailure = fallbackMessage(next?.agent_release?.version ?? '', problem, productVersion());
+    } finally {
+      versions?.prune();
     }
   }
 
@@ -137,10 +169,15 @@ export class ManagedNode implements Management {
   }
 
   takeFallback(): string | undefined {
-    return this.#options.versions?.takeFallback();
+    const abandoned = this.#options.versions?.takeAbandoned();
+    if (abandoned !== undefined)
+      return fallbackMessage(abandoned, `failed ${maxFailedStarts} starts in a row`, productVersion());
+    const failure = this.#switchFailure;
+    this.#switchFailure = undefined;
+    return failure;
   }
 
-  #targetOf(release: AgentRelease) {
+  #targetOf(release: AgentRelease): Target | undefined {
     const { versions } = this.#options;
     const archive = this.architecture && release[this.architecture];
     if (versions === undefined || archive === undefined) return undefined;
@@ -154,15 +191,16 @@ export class ManagedNode implements Management {
     if (target === undefined)
       throw new Error('it cannot replace itself, or there is no archive for its architecture');
     const { versions, prefix, version } = target;
-    if (prefix === versions.selected) return;
+    if (prefix === versions.selected) return await this.#downloader.cancel();
     log.info({ event: 'agent_upgrade_started', version }, `preparing agent ${version}`);
-    versions.prune(prefix);
-    if (versionAt(prefix) === undefined)
-      await installArchive(target, prefix, { ...this.#options, proxy: config.proxy });
-    await tryVersion(prefix, {
-      ...this.#options,
-      stateDir: config.state_dir,
-    });
+    await this.#downloader.complete(target);
+    try {
+      await tryVersion(prefix, { ...this.#options, stateDir: config.state_dir });
+    } catch (error) {
+      // The next start repeats an interrupted trial.
+      if (!this.#options.signal.aborted) versions.prune();
+      throw error;
+    }
     versions.stage(prefix);
   }
 }

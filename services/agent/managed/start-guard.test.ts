@@ -1,10 +1,11 @@
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { EventEmitter } from 'node:events';
+import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import type { Clock } from '../../../shared/async/clock.js';
 import { temporaryDirectory } from '../../../test/support/temporary-directory.js';
-import { guardStart } from './start-guard.js';
-import { Versions } from './versions.js';
+import { guardExit, guardStart } from './start-guard.js';
+import { Versions, versionAt } from './versions.js';
 
 function install(prefix: string, version: string): string {
   for (const folder of ['bin', 'lib/slipway-agent']) mkdirSync(join(prefix, folder), { recursive: true });
@@ -32,12 +33,14 @@ function open() {
       return { cancel: () => {} };
     },
   };
-  guardStart(new Versions(switchTo('1.1.0')), progress, clock);
+  const upgraded = new Versions(switchTo('1.1.0'));
+  const onProven = vi.fn();
+  guardStart(upgraded, progress, clock, onProven);
   const pollAt = (minutes: number, current?: object) => {
     [now, progress.current] = [minutes * 60_000, current];
     poll();
   };
-  return { pollAt, switchTo };
+  return { pollAt, switchTo, system, upgraded, onProven };
 }
 
 test('crashes a new version that does not boot', () => {
@@ -50,4 +53,61 @@ test('leaves a version alone during a long activation, also one that switches to
   expect(() => pollAt(11)).not.toThrow();
   switchTo('1.2.0');
   expect(() => pollAt(12)).not.toThrow();
+});
+
+test('announces once that a version is proven, after a minute', () => {
+  const { pollAt, upgraded, onProven } = open();
+  pollAt(0.9, {});
+  expect(upgraded.isUnproven).toBe(true);
+  pollAt(1, {});
+  pollAt(2, {});
+  expect(upgraded.isUnproven).toBe(false);
+  expect(onProven).toHaveBeenCalledOnce();
+});
+
+const fullDisk = new Error('cannot write', {
+  cause: Object.assign(new Error('ENOSPC'), { syscall: 'write' }),
+});
+
+test.each([
+  { end: 'a failed start', isProven: true, code: 1, failsToStart: true, runs: '1.1.0' },
+  { end: 'a kill', isProven: true, runs: '1.1.0' },
+  { end: 'invalid settings', isProven: true, code: 2, runs: '1.1.0' },
+  { end: 'a failed system call', isProven: true, code: 1, error: fullDisk, runs: '1.1.0' },
+  { end: 'a crash after an hour', isProven: true, code: 1, uptime: 3_600, runs: '1.1.0' },
+  { end: 'a crash', isProven: true, code: 1, error: new TypeError('bug'), runs: '1.0.0' },
+  { end: 'a failed start', isProven: false, code: 1, failsToStart: true, runs: '1.0.0' },
+  { end: 'a kill', isProven: false, runs: '1.0.0' },
+])(
+  'the launcher runs $runs after $end five times in a row (proven: $isProven)',
+  ({ isProven, code, error, failsToStart, uptime = 1, runs }) => {
+    const { pollAt, system, upgraded } = open();
+    if (isProven) pollAt(1, {});
+    for (let start = 0; start < 5; start++) {
+      system.countStart();
+      expect(versionAt(system.selected)).toBe('1.1.0');
+      const process = Object.assign(new EventEmitter(), { uptime: () => uptime });
+      const onLocalFault = guardExit(upgraded, process as NodeJS.Process);
+      if (failsToStart) onLocalFault();
+      if (error) process.emit('uncaughtExceptionMonitor', error);
+      if (code) process.emit('exit', code);
+    }
+    system.countStart();
+    expect(versionAt(system.selected)).toBe(runs);
+  },
+);
+
+test('keeps only the versions that may run', () => {
+  const { switchTo, system } = open();
+  const stored = () => readdirSync(system.directory).filter((name) => name.endsWith('-hash'));
+  switchTo('1.2.0');
+  switchTo('1.3.0');
+  system.prune();
+  expect(stored()).toEqual(['1.2.0-hash', '1.3.0-hash']);
+  for (let start = 0; start < 6; start++) system.countStart();
+  expect(system.takeAbandoned()).toBe('1.3.0');
+  expect(stored()).toEqual(['1.2.0-hash']);
+  install(system.system, '2.0.0');
+  system.prune();
+  expect(stored()).toEqual([]);
 });

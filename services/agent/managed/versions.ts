@@ -1,10 +1,11 @@
 // Keeps the downloaded versions of a packaged agent, and selects the one that runs. In PREFIX/lib/slipway-agent/versions:
 //
 //   VERSION-HASH/   an unpacked tar archive, which is a prefix of its own
+//   download-*/     the part of an archive that has arrived
 //   current         a link to the prefix that runs, unless the system package has the same or a later version
 //   previous        the link that `current` replaced
 //   next            a link to a prefix that has passed its trial, until the activation ends
-//   starts          one byte for each start of `current` since it was last stable (see start-guard.ts)
+//   starts          one byte for each start of `current` that may have failed, since it was last stable (see start-guard.ts)
 //   unproven        exists from a switch until `current` is stable for the first time
 //   abandoned       the version that kept crashing, until its replacement has reported that
 //
@@ -13,24 +14,22 @@
 import {
   appendFileSync,
   existsSync,
-  mkdirSync,
   readdirSync,
   realpathSync,
   renameSync,
   rmSync,
   symlinkSync,
 } from 'node:fs';
-import { join, relative, resolve } from 'node:path';
+import { basename, dirname, join, relative, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { ignoreErrors } from '../../../shared/errors.js';
 import { replaceFileSync } from '../../../shared/files/replace-file.js';
 import { syncDirectory } from '../../../shared/files/safe-fs.js';
 import { readOrEmpty } from '../../../shared/files/text-file.js';
 import { tryParseJson } from '../../../shared/json.js';
+import { maxFailedStarts } from '../../../shared/model/agent-upgrade.js';
 
 const home = 'lib/slipway-agent';
-/** The launcher goes back to the previous version after this many starts in a row without a stable run. */
-const maxFailedStarts = 5;
 
 /** Returns true if `a` is a later version than `b`. A pre-release precedes its release. */
 export function isNewer(a: string, b: string): boolean {
@@ -49,6 +48,11 @@ export function versionAt(prefix: string): string | undefined {
 
 export function launcherAt(prefix: string): string {
   return join(prefix, 'bin/slipway-agent');
+}
+
+/** Returns the directory in which a prefix is downloaded and unpacked. */
+export function downloadDirectoryOf(prefix: string): string {
+  return join(dirname(prefix), `download-${basename(prefix)}`);
 }
 
 export class Versions {
@@ -85,15 +89,18 @@ export class Versions {
     return this.#outranksSystem(version) ? this.#path(`${version}-${sha256.slice(0, 12)}`) : this.system;
   }
 
-  /** Deletes every version except `wanted` and those that are running or linked, and creates the directory. */
-  prune(wanted: string): void {
-    mkdirSync(this.directory, { recursive: true, mode: 0o755 });
-    const linked = ['current', 'previous'].map((name) => this.#path(name)).filter((link) => existsSync(link));
-    const kept = [wanted, this.running, ...linked.map((link) => realpathSync(link))];
-    for (const entry of readdirSync(this.directory, { withFileTypes: true })) {
-      const path = this.#path(entry.name);
-      if (entry.isDirectory() && !kept.includes(path)) rmSync(path, { recursive: true, force: true });
-    }
+  /** Deletes every version and download, except `wanted` and the versions that run or may run. Does not throw. */
+  prune(wanted?: string): void {
+    ignoreErrors(() => {
+      const kept = [this.running, this.selected];
+      const previous = this.#path('previous');
+      if (this.selected !== this.system && existsSync(previous)) kept.push(realpathSync(previous));
+      if (wanted !== undefined) kept.push(wanted, downloadDirectoryOf(wanted));
+      for (const entry of readdirSync(this.directory, { withFileTypes: true })) {
+        if (!entry.isDirectory() || kept.some((path) => basename(path) === entry.name)) continue;
+        rmSync(this.#path(entry.name), { recursive: true, force: true });
+      }
+    });
   }
 
   /** Sets or removes the link `next`. */
@@ -116,7 +123,7 @@ export class Versions {
   /** Counts a start of the selected version, and goes back to the previous one if too many have failed. */
   countStart(): void {
     if (this.selected === this.system) return;
-    if (readOrEmpty(this.#path('starts')).length < maxFailedStarts) {
+    if (this.starts < maxFailedStarts) {
       appendFileSync(this.#path('starts'), '.');
       return;
     }
@@ -127,11 +134,24 @@ export class Versions {
     replaceFileSync(this.#path('abandoned'), version);
   }
 
+  /** True if this process is the downloaded version that the launcher runs. */
+  get isUpgraded(): boolean {
+    return this.running !== this.system && this.running === this.selected;
+  }
+
   /** True if this process is a downloaded version that has never been stable. */
   get isUnproven(): boolean {
-    return (
-      this.running !== this.system && this.running === this.selected && existsSync(this.#path('unproven'))
-    );
+    return this.isUpgraded && existsSync(this.#path('unproven'));
+  }
+
+  /** The starts that the launcher has counted. */
+  get starts(): number {
+    return readOrEmpty(this.#path('starts')).length;
+  }
+
+  /** Counts starts that were cleared. Does not throw. */
+  restoreStarts(count: number): void {
+    ignoreErrors(() => appendFileSync(this.#path('starts'), '.'.repeat(count)));
   }
 
   /** Does not throw, because the agent may lack write access to the directory. */
@@ -146,12 +166,13 @@ export class Versions {
     this.clearStarts();
   }
 
-  /** Returns the failure once, if the launcher has gone back to this version. */
-  takeFallback(): string | undefined {
+  /** Returns the abandoned version once, if the launcher has gone back to this one, and deletes its files. */
+  takeAbandoned(): string | undefined {
     const version = readOrEmpty(this.#path('abandoned'));
     if (version === '') return undefined;
     rmSync(this.#path('abandoned'));
-    return `agent ${version} failed ${maxFailedStarts} starts in a row, so agent ${versionAt(this.running)} runs again. Deliver another release, or update with --force`;
+    this.prune();
+    return version;
   }
 
   #outranksSystem(version: string): boolean {

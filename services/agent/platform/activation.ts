@@ -5,7 +5,6 @@ import { rmSync } from 'node:fs';
 import { stagingDirectory } from '../../../shared/agent/state/layout.js';
 import {
   type CommittedConfiguration,
-  configurationIdOf,
   type NodeState,
   type PendingUpdate,
   withStage,
@@ -15,8 +14,8 @@ import { completeStart } from '../../../shared/agent/state/start.js';
 import { promoteUpdate } from '../../../shared/agent/state/update.js';
 import { messageOf } from '../../../shared/errors.js';
 import { rollbackFailedPrefix, rollbackIncompletePrefix } from '../../../shared/model/activation-failure.js';
-import { maxUnstoppedServices } from '../../../shared/model/installation.js';
 import { clip } from '../../../shared/text.js';
+import { Deactivation } from './deactivation.js';
 import { removeDeliveredCredentials, withInstalled } from './delivered-credentials.js';
 import { describeFailure, halve, maxMessageBytes, maxSummaryBytes } from './failure-text.js';
 import {
@@ -39,12 +38,13 @@ import { pruneOriginals, restorableOriginals, saveOriginals } from './originals.
 import { lstatIfExists } from './paths.js';
 import { removeHookLogs } from './private-output.js';
 import { ProgressFile } from './progress-file.js';
+import { awaitReconnect, type ReconnectOptions } from './reconnect.js';
 import type { Service } from './service.js';
-import type { ServiceSet } from './service-set.js';
+import { namesOf, type ServiceSet } from './service-set.js';
 import { Targets } from './targets.js';
 import { type Directories, WritePolicy } from './write-policy.js';
 
-export interface ActivationOptions extends HookRunnerOptions {
+export interface ActivationOptions extends HookRunnerOptions, ReconnectOptions {
   readonly directories: Directories;
   readonly hooks: Hooks;
   readonly services: ServiceSet;
@@ -61,6 +61,7 @@ export class Activation {
   readonly #stateDir: string;
   readonly #progress: ProgressFile;
   readonly #runner: HookRunner;
+  readonly #deactivation: Deactivation;
   #journal: Journal;
 
   /** @throws StartError if the journal is damaged */
@@ -72,6 +73,14 @@ export class Activation {
     this.#runner = new HookRunner(options, this.#variablesOf);
     const journal = readJournal(this.#stateDir);
     this.#journal = options.management ? journal : { ...journal, ...unmanaged };
+    this.#deactivation = new Deactivation({
+      journal: () => this.#journal,
+      record: (changes) => this.#save(this.#journal.transaction, changes),
+      services: options.services,
+      runner: this.#runner,
+      probe: options.probe,
+      signal: options.signal,
+    });
   }
 
   /**
@@ -90,9 +99,9 @@ export class Activation {
       else if (step === 'ROLL_BACK') await this.#rollBack(transaction);
     }
     if (this.#journal.renamed) await this.#retireFormerNode();
-    await this.#deactivateServices();
+    await this.#deactivation.stopListed();
     if (this.#next !== undefined) await this.#activate(this.#next);
-    await this.#deactivateServices();
+    await this.#deactivation.undoNew();
     rmSync(this.#progress.path, { force: true });
     this.#clearServiceProgress();
     rmSync(backupDirectory(this.#stateDir), { recursive: true, force: true });
@@ -106,6 +115,11 @@ export class Activation {
   /** Includes the paths of a service that is being dropped, so that its files can be removed. */
   get #directories(): Directories {
     return withServicePaths(this.#options.directories, this.#journal.managed, this.#journal.new_managed);
+  }
+
+  /** A renewal must neither depend on an upgrade nor disturb its download. */
+  get #managedSteps(): Management | undefined {
+    return this.#journal.run_kind === 'renewal' ? undefined : this.#options.management;
   }
 
   get #services(): Service[] {
@@ -143,36 +157,16 @@ export class Activation {
     if (paths.length > 0 || hooks.has('deactivate')) await this.#runner.deactivate(hooks);
   }
 
-  async #deactivateServices(): Promise<void> {
-    const due = this.#named(this.#journal.services_to_deactivate);
-    const { dropped_services: dropped } = this.#journal;
-    for (const [index, { name, hooks }] of due.entries()) {
-      const later = namesOf(due.slice(index + 1));
-      this.#journal = { ...this.#journal, services_to_deactivate: later, dropped_services: later && dropped };
-      this.#save(this.#journal.transaction);
-      if (dropped !== undefined && Object.hasOwn(dropped, name)) await this.#stopDropped(name, hooks);
-      else await this.#runner.deactivate(hooks);
-    }
-  }
-
-  /** Records a failure in the journal, so that the node reports it to its site. */
-  async #stopDropped(name: string, hooks: Hooks): Promise<void> {
-    const message = await this.#runner.deactivate(hooks, 'a dropped service may still be running');
-    const { configuration } = this.#store.state;
-    if (message === undefined || configuration === undefined) return;
-    const service = { name, run_id: configurationIdOf(configuration), message };
-    const unstopped = [...(this.#journal.unstopped_services ?? []), service];
-    this.#journal = { ...this.#journal, unstopped_services: unstopped.slice(-maxUnstoppedServices) };
-    this.#save(this.#journal.transaction);
-  }
-
   async #activate(configuration: CommittedConfiguration | PendingUpdate): Promise<void> {
     const { services, management, clock, log } = this.#options;
     const { runId } = configuration;
-    const kind = 'kind' in configuration ? configuration.kind : undefined;
+    const update = 'kind' in configuration ? configuration : undefined;
+    const kind = update?.kind;
     this.#journal = {
       ...this.#journal,
       run_kind: kind,
+      reconnect_timeout_ms: update?.reconnectTimeoutMs,
+      stopped_services: this.#journal.transaction === undefined ? undefined : this.#journal.stopped_services,
       secret_paths: this.#secretPaths(this.#journal.secret_paths),
       new_secret_paths: configuration.secretPaths && [...configuration.secretPaths],
       new_managed: kind === 'renewal' ? this.#journal.managed : management && configuration.managed,
@@ -187,11 +181,12 @@ export class Activation {
     const changed = () =>
       services.next(this.#journal).filter(({ name }) => this.#journal.transaction?.services?.includes(name));
     const failure =
-      // A renewal must not depend on an upgrade.
-      (resumed ? undefined : await management?.prepare(kind === 'renewal' ? undefined : managed)) ??
+      (resumed ? undefined : await this.#managedSteps?.prepare(managed)) ??
       (isInstalled ? undefined : this.#install(configuration)) ??
       (await this.#runner.activate(node, changed(), runId)) ??
-      (await management?.verify(managed));
+      (await this.#deactivation.stopDropped()) ??
+      (await awaitReconnect(update?.reconnectTimeoutMs, managed, this.#options)) ??
+      (await this.#managedSteps?.verify(managed));
     const { transaction } = this.#journal;
     if (transaction === undefined) {
       await this.#recordFailure(configuration, failure ?? '');
@@ -264,9 +259,8 @@ export class Activation {
     return paths.length === 0 ? undefined : [...new Set(paths)];
   }
 
-  /** A name in the journal is skipped if the service has since been removed from the settings. */
-  #named(names: readonly string[] = []): Service[] {
-    return this.#services.filter(({ name }) => names.includes(name));
+  #named(names: readonly string[] | undefined): Service[] {
+    return this.#options.services.named(this.#journal, names);
   }
 
   #clearServiceProgress(): void {
@@ -305,16 +299,11 @@ export class Activation {
     const untouched = this.#journal.secret_paths?.filter(
       (path) => !transaction.changes.some((each) => each.path === path) && lstatIfExists(path),
     );
-    const dropped = this.#options.services.dropped(this.#journal, transaction);
     const defined = this.#options.services.next(this.#journal).map(({ name }) => name);
-    this.#options.management?.commit(this.#journal.new_managed);
+    this.#managedSteps?.commit(this.#journal.new_managed);
     const journal = {
       ...this.#journal,
       managed: this.#journal.new_managed,
-      ...(Object.keys(dropped).length > 0 && {
-        dropped_services: dropped,
-        services_to_deactivate: Object.keys(dropped),
-      }),
       unstopped_services: this.#journal.unstopped_services?.filter(({ name }) => !defined.includes(name)),
       secret_paths: this.#secretPaths(untouched),
       originals,
@@ -361,7 +350,13 @@ export class Activation {
     if (phase === 'ACTIVATED') {
       const started = this.#named(transaction.services).filter(({ progress }) => progress.exists);
       const due = this.#options.services.toRestore(this.#journal, started, transaction);
-      this.#journal = { ...this.#journal, restoring: runId, services_to_restore: namesOf(due) };
+      this.#journal = {
+        ...this.#journal,
+        restoring: runId,
+        services_to_restore: namesOf(due),
+        unstopped_services: this.#journal.unstopped_services?.filter((each) => each.run_id !== runId),
+        services_to_undo: namesOf(started.filter((service) => this.#mayNeedUndo(service))),
+      };
     }
     this.#save(undefined);
     // A backup can be a hard link to the restored file, so the hook must not find it still there.
@@ -384,6 +379,9 @@ export class Activation {
    */
   async #restoreWorkload(runId: string, service?: Service): Promise<string | undefined> {
     const { hooks } = service ?? this.#options;
+    // A dropped service's rollback hook may be the one that stopped it.
+    if (service !== undefined && this.#journal.stopped_services?.includes(service.name))
+      return await this.#runner.restore(hooks, 'activate', runId);
     const hook = hooks.has('rollback') || !this.#hasWorkedBefore(service) ? 'rollback' : 'activate';
     return await this.#runner.restore(hooks, hook, runId);
   }
@@ -393,6 +391,14 @@ export class Activation {
     const { has_activated: hasActivated, created, replaced = [] } = this.#journal;
     return (
       hasActivated && (service === undefined || [...created, ...replaced].some((path) => service.owns(path)))
+    );
+  }
+
+  /** Returns true for a new service whose activate hook the rollback does not undo. */
+  #mayNeedUndo(service: Service): boolean {
+    if (this.#journal.reconnect_timeout_ms === undefined || service.hooks.has('rollback')) return false;
+    return (
+      !this.#options.services.isInstalled(this.#journal, service.name) || !this.#hasWorkedBefore(service)
     );
   }
 
@@ -455,15 +461,10 @@ export class Activation {
     );
   }
 
-  #save<T extends Transaction | undefined>(transaction: T): T {
-    const journal = { ...this.#journal, transaction };
+  #save<T extends Transaction | undefined>(transaction: T, changes: Partial<Journal> = {}): T {
+    const journal = { ...this.#journal, ...changes, transaction };
     writeJournal(this.#stateDir, journal);
     this.#journal = journal;
     return transaction;
   }
-}
-
-/** Returns undefined for no services, so that the journal omits the field. */
-function namesOf(services: readonly Service[]): string[] | undefined {
-  return services.length === 0 ? undefined : services.map(({ name }) => name);
 }

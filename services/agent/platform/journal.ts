@@ -71,12 +71,16 @@ const journalSchema = z.object({
   has_activated: z.boolean().default(false),
   /** The kind of the last activation's run. Unset if that run provisioned the node. */
   run_kind: z.enum(['update', 'renewal']).optional(),
+  /** Set if the last activation needs a new connection to the site. */
+  reconnect_timeout_ms: z.number().optional(),
   /** The run whose rollback hook is due or running. */
   restoring: z.string().optional(),
   /** The service whose rollback hook is running. If unset, `restoring` refers to hooks.rollback. */
   restoring_service: z.string().optional(),
   /** The services whose rollback hook has not been started yet. */
   services_to_restore: z.array(z.string()).optional(),
+  /** The new services to deactivate if the node is still cut off after the rollback, and whose hook has not been started yet. */
+  services_to_undo: z.array(z.string()).optional(),
   /** The services that have lost a former node's credential, and whose hook has not been started yet. */
   services_to_deactivate: z.array(z.string()).optional(),
   /** The installed settings of a managed agent. They also apply while the node is in provisioning mode. */
@@ -85,8 +89,10 @@ const journalSchema = z.object({
   own_discovery: z.array(z.string()).optional(),
   /** The settings of the latest activation, even if it is in progress or was rolled back. */
   new_managed: storedSettingsSchema.optional(),
-  /** The definitions of the site's former services that are in `services_to_deactivate`. */
+  /** The definitions of the site's former services that an agent of 0.4.0 has left in `services_to_deactivate`. */
   dropped_services: z.custom<ManagedServices>().optional(),
+  /** The services that the latest activation drops, and whose hook it has started. */
+  stopped_services: z.array(z.string()).optional(),
   /** The dropped services whose hook failed, oldest first, with the run that dropped each. */
   unstopped_services: z
     .array(z.object({ name: z.string(), run_id: z.string(), message: z.string() }))

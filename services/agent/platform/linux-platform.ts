@@ -29,6 +29,7 @@ import {
   fileId,
   fileOriginsSchema,
   fileRulesSchema,
+  lacksUndo,
 } from '../../../shared/model/file-rules.js';
 import type { Identity } from '../../../shared/model/identity.js';
 import type { UnstoppedService } from '../../../shared/model/installation.js';
@@ -48,6 +49,7 @@ import { assertStaysUnmanaged, type Management, withServicePaths } from './manag
 import { restorableOriginals } from './originals.js';
 import { linksIn } from './paths.js';
 import { withholdOutput } from './private-output.js';
+import type { SiteProbe } from './reconnect.js';
 import { findReasonToReprovision, isClockSet } from './self-check.js';
 import type { ServiceSettings } from './service.js';
 import { ServiceSet } from './service-set.js';
@@ -65,6 +67,8 @@ export interface LinuxPlatformOptions {
   readonly identity: Identity;
   /** Undefined unless the node is managed. */
   readonly management?: Management | undefined;
+  /** Undefined for a node that does not report. */
+  readonly probe?: SiteProbe | undefined;
   /** The file with the agent's settings. */
   readonly settingsPath?: string | undefined;
   /** True during the trial of this version, which must not install anything. */
@@ -164,7 +168,11 @@ export class LinuxPlatform implements Platform {
       denied: resolvableDirectories([config.state_dir]),
       services: Object.entries(config.services)
         .filter(([, service]) => hasHooks(service))
-        .map(([name, { paths }]) => ({ name, paths: resolvableDirectories(paths) })),
+        .map(([name, service]) => ({
+          name,
+          paths: resolvableDirectories(service.paths),
+          lacksUndo: lacksUndo(service),
+        })),
       nodeHooks: hasHooks(config.hooks),
       links: linksIn([...allowed, ...servicePaths(this.#managed), config.state_dir]),
     } satisfies FileRules);
@@ -252,6 +260,7 @@ export class LinuxPlatform implements Platform {
       hooks: this.#hooks,
       services: new ServiceSet(config.services, this.#hookOptions),
       management,
+      probe: this.#options.probe,
       isShuttingDown: this.#options.isShuttingDown ?? isShuttingDown,
       shutdownWaitMs,
       signal,

@@ -11,11 +11,11 @@ import { parseConfig } from '../../../shared/config/config-file.js';
 import type { ServiceSettings } from './service.js';
 import { type Directories, resolvableDirectories } from './write-policy.js';
 
-/** The steps that a managed node adds to an activation. Each result is a description of the failure, or undefined. */
+/** The steps that a managed node adds to each activation except a renewal. Each result is a description of the failure, or undefined. */
 export interface Management {
   /** Undefined if the agent cannot replace itself. */
   readonly architecture: Architecture | undefined;
-  /** Runs before any file changes. Downloads and tries the release that the settings name. */
+  /** Runs before any file changes. Tries the release that the settings name, after downloading it if necessary. */
   prepare(next: ManagedSettings | undefined): Promise<string | undefined>;
   /** Runs after the hooks. Checks that the node reaches its site at the addresses that the settings name. */
   verify(next: ManagedSettings | undefined): Promise<string | undefined>;
@@ -23,7 +23,7 @@ export interface Management {
   commit(next: ManagedSettings | undefined): void;
   /** Returns the link to the agent if it does not lead to the release that the settings name. */
   driftedPaths(installed: ManagedSettings | undefined): string[];
-  /** Returns the failure once, if an upgraded agent kept crashing and this one has taken over. */
+  /** Returns the failure once, if this agent runs in place of the one that the node was upgraded to. */
   takeFallback(): string | undefined;
 }
 

@@ -1,7 +1,7 @@
 // Selects the services of an activation. On a managed node, the activation can change their definitions.
 
 import { isDeepStrictEqual } from 'node:util';
-import type { ManagedServices, ManagedSettings } from '../../../shared/agent/state/managed-settings.js';
+import type { ManagedSettings } from '../../../shared/agent/state/managed-settings.js';
 import { changesAny } from './file-transaction.js';
 import type { HooksOptions } from './hooks.js';
 import type { Journal, Transaction } from './journal.js';
@@ -9,7 +9,7 @@ import { mergeServices } from './management.js';
 import { Service, type ServiceSettings } from './service.js';
 
 type Settings = Readonly<Record<string, ServiceSettings>>;
-type Managed = Pick<Journal, 'managed' | 'new_managed' | 'dropped_services'>;
+type Managed = Pick<Journal, 'managed' | 'new_managed' | 'dropped_services' | 'stopped_services'>;
 
 export class ServiceSet {
   readonly #own: Settings;
@@ -32,6 +32,16 @@ export class ServiceSet {
     return this.#build({ ...next, ...journal.dropped_services, ...installed });
   }
 
+  /** A name is skipped if the service has since been removed from the settings. */
+  named(journal: Managed, names: readonly string[] = []): Service[] {
+    return this.all(journal).filter(({ name }) => names.includes(name));
+  }
+
+  /** Returns true if the service was defined before the latest activation. */
+  isInstalled(journal: Managed, name: string): boolean {
+    return Object.hasOwn(this.#settingsOf(journal.managed), name);
+  }
+
   /** Returns the services that have a changed file, or a file and a new definition. See {@link changesAny}. */
   changed(journal: Managed, transaction: Transaction): Service[] {
     const [before, after] = [journal.managed?.services ?? {}, journal.new_managed?.services ?? {}];
@@ -45,23 +55,20 @@ export class ServiceSet {
   }
 
   /** Returns the site's services that the transaction drops together with a file that no other service owns. */
-  dropped(journal: Managed, { changes }: Transaction): ManagedServices {
+  dropped(journal: Managed, { changes }: Transaction): Service[] {
     const next = this.next(journal);
     const orphans = changes.filter(
       ({ path, action, original }) =>
         (action === 'REMOVE' || original !== undefined) && !next.some((service) => service.owns(path)),
     );
-    return Object.fromEntries(
-      Object.entries(journal.managed?.services ?? {}).filter(([name, settings]) => {
-        const service = new Service(name, settings, this.#hookOptions);
-        return !next.some((each) => each.name === name) && orphans.some(({ path }) => service.owns(path));
-      }),
-    );
+    return this.#build(journal.managed?.services ?? {})
+      .filter(({ name }) => !next.some((each) => each.name === name))
+      .filter((service) => orphans.some(({ path }) => service.owns(path)));
   }
 
   /**
-   * Returns the services whose hooks undo those of `started`. An installed service takes the place of a new one that
-   * took over its files, because the new one's `activate` may have caused the failure.
+   * Returns the services whose hooks undo those of `started`, and the dropped ones that were stopped. An installed service
+   * takes the place of a new one that took over its files, because the new one's `activate` may have caused the failure.
    */
   toRestore(journal: Managed, started: readonly Service[], { changes }: Transaction): Service[] {
     const installed = this.#build(this.#settingsOf(journal.managed));
@@ -73,7 +80,7 @@ export class ServiceSet {
       const own = former.length === 0 || service.hooks.has('rollback') ? [service] : [];
       return [...own, ...former].map(({ name }) => name);
     });
-    return this.all(journal).filter(({ name }) => names.includes(name));
+    return this.named(journal, [...names, ...(journal.stopped_services ?? [])]);
   }
 
   #settingsOf(managed: ManagedSettings | undefined): Settings {
@@ -83,4 +90,9 @@ export class ServiceSet {
   #build(settings: Settings): Service[] {
     return Object.entries(settings).map(([name, each]) => new Service(name, each, this.#hookOptions));
   }
+}
+
+/** Returns undefined for no services, so that the journal omits the field. */
+export function namesOf(services: readonly Service[]): string[] | undefined {
+  return services.length === 0 ? undefined : services.map(({ name }) => name);
 }

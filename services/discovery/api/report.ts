@@ -162,6 +162,8 @@ const checkInSchema = z.object({
   installation: z.custom<Installation>().transform(fromWireInstallation).optional(),
   factsDigest: printable(64).optional(),
   outsideValidity: z.boolean().optional(),
+  download: z.object({ receivedBytes: z.number(), totalBytes: z.number() }).optional(),
+  agentUnproven: z.boolean().optional(),
 });
 
 const reportSchema = z.object({

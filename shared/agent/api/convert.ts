@@ -12,7 +12,7 @@ import { fromWireCredentialList, toWireInstallation } from '../../grpc/installat
 import { fromDuration, toTimestamp } from '../../grpc/time.js';
 import { configurationDigest } from '../../trust/digest.js';
 import type { Configuration } from '../core/configuration.js';
-import type { Inventory } from '../core/inventory.js';
+import { fixedFeatures, type Inventory } from '../core/inventory.js';
 import type { CsrSubject } from '../core/own-keys.js';
 import type { AgentInfo } from '../core/replies.js';
 import type { RunRecord } from '../state/node-state.js';
@@ -39,6 +39,7 @@ export function toConfiguration(request: ConfigureRequest): Configuration {
     credentials: fromWireCredentialList(request.credentials),
     keepOriginals: request.keepOriginals || undefined,
     managedJson: request.managedJson,
+    reconnectTimeoutMs: request.reconnectTimeout && fromDuration(request.reconnectTimeout),
   };
 }
 
@@ -58,17 +59,11 @@ export function fromAgentInfo(info: AgentInfo): IdentifyResponse {
     updateRunId: info.updateRunId,
     features: {
       jwt: info.hasToken,
-      ed25519: true,
-      pki: true,
       upgrades: info.upgradable,
-      files: true,
-      directories: true,
-      certificates: true,
-      originals: true,
-      namedCertificates: true,
-      secrets: true,
+      ...fixedFeatures,
       managed: info.management && true,
       architecture: info.management?.architecture,
+      downloads: info.management?.architecture === undefined ? undefined : true,
       updates: info.nodeKey && true,
       installation: info.nodeKey && true,
     },

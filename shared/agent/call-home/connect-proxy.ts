@@ -3,6 +3,7 @@
 import { type IncomingHttpHeaders, request } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Clock } from '../../async/clock.js';
+import { messageOf } from '../../errors.js';
 import { AddressError, parseHostPort } from '../../net/addresses.js';
 import { Secret } from '../../trust/secret.js';
 
@@ -52,11 +53,10 @@ export function connectThrough(
   clock: Clock,
 ): Promise<void> {
   return new Promise((resolve, reject) => {
-    const basic = proxy.credentials && Buffer.from(proxy.credentials.reveal()).toString('base64');
     const connect = request({
       method: 'CONNECT',
       path: target,
-      headers: { host: target, ...(basic !== undefined && { 'proxy-authorization': `Basic ${basic}` }) },
+      headers: { host: target, ...proxyHeaders(proxy) },
       createConnection: () => socket,
     });
     const fail = (why: string) => {
@@ -65,7 +65,7 @@ export function connectThrough(
       socket.destroy();
     };
     const timer = clock.setTimer(timeoutMs, () => fail(`no answer within ${timeoutMs / 1000} s`));
-    connect.on('error', (error) => fail(error.message));
+    connect.on('error', (error) => fail(messageOf(error)));
     connect.once('connect', ({ statusCode = 0, headers }) => {
       if (statusCode < 200 || statusCode > 299)
         return fail(`HTTP status ${statusCode}${hintFor(statusCode, proxy, headers)}`);
@@ -76,10 +76,20 @@ export function connectThrough(
   });
 }
 
-function hintFor(status: number, { credentials }: HttpProxy, headers: IncomingHttpHeaders): string {
+/** Returns the headers that authenticate a request to the proxy. */
+export function proxyHeaders({ credentials }: HttpProxy): Record<string, string> {
+  if (credentials === undefined) return {};
+  return { 'proxy-authorization': `Basic ${Buffer.from(credentials.reveal()).toString('base64')}` };
+}
+
+function hintFor(status: number, proxy: HttpProxy, headers: IncomingHttpHeaders): string {
   if (status === 403) return '; allow CONNECT to this port in the proxy';
   // Some proxies answer 401 instead of 407.
-  if (status !== 401 && status !== 407) return '';
+  return status === 401 || status === 407 ? authenticationHint(proxy, headers) : '';
+}
+
+/** Returns advice, starting with a semicolon, for a proxy that has demanded authentication. */
+export function authenticationHint({ credentials }: HttpProxy, headers: IncomingHttpHeaders): string {
   const challenge = headers['proxy-authenticate'] ?? headers['www-authenticate'];
   if (challenge !== undefined && !/\bbasic\b/i.test(challenge))
     return '; the proxy does not offer Basic authentication, the only kind that the agent supports';

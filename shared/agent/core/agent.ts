@@ -192,6 +192,15 @@ export class Agent {
   }
 
   /**
+   * Admits a call to download an agent release. The download outlasts the boot, so the agent's owner runs it.
+   *
+   * @throws RefusedError, AgentStoppedError
+   */
+  admitDownload(call: Call): Promise<void> {
+    return this.#mutations.admitRead('DownloadRelease', call);
+  }
+
+  /**
    * @param runId the run to look up, as the caller sent it
    * @returns the run's record, or undefined if the node has none
    * @throws RefusedError, AgentStoppedError

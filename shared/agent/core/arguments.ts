@@ -14,6 +14,7 @@ import type { Platform } from './platform.js';
 import type { Violation } from './refusal.js';
 
 const maxSplayMs = 3_600_000;
+const reconnectLimitsMs = { min: 1_000, max: 3_600_000 };
 const maxFileNameBytes = 255;
 
 /** Validates the arguments of Configure. */
@@ -38,7 +39,13 @@ export function checkConfiguration(
     ...checkPolicies('action_policies', configuration.actionPolicies, '.policy'),
     ...checkPolicies('opa_policies', configuration.opaPolicies, '.rego'),
     ...checkManaged(configuration.managedJson, platform),
+    ...checkReconnectTimeout(configuration.reconnectTimeoutMs),
   ];
+}
+
+function checkReconnectTimeout(ms: number | undefined): Violation[] {
+  if (ms === undefined || (ms >= reconnectLimitsMs.min && ms <= reconnectLimitsMs.max)) return [];
+  return [{ field: 'reconnect_timeout', description: 'must be from 1 s to 1 h' }];
 }
 
 function checkManaged(json: string | undefined, { management }: Pick<Platform, 'management'>): Violation[] {

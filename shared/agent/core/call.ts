@@ -13,6 +13,7 @@ export type Rpc =
   | 'GetInventory'
   | 'GenerateCsr'
   | 'PrepareCertificates'
+  | 'DownloadRelease'
   | 'UpdateRelease'
   | 'Configure'
   | 'Restart'

@@ -108,6 +108,7 @@ function checkMode(rpc: Rpc, caller: Caller, node: AdmissionContext): Refusal | 
     case 'GenerateEd25519Key':
     case 'GetInventory':
     case 'PrepareCertificates':
+    case 'DownloadRelease':
     case 'GenerateCsr':
     case 'UpdateRelease':
     case 'Configure':

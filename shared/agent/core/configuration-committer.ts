@@ -185,6 +185,7 @@ export class ConfigurationCommitter {
         ...{ runId, kind, digest, replaces, status: 'COMMITTED', staging: staged.staging },
         files: staged.files.slice(0, files.length),
         keepOriginals: configuration.keepOriginals,
+        reconnectTimeoutMs: isRenewal ? undefined : configuration.reconnectTimeoutMs,
         managed: validated.managed,
         secretPaths: secretPaths(configuration, files),
         // The paths of kept certificates are already resolved.

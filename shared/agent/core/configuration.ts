@@ -40,6 +40,8 @@ export interface Configuration {
   readonly keepOriginals?: true | undefined;
   /** JSON text, as received. */
   readonly managedJson?: string | undefined;
+  /** How long the node has to connect to its site after an update's hooks. */
+  readonly reconnectTimeoutMs?: number | undefined;
 }
 
 /** The values that validation derives from a configuration. */

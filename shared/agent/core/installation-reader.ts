@@ -38,10 +38,11 @@ export class InstallationReader {
       ...credentialFiles.flatMap(pathsOfCredential),
     ]))
       hashes.set(path, await this.#disk.hashFile(path));
-    const modified = files
+    const edited = files
       .filter(({ path, sha256 }) => (hashes.get(path) ?? sha256) !== sha256)
-      .map(({ path }) => path)
-      .concat(this.#disk.driftedPaths?.() ?? []);
+      .map(({ path }) => path);
+    // The list is cut, and the provisioner must not miss a drifted path.
+    const modified = [...(this.#disk.driftedPaths?.() ?? []), ...edited];
     const credentials: Credential[] = [];
     for (const file of credentialFiles) credentials.push(await this.#readCredential(file, hashes, modified));
     return {

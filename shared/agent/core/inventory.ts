@@ -26,19 +26,32 @@ export interface Inventory extends Facts {
   readonly factsDigest?: string | undefined;
 }
 
+/** The features that depend only on the agent's version. */
+export const fixedFeatures = {
+  ed25519: true,
+  pki: true,
+  files: true,
+  directories: true,
+  certificates: true,
+  originals: true,
+  namedCertificates: true,
+  secrets: true,
+  reconnectCheck: true,
+} as const;
+
 /** Ignores the order of the top-level facts, which depends on how fast each was collected. */
 export function digestOfFacts(factsJson: string): string {
   const facts = Object.entries(JSON.parse(factsJson)).sort(([a], [b]) => (a < b ? -1 : 1));
   return hash('sha256', JSON.stringify(facts), 'base64url').slice(0, 16);
 }
 
-/** Extends the digest of the facts to the agent's settings, so that the provisioner also fetches a change of those. */
+/** Extends the digest of the facts to the agent's settings and features, so that the provisioner also fetches their changes. */
 export function digestWithSettings(
   factsDigest: string,
   rules: FileRules | undefined,
   upgradable: boolean,
   management?: object,
 ): string {
-  const settings = [rules, upgradable, ...(management ? [management] : [])];
+  const settings = [rules, upgradable, management, fixedFeatures];
   return hash('sha256', JSON.stringify([factsDigest, ...settings]), 'base64url').slice(0, 16);
 }

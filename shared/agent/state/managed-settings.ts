@@ -94,7 +94,7 @@ const archive = map({
 }).optional();
 
 const versionRule = expected('a version such as 0.4.1 or 0.5.0-rc.1');
-const release = map({
+export const releaseSchema = map({
   version: z
     .string(versionRule)
     .regex(/^\d{1,9}\.\d{1,9}\.\d{1,9}(?:-[\da-z.-]{1,40})?$/i, versionRule)
@@ -106,12 +106,12 @@ const release = map({
 export const managedSettingsSchema = map({
   services: services.optional(),
   discovery: oneOrMore(address, 'addresses').optional(),
-  agent_release: release.optional(),
+  agent_release: releaseSchema.optional(),
 });
 
 export type ManagedSettings = z.output<typeof managedSettingsSchema>;
 export type ManagedServices = z.output<typeof services>;
-export type AgentRelease = z.output<typeof release>;
+export type AgentRelease = z.output<typeof releaseSchema>;
 
 /** Accepts the keys of later versions too, because an earlier agent can run again after an upgrade. */
 export const storedSettingsSchema = z.custom<ManagedSettings>(

@@ -85,7 +85,11 @@ const schema = z.object({
   configurations: z.int().nonnegative(),
   configuration: configurationSchema.optional(),
   pending: configurationSchema
-    .extend({ kind: z.enum(['update', 'renewal']), keys: z.array(z.string()) })
+    .extend({
+      kind: z.enum(['update', 'renewal']),
+      keys: z.array(z.string()),
+      reconnect_timeout_ms: z.number().optional(),
+    })
     .optional(),
   // The defaults cover manifests that older versions wrote.
   release: z.string().optional(),
@@ -121,7 +125,12 @@ export function encodeManifest(state: NodeState): string {
     identity: state.identity,
     configurations: state.configurations,
     configuration: configuration && encodeConfiguration(configuration),
-    pending: pending && { ...encodeConfiguration(pending), kind: pending.kind, keys: [...pending.keys] },
+    pending: pending && {
+      ...encodeConfiguration(pending),
+      kind: pending.kind,
+      keys: [...pending.keys],
+      reconnect_timeout_ms: pending.reconnectTimeoutMs,
+    },
     release: state.release,
     upgraded: state.upgraded,
     hold: state.lockHolder && encodeLockHolder(state.lockHolder),
@@ -150,7 +159,12 @@ export function decodeManifest(text: string): NodeState {
     identity: manifest.identity,
     configurations: manifest.configurations,
     configuration: configuration && decodeConfiguration(configuration),
-    pending: pending && { ...decodeConfiguration(pending), kind: pending.kind, keys: pending.keys },
+    pending: pending && {
+      ...decodeConfiguration(pending),
+      kind: pending.kind,
+      keys: pending.keys,
+      reconnectTimeoutMs: pending.reconnect_timeout_ms,
+    },
     release: manifest.release,
     upgraded: manifest.upgraded,
     lockHolder: manifest.hold && decodeLockHolder(manifest.hold),

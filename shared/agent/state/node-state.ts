@@ -101,6 +101,8 @@ export interface PendingUpdate extends CommittedConfiguration {
   readonly kind: 'update' | 'renewal';
   /** The paths of the node's own new keys, which are staged after the files. */
   readonly keys: readonly string[];
+  /** How long the node has to connect to its site after the hooks. Undefined if it need not. */
+  readonly reconnectTimeoutMs?: number | undefined;
 }
 
 /** A configuration that could not be activated and was rolled back. */

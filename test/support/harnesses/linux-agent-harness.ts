@@ -5,7 +5,11 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { onTestFinished } from 'vitest';
 import { newStore, readState } from '../../../services/agent/control/state-dir.js';
-import { LinuxPlatform, type PlatformSettings } from '../../../services/agent/platform/linux-platform.js';
+import {
+  LinuxPlatform,
+  type LinuxPlatformOptions,
+  type PlatformSettings,
+} from '../../../services/agent/platform/linux-platform.js';
 import { type Boot, endBoot, startBoot } from '../../../shared/agent/boot.js';
 import type { Call } from '../../../shared/agent/core/call.js';
 import type { Configuration } from '../../../shared/agent/core/configuration.js';
@@ -34,6 +38,7 @@ export class LinuxAgentHarness {
   identity = 'web-1.example.net' as Identity;
   hooks: Partial<PlatformSettings['hooks']> = {};
   services: PlatformSettings['services'] = {};
+  platformOptions: Pick<LinuxPlatformOptions, 'management' | 'probe'> = {};
   /** If true, the node also reports to {@link registry}, and generates ECDSA keys instead of RSA. */
   hasNodeKey = false;
   readonly registry = new FakeRegistry();
@@ -70,7 +75,15 @@ export class LinuxAgentHarness {
       hooks: { timeout: 30_000, ...this.hooks },
     };
     const env = { PATH: process.env.PATH, ROOT: this.root, APP: this.allowed };
-    const platform = new LinuxPlatform({ config, identity, env, signal: this.stopping.signal, clock, log });
+    const platform = new LinuxPlatform({
+      config,
+      identity,
+      env,
+      signal: this.stopping.signal,
+      clock,
+      log,
+      ...this.platformOptions,
+    });
     const ignore = () => {};
     this.#boot = await startBoot(
       {

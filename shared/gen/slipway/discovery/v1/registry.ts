@@ -17,6 +17,7 @@ import {
 } from "@grpc/grpc-js";
 import { Duration } from "../../../google/protobuf/duration.js";
 import { Timestamp } from "../../../google/protobuf/timestamp.js";
+import { DownloadProgress } from "../../node/v1/agent_release.js";
 import { Installation } from "../../node/v1/installation.js";
 import { NodeKeyProof } from "../../node/v1/node.js";
 
@@ -202,7 +203,15 @@ export interface CheckIn {
     | string
     | undefined;
   /** True if a credential has expired, or starts more than five minutes in the future, by the node's clock. */
-  outsideValidity?: boolean | undefined;
+  outsideValidity?:
+    | boolean
+    | undefined;
+  /** Set while the node downloads an agent release. It then checks in at least every 30 s, and when the download ends. */
+  download?:
+    | DownloadProgress
+    | undefined;
+  /** True from an agent upgrade until the new agent has stayed up. The provisioner confirms no update meanwhile. */
+  agentUnproven?: boolean | undefined;
 }
 
 /** A configuration that the node could not activate, and rolled back. */
@@ -756,6 +765,8 @@ function createBaseCheckIn(): CheckIn {
     installation: undefined,
     factsDigest: undefined,
     outsideValidity: undefined,
+    download: undefined,
+    agentUnproven: undefined,
   };
 }
 
@@ -787,6 +798,12 @@ export const CheckIn: MessageFns<CheckIn> = {
     }
     if (message.outsideValidity !== undefined) {
       writer.uint32(72).bool(message.outsideValidity);
+    }
+    if (message.download !== undefined) {
+      DownloadProgress.encode(message.download, writer.uint32(82).fork()).join();
+    }
+    if (message.agentUnproven !== undefined) {
+      writer.uint32(88).bool(message.agentUnproven);
     }
     return writer;
   },
@@ -876,6 +893,22 @@ export const CheckIn: MessageFns<CheckIn> = {
             message.outsideValidity = reader.bool();
             continue;
           }
+          case 10: {
+            if (tag !== 82) {
+              break;
+            }
+
+            message.download = DownloadProgress.decode(reader, reader.uint32());
+            continue;
+          }
+          case 11: {
+            if (tag !== 88) {
+              break;
+            }
+
+            message.agentUnproven = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -904,6 +937,10 @@ export const CheckIn: MessageFns<CheckIn> = {
       : undefined;
     message.factsDigest = object.factsDigest ?? undefined;
     message.outsideValidity = object.outsideValidity ?? undefined;
+    message.download = (object.download !== undefined && object.download !== null)
+      ? DownloadProgress.fromPartial(object.download)
+      : undefined;
+    message.agentUnproven = object.agentUnproven ?? undefined;
     return message;
   },
 };

@@ -72,7 +72,10 @@ export interface Installation {
   configurationId: string;
   /** The credentials of that configuration, including missing ones. At most one of each kind and name. */
   credentials: Credential[];
-  /** The first 20 delivered files that were edited or deleted on the node. Each path is cut to 200 bytes. */
+  /**
+   * The first 20 delivered files that were edited or deleted on the node. Each path is cut to 200 bytes.
+   * A managed node that does not run its agent release also lists its link lib/slipway-agent/versions/current.
+   */
   modifiedPaths: string[];
   /** The number of such files. */
   modifiedCount: number;
@@ -136,6 +139,8 @@ export interface ServicePaths {
   name: string;
   /** Its directories. */
   paths: string[];
+  /** True if it has an activate hook, but neither a rollback nor a deactivate hook. */
+  lacksUndo?: boolean | undefined;
 }
 
 /** A symbolic link on a node. */
@@ -622,7 +627,7 @@ export const FileRules: MessageFns<FileRules> = {
 };
 
 function createBaseServicePaths(): ServicePaths {
-  return { name: "", paths: [] };
+  return { name: "", paths: [], lacksUndo: undefined };
 }
 
 export const ServicePaths: MessageFns<ServicePaths> = {
@@ -632,6 +637,9 @@ export const ServicePaths: MessageFns<ServicePaths> = {
     }
     for (const v of message.paths ?? []) {
       writer.uint32(18).string(v!);
+    }
+    if (message.lacksUndo !== undefined) {
+      writer.uint32(24).bool(message.lacksUndo);
     }
     return writer;
   },
@@ -665,6 +673,14 @@ export const ServicePaths: MessageFns<ServicePaths> = {
             message.paths.push(reader.string());
             continue;
           }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.lacksUndo = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -684,6 +700,7 @@ export const ServicePaths: MessageFns<ServicePaths> = {
     const message = createBaseServicePaths();
     message.name = object.name ?? "";
     message.paths = object.paths?.map((e) => e) || [];
+    message.lacksUndo = object.lacksUndo ?? undefined;
     return message;
   },
 };

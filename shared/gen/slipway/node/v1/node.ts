@@ -220,7 +220,15 @@ export interface Features {
    * Set with `managed` if the agent can replace itself: the architecture of the archive that it needs, "amd64" or
    * "arm64". GetInventoryResponse.facts_digest must change with both fields.
    */
-  architecture?: string | undefined;
+  architecture?:
+    | string
+    | undefined;
+  /** True if the agent implements ConfigureRequest.reconnect_timeout. */
+  reconnectCheck?:
+    | boolean
+    | undefined;
+  /** True if the agent serves AgentReleaseService. Requires `architecture`. */
+  downloads?: boolean | undefined;
 }
 
 /** The request for GetJwt. */
@@ -470,7 +478,14 @@ export interface ConfigureRequest {
    * The agent's own settings, as the JSON object `managed_agent` of a helper's reply. They replace those of the earlier
    * configuration in the same commit, and a renewal keeps them. Sent only with Features.managed.
    */
-  managedJson?: string | undefined;
+  managedJson?:
+    | string
+    | undefined;
+  /**
+   * For an update: after the hooks, the node must make a new connection to discovery within this time, or else roll
+   * back. From 1 s to 1 h. Sent only with Features.reconnect_check. Other kinds of run ignore it.
+   */
+  reconnectTimeout?: Duration | undefined;
 }
 
 export interface ConfigureRequest_ActionPoliciesEntry {
@@ -884,6 +899,8 @@ function createBaseFeatures(): Features {
     secrets: undefined,
     managed: undefined,
     architecture: undefined,
+    reconnectCheck: undefined,
+    downloads: undefined,
   };
 }
 
@@ -930,6 +947,12 @@ export const Features: MessageFns<Features> = {
     }
     if (message.architecture !== undefined) {
       writer.uint32(114).string(message.architecture);
+    }
+    if (message.reconnectCheck !== undefined) {
+      writer.uint32(120).bool(message.reconnectCheck);
+    }
+    if (message.downloads !== undefined) {
+      writer.uint32(128).bool(message.downloads);
     }
     return writer;
   },
@@ -1059,6 +1082,22 @@ export const Features: MessageFns<Features> = {
             message.architecture = reader.string();
             continue;
           }
+          case 15: {
+            if (tag !== 120) {
+              break;
+            }
+
+            message.reconnectCheck = reader.bool();
+            continue;
+          }
+          case 16: {
+            if (tag !== 128) {
+              break;
+            }
+
+            message.downloads = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1090,6 +1129,8 @@ export const Features: MessageFns<Features> = {
     message.secrets = object.secrets ?? undefined;
     message.managed = object.managed ?? undefined;
     message.architecture = object.architecture ?? undefined;
+    message.reconnectCheck = object.reconnectCheck ?? undefined;
+    message.downloads = object.downloads ?? undefined;
     return message;
   },
 };
@@ -2093,6 +2134,7 @@ function createBaseConfigureRequest(): ConfigureRequest {
     namedKeys: undefined,
     secrets: undefined,
     managedJson: undefined,
+    reconnectTimeout: undefined,
   };
 }
 
@@ -2154,6 +2196,9 @@ export const ConfigureRequest: MessageFns<ConfigureRequest> = {
     }
     if (message.managedJson !== undefined) {
       writer.uint32(154).string(message.managedJson);
+    }
+    if (message.reconnectTimeout !== undefined) {
+      Duration.encode(message.reconnectTimeout, writer.uint32(162).fork()).join();
     }
     return writer;
   },
@@ -2329,6 +2374,14 @@ export const ConfigureRequest: MessageFns<ConfigureRequest> = {
             message.managedJson = reader.string();
             continue;
           }
+          case 20: {
+            if (tag !== 162) {
+              break;
+            }
+
+            message.reconnectTimeout = Duration.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2395,6 +2448,9 @@ export const ConfigureRequest: MessageFns<ConfigureRequest> = {
       ? SecretUse.fromPartial(object.secrets)
       : undefined;
     message.managedJson = object.managedJson ?? undefined;
+    message.reconnectTimeout = (object.reconnectTimeout !== undefined && object.reconnectTimeout !== null)
+      ? Duration.fromPartial(object.reconnectTimeout)
+      : undefined;
     return message;
   },
 };

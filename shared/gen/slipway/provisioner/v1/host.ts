@@ -75,7 +75,7 @@ export const Step = {
   HELPER: 6,
   /** CREDENTIALS - Signs the server token and encrypts the node's private key. */
   CREDENTIALS: 7,
-  /** UPDATE_RELEASE - Upgrades the node to the release that the helper requested. */
+  /** UPDATE_RELEASE - Upgrades the node to the release that the helper requested, or makes a managed node download its agent release. */
   UPDATE_RELEASE: 8,
   /** CONFIGURE - Sends the configuration and credentials to the node. */
   CONFIGURE: 9,

@@ -150,6 +150,12 @@ export interface PlanEffects {
    * managed node loses the service.
    */
   possibleServices: string[];
+  /** True if the site has a reconnect_timeout, but the agent is too old to roll back an update that cuts it off. */
+  lacksReconnectCheck?:
+    | boolean
+    | undefined;
+  /** If the site has a reconnect_timeout: the new services among `services` that have no hook to undo their activate hook. */
+  servicesWithoutUndo: string[];
 }
 
 /** The request for PlanNodes. */
@@ -507,6 +513,8 @@ function createBasePlanEffects(): PlanEffects {
     nodeHooks: false,
     rulesKnown: false,
     possibleServices: [],
+    lacksReconnectCheck: undefined,
+    servicesWithoutUndo: [],
   };
 }
 
@@ -535,6 +543,12 @@ export const PlanEffects: MessageFns<PlanEffects> = {
     }
     for (const v of message.possibleServices ?? []) {
       writer.uint32(66).string(v!);
+    }
+    if (message.lacksReconnectCheck !== undefined) {
+      writer.uint32(72).bool(message.lacksReconnectCheck);
+    }
+    for (const v of message.servicesWithoutUndo ?? []) {
+      writer.uint32(82).string(v!);
     }
     return writer;
   },
@@ -616,6 +630,22 @@ export const PlanEffects: MessageFns<PlanEffects> = {
             message.possibleServices.push(reader.string());
             continue;
           }
+          case 9: {
+            if (tag !== 72) {
+              break;
+            }
+
+            message.lacksReconnectCheck = reader.bool();
+            continue;
+          }
+          case 10: {
+            if (tag !== 82) {
+              break;
+            }
+
+            message.servicesWithoutUndo.push(reader.string());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -641,6 +671,8 @@ export const PlanEffects: MessageFns<PlanEffects> = {
     message.nodeHooks = object.nodeHooks ?? false;
     message.rulesKnown = object.rulesKnown ?? false;
     message.possibleServices = object.possibleServices?.map((e) => e) || [];
+    message.lacksReconnectCheck = object.lacksReconnectCheck ?? undefined;
+    message.servicesWithoutUndo = object.servicesWithoutUndo?.map((e) => e) || [];
     return message;
   },
 };

@@ -69,7 +69,7 @@ export const Step = {
   HELPER: "HELPER",
   /** CREDENTIALS - Signs the server token and encrypts the node's private key. */
   CREDENTIALS: "CREDENTIALS",
-  /** UPDATE_RELEASE - Upgrades the node to the release that the helper requested. */
+  /** UPDATE_RELEASE - Upgrades the node to the release that the helper requested, or makes a managed node download its agent release. */
   UPDATE_RELEASE: "UPDATE_RELEASE",
   /** CONFIGURE - Sends the configuration and credentials to the node. */
   CONFIGURE: "CONFIGURE",

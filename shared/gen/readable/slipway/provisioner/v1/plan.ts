@@ -133,6 +133,12 @@ export interface PlanEffects {
    * managed node loses the service.
    */
   possibleServices: string[];
+  /** True if the site has a reconnect_timeout, but the agent is too old to roll back an update that cuts it off. */
+  lacksReconnectCheck?:
+    | boolean
+    | undefined;
+  /** If the site has a reconnect_timeout: the new services among `services` that have no hook to undo their activate hook. */
+  servicesWithoutUndo: string[];
 }
 
 /** The request for PlanNodes. */

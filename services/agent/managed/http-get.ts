@@ -1,0 +1,144 @@
+// Sends the GET request for an archive, directly or through the agent's proxy, and follows redirects.
+
+import { once } from 'node:events';
+import http, { type ClientRequest, type IncomingMessage } from 'node:http';
+import https from 'node:https';
+import { connect, type Socket } from 'node:net';
+import tls from 'node:tls';
+import {
+  authenticationHint,
+  connectThrough,
+  type HttpProxy,
+  proxyHeaders,
+} from '../../../shared/agent/call-home/connect-proxy.js';
+import type { Clock } from '../../../shared/async/clock.js';
+import { readOrEmpty } from '../../../shared/files/text-file.js';
+import { parseHostPort } from '../../../shared/net/addresses.js';
+
+export interface GetOptions {
+  readonly proxy: HttpProxy | undefined;
+  readonly clock: Clock;
+  readonly signal: AbortSignal;
+  /** How long the connection may be silent. Default 20 s. */
+  readonly idleTimeoutMs?: number;
+}
+
+interface Request extends GetOptions {
+  readonly url: URL;
+  readonly headers: Readonly<Record<string, string>>;
+}
+
+/** Another attempt would give the same result. */
+export class PermanentError extends Error {
+  override readonly name = 'PermanentError';
+}
+
+const maxRedirects = 5;
+const defaultIdleTimeoutMs = 20_000;
+/** By default, Node.js abandons each address of a host after 250 ms, which is less than a round trip on a slow link. */
+const slowLink = { autoSelectFamilyAttemptTimeout: 3_000 };
+/** Node.js ignores the machine's own CAs. These are Debian's and Red Hat's files. */
+const systemCaFiles = ['/etc/ssl/certs/ca-certificates.crt', '/etc/pki/tls/certs/ca-bundle.crt'];
+/** A proxy that allows only CONNECT answers other requests with one of these. */
+const refusedForwarding = [400, 403, 405, 501];
+
+/**
+ * Returns a response with the status 200 or, if `offset` is not 0, possibly 206 or 416. Its body fails if it stalls.
+ *
+ * @param offset the first byte that is needed
+ * @throws PermanentError; any other Error if a retry may succeed
+ */
+export async function httpGet(first: URL, offset: number, options: GetOptions): Promise<IncomingMessage> {
+  const range = offset > 0 ? { range: `bytes=${offset}-` } : undefined;
+  const headers = { 'accept-encoding': 'identity', ...range };
+  const accepted = offset > 0 ? [200, 206, 416] : [200];
+  let url = first;
+  for (let redirects = 0; ; redirects++) {
+    const response = await route({ ...options, url, headers });
+    const status = response.statusCode ?? 0;
+    if (accepted.includes(status)) return response;
+    response.destroy();
+    const { location } = response.headers;
+    if (status < 300 || status >= 400 || location === undefined) throw statusError(response, options.proxy);
+    if (redirects === maxRedirects)
+      throw new PermanentError(`the reply still has status ${status} after ${maxRedirects} redirects`);
+    url = new URL(location, url);
+  }
+}
+
+function statusError(
+  { statusCode: status = 0, headers }: IncomingMessage,
+  proxy: HttpProxy | undefined,
+): Error {
+  const hint = status === 407 && proxy !== undefined ? authenticationHint(proxy, headers) : '';
+  const message = `the reply has status ${status} ${http.STATUS_CODES[status] ?? ''}`.trim() + hint;
+  const isTransient = status >= 500 || status === 408 || status === 429;
+  return isTransient ? new Error(message) : new PermanentError(message);
+}
+
+/** Stock proxies allow CONNECT only to port 443, so an http URL is tunnelled only if the proxy does not forward it. */
+async function route(request: Request): Promise<IncomingMessage> {
+  const { url, proxy } = request;
+  if (proxy === undefined) return await send(request, undefined);
+  if (url.protocol === 'https:') return await sendThroughTunnel(request, proxy);
+  let response: IncomingMessage;
+  try {
+    response = await sendToProxy(request, proxy);
+  } catch (error) {
+    return await sendThroughTunnel(request, proxy).catch(() => Promise.reject(error));
+  }
+  if (!refusedForwarding.includes(response.statusCode ?? 0)) return response;
+  response.destroy();
+  return await sendThroughTunnel(request, proxy).catch(() => response);
+}
+
+function sendToProxy(request: Request, proxy: HttpProxy): Promise<IncomingMessage> {
+  const { url, headers, signal } = request;
+  const sent = http.get(url, {
+    path: url.origin + url.pathname + url.search,
+    headers: { ...headers, ...proxyHeaders(proxy), host: url.host },
+    createConnection: () => connectTo(proxy),
+    signal,
+  });
+  return responseOf(sent, request);
+}
+
+async function sendThroughTunnel(request: Request, proxy: HttpProxy): Promise<IncomingMessage> {
+  const { url, clock, signal } = request;
+  signal.throwIfAborted();
+  const port = url.port || (url.protocol === 'https:' ? 443 : 80);
+  const socket = connectTo(proxy);
+  await connectThrough(socket, proxy, `${url.hostname}:${port}`, clock);
+  return await send(request, socket);
+}
+
+function connectTo({ address }: HttpProxy): Socket {
+  return connect({ ...parseHostPort(address), ...slowLink });
+}
+
+function send(request: Request, tunnel: Socket | undefined): Promise<IncomingMessage> {
+  const { url, headers, signal } = request;
+  if (url.protocol === 'https:') {
+    const ca = [...tls.rootCertificates, ...systemCaFiles.map(readOrEmpty).filter(Boolean)];
+    const agent = new https.Agent({ ...slowLink, ca, socket: tunnel });
+    return responseOf(https.get(url, { headers, signal, agent }), request);
+  }
+  const connection = tunnel ? { createConnection: () => tunnel } : { agent: new http.Agent(slowLink) };
+  return responseOf(http.get(url, { headers, signal, ...connection }), request);
+}
+
+async function responseOf(
+  sent: ClientRequest,
+  { idleTimeoutMs = defaultIdleTimeoutMs }: Request,
+): Promise<IncomingMessage> {
+  let response: IncomingMessage | undefined;
+  const onStall = () =>
+    (response ?? sent).destroy(
+      new Error(`the transfer stalled: no data arrived for ${idleTimeoutMs / 1000} s`),
+    );
+  sent.on('socket', (socket) => socket.setTimeout(idleTimeoutMs, onStall));
+  // The listener stays, because the request also emits the errors of the body.
+  sent.on('error', () => {});
+  [response] = (await once(sent, 'response')) as [IncomingMessage];
+  return response;
+}

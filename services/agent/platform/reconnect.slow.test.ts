@@ -1,0 +1,190 @@
+import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { cutOffPrefix } from '../../../shared/model/activation-failure.js';
+import { boundCall, deliver } from '../../../test/support/agent-updates.js';
+import { LinuxAgentHarness } from '../../../test/support/harnesses/linux-agent-harness.js';
+import { readJournal } from './journal.js';
+
+type Services = Record<string, Record<string, string>>;
+
+const block = 'touch $ROOT/blocked';
+const unblock = 'rm -f $ROOT/blocked';
+
+/** A managed node that cannot connect to its site while the file `blocked` exists. Each service gets one file. */
+class Machine extends LinuxAgentHarness {
+  readonly blocked = join(this.root, 'blocked');
+  probes = 0;
+
+  async enrol(services: Services = {}): Promise<this> {
+    const pass = async () => undefined;
+    this.hasNodeKey = true;
+    this.platformOptions = {
+      management: {
+        architecture: undefined,
+        prepare: pass,
+        verify: pass,
+        commit: pass,
+        driftedPaths: () => [],
+        takeFallback: () => undefined,
+      },
+      probe: async () => {
+        this.probes++;
+        return this.isBlocked ? 'site:7410: no route' : undefined;
+      },
+    };
+    await this.boot();
+    await deliver(this.agent, boundCall(this.newCall()), this.#configuration(services, 'old'));
+    await this.boot();
+    this.takeHooks();
+    return this;
+  }
+
+  get isBlocked(): boolean {
+    return existsSync(this.blocked);
+  }
+
+  async update(services: Services, changes = {}): Promise<void> {
+    await deliver(this.agent, boundCall(this.newCall(), 'update'), {
+      ...this.#configuration(services, 'new'),
+      ...changes,
+    });
+    await this.boot();
+  }
+
+  takeHooks(): string[] {
+    const log = join(this.root, 'hooks');
+    const lines = existsSync(log) ? readFileSync(log, 'utf8').trim().split('\n') : [];
+    rmSync(log, { force: true });
+    return lines;
+  }
+
+  #configuration(services: Services, content: string) {
+    const definitions = Object.entries(services).map(([name, hooks]) => {
+      const logged = Object.entries(hooks).map(([hook, command]) => [
+        hook,
+        `echo ${name}.${hook} >>$ROOT/hooks; ${command}`,
+      ]);
+      return [name, { paths: [join(this.allowed, name)], ...Object.fromEntries(logged) }];
+    });
+    return {
+      files: [
+        this.file('motd', content),
+        ...Object.keys(services).map((name) => this.file(`${name}/conf`, content)),
+      ],
+      managedJson: JSON.stringify({ services: Object.fromEntries(definitions) }),
+      reconnectTimeoutMs: 1_000,
+    };
+  }
+}
+
+const reload = `if grep -qs new $APP/fw/conf; then ${block}; else ${unblock}; fi`;
+
+test.each<[string, Services, Services, string[]]>([
+  [
+    'changes a service',
+    { fw: { activate: reload, deactivate: 'true' } },
+    { fw: { activate: reload } },
+    ['fw.activate', 'fw.activate'],
+  ],
+  [
+    'adds one with a rollback hook',
+    {},
+    { fw: { activate: block, rollback: unblock, deactivate: 'true' } },
+    ['fw.activate', 'fw.rollback'],
+  ],
+  [
+    'adds one with a deactivate hook',
+    {},
+    { fw: { activate: block, deactivate: unblock } },
+    ['fw.activate', 'fw.deactivate'],
+  ],
+  ['adds one with only an activate hook', {}, { fw: { activate: reload } }, ['fw.activate', 'fw.activate']],
+  [
+    'drops one',
+    { vpn: { activate: unblock, rollback: `${block}; false` } },
+    {},
+    ['vpn.rollback', 'vpn.activate'],
+  ],
+])('undoes an update that %s and cuts the node off', async (_, before, after, hooks) => {
+  const node = await new Machine().enrol(before);
+  const files = node.snapshot();
+  await node.update(after);
+  expect(await node.failure()).toMatch(new RegExp(`^${cutOffPrefix}.* 1s .*no route$`));
+  expect(node.takeHooks()).toEqual(hooks);
+  expect(node.isBlocked).toBe(false);
+  expect(node.snapshot()).toEqual(files);
+  expect(readJournal(node.stateDir).unstopped_services ?? []).toEqual([]);
+  await node.boot();
+  expect(node.takeHooks()).toEqual([]);
+});
+
+test.each([
+  [block, ['fw.deactivate']],
+  ['true', []],
+])(
+  "after another hook's failure, deactivates a new service only if the node is cut off: %s",
+  async (activate, undone) => {
+    const node = await new Machine().enrol();
+    await node.update({
+      fw: { activate, deactivate: unblock },
+      web: { activate: 'false', rollback: 'true' },
+    });
+    expect(await node.failure()).toContain('services.web.activate exited');
+    expect(node.takeHooks()).toEqual(['fw.activate', 'web.activate', 'web.rollback', ...undone]);
+    expect(node.isBlocked).toBe(false);
+  },
+);
+
+test('keeps an update if the network returns in time', async () => {
+  const node = await new Machine().enrol();
+  const updated = node.update({ net: { activate: block } }, { reconnectTimeoutMs: 120_000 });
+  await expect.poll(() => node.probes).toBeGreaterThan(0);
+  rmSync(node.blocked);
+  await updated;
+  expect(await node.failure()).toBeUndefined();
+  expect(node.read('motd')).toBe('new');
+});
+
+test.each([
+  [true, 'old', ['fw.rollback', 'app.activate']],
+  [false, 'new', []],
+])('repeats the check, and no hook, after a reboot (cut off: %s)', async (isCutOff, content, hooks) => {
+  const node = await new Machine().enrol({ app: { activate: 'true', deactivate: 'true' } });
+  const { probe } = node.platformOptions;
+  const reboot = async () => {
+    node.stopping.abort(new Error('reboot'));
+    return 'network is down';
+  };
+  node.platformOptions = { ...node.platformOptions, probe: reboot };
+  await expect(node.update({ fw: { activate: block, rollback: unblock } })).rejects.toThrow('reboot');
+  expect(node.takeHooks()).toEqual(['fw.activate', 'app.deactivate']);
+  if (!isCutOff) rmSync(node.blocked);
+  node.platformOptions = { ...node.platformOptions, probe };
+  await node.boot();
+  expect(node.read('motd')).toBe(content);
+  expect(node.takeHooks()).toEqual(hooks);
+});
+
+test('does not check a first configuration, a renewal, or an update without a timeout', async () => {
+  const node = new Machine();
+  writeFileSync(node.blocked, '');
+  await node.enrol();
+  expect(node.read('motd')).toBe('old');
+  await deliver(node.agent, boundCall(node.newCall(), 'renewal'), {
+    files: [node.file('motd', 'renewed')],
+    reconnectTimeoutMs: 1_000,
+  });
+  await node.boot();
+  expect(node.read('motd')).toBe('renewed');
+  await node.update({}, { reconnectTimeoutMs: undefined });
+  expect(node.read('motd')).toBe('new');
+  expect(node.probes).toBe(0);
+});
+
+test.each([0, 3_600_001])('refuses a timeout of %d ms', async (reconnectTimeoutMs) => {
+  const node = await new Machine().enrol();
+  await expect(node.update({}, { reconnectTimeoutMs })).rejects.toMatchObject({
+    refusal: { violations: [{ field: 'reconnect_timeout' }] },
+  });
+});

@@ -1,0 +1,43 @@
+// Defines what a managed node reports about the upgrade of its agent.
+
+/** Records keep it whole, so property names are a stored format. */
+export interface DownloadProgress {
+  readonly receivedBytes: number;
+  /** 0 if it is unknown. */
+  readonly totalBytes: number;
+}
+
+/** How often a node checks in during a download. */
+export const downloadReportMs = 30_000;
+
+/** A new agent is proven once it has run for this long. */
+export const provingMs = 60_000;
+
+/** The launcher goes back to the previous agent after this many failed starts in a row. */
+export const maxFailedStarts = 5;
+
+/** Returns text such as `12.5 of 38.0 MiB`. */
+export function describeProgress({ receivedBytes, totalBytes }: DownloadProgress): string {
+  if (totalBytes === 0) return `${mebibytes(receivedBytes)} MiB`;
+  return `${mebibytes(receivedBytes)} of ${mebibytes(totalBytes)} MiB`;
+}
+
+/** Formats a size as a number of MiB, without the unit. */
+export function mebibytes(bytes: number): string {
+  return (bytes / 2 ** 20).toFixed(1);
+}
+
+/** Returns the activation failure of a node that has a configuration's files, but runs its previous agent. */
+export function fallbackMessage(abandoned: string, problem: string, running: string): string {
+  return `agent ${abandoned} ${problem}, so agent ${running} runs again`;
+}
+
+/** Recognises a {@link fallbackMessage}. The previous agent sends it, and an agent of 0.4.0 has no other signal. */
+export function isFallback(message: string): boolean {
+  return /^agent \S* .*, so agent \S* runs again/.test(message);
+}
+
+/** Recognises the link that a node lists among its modified paths while it does not run its agent release. */
+export function isAgentLink(path: string): boolean {
+  return path.endsWith('/lib/slipway-agent/versions/current');
+}
