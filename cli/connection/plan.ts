@@ -81,7 +81,10 @@ export async function failedElsewhere(api: PlanApi, { nodes }: Plan): Promise<st
   const changed = nodes.filter(({ result, profile }) => result === PlanResult.CHANGED && profile !== '');
   const profiles = [...new Set(changed.map(({ profile }) => profile))].slice(0, maxProfiles);
   if (profiles.length === 0) return [];
-  const filter = NodeFilter.create({ profiles, findings: ['UPDATE_FAILED', 'UPDATE_UNANSWERED'] });
+  const filter = NodeFilter.create({
+    profiles,
+    findings: ['UPDATE_FAILED', 'UPDATE_UNANSWERED', 'AGENT_FELL_BACK'],
+  });
   const page = await extra(api.listNodeRecords({ filter, pageSize: maxFailedElsewhere, pageToken: '' }));
   if (page === undefined || page instanceof CommandError || ignoredFields(filter, page)) return [];
   const planned = new Set(nodes.map(({ identity }) => identity));

@@ -34,6 +34,7 @@ import type { AttestationSettings } from './identity/attestation/tpm-list.js';
 import type { NodeKeysMode } from './model/binding.js';
 import { nodeKeysModes } from './model/binding.js';
 import type { CertificateSettings } from './model/certificate-settings.js';
+import { confirmTimeoutMs } from './run/confirmations.js';
 import { certificatesFields } from './settings/certificates.js';
 import {
   type ClusterSettings,
@@ -63,6 +64,10 @@ const fields = {
   backoff_max: duration({ min: '1s' }).prefault('30m'),
   /** How long a node may take to confirm its configuration; default: twice the interval, at least 60s, and longer than restart_splay. */
   confirm_timeout: duration({ min: '1s' }).optional(),
+  /** How long a node has to connect to discovery after an update's hooks, before it rolls back; 0s turns this off. */
+  reconnect_timeout: duration({ max: '1h' })
+    .refine((ms) => ms === 0 || ms >= 1_000, 'expected 0s, or at least 1s')
+    .prefault('0s'),
   /** How long a run may take. */
   run_timeout: duration().prefault('10m'),
   /** The timeout for each attempt of a node RPC, except Identify and UpdateRelease. */
@@ -404,6 +409,15 @@ function warningsAbout(config: ProvisionerConfig, env: ConfigSource['env']): str
     warnings.push(
       'confirm_timeout is shorter than restart_splay: nodes that restart late are reported as CONFIRMATION_MISSED; ' +
         'increase confirm_timeout, or leave it out',
+    );
+  }
+  if (
+    config.reconnect_timeout >=
+    (config.confirm_timeout ?? confirmTimeoutMs(config.interval, config.restart_splay))
+  ) {
+    warnings.push(
+      'confirm_timeout is not longer than reconnect_timeout: a node that an update cuts off is reported as ' +
+        'CONFIRMATION_MISSED until it has rolled back; increase confirm_timeout',
     );
   }
   const withoutEffect = (setting: string, feature: string) =>

@@ -31,3 +31,6 @@ export function activationReason(message = ''): 'ACTIVATION_FAILED' | 'ROLLBACK_
 
 /** Starts the message of an update that the node rolled back because it could no longer connect to its site. */
 export const cutOffPrefix = 'the node could not connect to its site after the update';
+
+/** Starts the message if the download or the trial of an agent release failed. */
+export const upgradeFailedPrefix = 'cannot upgrade the agent';

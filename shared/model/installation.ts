@@ -68,6 +68,8 @@ export interface Installation {
   /** At most {@link maxModifiedPaths}. */
   readonly modifiedPaths: readonly string[];
   readonly modifiedCount: number;
+  /** Set by the provisioner if a managed node does not run the agent release of its configuration. */
+  readonly runsOtherAgent?: true | undefined;
   readonly origins?: FileOrigins | undefined;
   /** At most {@link maxUnstoppedServices}. Undefined if there are none. */
   readonly unstoppedServices?: readonly UnstoppedService[] | undefined;

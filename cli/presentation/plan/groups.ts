@@ -123,6 +123,14 @@ export function effectNotes(node: NodePlan): string[] {
   if (!rulesKnown) notes.push('It is not known which hooks run, or whether the agent allows the paths.');
   if (hooks.length > 0) notes.push(`Runs the hooks of: ${list(hooks)}.`);
   if (possibleServices.length > 0) notes.push(`May run the hooks of: ${list(possibleServices)}.`);
+  for (const name of effects.servicesWithoutUndo)
+    notes.push(
+      `Warning: no hook could undo the new service ${printable(name)} if it cut the node off. Give it a deactivate or rollback hook.`,
+    );
+  if (effects.lacksReconnectCheck)
+    notes.push(
+      'The agent is too old to roll back an update that cuts it off, so it is updated without that check.',
+    );
   return notes;
 }
 

@@ -46,6 +46,8 @@ ${commonSettings('provisioner', network)}
 discovery: ${address(network.localHost, ports.discovery)}
 ${data}${database}# Long enough for slow activation hooks and for a reboot.
 confirm_timeout: 10m
+# A node rolls an update back unless it can connect to discovery within this time after the hooks. 0s turns this off.
+reconnect_timeout: 2m
 
 profiles: ${sitePaths.profiles}
 # Runs for nodes that match no profile.

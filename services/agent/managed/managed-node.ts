@@ -9,6 +9,7 @@ import type {
 } from '../../../shared/agent/state/managed-settings.js';
 import type { Clock } from '../../../shared/async/clock.js';
 import { ignoreErrors, messageOf } from '../../../shared/errors.js';
+import { upgradeFailedPrefix } from '../../../shared/model/activation-failure.js';
 import {
   type DownloadProgress,
   fallbackMessage,
@@ -119,7 +120,7 @@ export class ManagedNode implements Management {
       return undefined;
     } catch (error) {
       signal.throwIfAborted();
-      return `cannot upgrade the agent${release ? ` to ${release.version}` : ''}: ${messageOf(error)}`;
+      return `${upgradeFailedPrefix}${release ? ` to ${release.version}` : ''}: ${messageOf(error)}`;
     }
   }
 

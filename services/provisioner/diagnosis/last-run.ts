@@ -2,6 +2,7 @@
 
 import { activationReason } from '../../../shared/model/activation-failure.js';
 import { staleAfterIntervals } from '../fleet/staleness.js';
+import { isDownloadDeferral } from '../model/agent-upgrade.js';
 import type { RecordedRun } from '../model/node-record.js';
 import type { OutcomeKind } from '../model/outcome.js';
 import { colon, joinSentences } from './format.js';
@@ -86,6 +87,8 @@ function deferred(run: RecordedRun): RunDescription {
       advice: 'Fix the signer. This does not count as a failure of the node, and no restart is needed',
     };
   }
+  if (isDownloadDeferral(run.message))
+    return { summary: `The run was deferred${why}`, advice: 'Wait for the download' };
   return deferredByHelper(run)
     ? {
         summary: `The helper deferred the run${why}`,

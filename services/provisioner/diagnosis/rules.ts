@@ -153,6 +153,16 @@ const table = {
     startsWithRemedy: true,
     detect: updates.updateFailed,
   },
+  AGENT_FELL_BACK: {
+    severity: 'WARNING',
+    health: 'FAILING',
+    title: 'fell back to the previous agent',
+    meaning:
+      "A managed node's new agent kept crashing, so the previous one runs again. Nothing retries the upgrade. Ends when the node has another configuration or agent",
+    advice:
+      'Find the cause in the log of the node\'s agent. Repair the node, or correct or revert agent_release. Then run "slipway update NAME"',
+    detect: updates.agentFellBack,
+  },
   RENEWAL_FAILED: {
     severity: 'WARNING',
     health: 'FAILING',

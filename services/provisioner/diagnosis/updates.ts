@@ -1,6 +1,9 @@
 // Detects the findings about a confirmed node's updates.
 
+import { cutOffPrefix, upgradeFailedPrefix } from '../../../shared/model/activation-failure.js';
+import { describeProgress } from '../../../shared/model/agent-upgrade.js';
 import { isCallHome } from '../../../shared/model/route.js';
+import { activeDownload, currentFallback, isProving } from '../model/agent-upgrade.js';
 import { currentInstallation } from '../model/credential-lifetime.js';
 import { lastFailedUpdate, unansweredUpdate } from '../model/failed-update.js';
 import {
@@ -30,12 +33,19 @@ const filesAfter: ReadonlyMap<string, string> = new Map([
 /** @param action completes "could not" */
 export function describeFailure(record: NodeRecord, failure: Failure, action: string): Occurrence {
   const { runId, since, reason, message } = failure;
-  const remedy =
-    reason === 'UNREACHABLE' && isCallHome(record.address)
-      ? 'Check that the agent is running. If it has no open stream, set --wait to three times its check-in interval'
-      : (updateAdvice.get(reason) ?? adviceFor(reason));
+  const remedy = remedyFor(record, failure);
   const cause = `could not ${action}${colon(reason)}. ${describeFiles(record, runId, reason, since)}`;
   return { cause, details: message, reason, since, remedy };
+}
+
+function remedyFor({ address }: NodeRecord, { reason, message }: Failure): string | undefined {
+  if (reason === 'UNREACHABLE' && isCallHome(address))
+    return 'Check that the agent is running. If it has no open stream, set --wait to three times its check-in interval';
+  if (message.startsWith(cutOffPrefix))
+    return 'Unless discovery was down, fix or revert the change that cut the node off, such as a firewall rule or a route';
+  if (message.startsWith(upgradeFailedPrefix))
+    return "Correct agent_release, or the cause on the archive's server or on the node";
+  return updateAdvice.get(reason) ?? adviceFor(reason);
 }
 
 function describeFiles(
@@ -84,6 +94,7 @@ export function updateFailed(subject: Subject): Detected {
   const failure = lastFailedUpdate(record);
   if (failure === undefined || isOpen(record.update) || unansweredUpdate(record) !== undefined)
     return undefined;
+  if (failure.runId === record.agentFallback?.runId) return undefined;
   // After a fix or a revert, no update may follow that would clear the failure.
   if (record.assessment?.supersedes === failure.runId) return undefined;
   if (!failure.force && record.profile && record.assessment?.condition === 'CURRENT') return undefined;
@@ -96,6 +107,17 @@ export function updateFailed(subject: Subject): Detected {
 }
 
 const retryWithForce = 'Then run "slipway update NAME --force"';
+
+export function agentFellBack({ record }: Subject): Detected {
+  const fallback = currentFallback(record);
+  if (fallback === undefined || isOpen(record.update)) return undefined;
+  // A node keeps a downloaded agent when its profile drops the release, and is then not outdated after a fallback.
+  const advice = isUpToDate(record.assessment)
+    ? 'Find the cause in the log of the node\'s agent. Set agent_release unless the previous agent is to stay. Then run "slipway update NAME --force"'
+    : undefined;
+  const cause = 'fell back to its previous agent. It has the new files';
+  return { cause, details: fallback.message, reason: 'ACTIVATION_FAILED', since: fallback.since, advice };
+}
 
 export function updateMissed({ record, site }: Subject): Detected {
   const { identity, update } = record;
@@ -146,8 +168,18 @@ function needsUpdate(
   return !isUpToDate(assessment) && becameCurrentAt <= missedAt;
 }
 
-export function updateWaiting({ record, site }: Subject): Detected {
+export function updateWaiting({ record, site, now }: Subject): Detected {
   const { identity, update } = record;
+  const download = activeDownload(update, now);
+  if (download !== undefined) {
+    const cause = 'is downloading its agent for an update';
+    return {
+      cause,
+      details: describeProgress(download),
+      since: update?.since,
+      advice: 'Wait for the download',
+    };
+  }
   if (update?.state === 'PENDING')
     return { cause: 'has an update that is not sent yet', since: update.since };
   const rollout = isOpen(update) ? undefined : site.queuedIn(identity);
@@ -158,9 +190,13 @@ export function updateWaiting({ record, site }: Subject): Detected {
   };
 }
 
-export function updateUnconfirmed({ record: { update, renewal } }: Subject): Detected {
+export function updateUnconfirmed({ record: { update, renewal }, now }: Subject): Detected {
   const sent = [update, renewal].find((each) => each?.state === 'SENT');
   if (sent === undefined) return undefined;
+  if (isProving(sent, now)) {
+    const advice = 'Wait. The update succeeds when that agent has run for a minute';
+    return { cause: 'has the files of an update, and runs a new agent', since: sent.unprovenSince, advice };
+  }
   const title = sent === update ? 'an update' : 'a renewal';
   return {
     cause: `was sent ${title} and has not confirmed it yet. It may have the old or the new files`,

@@ -13,7 +13,7 @@ export function streakEffect(outcome: Outcome): 'ADDS' | 'ENDS' | 'KEEPS' {
     case 'SHUT_DOWN':
       return 'ENDS';
     case 'DEFERRED':
-      if (outcome.by === 'SIGNER') return 'KEEPS';
+      if (outcome.by === 'SIGNER' || outcome.by === 'DOWNLOAD') return 'KEEPS';
       // Otherwise a node that always claims to be shutting down would be run at every sighting.
       return outcome.by === 'NODE' ? 'ADDS' : 'ENDS';
     case 'FAILED':

@@ -33,4 +33,5 @@ export interface Configuration {
   readonly credentials?: CredentialList | undefined;
   /** The digest does not cover it. */
   readonly keepOriginals?: true | undefined;
+  readonly reconnectTimeoutMs?: number | undefined;
 }

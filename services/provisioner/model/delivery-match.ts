@@ -8,6 +8,7 @@ import {
   credentialKinds,
   type Installation,
 } from '../../../shared/model/installation.js';
+import { withAgentState } from './agent-upgrade.js';
 import { configurationIdOf, credentialIdsOf, type Delivery, hasKnownFiles } from './delivery.js';
 import { isRenewable } from './node-condition.js';
 import { installedRun, lastDeliveredRun, type NodeRecord, type RecordedInstallation } from './node-record.js';
@@ -27,7 +28,7 @@ export interface NodeReport {
 }
 
 export interface DeliveryMatch
-  extends Pick<RecordedInstallation, 'configurationId' | 'credentials' | 'source'> {
+  extends Pick<RecordedInstallation, 'configurationId' | 'credentials' | 'source' | 'runsOtherAgent'> {
   /** A delivery of the configuration that the node has. Undefined if none is stored. */
   readonly installed: Delivery | undefined;
   /** The ID of the configuration that the site delivered last. */
@@ -68,6 +69,7 @@ export function matchDeliveries(
     lastKnown: lastDelivered === configurationId ? lastKnownDelivery(node, installed, stored) : undefined,
     profile: [...stored, installed, newestOf(lastDelivered)].findLast((each) => each && hasKnownFiles(each))
       ?.profile,
+    runsOtherAgent: report.installation && withAgentState(report.installation).runsOtherAgent,
     isRefused: stored.some(({ refused }) => refused),
     ...node,
   };

@@ -86,6 +86,11 @@ export function isManagedPart(part: string): boolean {
 /** The only key of `digests` if they are too large to store. */
 export const tooManyFiles = '(too many files to list)';
 
+/** Returns true if the part's digest depends on the agent release. */
+export function coversAgentRelease(part: string): boolean {
+  return part === tooManyFiles || part.startsWith('(agent release ');
+}
+
 /** Returns the digest of a credential's terms, if the configuration has one. */
 export function termsOf(digests: Delivery['digests'], id: CredentialId): string | undefined {
   return id === 'HELPER_CERTIFICATE' ? undefined : digests[partNameOf(id)];

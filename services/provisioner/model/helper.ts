@@ -39,6 +39,7 @@ export interface NodeSupport {
   readonly nodeSupportsCertificates?: boolean | undefined;
   readonly nodeSupportsNamedCertificates?: boolean | undefined;
   readonly nodeSupportsSecrets?: boolean | undefined;
+  readonly nodeChecksReconnect?: boolean | undefined;
   readonly nodeIsManaged?: boolean | undefined;
   /** Null if the agent cannot replace itself. */
   readonly nodeArchitecture?: Architecture | null | undefined;
@@ -54,6 +55,7 @@ export function supportOf({ features, enrolment }: NodeDescription): NodeSupport
     nodeSupportsCertificates: features.certificates === true,
     nodeSupportsNamedCertificates: features.namedCertificates === true,
     nodeSupportsSecrets: features.secrets === true,
+    nodeChecksReconnect: features.reconnectCheck,
     nodeIsManaged: features.managed === true,
     nodeArchitecture: features.architecture ?? null,
     nodeIsEnrolled: enrolment !== undefined,

@@ -1,8 +1,9 @@
 // Defines the interface for calling a node's agent, with its results and failures.
 
-import type { Architecture } from '../../../shared/agent/state/managed-settings.js';
+import type { AgentRelease, Architecture } from '../../../shared/agent/state/managed-settings.js';
 import type { StatusName } from '../../../shared/grpc/errors.js';
 import type { NodeMetadata } from '../../../shared/grpc/node-metadata.js';
+import type { DownloadProgress } from '../../../shared/model/agent-upgrade.js';
 import type { BootId, Identity, RunId } from '../../../shared/model/identity.js';
 import type { KeyFingerprint } from '../../../shared/trust/node-key.js';
 import type { Secret } from '../../../shared/trust/secret.js';
@@ -27,6 +28,8 @@ export interface NodeFeatures {
   readonly namedCertificates?: boolean | undefined;
   readonly secrets?: boolean | undefined;
   readonly managed?: boolean | undefined;
+  readonly reconnectCheck?: boolean | undefined;
+  readonly downloads?: boolean | undefined;
   /** Set if the agent can replace itself. */
   readonly architecture?: Architecture | undefined;
 }
@@ -173,6 +176,12 @@ export interface NodeAgent {
   getRunStatus(caller: Caller, limits: CallLimits): Promise<RunStatus>;
   /** @returns the number of the last CA statement that the node has accepted */
   applyCaStatements(statementsJson: string, limits: CallLimits): Promise<number>;
+  /** Needed only for a node with `features.downloads`. Returns undefined unless the download is in progress. */
+  downloadRelease?(
+    caller: Caller,
+    release: AgentRelease,
+    limits: CallLimits,
+  ): Promise<DownloadProgress | undefined>;
   /** Absent if the client cannot reach a TPM. */
   readonly tpm?: NodeTpm;
   /** Closes the connection. */

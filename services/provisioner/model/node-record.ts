@@ -1,5 +1,6 @@
 // Defines the persistent record of a node, and the filter that selects records.
 
+import type { DownloadProgress } from '../../../shared/model/agent-upgrade.js';
 import type { CheckIn } from '../../../shared/model/check-in.js';
 import type { BootId, Identity, RunId } from '../../../shared/model/identity.js';
 import type { CredentialId, CredentialKind, Installation } from '../../../shared/model/installation.js';
@@ -55,9 +56,19 @@ export interface RecordedUpdate extends UpdateRequest {
   readonly since: number;
   /** Older releases did not store it. */
   readonly requestedAt?: number | undefined;
+  /** The node's last word on the download that the update has waited for. It has no `progress` once that has ended. */
+  readonly download?: { readonly at: number; readonly progress?: DownloadProgress | undefined } | undefined;
+  /** When the node first reported the update with a new agent that had yet to stay up. */
+  readonly unprovenSince?: number | undefined;
   /** Empty unless the state is FAILED. */
   readonly reason: string;
   readonly message: string;
+}
+
+/** A node's return to its previous agent. `runId` is that of its configuration. */
+export interface AgentFallback extends Pick<RecordedUpdate, 'runId' | 'since' | 'message'> {
+  /** The version that the node then reported. */
+  readonly version: string;
 }
 
 /** What a node had installed at its last check-in. */
@@ -243,6 +254,8 @@ export interface NodeRecord {
   readonly waitingRenewals?: readonly WaitingRenewal[] | undefined;
   /** When the rollback of an update or renewal failed. It outlasts later attempts, until the node activates one. */
   readonly rollbackFailedAt?: number | undefined;
+  /** The last fallback since the node was provisioned. Read it through `currentFallback`. */
+  readonly agentFallback?: AgentFallback | undefined;
   readonly checkIn?: RecordedCheckIn | undefined;
   readonly admittedAt?: number | undefined;
   /** Updated when the host is queued or released, not at every sighting. */

@@ -90,7 +90,7 @@ export type Outcome =
   /** The helper or the node requested a later retry, optionally after `retryAfterMs`, or enrolment or the signer is not ready. */
   | {
       readonly kind: 'DEFERRED';
-      readonly by: 'HELPER' | 'NODE' | 'ENROLMENT' | 'SIGNER';
+      readonly by: 'HELPER' | 'NODE' | 'ENROLMENT' | 'SIGNER' | 'DOWNLOAD';
       readonly message: string;
       readonly retryAfterMs: number | undefined;
     }

@@ -2,7 +2,14 @@
 
 import type { Credential, CredentialKind } from '../../../shared/model/installation.js';
 import { type CredentialId, credentialId } from '../../../shared/model/installation.js';
-import { continuedCertificates, type Delivery, partNameOf, partNames, termsOf } from './delivery.js';
+import {
+  continuedCertificates,
+  coversAgentRelease,
+  type Delivery,
+  partNameOf,
+  partNames,
+  termsOf,
+} from './delivery.js';
 import type { DeliveryMatch } from './delivery-match.js';
 import { faultOf } from './node-condition.js';
 import { keepableCredentials } from './older-agents.js';
@@ -42,8 +49,11 @@ export function changesBetween(installed: Delivery['digests'], next: Delivery['d
   };
 }
 
-/** Like {@link changesBetween}, but judges each credential by what the node has, which a renewal can have changed. */
-export function changesOf({ installed, credentials }: DeliveryMatch, context: UpdateContext): PathChanges {
+/** Like {@link changesBetween}, but judges the credentials and the agent by what the node has now. */
+export function changesOf(
+  { installed, credentials, runsOtherAgent }: DeliveryMatch,
+  context: UpdateContext,
+): PathChanges {
   const digests = { ...installed?.digests };
   for (const each of credentials)
     if (each.terms && termsOf(digests, credentialId(each)))
@@ -52,6 +62,7 @@ export function changesOf({ installed, credentials }: DeliveryMatch, context: Up
   const supplied = context.next.digests[partNames.HELPER_CERTIFICATE];
   if (installed?.credentials.helperSigns && supplied)
     digests[partNames.HELPER_CERTIFICATE] ??= installed.profile ? supplied : '';
+  if (runsOtherAgent) for (const part of Object.keys(digests).filter(coversAgentRelease)) digests[part] = '';
   const changes = changesBetween(digests, context.next.digests);
   const replaced = credentials
     .filter((each) => isUnsound(each, context))

@@ -56,6 +56,8 @@ export interface RunSettings {
   readonly runTimeoutMs: number;
   readonly restartSplayMs: number;
   readonly keepOriginals?: boolean;
+  /** Undefined or 0 if an update needs no new connection. */
+  readonly reconnectTimeoutMs?: number;
   readonly upgrades: UpgradeSettings;
   readonly features: RunFeatures;
 }

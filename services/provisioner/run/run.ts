@@ -1,5 +1,6 @@
 // Defines the interface between the fleet, which schedules runs, and a run, which executes the steps.
 
+import type { DownloadProgress } from '../../../shared/model/agent-upgrade.js';
 import type { BootId, RunId } from '../../../shared/model/identity.js';
 import type { Secret } from '../../../shared/trust/secret.js';
 import type { NodeReport } from '../model/delivery-match.js';
@@ -72,6 +73,8 @@ export interface UpdateTask extends Omit<UpdateRequest, 'by' | 'deadline'> {
 export type UpdateVerdict =
   /** An earlier attempt has succeeded. */
   | { readonly kind: 'INSTALLED' }
+  /** Another attempt follows when the node has its agent release. */
+  | { readonly kind: 'DOWNLOADING'; readonly progress: DownloadProgress }
   /** If some credentials must wait, the next renewal leaves them out. */
   | { readonly kind: 'UNCHANGED'; readonly waits?: readonly WaitingRenewal[] }
   | { readonly kind: 'DECLINED'; readonly reason: UpdateFailureReason; readonly message: string };

@@ -8,6 +8,7 @@ import { certificatesToIssue } from './sent-credentials.js';
 import { askForRenewal } from './steps/ask-for-renewal.js';
 import { askForUpdate } from './steps/ask-for-update.js';
 import { configure } from './steps/configure.js';
+import { downloadRelease, needsDownload } from './steps/download-release.js';
 import { enrol, usesNodeKey } from './steps/enrol.js';
 import { generateCsr } from './steps/generate-csr.js';
 import { generateKey } from './steps/generate-key.js';
@@ -83,6 +84,7 @@ export const sequence: readonly Step[] = [
   { name: 'SHUTDOWN', gate: (run) => run.reply?.shutdown ?? false, maxAttempts: 3, execute: shutDown },
   { name: 'CREDENTIALS', gate: needsCredentials, maxAttempts: 1, execute: makeCredentials },
   { name: 'UPDATE_RELEASE', gate: requestsUpgrade, maxAttempts: 3, execute: updateRelease, delivers: true },
+  { name: 'UPDATE_RELEASE', gate: needsDownload, maxAttempts: 3, execute: downloadRelease, delivers: true },
   { name: 'PREPARE_CERTIFICATES', gate: requestsCertificates, maxAttempts: 3, execute: prepareCertificates },
   {
     name: 'ISSUE_CERTIFICATES',

@@ -19,6 +19,7 @@ const plainSettings = [
   'hold',
   'backoff_max',
   'confirm_timeout',
+  'reconnect_timeout',
   'restart_splay',
   'max_inventory',
   'node_keys',

@@ -1,10 +1,53 @@
 import { expect, test } from 'vitest';
 import { Semaphore } from '../../../shared/async/semaphore.js';
+import type { CheckIn } from '../../../shared/model/check-in.js';
 import { type Identity, newRunId } from '../../../shared/model/identity.js';
 import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
 import { FakeRecords } from '../../../test/support/fakes/fake-records.js';
 import { FakeRuns } from '../../../test/support/fakes/fake-runs.js';
+import { upgradeReported } from '../history/records/apply-agent-upgrade.js';
+import type { Outcome } from '../model/outcome.js';
+import type { UpdateOutcome } from '../run/run.js';
 import { UpdateWorker } from './update-worker.js';
+
+const identity = 'n1' as Identity;
+const progress = { receivedBytes: 1, totalBytes: 2 };
+
+async function startUpdate(rollout?: string) {
+  const clock = new FakeClock();
+  const runs = new FakeRuns();
+  const records = new FakeRecords(clock);
+  records.upsert(identity, () => ({
+    state: 'CONFIRMED',
+    confirmed: { at: clock.now(), runId: newRunId() },
+  }));
+  const request = { by: 'operator', force: false, revision: '', rollout, deadline: clock.now() + 600_000 };
+  records.publish({ type: 'UPDATE_STARTED', identity, runId: newRunId(), renewal: false, ...request });
+  const worker = new UpdateWorker(identity, {
+    ...{ recordOf: records.get, events: records, startRun: runs.start, clock, random: () => 0.5 },
+    ...{
+      owns: () => true,
+      receivesReports: () => true,
+      isPaused: () => false,
+      confirmTimeoutMs: () => 60_000,
+    },
+    records,
+    tracker: { follow: async () => true },
+    slots: { update: new Semaphore(1), renewal: new Semaphore(1) },
+  });
+  void worker.work(false);
+  await clock.advance(0);
+  const update = () => records.get(identity)?.update;
+  const checkIn = (state: Partial<CheckIn>) => {
+    records.update(identity, (record) => upgradeReported(record, state as CheckIn, clock.now()));
+    worker.wake();
+  };
+  const endRun = async (outcome: UpdateOutcome) => {
+    runs.last.end(outcome as Outcome);
+    await clock.advance(0);
+  };
+  return { clock, runs, records, worker, update, checkIn, endRun };
+}
 
 test.each([
   ['', 'ARGUMENT_INVALID', 'FAILED', 1],
@@ -16,31 +59,57 @@ test.each([
 ])(
   'a call that fails with the code "%s" and the reason "%s" leaves the update %s, with %i attempts',
   async (code, reason, state, attempts) => {
-    const [clock, runs, identity] = [new FakeClock(), new FakeRuns(), 'n1' as Identity];
-    const records = new FakeRecords(clock);
-    records.upsert(identity, () => ({
-      state: 'CONFIRMED',
-      confirmed: { at: clock.now(), runId: newRunId() },
-    }));
-    const request = { by: 'operator', force: false, revision: '', deadline: clock.now() + 600_000 };
-    records.publish({ type: 'UPDATE_STARTED', identity, runId: newRunId(), renewal: false, ...request });
-    const worker = new UpdateWorker(identity, {
-      ...{ recordOf: records.get, events: records, startRun: runs.start, clock, random: () => 0.5 },
-      ...{
-        owns: () => true,
-        receivesReports: () => true,
-        isPaused: () => false,
-        confirmTimeoutMs: () => 60_000,
-      },
-      recordWaits: () => expect.fail(),
-      tracker: { follow: async () => true },
-      slots: { update: new Semaphore(1), renewal: new Semaphore(1) },
-    });
-    void worker.work(false);
-    await clock.advance(0);
+    const { clock, runs, records } = await startUpdate();
     runs.last.progress = { step: 'CONFIGURE', wait: undefined, lastError: { code, reason, message: '' } };
     runs.last.end({ kind: 'FAILED', reason: 'RPC_FAILED', message: '' });
     await clock.advance(30_000);
     expect([records.get(identity)?.update?.state, runs.all.length]).toEqual([state, attempts]);
   },
 );
+
+test.each([undefined, 'rollout'])(
+  'a reported download outlasts the wait, without further attempts (%s)',
+  async (rollout) => {
+    const { clock, runs, update, checkIn, endRun } = await startUpdate(rollout);
+    await endRun({ kind: 'DOWNLOADING', progress });
+    for (let report = 0; report < 120; report++) {
+      await clock.advance(30_000);
+      checkIn({ download: progress });
+    }
+    expect([update()?.state, runs.all.length]).toEqual(['PENDING', 1]);
+    checkIn({});
+    await clock.advance(0);
+    await endRun({ kind: 'PROVISIONED', unsettled: false });
+    expect([update()?.state, runs.all.length]).toEqual(['SENT', 2]);
+  },
+);
+
+test('a node that goes silent during its download is unreachable', async () => {
+  const { clock, update, endRun } = await startUpdate('rollout');
+  await endRun({ kind: 'DOWNLOADING', progress });
+  await clock.advance(90_000);
+  for (let attempt = 0; attempt < 3; attempt++) {
+    await clock.advance(15_000);
+    await endRun({ kind: 'FAILED', reason: 'UNREACHABLE', message: '' });
+  }
+  expect(update()).toMatchObject({ state: 'FAILED', reason: 'UNREACHABLE' });
+});
+
+test('an update can be cancelled during its download', async () => {
+  const { worker, update, endRun } = await startUpdate('rollout');
+  await endRun({ kind: 'DOWNLOADING', progress });
+  expect(worker.cancel(update()?.runId ?? newRunId(), 'ann')).toBe(true);
+  expect(update()).toMatchObject({ state: 'FAILED', reason: 'CANCELLED' });
+});
+
+test('a new agent has a limited time beyond confirm_timeout to stay up', async () => {
+  const { clock, update, checkIn, endRun } = await startUpdate();
+  await endRun({ kind: 'PROVISIONED', unsettled: false });
+  const states = [];
+  for (const minutes of [6, 2]) {
+    checkIn({ agentUnproven: true, updateRunId: update()?.runId });
+    await clock.advance(minutes * 60_000);
+    states.push(update()?.state);
+  }
+  expect(states).toEqual(['SENT', 'FAILED']);
+});

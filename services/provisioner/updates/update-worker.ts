@@ -7,8 +7,12 @@ import type { Random } from '../../../shared/async/random.js';
 import type { Semaphore } from '../../../shared/async/semaphore.js';
 import type { BootId, Identity, RunId } from '../../../shared/model/identity.js';
 import { isCallHome } from '../../../shared/model/route.js';
+import { downloadAwaited } from '../history/records/apply-agent-upgrade.js';
+import { renewalsWait } from '../history/records/apply-update-event.js';
+import type { NodeRecords } from '../history/records/node-records.js';
+import { activeDownload, isProving, sendDeadline, yieldsToRenewals } from '../model/agent-upgrade.js';
 import type { EventSink } from '../model/event.js';
-import type { RecordedUpdate, RecordOf, WaitingRenewal } from '../model/node-record.js';
+import type { RecordedUpdate, RecordOf } from '../model/node-record.js';
 import { isOpen } from '../model/node-record.js';
 import type { CancelCause } from '../model/outcome.js';
 import type { RunProgress } from '../run/progress.js';
@@ -18,7 +22,7 @@ import type { InstallationTracker } from './installations/tracker.js';
 
 export interface UpdateWorkerOptions {
   readonly recordOf: RecordOf;
-  readonly recordWaits: (identity: Identity, waits: readonly WaitingRenewal[]) => void;
+  readonly records: Pick<NodeRecords, 'update'>;
   readonly startRun: StartRun<UpdateOutcome>;
   /** Separate, so that an operator's update never waits behind many renewals. */
   readonly slots: Readonly<Record<UpdateTask['kind'], Semaphore>>;
@@ -42,7 +46,7 @@ interface Sending {
   mayBeSent: boolean;
   isFinished: boolean;
   last?: Attempt;
-  deadline?: Timer;
+  deadline?: Timer | undefined;
 }
 
 const backoff = { initialMs: 1_000, maxMs: 15_000 };
@@ -90,9 +94,16 @@ export class UpdateWorker {
     const { recordOf, clock } = this.#options;
     const update = recordOf(this.#identity)?.update;
     if (update?.state !== 'PENDING' || this.#stopped.signal.aborted) return;
-    const { runId, deadline, since, rollout } = update;
+    const { runId, since, rollout } = update;
+    const deadline = sendDeadline(update);
     const sending = this.#sendingOf(runId);
-    const expire = () => this.#withdraw(runId, expiryOf(this.#progressOf(runId), sending.last));
+    const expire = () => {
+      sending.deadline = undefined;
+      const current = recordOf(this.#identity)?.update;
+      const isPostponed = current?.runId === runId && sendDeadline(current) > Math.max(deadline, clock.now());
+      if (isPostponed) this.watchDeadline();
+      else this.#withdraw(runId, expiryOf(this.#progressOf(runId), sending.last));
+    };
     const leftMs = (rollout ? deadline : Math.max(deadline, since) + minAttemptMs) - clock.now();
     const missed = 'its wait ended while no provisioner was working on the node';
     if (leftMs > 0) sending.deadline ??= clock.setTimer(leftMs, expire);
@@ -119,6 +130,7 @@ export class UpdateWorker {
       this.watchDeadline();
       for (let next = this.#next(); next !== undefined; next = this.#next()) {
         if (next.state === 'SENT') await this.#awaitResult(next);
+        else if (this.#isDownloading(next)) await this.#wait(backoff.maxMs);
         else await this.#send(next);
       }
     } finally {
@@ -153,15 +165,22 @@ export class UpdateWorker {
     return !sending.mayBeSent;
   }
 
-  /** The older run comes first, so that the node's runs stay in the order of their IDs. */
+  /** The older run comes first, so that the node's runs stay in the order of their IDs. Only a download is overtaken. */
   #next(): RecordedUpdate | undefined {
     const record = this.#stopped.signal.aborted ? undefined : this.#options.recordOf(this.#identity);
+    if (yieldsToRenewals(record?.update) && isOpen(record?.renewal)) return record.renewal;
     return [record?.update, record?.renewal].filter(isOpen).sort((a, b) => (a.runId < b.runId ? -1 : 1))[0];
   }
 
   #isStill({ runId, state }: RecordedUpdate): boolean {
     const current = this.#next();
     return current?.runId === runId && current.state === state;
+  }
+
+  #isDownloading({ runId }: RecordedUpdate): boolean {
+    const { recordOf, clock } = this.#options;
+    const update = recordOf(this.#identity)?.update;
+    return update?.runId === runId && activeDownload(update, clock.now()) !== undefined;
   }
 
   async #send(update: RecordedUpdate): Promise<void> {
@@ -175,6 +194,7 @@ export class UpdateWorker {
       const result = await slots[kind]
         .use(() => this.#attempt(update, kind), signal)
         .catch((error: unknown) => (signal.aborted ? undefined : Promise.reject(error)));
+      if (result === undefined && this.#isDownloading(update)) break;
       if (result?.reachedRestart) sending.mayBeSent = true;
       if (result !== undefined) sending.last = result;
       if (result !== undefined && !this.#mayRetry(update, result, attempt)) {
@@ -183,26 +203,28 @@ export class UpdateWorker {
           sending.mayBeSent && (result.transientFault || result.finish.reason === 'CANCELLED');
         this.#finish(update.runId, renewal, isUnsettled ? { state: 'SENT' } : result.finish);
       } else if (this.#isStill(update)) {
-        const leftMs = Math.max(update.deadline - clock.now(), backoff.initialMs);
+        const leftMs = Math.max(sendDeadline(update) - clock.now(), backoff.initialMs);
         await this.#wait(Math.min(backoffMs(attempt, backoff, random), leftMs));
       }
     }
+    const current = recordOf(identity)?.update;
+    // The update continues after its download, or after a renewal.
+    if (current?.runId === update.runId && yieldsToRenewals(current)) return;
     sending.deadline?.cancel();
     this.#sending.delete(update.runId);
   }
 
-  #mayRetry(
-    { runId, deadline, rollout }: RecordedUpdate,
-    { transientFault, finish }: Attempt,
-    attempts: number,
-  ): boolean {
+  #mayRetry(update: RecordedUpdate, { transientFault, finish }: Attempt, attempts: number): boolean {
     const { recordOf, clock } = this.#options;
+    const { runId, rollout, download } = update;
     if (transientFault === undefined) return false;
     // The next owner makes the next attempt.
     if (this.#stopped.signal.aborted) return true;
-    if (this.#sendingOf(runId).withdrawn.signal.aborted || clock.now() >= deadline) return false;
+    if (this.#sendingOf(runId).withdrawn.signal.aborted || clock.now() >= sendDeadline(update)) return false;
     if (transientFault === 'SITE') return true;
-    if (rollout && finish.reason === 'UNREACHABLE') return attempts < maxRolloutAttempts;
+    // A node that has just reported the end of its download is alive, but may need to check in for a new stream.
+    const hasDownloaded = download !== undefined && download.progress === undefined;
+    if (rollout && !hasDownloaded && finish.reason === 'UNREACHABLE') return attempts < maxRolloutAttempts;
     return isCallHome(recordOf(this.#identity)?.address ?? '') || attempts < maxDialledAttempts;
   }
 
@@ -217,7 +239,7 @@ export class UpdateWorker {
 
   /** Returns undefined if there is nothing to publish. */
   async #attempt(update: RecordedUpdate, kind: UpdateTask['kind']): Promise<Attempt | undefined> {
-    const { recordOf, owns, isPaused, startRun, tracker } = this.#options;
+    const { recordOf, records, owns, isPaused, startRun, tracker, clock } = this.#options;
     const record = recordOf(this.#identity);
     if (record === undefined || !this.#isStill(update) || !owns(this.#identity)) return undefined;
     if (isPaused()) return { finish: failed('CANCELLED', 'the provisioner is paused') };
@@ -242,12 +264,15 @@ export class UpdateWorker {
     if (report && (outcome.kind === 'UNCHANGED' || outcome.kind === 'REFUSED'))
       await tracker.follow(identity, report);
     switch (outcome.kind) {
+      case 'DOWNLOADING':
+        records.update(identity, (current) => downloadAwaited(current, runId, outcome.progress, clock.now()));
+        return undefined;
       case 'INSTALLED':
-        await tracker.follow(identity, { runId });
+        if (!isProving(recordOf(identity)?.update, clock.now())) await tracker.follow(identity, { runId });
         // If the store has failed, the node's next check-in confirms the run.
         return this.#isStill(update) ? { finish: { state: 'SENT' } } : undefined;
       case 'UNCHANGED':
-        if (outcome.waits !== undefined) this.#options.recordWaits(identity, outcome.waits);
+        records.update(identity, (current) => outcome.waits && renewalsWait(current, outcome.waits));
         return {
           finish: { state: 'UNCHANGED', profile: profile?.name ?? '', revision: profile?.revision ?? '' },
         };
@@ -266,7 +291,7 @@ export class UpdateWorker {
     while (this.#isStill(update)) {
       if (!receivesReports()) until = clock.monotonic() + confirmTimeoutMs() + backoff.maxMs;
       const leftMs = until - clock.monotonic();
-      if (leftMs > 0 || !owns(identity)) {
+      if (leftMs > 0 || !owns(identity) || isProving(this.#next(), clock.now())) {
         await this.#wait(Math.min(Math.max(leftMs, backoff.initialMs), backoff.maxMs));
         continue;
       }

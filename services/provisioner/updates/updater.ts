@@ -4,13 +4,16 @@
 import { Semaphore } from '../../../shared/async/semaphore.js';
 import type { ActivationFailure } from '../../../shared/model/activation-failure.js';
 import { activationReason } from '../../../shared/model/activation-failure.js';
+import { isFallback } from '../../../shared/model/agent-upgrade.js';
 import type { CheckIn } from '../../../shared/model/check-in.js';
 import type { BootId, Identity, RunId } from '../../../shared/model/identity.js';
 import { newRunId } from '../../../shared/model/identity.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
 import { ThrottledWarning } from '../../../shared/telemetry/throttled-warning.js';
-import { checkedIn, renewalsWait } from '../history/records/apply-update-event.js';
+import { fellBack, upgradeReported } from '../history/records/apply-agent-upgrade.js';
+import { checkedIn } from '../history/records/apply-update-event.js';
 import type { NodeRecords } from '../history/records/node-records.js';
+import { isProving, yieldsToRenewals } from '../model/agent-upgrade.js';
 import type { Binding } from '../model/binding.js';
 import type { UpdateRequest } from '../model/event.js';
 import type { HostEvent, SightedNode } from '../model/node-event.js';
@@ -23,14 +26,16 @@ import type { InstallationTracker } from './installations/tracker.js';
 import { nextRenewal } from './renewals/next-renewal.js';
 import { RenewalPacer } from './renewals/renewal-pacer.js';
 import { rolloutCaller } from './rollouts/context.js';
+import type { LateFailures } from './rollouts/late-failures.js';
 import type { UpdateWorkerOptions } from './update-worker.js';
 import { UpdateWorker } from './update-worker.js';
 
-export interface UpdaterOptions extends Omit<UpdateWorkerOptions, 'recordOf' | 'recordWaits' | 'slots'> {
+export interface UpdaterOptions extends Omit<UpdateWorkerOptions, 'recordOf' | 'slots'> {
   readonly records: Pick<NodeRecords, 'get' | 'update' | 'flushBriefly' | 'size'>;
   readonly bindingOf: (identity: Identity) => Binding | undefined;
   readonly tracker: Pick<InstallationTracker, 'follow' | 'checkedIn'>;
   readonly renewalSite: () => RenewalSite;
+  readonly lateFailures: Pick<LateFailures, 'count'>;
   /** Returns when the profiles last changed, in Unix milliseconds. */
   readonly profilesLoadedAt: () => number;
   /** The limit for updates, and separately for renewals. */
@@ -60,8 +65,6 @@ export class Updater {
     this.#workerOptions = {
       ...options,
       recordOf: options.records.get,
-      recordWaits: (identity, waits) =>
-        options.records.update(identity, (record) => renewalsWait(record, waits)),
       slots: { update: new Semaphore(options.concurrency), renewal: new Semaphore(options.concurrency) },
     };
   }
@@ -131,10 +134,19 @@ export class Updater {
     const { trustedCas, caStatement } = checkIn;
     const recorded = { at, trustedCas, caStatement, intervalMs: event.node.checkInIntervalMs };
     records.update(identity, (current) => checkedIn(current, recorded, now));
-    this.#noteRollback(record, event.updateFailure);
+    const { updateFailure } = event;
+    if (updateFailure !== undefined && isFallback(updateFailure.message))
+      this.#noteFallback(record, updateFailure);
+    else this.#noteRollback(record, updateFailure);
     const runId = checkIn.updateRunId ?? event.runId;
     // A replayed report may be older than the record, so it can only move the record forwards.
     if (event.isReplayed && isBehind(record, runId)) return;
+    records.update(identity, (current) => upgradeReported(current, checkIn, at));
+    // Following the check-in would confirm the update.
+    if (checkIn.agentUnproven && isProving(records.get(identity)?.update, now)) {
+      this.#settle(identity, runId);
+      return;
+    }
     this.#checkedIn(event.node, runId, checkIn).catch((err: unknown) =>
       this.#logInternalError(identity, err),
     );
@@ -197,7 +209,8 @@ export class Updater {
     const { records, isPaused, renewalSite, clock } = this.#options;
     const { identity, installation: node } = record;
     if (node === undefined) return;
-    if (isOpen(record.update) || isOpen(record.renewal) || isPaused() || this.#isStopped) return;
+    if (isOpen(record.update) && !yieldsToRenewals(record.update)) return;
+    if (isOpen(record.renewal) || isPaused() || this.#isStopped) return;
     const renewal = nextRenewal({ record, node, checkIn, site: renewalSite(), now: clock.now() });
     if (renewal === undefined) return;
     const { credentials, cause, timing } = renewal;
@@ -256,6 +269,25 @@ export class Updater {
       message,
     });
     this.#settle(identity, runId);
+  }
+
+  /** Fails the run of the node's configuration, even if that was confirmed long ago or was its provisioning. */
+  #noteFallback(record: NodeRecord, failure: ActivationFailure): void {
+    const { events, lateFailures, clock } = this.#options;
+    const { identity } = record;
+    const { runId, message } = failure;
+    if (fellBack(record, failure, clock.now()) !== undefined) {
+      events.publish({
+        type: 'UPDATE_FAILED',
+        identity,
+        runId,
+        renewal: false,
+        reason: 'ACTIVATION_FAILED',
+        message,
+      });
+      this.#settle(identity, runId);
+    }
+    void lateFailures.count(identity, failure);
   }
 
   #logInternalError(identity: Identity, err: unknown): void {

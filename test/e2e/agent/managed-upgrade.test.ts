@@ -1,6 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { afterTrial, quickMinute } from '../../support/e2e/packaged-agent.js';
 import { identity, ManagedNode } from './managed-node.js';
 import { timeoutMs } from './site.js';
 
@@ -46,6 +47,7 @@ test('a rollout upgrades the agent, a bad release changes nothing, and a newer p
     'exited with code 1',
   );
   expect(node.status().activationFailure.message).toContain('bad build');
+  expect(readdirSync(join(node.prefix, 'lib/slipway-agent/versions'))).toEqual([]);
 
   expect(await node.edit({ agent_release: good })).toMatchObject({ added: ['(agent release 1.1.0)'] });
   expect(await node.update()).toMatchObject({ code: 0 });
@@ -75,7 +77,7 @@ test('a new node is upgraded when it is provisioned, and later goes up and down'
   const kept = readdirSync(join(node.prefix, 'lib/slipway-agent/versions')).filter((name) =>
     /^\d/.test(name),
   );
-  expect(kept.length).toBeLessThanOrEqual(3);
+  expect(kept.length).toBeLessThanOrEqual(2);
 });
 
 test(
@@ -105,7 +107,7 @@ test('an outage of the site during the trial does not fail the upgrade', extende
   await node.edit({
     agent_release: await node.release(
       '1.1.0',
-      `if (process.env.SLIPWAY_AGENT_TRIAL) process.kill(${discovery.pid}, 'SIGSTOP');`,
+      `${quickMinute} if (process.env.SLIPWAY_AGENT_TRIAL) process.kill(${discovery.pid}, 'SIGSTOP');`,
     ),
   });
   const timer = setTimeout(() => process.kill(discovery.pid, 'SIGCONT'), 90_000);
@@ -114,11 +116,11 @@ test('an outage of the site during the trial does not fail the upgrade', extende
 });
 
 test(
-  'an agent that passes its trial and then keeps crashing is replaced, and stops the rollout',
+  'an agent that passes its trial and then keeps crashing after its first report is replaced, and stops the rollout',
   extended,
   async () => {
     const node = await confirmedNode();
-    const crash = `if (!process.env.SLIPWAY_AGENT_TRIAL && !process.argv.includes('status')) process.exit(1);`;
+    const crash = afterTrial('setTimeout(() => process.exit(1), 5_000);');
     await node.edit({ agent_release: await node.release('1.1.0', crash) });
     expect(await node.update()).toMatchObject({
       code: 1,
@@ -127,8 +129,9 @@ test(
     expect(node.status()).toMatchObject({ version: '1.0.0', mode: 'configured', running: true });
     await expect
       .poll(() => node.plan())
-      .toMatchObject({ modifiedPaths: [expect.stringMatching(/versions\/current$/)] });
-    expect((await node.site.operator('why', identity)).stdout).toContain('It has the new files');
+      .toMatchObject({ changed: ['(agent release 1.1.0)'], modifiedPaths: [], repeatsFailure: true });
+    expect((await node.site.operator('why', identity)).stdout).toMatch(/It\s+has\s+the\s+new\s+files/);
+    expect(node.site.provisioner.output).not.toContain('update_confirmed');
     await node.edit({ agent_release: await node.release('1.1.1') });
     expect(await node.update()).toMatchObject({ code: 0 });
     expect(node.status().version).toBe('1.1.1');
@@ -145,7 +148,7 @@ test.for([
   ],
 ])('an agent that %s only after its trial is replaced', extended, async ([, fault]) => {
   const node = await confirmedNode();
-  const prologue = `if (!process.env.SLIPWAY_AGENT_TRIAL && !process.argv.includes('status')) { ${fault} }`;
+  const prologue = afterTrial(`${fault}`);
   await node.edit({ agent_release: await node.release('1.1.0', prologue) });
   expect(await node.update()).toMatchObject({ code: 1, text: expect.stringContaining('failed 5 starts') });
   expect(node.status()).toMatchObject({ version: '1.0.0', mode: 'configured', running: true });

@@ -9,7 +9,7 @@ import type { Change } from './record-change.js';
 
 export function installed(
   record: NodeRecord,
-  { configurationId, credentials, source, installed: delivery }: DeliveryMatch,
+  { configurationId, credentials, source, runsOtherAgent, installed: delivery }: DeliveryMatch,
   details: Omit<RecordedInstallation, keyof DeliveryMatch>,
 ): Change {
   const { runId } = details;
@@ -23,7 +23,13 @@ export function installed(
   const waits = record.waitingRenewals?.filter(({ id }) => unchangedIds.includes(id));
   return {
     waitingRenewals: waits?.length ? waits : undefined,
-    installation: { ...details, configurationId, credentials, source },
+    installation: {
+      ...details,
+      configurationId,
+      credentials,
+      source,
+      ...(runsOtherAgent && { runsOtherAgent }),
+    },
     ...(before?.configurationId !== configurationId && { assessment: undefined, waitingRenewals: undefined }),
     updatedBy: runId === confirmed?.runId ? undefined : runId,
     credentialExpiresAt: firstExpiry({ source, credentials }, recorded?.credentialExpiresAt),

@@ -1,5 +1,6 @@
 // Computes how updates, renewals and check-ins change a node's record. They never change its state.
 
+import { isFallback } from '../../../../shared/model/agent-upgrade.js';
 import type { RunId } from '../../../../shared/model/identity.js';
 import { credentialId } from '../../../../shared/model/installation.js';
 import type { EventOf } from '../../model/event.js';
@@ -15,6 +16,7 @@ import {
   type WaitingRenewal,
 } from '../../model/node-record.js';
 import { countRejections } from '../../model/older-agents.js';
+import { fellBack } from './apply-agent-upgrade.js';
 import { maxMessageLength } from './apply-to-run.js';
 import type { Change } from './record-change.js';
 import { storableText } from './storable-text.js';
@@ -88,6 +90,12 @@ export function updated(
         ...(!event.renewal && record.renewal?.state === 'FAILED' && { renewal: undefined }),
       };
     case 'UPDATE_FAILED':
+      // Only a fallback can follow a confirmation.
+      if (isFallback(event.message))
+        return {
+          ...moved('FAILED', { reason: event.reason, message: event.message }),
+          ...fellBack(record, event, at),
+        };
       if (run === undefined || run.state === 'CONFIRMED') return undefined;
       return {
         ...moved('FAILED', { reason: event.reason, message: event.message }),
@@ -164,6 +172,7 @@ export function updatesEnded({ update, renewal }: NodeRecord): Change {
     earlierFailure: undefined,
     missedUpdate: undefined,
     forcedBy: undefined,
+    agentFallback: undefined,
     rollbackFailedAt: undefined,
     checkIn: undefined,
     installation: undefined,

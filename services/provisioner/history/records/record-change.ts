@@ -60,6 +60,7 @@ export function newRecord(identity: Identity, at: number): NodeRecord {
     renewalFailures: undefined,
     waitingRenewals: undefined,
     rollbackFailedAt: undefined,
+    agentFallback: undefined,
     checkIn: undefined,
     admittedAt: undefined,
     lastSightedAt: undefined,

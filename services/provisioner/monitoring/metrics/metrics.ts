@@ -289,6 +289,7 @@ const rpcs: Readonly<Record<NodeRpc, true>> = {
   GenerateCsr: true,
   PrepareCertificates: true,
   UpdateRelease: true,
+  DownloadRelease: true,
   Configure: true,
   Restart: true,
   Shutdown: true,

@@ -26,12 +26,14 @@ export async function configure(run: RunContext, maxAttempts: number): Promise<S
   const expiresAt = credentialExpiry(run);
   const futile = isRenewal ? checkExtends(run) : undefined;
   if (futile !== undefined) return endUpdate(futile);
+  const mustReconnect = run.task.update?.kind === 'update' && run.node?.features.reconnectCheck === true;
   const configuration = configurationFrom({
     // An agent that predates these fields may hash every field that it receives.
     validForMs:
       run.node?.features.updates && expiresAt ? Math.max(0, expiresAt - run.clock.now()) : undefined,
     credentialList: run.node?.features.installation ? run.credentialList : undefined,
     keepOriginals: run.node?.features.originals && run.settings.keepOriginals,
+    reconnectTimeoutMs: mustReconnect ? run.settings.reconnectTimeoutMs : undefined,
     reply,
     credentials: run.credentials,
     certificates: run.certificates,

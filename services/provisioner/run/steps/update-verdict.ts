@@ -15,7 +15,7 @@ export function endUpdate(verdict: UpdateVerdict): StepResult {
 }
 
 export function isVerdict(outcome: UpdateOutcome): outcome is UpdateVerdict {
-  return outcome.kind === 'INSTALLED' || outcome.kind === 'UNCHANGED' || outcome.kind === 'DECLINED';
+  return ['INSTALLED', 'DOWNLOADING', 'UNCHANGED', 'DECLINED'].includes(outcome.kind);
 }
 
 export function notUpdatable(message: string): UpdateVerdict {

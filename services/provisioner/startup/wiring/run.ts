@@ -72,6 +72,7 @@ export function createRuns(base: Base, { dial, timeouts, nodeKeys }: Network, la
       runTimeoutMs: config.run_timeout,
       restartSplayMs: config.restart_splay,
       keepOriginals: config.keep_originals,
+      reconnectTimeoutMs: config.reconnect_timeout,
       upgrades: {
         repository: config.upgrades_repository,
         optional: config.upgrades_optional,

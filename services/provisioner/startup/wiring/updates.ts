@@ -15,6 +15,7 @@ import { InstallationTracker } from '../../updates/installations/tracker.js';
 import { recheckHelper } from '../../updates/plan/helper-change.js';
 import { Planner } from '../../updates/plan/planner.js';
 import type { RolloutSite } from '../../updates/rollouts/context.js';
+import { LateFailures } from '../../updates/rollouts/late-failures.js';
 import { PendingUpdates } from '../../updates/rollouts/pending-updates.js';
 import { RolloutStore } from '../../updates/rollouts/rollout-store.js';
 import { CaDistribution } from '../../updates/site-ca/distribution.js';
@@ -49,6 +50,7 @@ export function createUpdater(
     records: base.records,
     tracker,
     renewalSite,
+    lateFailures: new LateFailures(rollouts, base.log),
     owns: runs.owns,
     startRun: createUpdateRunner({ ...runs.runner, updateChecks, renewalSite }),
     profilesLoadedAt: () => base.profiles?.status.loadedAt ?? 0,

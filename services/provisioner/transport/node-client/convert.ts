@@ -86,6 +86,8 @@ export function toNodeDescription(reply: IdentifyResponse, certificateSha256 = '
     namedCertificates,
     secrets,
     managed: reply.features?.managed,
+    reconnectCheck: reply.features?.reconnectCheck,
+    downloads: reply.features?.downloads,
     architecture: architectures.find((each) => each === reply.features?.architecture),
   };
   const updateRunId = parseRunId(reply.updateRunId ?? '');
@@ -209,6 +211,9 @@ export function toConfigureRequest(configuration: Configuration): ConfigureReque
     ...(configuration.directories.length > 0 && { directories: { items: [...configuration.directories] } }),
     ...(configuration.credentials && { credentials: toWireCredentialList(configuration.credentials) }),
     ...(configuration.keepOriginals && { keepOriginals: true }),
+    ...(configuration.reconnectTimeoutMs && {
+      reconnectTimeout: toDuration(configuration.reconnectTimeoutMs),
+    }),
     ...(configuration.namedKeys && { namedKeys: { items: [...configuration.namedKeys] } }),
     ...(configuration.secrets && {
       secrets: { ...configuration.secrets, paths: [...configuration.secrets.paths] },

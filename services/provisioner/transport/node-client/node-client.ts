@@ -2,7 +2,12 @@
 // single attempt.
 
 import { Metadata } from '@grpc/grpc-js';
+import type { AgentRelease } from '../../../../shared/agent/state/managed-settings.js';
 import type { Clock } from '../../../../shared/async/clock.js';
+import {
+  AgentReleaseServiceService,
+  DownloadReleaseResponse,
+} from '../../../../shared/gen/slipway/node/v1/agent_release.js';
 import {
   ConfigureResponse,
   GenerateCsrRequest,
@@ -32,6 +37,7 @@ import type { DirectConnection } from '../../../../shared/grpc/client/direct/con
 import { RpcError } from '../../../../shared/grpc/errors.js';
 import { writeNodeMetadata } from '../../../../shared/grpc/node-metadata.js';
 import { toDuration } from '../../../../shared/grpc/time.js';
+import type { DownloadProgress } from '../../../../shared/model/agent-upgrade.js';
 import type { Configuration } from '../../model/configuration.js';
 import type { Inventory } from '../../model/inventory.js';
 import {
@@ -79,6 +85,7 @@ export type NodeRpc =
   | 'GenerateCsr'
   | 'PrepareCertificates'
   | 'UpdateRelease'
+  | 'DownloadRelease'
   | 'Configure'
   | 'Restart'
   | 'Shutdown'
@@ -196,6 +203,17 @@ export class NodeClient implements NodeAgent {
       { rpc: 'UpdateRelease', method, request, caller, read: check(UpdateReleaseResponse) },
       limits,
     );
+  }
+
+  downloadRelease(
+    caller: Caller,
+    release: AgentRelease,
+    limits: CallLimits,
+  ): Promise<DownloadProgress | undefined> {
+    const method = AgentReleaseServiceService.downloadRelease;
+    const request = { releaseJson: JSON.stringify(release) };
+    const read = (reply: Buffer) => DownloadReleaseResponse.decode(reply).progress;
+    return this.#call({ rpc: 'DownloadRelease', method, request, caller, read }, limits);
   }
 
   configure(caller: Caller, configuration: Configuration, limits: CallLimits): Promise<string> {

@@ -41,6 +41,7 @@ const schema = z.object({
   nodeSupportsCertificates: z.boolean().optional(),
   nodeSupportsNamedCertificates: z.boolean().default(false),
   nodeSupportsSecrets: z.boolean().default(false),
+  nodeChecksReconnect: z.boolean().optional(),
   nodeIsManaged: z.boolean().default(false),
   nodeArchitecture: z.enum(architectures).nullable().catch(null),
 });

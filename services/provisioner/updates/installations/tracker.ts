@@ -9,6 +9,7 @@ import type { Logger } from '../../../../shared/telemetry/logger.js';
 import { ThrottledWarning } from '../../../../shared/telemetry/throttled-warning.js';
 import { installed } from '../../history/records/apply-installation.js';
 import type { NodeRecords } from '../../history/records/node-records.js';
+import { withAgentState } from '../../model/agent-upgrade.js';
 import type { Deliveries, Delivery } from '../../model/delivery.js';
 import {
   type DeliveryMatch,
@@ -134,7 +135,7 @@ export class InstallationTracker {
     const { records, clock } = this.#options;
     const { runId, installationDigest, factsDigest } = report;
     const known = reportedFiles(record, runId);
-    const installation = report.installation ?? known;
+    const installation = report.installation === undefined ? known : withAgentState(report.installation);
     const isAwaitedUpdate = record.update?.runId === runId && record.update.state !== 'CONFIRMED';
     const lastRun = isAwaitedUpdate ? runId : lastDeliveredRun(record);
     const match = matchDeliveries(stored, { runId, installation }, lastRun);

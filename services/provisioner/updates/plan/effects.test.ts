@@ -105,3 +105,33 @@ test('bounds the rules, and withholds them from the helper', async () => {
   expect(fileRulesSchema.parse({ ...rules, allowed: ['/'.repeat(16_384)] })).toBeUndefined();
   expect(encodeInput((await planned({}, {})).input)).not.toContain('/etc');
 });
+
+const withService = (hooks: object) => ({ services: { fw: { paths: ['/etc/fw'], ...hooks } } });
+const onlyActivate = withService({ activate: 'load' });
+
+test.each<[string, object, object, string[]]>([
+  ['is new', {}, onlyActivate, ['fw']],
+  ['gets its first file', { managed_agent: onlyActivate }, onlyActivate, ['fw']],
+  ['is new beside old files', files('/etc/fw/old'), onlyActivate, ['fw']],
+  ['has run before', { ...files('/etc/fw/old'), managed_agent: onlyActivate }, onlyActivate, []],
+  ['can be deactivated', {}, withService({ activate: 'load', deactivate: 'unload' }), []],
+  ['can be rolled back', {}, withService({ activate: 'load', rollback: 'unload' }), []],
+  ['is only checked', {}, withService({ check: 'test' }), []],
+])('decides whether a hook could undo a service that %s', async (_, before, managed, expected) => {
+  const update = { ...(await planned(before, { ...files('/etc/fw/new'), managed_agent: managed })), managed };
+  expect(effectsOf({ ...update, hasReconnectTimeout: true }).servicesWithoutUndo).toEqual(expected);
+  expect(effectsOf(update).servicesWithoutUndo).toEqual([]);
+});
+
+test.each([
+  [true, undefined, true],
+  [true, true, undefined],
+  [false, undefined, undefined],
+])(
+  'notes an agent without the check (site: %s, agent: %s)',
+  async (hasReconnectTimeout, nodeChecksReconnect, expected) => {
+    const update = await planned({}, files('a'));
+    const input = { ...update.input, nodeChecksReconnect };
+    expect(effectsOf({ ...update, input, hasReconnectTimeout }).lacksReconnectCheck).toBe(expected);
+  },
+);

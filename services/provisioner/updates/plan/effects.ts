@@ -12,7 +12,7 @@ import {
   sslFolder,
 } from '../../../../shared/agent/state/layout.js';
 import { type ManagedSettings, servicePaths } from '../../../../shared/agent/state/managed-settings.js';
-import { type FileRules, fileId, isWithin } from '../../../../shared/model/file-rules.js';
+import { type FileRules, fileId, isWithin, lacksUndo } from '../../../../shared/model/file-rules.js';
 import { credentialId, type Installation } from '../../../../shared/model/installation.js';
 import { plannedFiles } from '../../model/certificate-files.js';
 import { tlsIdOf, tlsRequestsOf } from '../../model/certificate-request.js';
@@ -25,9 +25,11 @@ import { pathsOf } from '../deliveries/digests.js';
 type Fate = 'deleted' | 'restored' | 'leftInPlace' | 'undetermined';
 
 /** plan.proto documents the properties. */
-export interface Effects extends Record<Fate | 'services' | 'possibleServices', string[]> {
+export interface Effects
+  extends Record<Fate | 'services' | 'possibleServices' | 'servicesWithoutUndo', string[]> {
   readonly nodeHooks: boolean;
   readonly rulesKnown: boolean;
+  readonly lacksReconnectCheck: true | undefined;
 }
 
 export interface PlannedUpdate extends UpdateContext {
@@ -35,6 +37,7 @@ export interface PlannedUpdate extends UpdateContext {
   readonly input: HelperInput;
   readonly installation: Installation | undefined;
   readonly managed?: ManagedSettings | undefined;
+  readonly hasReconnectTimeout?: boolean;
 }
 
 /** A file, or a directory with a trailing slash. */
@@ -85,8 +88,6 @@ export function effectsOf(update: PlannedUpdate): Effects {
       modifiedPaths.includes(target)
     );
   };
-  const owns = (paths: readonly string[], targets: readonly string[]) =>
-    targets.some((target) => !target.endsWith('/') && isBelow(target, paths));
   const isRedefined = (name: string) => {
     const part = managedPartName('service', name);
     return part in next.digests && match.installed?.digests[part] !== next.digests[part];
@@ -121,7 +122,27 @@ export function effectsOf(update: PlannedUpdate): Effects {
     possibleServices: [...possible, ...droppedServices].filter((name) => !services.includes(name)),
     nodeHooks: rules?.nodeHooks ?? false,
     rulesKnown: rules !== undefined,
+    lacksReconnectCheck: update.hasReconnectTimeout && !input.nodeChecksReconnect ? true : undefined,
+    servicesWithoutUndo: newWithoutUndo(update, rules, [...before.keys()]).filter((name) =>
+      services.includes(name),
+    ),
   };
+}
+
+/** A service that the node has run before is undone by activating it with its old files. */
+function newWithoutUndo(
+  { hasReconnectTimeout, input, match }: PlannedUpdate,
+  rules: FileRules | undefined,
+  installedPaths: readonly string[],
+): string[] {
+  if (!hasReconnectTimeout || rules === undefined) return [];
+  const ownNames = input.inventory.fileRules?.services.map(({ name }) => name) ?? [];
+  const wasDefined = (name: string) =>
+    ownNames.includes(name) || match.installed?.digests[managedPartName('service', name)] !== undefined;
+  return rules.services
+    .filter((service) => service.lacksUndo)
+    .filter(({ name, paths }) => !wasDefined(name) || !owns(paths, installedPaths))
+    .map(({ name }) => name);
 }
 
 /** Returns the agent's own rules, with the services that the update sends to a managed node. */
@@ -136,7 +157,13 @@ function rulesOf(update: PlannedUpdate): FileRules | undefined {
     allowed: rules.allowed.concat(servicePaths(update.managed).map(locate)),
     services: rules.services
       .filter(({ name }) => !Object.hasOwn(sent, name))
-      .concat(withHooks.map(([name, { paths }]) => ({ name, paths: paths.map(locate) }))),
+      .concat(
+        withHooks.map(([name, service]) => ({
+          name,
+          paths: service.paths.map(locate),
+          lacksUndo: lacksUndo(service),
+        })),
+      ),
   };
 }
 
@@ -199,6 +226,11 @@ function entriesOf(delivery: UpdateContext['next'] | undefined, update: PlannedU
       posix.join(sslDir, privateKeyName),
     );
   return entries;
+}
+
+/** Returns true if one of the targets is a file below a service's paths. */
+function owns(paths: readonly string[], targets: readonly string[]): boolean {
+  return targets.some((target) => !target.endsWith('/') && isBelow(target, paths));
 }
 
 function isBelow(target: string, directories: readonly string[]): boolean {

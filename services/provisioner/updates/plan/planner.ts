@@ -56,6 +56,7 @@ export interface PlannerOptions {
   readonly config: Pick<PredictionContext, 'features'> & {
     readonly node_keys: NodeKeysMode;
     readonly helper_dry_run: boolean;
+    readonly reconnect_timeout?: number;
     readonly upgrades_optional: boolean;
     readonly upgrades_repository?: string | undefined;
   };
@@ -296,6 +297,7 @@ export class Planner {
       input,
       installation,
       managed: reply.managed,
+      hasReconnectTimeout: Boolean(config.reconnect_timeout),
       next: { ...next, credentials: { ...next.credentials, helperSigns } },
     };
     const failure = predictFailure(input, reply, {

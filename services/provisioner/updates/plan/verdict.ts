@@ -6,13 +6,19 @@ import { type LeftOutReason, whyLeftOut } from '../../../../shared/model/plan-se
 import type { Diagnose } from '../../diagnosis/diagnose.js';
 import { adviceFor, planAdvice, restoreAdvice } from '../../diagnosis/remediation.js';
 import { rules } from '../../diagnosis/rules.js';
-import type { Delivery } from '../../model/delivery.js';
+import { currentFallback } from '../../model/agent-upgrade.js';
+import { configurationIdOf, type Delivery } from '../../model/delivery.js';
 import { reportedFiles } from '../../model/delivery-match.js';
 import { lastFailedUpdate, uncertainFilesMessage } from '../../model/failed-update.js';
 import type { Finding } from '../../model/finding.js';
 import { type Fingerprint, isPlanned, parseFingerprint } from '../../model/fingerprint.js';
 import { runningClone } from '../../model/node-condition.js';
-import { type Assessment, installedRun, type NodeRecord } from '../../model/node-record.js';
+import {
+  type Assessment,
+  installedRun,
+  type NodeRecord,
+  type RecordedUpdate,
+} from '../../model/node-record.js';
 import {
   type Authorities,
   changedPaths,
@@ -74,10 +80,11 @@ export function supersededUpdate(
   { result, profile, fingerprint }: Verdict,
   digests: Delivery['digests'] | undefined,
 ): RunId | undefined {
-  const failure = lastFailedUpdate(record);
+  const failure: Pick<RecordedUpdate, 'runId' | 'fingerprint'> | undefined =
+    lastFailedUpdate(record) ?? currentFallback(record);
   // The other views cannot see that a helper was reverted, so only an update ends that finding.
   if (failure === undefined || (result === 'UNCHANGED' && profile === undefined)) return undefined;
-  const sent = stored.find(({ runId }) => runId === failure.runId);
+  const sent = stored.find((each) => configurationIdOf(each) === failure.runId);
   if (sent && digests) return isDeepStrictEqual(sent.digests, digests) ? undefined : failure.runId;
   const planned = parseFingerprint(failure.fingerprint);
   return planned && fingerprint && !isPlanned(planned, fingerprint) ? failure.runId : undefined;
@@ -119,7 +126,7 @@ export interface PlanContext {
   readonly now: number;
 }
 
-const failedUpdateCodes: readonly string[] = ['UPDATE_FAILED', 'UPDATE_UNANSWERED'];
+const failedUpdateCodes: readonly string[] = ['UPDATE_FAILED', 'UPDATE_UNANSWERED', 'AGENT_FELL_BACK'];
 
 /** Returns a node's entry in a plan. */
 export function nodePlanOf(record: NodeRecord, compared: Verdict, context: PlanContext): NodePlan {

@@ -95,13 +95,8 @@ export class RolloutAttention {
     const cached = this.#failures.get(key);
     if (cached) return cached;
     const found: string[] = [];
-    for (let offset = 0; ; ) {
-      const entries = await store.entries(rollout, offset);
-      if (entries.length === 0) break;
-      offset += entries.length;
-      for (const { node } of entries)
-        if (node?.result === 'FAILED' && concernsContent(node.reason)) found.push(node.identity);
-    }
+    for await (const { identity, result, reason } of store.results(rollout))
+      if (result === 'FAILED' && concernsContent(reason)) found.push(identity);
     const failures = new Map<string, string | undefined>();
     for (const name of sample(found)) failures.set(name, await store.fingerprintOf(rollout, name));
     this.#failures.set(key, failures);
@@ -168,7 +163,7 @@ function hasLaterResult(record: NodeRecord, { id }: Rollout): boolean {
     update?.state === 'FAILED' &&
     update.rollout &&
     concernsContent(update.reason) &&
-    (lastDeliveredRun(record) ?? '') < update.runId
+    (lastDeliveredRun(record) ?? '') <= update.runId
   )
     return update.rollout !== id;
   // The IDs of runs and rollouts sort by time.

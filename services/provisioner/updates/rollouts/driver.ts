@@ -120,7 +120,9 @@ export class Driver {
     const abandoned = await window.stillChanging(rollout);
     if (abandoned.length < (rollout.abandoned?.length ?? 0))
       rollout = await this.#save((it) => ({ ...it, abandoned }));
-    const { ready, others } = this.#lookahead.take(widthOf(rollout) - rollout.open.length - abandoned.length);
+    const { ready, others } = this.#lookahead.take(
+      widthOf(rollout) - window.occupiedSlots - abandoned.length,
+    );
     if (ready.length > 0)
       rollout = await this.#save((it) =>
         it.stop ? it : withOpened(it, [...ready, ...others], ready.length),

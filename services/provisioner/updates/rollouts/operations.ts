@@ -1,5 +1,6 @@
 // Defines each rolling operation: the nodes that it skips, and when a node is finished.
 
+import { isDownloadDeferral } from '../../model/agent-upgrade.js';
 import { lastFinishedRun, type NodeRecord, type NodeState } from '../../model/node-record.js';
 import type { Claim, NodeResult, Rollout } from './rollout.js';
 
@@ -77,6 +78,13 @@ export function canBeAbsent(operation: Rollout['operation'], { state, checkIn }:
   return operation !== 'PROVISION' && state === 'CONFIRMED' && checkIn !== undefined;
 }
 
+/** Returns when the node last reported the download that its work waits for, if there is one. */
+export function downloadReportedAt(record: NodeRecord): number | undefined {
+  if (record.update?.state === 'PENDING') return record.update.download?.at;
+  const run = lastFinishedRun(record);
+  return isDownloadDeferral(run?.message) ? run?.endedAt : undefined;
+}
+
 /** Returns the run of the update that the claim's request has started. */
 function ownUpdate({ before, rollout }: Claim, { update }: NodeRecord): string | undefined {
   if (update === undefined || update.runId === before.updateRunId) return undefined;
@@ -104,7 +112,8 @@ function isNewlyConfirmed(before: Baseline, { state, confirmed }: NodeRecord): b
 /** A node succeeds with a new confirmation. It fails with its first run that leaves it unconfigured. */
 function provisioningResult({ before }: Claim, record: NodeRecord): NodeResult | undefined {
   if (isNewlyConfirmed(before, record)) return succeeded;
-  const { outcome, endedAt } = lastFinishedRun(record) ?? {};
+  const { outcome, endedAt, message } = lastFinishedRun(record) ?? {};
+  if (isDownloadDeferral(message) && record.state !== 'FAILED') return undefined;
   const hasRun = endedAt !== before.lastRunAt;
   if (hasRun && (outcome === 'DEFERRED' || outcome === 'SHUT_DOWN'))
     return failed(outcome, firstLine(record));

@@ -102,6 +102,16 @@ export class RolloutStore {
     return [...found, ...rollout.recent].slice(offset - first * entriesPerPage, 10 * entriesPerPage);
   }
 
+  /** Yields the results of the nodes, oldest first. A node's later result replaces its earlier one. */
+  async *results(rollout: Rollout): AsyncGenerator<NonNullable<Entry['node']>> {
+    for (let offset = 0; ; ) {
+      const entries = await this.entries(rollout, offset);
+      if (entries.length === 0) return;
+      offset += entries.length;
+      yield* entries.flatMap(({ node }) => node ?? []);
+    }
+  }
+
   /** Returns the identities at these positions of the selection. */
   identities(id: string, positions: readonly number[]): Promise<string[]> {
     return this.#itemsAt(`${id}/nodes`, positions);

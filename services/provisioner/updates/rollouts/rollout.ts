@@ -2,6 +2,7 @@
 
 import { z } from 'zod';
 import type { Clock } from '../../../../shared/async/clock.js';
+import { isRestoredSince } from '../../model/restored.js';
 
 export const operationNames = ['PROVISION', 'REPROVISION', 'RESTART', 'SHUTDOWN', 'UPDATE'] as const;
 
@@ -103,7 +104,7 @@ export function isActive({ state }: Rollout): boolean {
 
 /** Returns true if the rollout comes from a backup, and so may lack later results or a stop. */
 export function isRestored({ storeId }: Rollout, currentId: string): boolean {
-  return storeId !== undefined && storeId !== currentId;
+  return isRestoredSince(storeId, currentId);
 }
 
 export function absentPositions({ absent = '' }: Rollout): number[] {

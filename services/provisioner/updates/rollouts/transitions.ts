@@ -82,7 +82,17 @@ export function withEnd(before: Rollout, node: SelectedNode, end: End): Rollout 
   const abandoned = mayBeChanging ? [...(rollout.abandoned ?? []), position] : rollout.abandoned;
   const next = withResult({ ...rollout, abandoned }, node, end.result);
   if (end.result.result !== 'FAILED' || end.isExemptFromLimit) return next;
-  const failing = { ...next, failures: next.failures + 1 };
+  return withFailure(next);
+}
+
+/** Turns a node's success into a failure, and applies the limit on failures. */
+export function withLateFailure(rollout: Rollout, identity: string, result: NodeResult): Rollout {
+  const counts = { ...rollout.counts, SUCCEEDED: rollout.counts.SUCCEEDED - 1 };
+  return withFailure(withResult({ ...rollout, counts }, { identity }, result));
+}
+
+function withFailure(rollout: Rollout): Rollout {
+  const failing = { ...rollout, failures: rollout.failures + 1 };
   return draining(failing, failureStop(failing));
 }
 
@@ -119,7 +129,7 @@ function needsFirstNode({ operation, counts }: Rollout): boolean {
 
 function withResult(
   rollout: Rollout,
-  { identity }: SelectedNode,
+  { identity }: Pick<SelectedNode, 'identity'>,
   { result, reason, message }: NodeResult,
 ): Rollout {
   const node = { identity, result, reason, message: clip(printable(message), maxMessageBytes) };

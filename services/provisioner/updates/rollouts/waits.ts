@@ -4,6 +4,7 @@ import { waitAtMost } from '../../../../shared/async/clock.js';
 import { formatDuration } from '../../../../shared/config/durations.js';
 import { count } from '../../../../shared/text.js';
 import { isStillMissed } from '../../diagnosis/updates.js';
+import { activeDownload, isProving } from '../../model/agent-upgrade.js';
 import type { RolloutContext } from './context.js';
 import { operations } from './operations.js';
 import { missedUpdateOf } from './pending-updates.js';
@@ -35,18 +36,35 @@ const maxStatusWaitMs = 500;
 export async function describeWait(sources: WaitSources, rollout: Rollout): Promise<string | undefined> {
   if (!isActive(rollout)) return await describeAbsent(sources, rollout);
   const { id, operation, open, abandoned = [], waitMs } = rollout;
-  const names = async (positions: readonly number[], total: number) =>
-    listOf(await sources.store.identities(id, positions.slice(0, shownNames)), total);
   const obstacle = operations[operation].needsRuns ? await obstacleOf(sources, operation) : undefined;
   if (obstacle?.isBrief) return `the site: ${obstacle.message}`;
   const untouched = untouchedCount(rollout);
   const isBlocked = abandoned.length >= widthOf(rollout);
   const changing = isBlocked ? [...open, ...abandoned] : open;
   if (changing.length > 0)
-    return `${count(changing.length, 'node')} to finish: ${await names(changing, changing.length)}`;
+    return `${count(changing.length, 'node')} to finish: ${await describeChanging(sources, id, changing)}`;
   if (untouched === 0) return undefined;
-  const next = await names(untouchedPositions(rollout, 0, shownNames), untouched);
+  const next = listOf(
+    await sources.store.identities(id, untouchedPositions(rollout, 0, shownNames)),
+    untouched,
+  );
   return `${count(untouched, 'node')} to check in: ${next}. A node counts as absent after ${formatDuration(waitMs)}`;
+}
+
+async function describeChanging(
+  sources: WaitSources,
+  id: string,
+  positions: readonly number[],
+): Promise<string> {
+  const identities = await sources.store.identities(id, positions.slice(0, shownNames));
+  const records = await sources.records(identities);
+  const now = sources.clock.now();
+  const described = identities.map((identity) => {
+    const update = records.find((each) => each.identity === identity)?.update;
+    if (activeDownload(update, now) !== undefined) return `${identity} (downloading its agent)`;
+    return isProving(update, now) ? `${identity} (its new agent must stay up for a minute)` : identity;
+  });
+  return listOf(described, positions.length);
 }
 
 /** A cluster's status waits for a member that hangs, which must not delay the list of rollouts. */

@@ -2,12 +2,13 @@
 
 import { formatDuration } from '../../../../shared/config/durations.js';
 import { messageOf } from '../../../../shared/errors.js';
+import { downloadSilenceMs, isProving } from '../../model/agent-upgrade.js';
 import { isOpen, type NodeRecord } from '../../model/node-record.js';
 import type { Refusal, RolloutContext } from './context.js';
 import { classifyRefusal, type Ending, endingOf } from './endings.js';
-import { baselineOf, failed, operations, skipped } from './operations.js';
+import { baselineOf, downloadReportedAt, failed, operations, skipped } from './operations.js';
 import { checkProfiles } from './planned.js';
-import { type Claim, isActive, profilesChanged, type Rollout } from './rollout.js';
+import { type Claim, isActive, type NodeResult, profilesChanged, type Rollout } from './rollout.js';
 import type { StoredClaim } from './rollout-store.js';
 import type { SelectedNode } from './transitions.js';
 
@@ -31,6 +32,10 @@ export interface Task extends SelectedNode {
   ownerDeadline: number;
   /** Why the last attempt did not start the work. */
   refusal?: Refusal | undefined;
+  /** The time of the node's last known report of a download, by its owner's clock. */
+  downloadAt?: number;
+  /** True while only the node's new agent has yet to stay up. */
+  isProving?: boolean;
 }
 
 interface Lock {
@@ -68,6 +73,7 @@ export class Window {
   /** By position. */
   readonly #tasks = new Map<number, Task>();
   readonly #ended: (readonly [Task, Ending])[] = [];
+  #hasProvenAgent = false;
 
   constructor(context: RolloutContext, rollout: Rollout) {
     this.#context = context;
@@ -79,6 +85,11 @@ export class Window {
     const now = this.#context.clock.monotonic();
     const due = this.#inState('UNSENT', 'UNANSWERED').filter(({ dueAt }) => dueAt <= now);
     return due.sort((a, b) => a.dueAt - b.dueAt).slice(0, maxConcurrentRequests);
+  }
+
+  /** The open nodes that count towards the batch size. Once one new agent has stayed up, others need no slot for that. */
+  get occupiedSlots(): number {
+    return [...this.#tasks.values()].filter((task) => !(task.isProving && this.#hasProvenAgent)).length;
   }
 
   /** Adds the open nodes that it lacks, with the claims of an earlier driver. Each node gets the whole wait. */
@@ -155,13 +166,14 @@ export class Window {
       const [record, claim] = [records.get(task.identity), task.held?.claim];
       const result = record && claim && operations[operation].resultOf(claim, record);
       const receipt = record && claim && operations[operation].receiptIn?.(claim, record);
+      this.#followUpgrade(task, record, result);
       // The wait for an update's result starts when it is sent, so that a delay at the site is not the node's failure.
       if (receipt && record?.update?.state === 'PENDING')
         task.deadline = Math.max(task.deadline, Math.min(now, task.ownerDeadline) + waitMs + recordLagMs);
       if (result) this.#end(task, operation === 'UPDATE' ? endingOf(result) : { kind: 'RESULT', result });
       else if (claim && task.state === 'UNANSWERED' && receipt !== undefined)
         await this.#accept(task, claim, receipt);
-      else if (now >= task.deadline) this.#expire(task);
+      else if (now >= task.deadline && !task.isProving) this.#expire(task);
     }
   }
 
@@ -181,6 +193,18 @@ export class Window {
     await all(
       due.map(async (task) => task.held && this.#request(task, task.held.claim, records.get(task.identity))),
     );
+  }
+
+  /** Each report of a download starts the node's wait again. */
+  #followUpgrade(task: Task, record: NodeRecord | undefined, result: NodeResult | undefined): void {
+    const { clock } = this.#context;
+    if (task.isProving && result?.result === 'SUCCEEDED') this.#hasProvenAgent = true;
+    task.isProving = isProving(record?.update, clock.now());
+    const downloadAt = record === undefined ? undefined : downloadReportedAt(record);
+    if (downloadAt === undefined || downloadAt === task.downloadAt) return;
+    task.downloadAt = downloadAt;
+    task.ownerDeadline = clock.monotonic() + downloadSilenceMs + this.#rollout.waitMs;
+    task.deadline = Math.max(task.deadline, task.ownerDeadline + recordLagMs);
   }
 
   async #lockOf(task: Task): Promise<Lock> {

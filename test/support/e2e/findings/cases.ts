@@ -5,6 +5,7 @@ import { cpSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { expect } from 'vitest';
 import type { FindingCode } from '../../../../services/provisioner/diagnosis/rules.js';
 import { eventually } from '../node-keys/program.js';
+import { afterTrial } from '../packaged-agent.js';
 import { motd, type Scene, type SceneNode } from './scene.js';
 
 type Step = (node: SceneNode, scene: Scene) => unknown;
@@ -81,6 +82,17 @@ export const cases: readonly FindingCase[] = [
       node.setFlag('hold', false);
       await node.start();
     },
+  },
+  {
+    code: 'AGENT_FELL_BACK',
+    ends: 'with an update after a revert',
+    cause: async (node) => {
+      const agent = await node.installPackage();
+      await node.setProfile({ agent_release: await agent.release('1.1.0', afterTrial('process.exit(1);')) });
+      agent.start();
+    },
+    repair: (node) => node.setProfile(),
+    commands: ['update'],
   },
   {
     code: 'ROLLBACK_FAILED',

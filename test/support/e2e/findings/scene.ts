@@ -9,6 +9,7 @@ import { temporaryDirectory } from '../../temporary-directory.js';
 import { Machine } from '../node-keys/machine.js';
 import { eventually } from '../node-keys/program.js';
 import { KeySite, type Settings } from '../node-keys/site.js';
+import { PackagedAgent } from '../packaged-agent.js';
 
 export interface Store {
   /** The provisioner's settings that select it. */
@@ -76,6 +77,7 @@ export class SceneNode {
   readonly identity: string;
   readonly #scene: Scene;
   readonly #machines: Machine[] = [];
+  #packaged: PackagedAgent | undefined;
 
   constructor(scene: Scene, identity: string) {
     this.#scene = scene;
@@ -102,6 +104,13 @@ export class SceneNode {
     this.#scene.site.configure(machine.disk, settings.managed ? {} : { hooks });
     this.#machines.push(machine);
     return machine;
+  }
+
+  /** Prepares a managed machine whose agent can replace itself. */
+  async installPackage(): Promise<PackagedAgent> {
+    const machine = await this.prepare({ managed: true });
+    this.#packaged = new PackagedAgent(machine.path(), `${machine.path()}.yaml`);
+    return await this.#packaged.install();
   }
 
   async boot(settings: Settings = {}): Promise<void> {
@@ -147,6 +156,7 @@ export class SceneNode {
 
   /** Switches the machines off, and removes the node from the site. */
   async remove(): Promise<void> {
+    await this.#packaged?.close();
     for (const machine of this.#machines) {
       rmSync(machine.path('hold'), { force: true });
       await machine.agent?.end();

@@ -118,7 +118,10 @@ export const EventType = {
   UPDATE_FINISHED: 25,
   /** UPDATE_CONFIRMED - The node activated an update or a renewal. */
   UPDATE_CONFIRMED: 26,
-  /** UPDATE_FAILED - The node rolled back an update or a renewal, or did not confirm it in time. */
+  /**
+   * UPDATE_FAILED - The node rolled back an update or a renewal, or did not confirm it in time. If a managed node falls back to its
+   * previous agent, this event names the run of its configuration, even one that was confirmed or that provisioned it.
+   */
   UPDATE_FAILED: 27,
   /** ROLLOUT_COMMAND - An operator started, stopped or resumed a rollout. */
   ROLLOUT_COMMAND: 28,

@@ -1,0 +1,62 @@
+// Counts a node's fallback to its previous agent against a running rollout in which the node had succeeded.
+
+import { LRUCache } from 'lru-cache';
+import { Semaphore } from '../../../../shared/async/semaphore.js';
+import { messageOf } from '../../../../shared/errors.js';
+import type { ActivationFailure } from '../../../../shared/model/activation-failure.js';
+import type { Logger } from '../../../../shared/telemetry/logger.js';
+import { failed, operations } from './operations.js';
+import { isActive, type NodeResult, type Rollout } from './rollout.js';
+import type { RolloutStore } from './rollout-store.js';
+import { withLateFailure } from './transitions.js';
+
+export class LateFailures {
+  readonly #store: RolloutStore;
+  readonly #log: Pick<Logger, 'warn'>;
+  readonly #mutex = new Semaphore(1);
+  /** Each check-in repeats a fallback, so those that are counted or queued are skipped. */
+  readonly #handled = new LRUCache<string, true>({ maxSize: 100_000, sizeCalculation: () => 1 });
+
+  constructor(store: RolloutStore, log: Pick<Logger, 'warn'>) {
+    this.#store = store;
+    this.#log = log;
+  }
+
+  /** Only the node's owner may call it. It is idempotent, and never rejects. */
+  async count(identity: string, failure: ActivationFailure): Promise<void> {
+    const key = `${identity} ${failure.runId}`;
+    if (this.#handled.has(key)) return;
+    this.#handled.set(key, true);
+    try {
+      if (!(await this.#mutex.use(() => this.#count(identity, failure)))) this.#handled.delete(key);
+    } catch (error) {
+      this.#handled.delete(key);
+      this.#log.warn(
+        { event: 'fallback_not_counted', identity, error: messageOf(error) },
+        "cannot count a fallback against its rollout; the node's next check-in tries again",
+      );
+    }
+  }
+
+  /** Returns false if a rollout is working on the node, and may be about to store its success. */
+  async #count(identity: string, { runId, message }: ActivationFailure): Promise<boolean> {
+    const held = await this.#store.claimOf(identity);
+    const running = (await this.#store.list()).filter(isActive);
+    // The IDs of runs and rollouts sort by time.
+    const candidates = running.filter(({ id, operation }) => id < runId && operations[operation].needsRuns);
+    const result = failed('ACTIVATION_FAILED', message);
+    for (const rollout of candidates) {
+      if ((await this.#lastResult(rollout, identity)) !== 'SUCCEEDED') continue;
+      await this.#store.change(rollout.id, (it) =>
+        isActive(it) ? withLateFailure(it, identity, result) : it,
+      );
+    }
+    return !candidates.some(({ id }) => id === held?.claim.rollout);
+  }
+
+  async #lastResult(rollout: Rollout, identity: string): Promise<NodeResult['result'] | undefined> {
+    let last: NodeResult | undefined;
+    for await (const node of this.#store.results(rollout)) if (node.identity === identity) last = node;
+    return last?.result;
+  }
+}

@@ -1,0 +1,108 @@
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { Nat, natAddresses, whyNoNat } from '../../support/e2e/nat.js';
+import { temporaryDirectory } from '../../support/temporary-directory.js';
+import { Service, slipway } from './site.js';
+
+/** Established connections continue, as with most firewalls. */
+const rules = `table inet site {
+  chain output {
+    type filter hook output priority 0;
+    ct state established accept
+    ip daddr ${natAddresses.site} drop
+  }
+}
+`;
+
+/** Starts a site with two managed nodes, of which n1 has a network namespace of its own. */
+async function open(reconnectTimeout: string) {
+  const nat = new Nat();
+  const root = temporaryDirectory();
+  const site = join(root, 'site');
+  await slipway(['init', site, '--host', natAddresses.site]);
+  const run = (name: string, role: 'site' | 'node', env = {}) =>
+    new Service([name, '--config', join(site, `${name}.yaml`)], env, nat.enter(role));
+  const operator = async (...args: string[]) => {
+    const env = {
+      SLIPWAY_PROVISIONER: '127.0.0.1:7420',
+      SLIPWAY_TLS_CERT: join(site, 'certs/operator.pem'),
+      SLIPWAY_TLS_KEY: join(site, 'certs/operator-key.pem'),
+      SLIPWAY_TLS_CA: join(site, 'certs/ca.pem'),
+    };
+    const { code, stdout } = await slipway(args, env, nat.enter('site'));
+    return { code, stdout, text: stdout.replaceAll(/\s+/g, ' ') };
+  };
+  const edit = (motd: string, hooks?: object) => {
+    const files = [
+      { path: 'motd', content: motd },
+      ...(hooks ? [{ path: `${root}/firewall/rules`, content: rules }] : []),
+    ];
+    const services = hooks && { firewall: { paths: [`${root}/firewall`], ...hooks } };
+    const profile = { name: 'all', match: { identity: 'n*' }, files, services };
+    writeFileSync(join(site, 'profiles.yaml'), JSON.stringify({ profiles: [profile] }));
+  };
+  const agent = (name: string, role: 'site' | 'node') =>
+    run('agent', role, {
+      SLIPWAY_IDENTITY: name,
+      SLIPWAY_MANAGED: 'true',
+      SLIPWAY_STATE_DIR: join(root, `${name}-state`),
+      SLIPWAY_CONFIG_DIR: join(root, name),
+    });
+  edit('old');
+  const discovery = run('discovery', 'site');
+  const provisioner = run('provisioner', 'site', {
+    SLIPWAY_IDENTIFY_TIMEOUT: '30s',
+    SLIPWAY_RECONNECT_TIMEOUT: reconnectTimeout,
+  });
+  await discovery.logged(/"started"/);
+  const n1 = agent('n1', 'node');
+  agent('n2', 'site');
+  await provisioner.logged(/"node_confirmed"/, 2);
+  const motds = () => ['n1', 'n2'].map((name) => readFileSync(join(root, name, 'motd'), 'utf8'));
+  return { nat, root, run, operator, edit, motds, discovery, provisioner, n1 };
+}
+
+test.skipIf(whyNoNat())('a node undoes a new firewall that cuts it off, and the rollout stops', async () => {
+  const { nat, root, operator, edit, motds } = await open('5s');
+  const activate = `nft -f ${root}/firewall/rules`;
+  edit('new', { activate });
+  await expect
+    .poll(async () => (await operator('plan')).text)
+    .toContain('no hook could undo the new service firewall');
+  edit('new', { activate, deactivate: 'nft delete table inet site' });
+  await expect
+    .poll(async () => (await operator('plan')).text)
+    .toMatch(/Runs the hooks of: firewall\. n1, n2/);
+
+  const { code, stdout } = await operator('update', '--all', '--yes', '--json');
+  expect(code).toBe(1);
+  expect(JSON.parse(stdout)).toMatchObject({
+    state: 'STOPPED',
+    results: [{ identity: 'n1', reason: 'ACTIVATION_FAILED' }],
+    untouched: ['n2'],
+  });
+  expect(motds()).toEqual(['old', 'old']);
+  expect(existsSync(join(root, 'firewall/rules'))).toBe(false);
+  expect(nat.run('node', 'nft list tables')).toBe('');
+  expect((await operator('why', 'n1')).text).toContain('could not connect to its site after the update');
+
+  edit('fixed');
+  expect(await operator('update', '--all', '--yes')).toMatchObject({ code: 0 });
+  expect(motds()).toEqual(['fixed', 'fixed']);
+});
+
+test.skipIf(whyNoNat())(
+  'an update stays if discovery restarts during the check, even without a provisioner',
+  { tags: 'extended' },
+  async () => {
+    const { run, operator, edit, motds, discovery, provisioner, n1 } = await open('2m');
+    edit('new', { activate: `sleep 3; kill -KILL ${discovery.pid} ${provisioner.pid}` });
+    await operator('update', '--match', 'n1', '--yes', '--detach');
+    await n1.logged(/reconnect_check_started/);
+    run('discovery', 'site');
+    await n1.logged(/activation_succeeded/, 2);
+    await run('provisioner', 'site').logged(/"update_confirmed"/);
+    expect(motds()).toEqual(['new', 'old']);
+  },
+);
