@@ -6,6 +6,7 @@ import { appendFileSync, writeSync } from 'node:fs';
 import { onTestFinished, vi } from 'vitest';
 import type { SpawnHook } from '../../../services/agent/platform/hooks.js';
 import { LinuxPlatform } from '../../../services/agent/platform/linux-platform.js';
+import type { SiteProbe } from '../../../services/agent/platform/reconnect.js';
 import { digestOfFacts, type Facts } from '../../../shared/agent/core/inventory.js';
 import * as metadata from '../../../shared/files/metadata.js';
 import type { FileRules } from '../../../shared/model/file-rules.js';
@@ -20,6 +21,13 @@ export interface SimulatedService {
   readonly paths: readonly string[];
   /** Returns the hook's output if it fails. */
   activate(): string | undefined;
+}
+
+export interface LinuxMachineOptions {
+  readonly disk: DirectoryDisk;
+  readonly services: Readonly<Record<string, SimulatedService>>;
+  readonly probe: SiteProbe;
+  readonly faults: Faults;
 }
 
 export const stateDirectory = 'agent';
@@ -42,15 +50,11 @@ const facts: Facts = {
 export class LinuxMachine implements Machine {
   readonly files = synchronousFiles;
   readonly directory: string;
-  readonly #disk: DirectoryDisk;
-  readonly #services: Readonly<Record<string, SimulatedService>>;
-  readonly #faults: Faults;
+  readonly #options: LinuxMachineOptions;
 
-  constructor(disk: DirectoryDisk, services: Readonly<Record<string, SimulatedService>>, faults: Faults) {
-    this.directory = disk.absolute(stateDirectory);
-    this.#disk = disk;
-    this.#services = services;
-    this.#faults = faults;
+  constructor(options: LinuxMachineOptions) {
+    this.#options = options;
+    this.directory = options.disk.absolute(stateDirectory);
     void this.files.makeDirectory(this.directory);
     // Copying ACLs starts two processes for each replaced file, which would take most of a history's time.
     const copy = vi.spyOn(metadata, 'copyMetadata').mockReturnValue({ hasSameAcl: true, problem: undefined });
@@ -58,8 +62,8 @@ export class LinuxMachine implements Machine {
   }
 
   newPlatform(agent: AgentProcess): LinuxPlatform {
-    const disk = this.#disk;
-    const services = Object.entries(this.#services).map(([name, { paths }]) => [
+    const { disk, probe } = this.#options;
+    const services = Object.entries(this.#options.services).map(([name, { paths }]) => [
       name,
       { paths: paths.map((path) => disk.absolute(path)), activate: name, rollback: succeeds },
     ]);
@@ -74,6 +78,7 @@ export class LinuxMachine implements Machine {
         services: Object.fromEntries(services),
       },
       env: {},
+      probe,
       spawnHook: this.#spawnerFor(agent),
       isShuttingDown: async () => false,
       // A killed process gets no signal. Its timers stop instead, and its hook with them.
@@ -83,11 +88,11 @@ export class LinuxMachine implements Machine {
 
   #spawnerFor({ identity, clock }: AgentProcess): SpawnHook {
     return (script, { SLIPWAY_PROGRESS_FILE: progressFile }, output) => {
-      const service = this.#services[script.split('\n').at(-1) ?? ''];
+      const service = this.#options.services[script.split('\n').at(-1) ?? ''];
       const child = new EventEmitter();
       // A hook's shell records its process ID and its exit code. No process has the ID 0.
       if (progressFile) appendFileSync(progressFile, '0\n');
-      const call = this.#faults.take(identity, 'Hook');
+      const call = this.#options.faults.take(identity, 'Hook');
       clock.setTimer(0, () => void call.runActions('ARRIVES'));
       clock.setTimer(hookMs / 2, () => {
         const failure = service?.activate();

@@ -41,6 +41,10 @@ const edits = {
   },
   refuse: ({ scene, monitor }) => edit(scene, { refused: monitor.node.identity }),
   accept: ({ scene }) => edit(scene, { refused: undefined }),
+  // A released agent does not check its connection.
+  block: ({ scene, monitor }) =>
+    monitor.isReleased ? 'skipped' : edit(scene, { blocked: monitor.node.identity }),
+  unblock: ({ scene }) => edit(scene, { blocked: '' }),
   changeTlsCa: ({ scene }) => scene.site.replaceCa('TLS_CERTIFICATE', scene.simulation.clock.now()),
   changeSshCa: ({ scene }) => scene.site.replaceCa('SSH_HOST_CERTIFICATE', scene.simulation.clock.now()),
 } satisfies Actions;

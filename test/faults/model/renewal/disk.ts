@@ -91,6 +91,7 @@ export function readDisk({ identity }: SimulatedNode, site: SiteConfiguration, n
     claims: isDeepStrictEqual(token?.collectives, [wanted.collective]),
     names: isDeepStrictEqual(tls?.names, wanted.names),
     proxyNames: proxy === undefined || isDeepStrictEqual(proxy.site?.names, wanted.names),
+    firewall: (disk.read(paths.firewall) !== undefined) === (wanted.blocked === identity),
     password: disk.read(paths.password) === wanted.password,
     directory: tls?.directory === wanted.directory,
     tlsCa: isSigned && tls?.caPem?.includes(String(ca).trim()),

@@ -8,7 +8,7 @@ import { oneOf, seededRandom } from '../../../fleets/personas/seeded-random.js';
 import { playHistory } from './history.js';
 import { expectPlannedRollout, expectRecovery } from './recovery.js';
 import { openScene, type Scene } from './scene.js';
-import { hourMs, identities, SiteConfiguration } from './site-configuration.js';
+import { hourMs, identities, minuteMs, SiteConfiguration } from './site-configuration.js';
 import { SituationCounts } from './situations.js';
 import { type Theme, themes } from './themes.js';
 
@@ -57,7 +57,7 @@ async function openRandomScene(theme: Theme, random: Random): Promise<Scene> {
   const scene = await openScene(site, {
     ephemeral,
     isCluster: theme.isCluster,
-    settings: { update_catch_up: 3 * hourMs },
+    settings: { update_catch_up: 3 * hourMs, reconnect_timeout: 2 * minuteMs },
     delayMs: theme.hasSlowCalls ? () => oneOf(random, [0, 10_000, 45_000]) : undefined,
   });
   scene.note(JSON.stringify({ theme: theme.name, hasProfiles, released, ephemeral }));

@@ -11,7 +11,7 @@ import { localEdit, parseCertificate, readCertificate } from './disk.js';
 import { certificatePaths, paths } from './paths.js';
 import { minuteMs, type SiteConfiguration, secretPrefix, type Version } from './site-configuration.js';
 import type { Situation } from './situations.js';
-import type { Workload } from './workload.js';
+import { firewallFailure, type Workload } from './workload.js';
 
 /** An ephemeral name may be forgotten after this much silence. */
 export const ephemeralMs = 30 * minuteMs;
@@ -120,6 +120,8 @@ export class NodeMonitor {
       reached.add('an ephemeral node returns after it was forgotten');
     if (event.type === 'UPDATE_FINISHED' && event.renewal && event.reason === 'NODE_REFUSED')
       reached.add('a renewal is refused');
+    if (event.type === 'UPDATE_FAILED' && event.message.includes(firewallFailure))
+      reached.add('an update cuts a node off');
     if (event.type === 'UPDATE_CONFIRMED' && this.#hasMoved(event.runId))
       reached.add('a member takes over a node during its update');
   }
@@ -147,6 +149,8 @@ export class NodeMonitor {
     // A restored store can resume a renewal that started before the restore.
     if (this.#mayLackDelivery && !this.#deliveries.includes(run))
       this.#deliveries = [...this.#deliveries, run];
+    const blocks = request.files?.items.some(({ path }) => path.endsWith(paths.firewall));
+    if (blocks && this.node.phase === 'PROVISIONING') this.workload.hasOtherRoute = true;
     this.#checkContent(run, request);
   }
 
@@ -155,6 +159,7 @@ export class NodeMonitor {
     const { phase } = this.node;
     this.#reportedAt = this.#options.simulation.clock.monotonic();
     if (activationFailure?.message.includes(secretPrefix)) this.violations.add('the secret is in a report');
+    if (this.workload.isCutOff) this.violations.add('the node kept an update that cuts it off');
     if (phase === 'PROVISIONING') {
       if (!this.mayProvision) this.violations.add('unrequested provisioning mode');
       this.#wasProvisioning = true;

@@ -6,6 +6,7 @@ export const paths = {
   token: 'server.jwt',
   seed: 'server.seed',
   ssh: 'etc/ssh/ssh_host_ed25519_key-cert.pub',
+  firewall: 'etc/firewall',
   proxy: 'etc/proxy',
   password: 'etc/proxy/password',
   siteCertificate: 'etc/proxy/site.pem',

@@ -59,6 +59,7 @@ async function expectRecoveryOnceOpen(scene: Scene): Promise<void> {
 
 async function expectFinalUpdate(scene: Scene): Promise<void> {
   scene.note('final updateAll');
+  if (scene.site.latest.blocked !== '') await scene.site.edit({ blocked: '' });
   await complete(scene, scene.operator()?.updateAll());
   for (const monitor of scene.monitors) monitor.mayBeUnknown = false;
   await eventually(scene, 'final update', reportingMs, (seen) => [

@@ -17,7 +17,7 @@ import { Operator } from './operator.js';
 import { RolloutMonitor } from './rollout-monitor.js';
 import { lifetimesMs, minuteMs, type SiteConfiguration } from './site-configuration.js';
 import type { Situation } from './situations.js';
-import { Workload } from './workload.js';
+import { firewallFailure, Workload } from './workload.js';
 
 export interface Scene {
   readonly simulation: Simulation;
@@ -135,7 +135,11 @@ export async function openScene(site: SiteConfiguration, options: SceneOptions =
     const token = await simulation.site.keys.token(simulation.clock.now() / 1_000, limits);
     const disk = site.diskOf(identity);
     const workload = new Workload(disk, simulation.clock, reached);
-    const machine = new LinuxMachine(disk, workload.services, simulation.faults);
+    const probe = async () => {
+      if (workload.isCutOff) return firewallFailure;
+      return simulation.discovery === undefined ? 'discovery is down' : undefined;
+    };
+    const machine = new LinuxMachine({ disk, services: workload.services, probe, faults: simulation.faults });
     const node = simulation.addNode(identity, new Secret(token), machine);
     monitors.set(identity, new NodeMonitor(node, { workload, isEphemeral, site, simulation, reached }));
     node.start();
@@ -164,7 +168,14 @@ export async function openScene(site: SiteConfiguration, options: SceneOptions =
 /** Removes the fields that released agents do not send. */
 function asReleased<T extends object>(message: T): T {
   const copy = { ...message };
-  for (const field of ['installation', 'installationDigest', 'factsDigest', 'outsideValidity', 'secrets'])
+  for (const field of [
+    'installation',
+    'installationDigest',
+    'factsDigest',
+    'outsideValidity',
+    'secrets',
+    'reconnectCheck',
+  ])
     Reflect.deleteProperty(copy, field);
   return copy;
 }

@@ -29,6 +29,8 @@ export interface Version {
   readonly password: string | undefined;
   /** The node that its profile or the helper refuses. */
   readonly refused: string | undefined;
+  /** The node that the firewall's rules cut off from the site, or empty text. */
+  readonly blocked: string;
 }
 
 const first: Version = {
@@ -38,6 +40,7 @@ const first: Version = {
   directory: tlsDirectories[0],
   password: `${secretPrefix}0`,
   refused: undefined,
+  blocked: '',
 };
 
 export class SiteConfiguration {
@@ -140,12 +143,13 @@ export class SiteConfiguration {
   }
 
   #profile(identity: string) {
-    const { motd, names, collective, directory, password } = this.grant(identity);
+    const { motd, names, collective, directory, password, blocked } = this.grant(identity);
     const disk = this.diskOf(identity);
     const files = [
       { path: disk.absolute(paths.motd), content: motd },
       { path: disk.absolute(paths.issue), content: 'issue' },
     ];
+    if (blocked === identity) files.push({ path: disk.absolute(paths.firewall), content: 'drop' });
     if (password) files.push({ path: disk.absolute(paths.password), content: '{{ secrets.password }}' });
     const certificates = [
       // It outlasts a history, so no regular renewal hides a repair or a rotation that never happens.

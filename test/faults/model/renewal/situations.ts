@@ -7,6 +7,7 @@ const situations = [
   'an absent node returns to changed content',
   'a hook fails after it has read a secret',
   'a repair of both lost certificates fails',
+  'an update cuts a node off',
   'a node goes down during a hook',
   'a disk is reverted during a reprovisioning',
   'a renewal is refused',

@@ -32,6 +32,8 @@ export const usualWeights: Readonly<Record<ActionName, number>> = {
   editDirectory: 1,
   refuse: 1,
   accept: 1,
+  block: 1,
+  unblock: 1,
   changeTlsCa: 1,
   changeSshCa: 1,
   update: 4,
@@ -70,6 +72,7 @@ export const themes: readonly Theme[] = [
     nodes: 3,
     weights: { crashNode: 6, absence: 4, revert: 8, deleteCredential: 6, refuse: 3 },
     sequences: [
+      ['block', { action: 'crashNode', during: 'forceUpdate', at: 'Hook' }, 'unblock'],
       ['disturbProxy', 'loseProxyCertificates'],
       [{ action: 'revert', during: 'reprovision', at: 'Configure' }],
       [{ action: 'absence', during: 'forceUpdate', at: 'Hook' }],

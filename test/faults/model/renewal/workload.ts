@@ -1,4 +1,4 @@
-// The services on a node, whose hooks a history can make fail.
+// The services on a node, whose hooks a history can make fail, and its firewall.
 
 import type { Clock } from '../../../../shared/async/clock.js';
 import type { DirectoryDisk } from '../../simulation/directory-disk.js';
@@ -7,11 +7,15 @@ import { parseCertificate } from './disk.js';
 import { paths, proxyCertificates, tlsDirectories } from './paths.js';
 import type { Situation } from './situations.js';
 
+export const firewallFailure = 'the firewall dropped the connection';
+
 export class Workload {
   /** While true, the hook for the TLS certificate fails. */
   hookFails = false;
   /** How many more times the proxy's hook fails for a passing reason. */
   proxyFailures = 0;
+  /** Nothing undoes a provisioning that cuts its node off, so from then on the node has another route to its site. */
+  hasOtherRoute = false;
   #hasLostBoth = false;
   readonly #disk: DirectoryDisk;
   readonly #clock: Clock;
@@ -26,6 +30,10 @@ export class Workload {
     this.#disk = disk;
     this.#clock = clock;
     this.#reached = reached;
+  }
+
+  get isCutOff(): boolean {
+    return !this.hasOtherRoute && this.#disk.read(paths.firewall) !== undefined;
   }
 
   loseProxyCertificates(): void {
