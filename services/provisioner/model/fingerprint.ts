@@ -11,7 +11,7 @@ export interface Fingerprint {
   readonly source: 'profile' | 'estimate' | 'helper';
   /** A digest of keyed digests. Empty if there was no reply. */
   readonly digest: string;
-  /** The kinds with no changed certificate in the plan. */
+  /** The kinds of which the plan replaces no certificate because of its CA. */
   readonly kept: readonly CredentialKind[];
   /** The kinds with at least one removed certificate. */
   readonly removed: readonly CredentialKind[];
@@ -35,19 +35,28 @@ const certificates: readonly CredentialKind[] = [
 ];
 const pattern = /^(profile|estimate|helper)\.([\w-]{0,16})\.([0-2]{0,3})\.([0-2]{0,3})(?:\.([\w-]{0,8}))?$/;
 
-/** @param changes undefined if they are unknown */
+/**
+ * @param changes undefined if they are unknown
+ * @param withOtherCa the kinds of which the node has a certificate from another CA than the site's
+ */
 export function fingerprintOf(
   reply: HelperReply,
   digests: Delivery['digests'],
   changes?: Partial<PathChanges>,
+  withOtherCa: readonly CredentialKind[] = [],
 ): Fingerprint {
   const { profile, refuse, defer, shutdown, upgrade } = reply;
   const content = JSON.stringify([Object.values(digests).sort(), refuse, defer, shutdown, upgrade]);
   const ofProfile = changes === undefined ? 'estimate' : 'profile';
+  const replaced = withOtherCa.filter((kind) =>
+    changedPaths(changes ?? {})
+      .map(kindOfPart)
+      .includes(kind),
+  );
   return {
     source: profile === undefined ? 'helper' : ofProfile,
     digest: hash('sha256', content, 'base64url').slice(0, 16),
-    kept: certificates.filter((kind) => changes && !changedPaths(changes).map(kindOfPart).includes(kind)),
+    kept: changes === undefined ? [] : certificates.filter((kind) => !replaced.includes(kind)),
     removed: certificates.filter((kind) => changes?.removed?.map(kindOfPart).includes(kind)),
   };
 }

@@ -33,6 +33,7 @@ import {
   type Authorities,
   changedPaths,
   changesOf,
+  hasOtherAuthority,
   replacedName,
   type UpdateContext,
 } from '../../model/update-changes.js';
@@ -271,10 +272,13 @@ export class Planner {
     const isComparison = predicted.result === 'CHANGED' || predicted.result === 'UNCHANGED';
     const verdict = unanswered && isComparison ? { ...unanswered, profile } : predicted;
     const changes = verdict.result === 'UNKNOWN' ? undefined : verdict;
+    const withOtherCa = match.credentials
+      .filter((each) => hasOtherAuthority(each, evaluation.authorities))
+      .map(({ kind }) => kind);
     return {
       ...verdict,
       ...move,
-      fingerprint: fingerprintOf(reply, next.digests, changes),
+      fingerprint: fingerprintOf(reply, next.digests, changes, withOtherCa),
       digests: next.digests,
     };
   }

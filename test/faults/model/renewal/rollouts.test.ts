@@ -22,9 +22,10 @@ const keyPath = 'etc/tls/key.pem';
 async function open({
   settings,
   hasProfiles = true,
+  proxies = [],
   ...options
-}: SceneOptions & { hasProfiles?: boolean } = {}) {
-  const site = await SiteConfiguration.open(hasProfiles, undefined, 4);
+}: SceneOptions & { hasProfiles?: boolean; proxies?: string[] } = {}) {
+  const site = await SiteConfiguration.open(hasProfiles, undefined, 4, proxies);
   const scene = await openScene(site, {
     pollMs: 0,
     delayMs: () => 2_000,
@@ -223,6 +224,16 @@ describe('the plan', () => {
     await start();
     site.authorities.tls.current = await newAuthority(simulation.clock.now());
     expect([(await end()).updated, rollouts.compared, rollouts.widest]).toEqual(['++++', 4, 2]);
+  });
+
+  test('a CA that changes after the plan replaces no certificate beside a planned one', async () => {
+    const { site, simulation, start, end } = await open({ proxies: [n2] });
+    const certificate = site.diskOf(n2).read(paths.clientCertificate) ?? expect.fail();
+    await site.edit({ names: [] });
+    await start();
+    await site.replaceCa('TLS_CERTIFICATE', simulation.clock.now());
+    expect((await end()).updated).toBe('++++');
+    expect(site.diskOf(n2).read(paths.clientCertificate)).toBe(certificate);
   });
 });
 
