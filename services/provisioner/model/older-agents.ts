@@ -178,7 +178,21 @@ export function withEstimatedWaits(
   return tokenLifetimeMs === undefined ? withToken : waits;
 }
 
-/** Returns true if a renewal has skipped an undated credential. The agent then no longer asks in time for it. */
+/** Returns true if a renewal has skipped an undated credential. The agent may then ask too late for it. */
 export function isLeftBehind(node: NodeCredentials, credential: Credential): boolean {
   return !isEstimate(node) && isUndated(node, credential);
+}
+
+/** An agent asks while at least this share of the lifetime is left. */
+const shareLeftAtRequest = 1 / 3;
+
+/**
+ * Returns how long the undated credentials that a renewal skips probably last. The agent plans its next request from that,
+ * so it asks again even if a restore makes the site forget them.
+ *
+ * @param renewedMs the time until the first of the other credentials expires
+ */
+export function skippedValidityMs(renewedMs: number, granted: CredentialTerms['issueCertificate']): number {
+  const lifetimes = [granted?.tls, granted?.ssh].flatMap((each) => each?.lifetimeMs ?? []);
+  return Math.round(Math.min(renewedMs, ...lifetimes) * shareLeftAtRequest);
 }

@@ -14,6 +14,7 @@ import {
   tlsIdOf,
   tlsRequestsOf,
 } from '../model/certificate-request.js';
+import { isUndated, skippedValidityMs } from '../model/older-agents.js';
 import type { RunContext } from './run-context.js';
 
 /** Returns false if the run leaves this credential as it is. */
@@ -45,4 +46,14 @@ export function sentCredentials({ credentials, reply, certificates }: RunContext
 /** Returns when the first of the node's credentials expires after the run, in Unix milliseconds. */
 export function credentialExpiry(run: RunContext): number | undefined {
   return earliestExpiry([...sentCredentials(run), ...(run.selection?.staying ?? [])]);
+}
+
+/** Returns the expiry from which the agent plans its next request, in Unix milliseconds. */
+export function expiryForAgent(run: RunContext): number | undefined {
+  const { match, selection, reply, clock } = run;
+  const expiresAt = credentialExpiry(run);
+  if (expiresAt === undefined || match === undefined) return expiresAt;
+  if (!selection?.staying.some((each) => isUndated(match, each))) return expiresAt;
+  const now = clock.now();
+  return now + skippedValidityMs(expiresAt - now, reply?.issueCertificate);
 }

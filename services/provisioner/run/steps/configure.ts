@@ -10,7 +10,7 @@ import { reconcileConfigure } from '../retry/reconcile.js';
 import { asCaller, callNode } from '../retry/retry-loop.js';
 import { describe } from '../retry/retry-policy.js';
 import { failStep, type RunContext, required, type StepResult } from '../run-context.js';
-import { credentialExpiry } from '../sent-credentials.js';
+import { expiryForAgent } from '../sent-credentials.js';
 import { checkExtends, endUpdate } from './update-verdict.js';
 
 export async function configure(run: RunContext, maxAttempts: number): Promise<StepResult> {
@@ -23,7 +23,7 @@ export async function configure(run: RunContext, maxAttempts: number): Promise<S
   const isRenewal = run.task.update?.kind === 'renewal';
   if (refusal !== undefined && !(isRenewal && refusal.reason === 'EMPTY_CONFIGURATION'))
     return failStep(run, 'CONFIGURE', refusal, 0);
-  const expiresAt = credentialExpiry(run);
+  const expiresAt = expiryForAgent(run);
   const futile = isRenewal ? checkExtends(run) : undefined;
   if (futile !== undefined) return endUpdate(futile);
   const mustReconnect = run.task.update?.kind === 'update' && run.node?.features.reconnectCheck === true;

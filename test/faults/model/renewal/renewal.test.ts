@@ -3,6 +3,7 @@
 import { generateKeyPairSync } from 'node:crypto';
 import { expect, test } from 'vitest';
 import { newAuthority } from '../../simulation/issuer.js';
+import { restoreBackup, takeBackup } from './backups.js';
 import { readDisk } from './disk.js';
 import {
   eventually,
@@ -48,6 +49,26 @@ test('a released agent renews after a restore although its claims and directory 
   await site.edit({ collective: 'unreleased', directory: 'srv/tls' });
   await expectValidFor(scene, 3 * lifetimesMs.ssh);
 });
+
+test.each(['waits', 'fails'])(
+  'a released agent renews a certificate that %s between two restores',
+  async (fate) => {
+    const scene = await openScene(await SiteConfiguration.open(true, identities[0], 1));
+    const { simulation } = scene;
+    const { node, workload } = scene.monitors[0] ?? expect.fail();
+    const backup = await takeBackup(scene);
+    await complete(scene, scene.operator()?.update(node.identity, true));
+    await simulation.advance(reportingMs);
+    await restoreBackup(scene, backup, fate === 'waits' ? 'dump' : 'undetected');
+    workload.hookFails = fate === 'fails';
+    // The token is renewed meanwhile, and the site does not know when the certificate expires.
+    await simulation.advance(lifetimesMs.tls * 0.6);
+    await restoreBackup(scene, backup, 'dump');
+    workload.hookFails = false;
+    await expectValidFor(scene, lifetimesMs.ssh);
+    expectNoViolations(scene);
+  },
+);
 
 test('a node with a secret does not renew while its agent is too old to protect it', async () => {
   const scene = await openScene(await SiteConfiguration.open(true, undefined, 1));
