@@ -15,7 +15,7 @@ import { promoteUpdate } from '../../../shared/agent/state/update.js';
 import { messageOf } from '../../../shared/errors.js';
 import { rollbackFailedPrefix, rollbackIncompletePrefix } from '../../../shared/model/activation-failure.js';
 import { clip } from '../../../shared/text.js';
-import { Deactivation } from './deactivation.js';
+import { Deactivation, type DeactivationOptions } from './deactivation.js';
 import { removeDeliveredCredentials, withInstalled } from './delivered-credentials.js';
 import { describeFailure, halve, maxMessageBytes, maxSummaryBytes } from './failure-text.js';
 import {
@@ -42,6 +42,7 @@ import { awaitReconnect, type ReconnectOptions } from './reconnect.js';
 import type { Service } from './service.js';
 import { namesOf, type ServiceSet } from './service-set.js';
 import { Targets } from './targets.js';
+import { planUndo, undoWhileCutOff } from './undo.js';
 import { type Directories, WritePolicy } from './write-policy.js';
 
 export interface ActivationOptions extends HookRunnerOptions, ReconnectOptions {
@@ -73,14 +74,7 @@ export class Activation {
     this.#runner = new HookRunner(options, this.#variablesOf);
     const journal = readJournal(this.#stateDir);
     this.#journal = options.management ? journal : { ...journal, ...unmanaged };
-    this.#deactivation = new Deactivation({
-      journal: () => this.#journal,
-      record: (changes) => this.#save(this.#journal.transaction, changes),
-      services: options.services,
-      runner: this.#runner,
-      probe: options.probe,
-      signal: options.signal,
-    });
+    this.#deactivation = new Deactivation(this.#hookContext);
   }
 
   /**
@@ -101,11 +95,21 @@ export class Activation {
     if (this.#journal.renamed) await this.#retireFormerNode();
     await this.#deactivation.stopListed();
     if (this.#next !== undefined) await this.#activate(this.#next);
-    await this.#deactivation.undoNew();
+    await undoWhileCutOff({ ...this.#options, ...this.#hookContext });
     rmSync(this.#progress.path, { force: true });
     this.#clearServiceProgress();
     rmSync(backupDirectory(this.#stateDir), { recursive: true, force: true });
     pruneOriginals(this.#journal, this.#stateDir);
+  }
+
+  get #hookContext(): DeactivationOptions {
+    return {
+      journal: () => this.#journal,
+      record: (changes) => this.#save(this.#journal.transaction, changes),
+      services: this.#options.services,
+      runner: this.#runner,
+      signal: this.#options.signal,
+    };
   }
 
   get #next(): CommittedConfiguration | PendingUpdate | undefined {
@@ -349,13 +353,14 @@ export class Activation {
     }
     if (phase === 'ACTIVATED') {
       const started = this.#named(transaction.services).filter(({ progress }) => progress.exists);
+      const suspects = started.filter((service) => this.#mayNeedUndo(service));
       const due = this.#options.services.toRestore(this.#journal, started, transaction);
       this.#journal = {
         ...this.#journal,
         restoring: runId,
         services_to_restore: namesOf(due),
         unstopped_services: this.#journal.unstopped_services?.filter((each) => each.run_id !== runId),
-        services_to_undo: namesOf(started.filter((service) => this.#mayNeedUndo(service))),
+        undo_steps: suspects.length === 0 ? undefined : planUndo(suspects, transaction),
       };
     }
     this.#save(undefined);

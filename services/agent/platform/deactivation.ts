@@ -6,7 +6,6 @@ import { clip } from '../../../shared/text.js';
 import { maxSummaryBytes } from './failure-text.js';
 import type { HookRunner } from './hook-runner.js';
 import type { Journal } from './journal.js';
-import type { SiteProbe } from './reconnect.js';
 import type { Service } from './service.js';
 import { namesOf, type ServiceSet } from './service-set.js';
 
@@ -16,7 +15,6 @@ export interface DeactivationOptions {
   readonly record: (changes: Partial<Journal>) => void;
   readonly services: ServiceSet;
   readonly runner: HookRunner;
-  readonly probe: SiteProbe | undefined;
   readonly signal: AbortSignal;
 }
 
@@ -57,23 +55,6 @@ export class Deactivation {
       signal.throwIfAborted();
       return clip(`cannot record the stop of a dropped service: ${messageOf(error)}`, maxSummaryBytes);
     }
-  }
-
-  /**
-   * Deactivates the new services of an update that was rolled back, last first. Such a service may have been running
-   * before Slipway knew it, so it is left alone unless the node is still cut off.
-   */
-  async undoNew(): Promise<void> {
-    const { journal, record, services, runner, probe } = this.#options;
-    const { services_to_undo: names, managed } = journal();
-    if (names === undefined) return;
-    const isCutOff = (await probe?.(managed)) !== undefined;
-    const due = isCutOff ? services.named(journal(), names).reverse() : [];
-    for (const [index, { hooks }] of due.entries()) {
-      record({ services_to_undo: namesOf(due.slice(index + 1)) });
-      await runner.deactivate(hooks, 'a new service may have cut the node off');
-    }
-    record({ services_to_undo: undefined });
   }
 
   async #stopDropped({ name, hooks }: Service, runId: string): Promise<void> {

@@ -79,6 +79,7 @@ export class HookRunner {
     const { signal, log } = this.#options;
     const hook = (['deactivate', 'rollback'] as const).find((name) => hooks.has(name)) ?? 'activate';
     const result = await hooks.run(hook, {}, signal);
+    await this.#waitIfShuttingDown();
     if (result.failure === undefined) return undefined;
     log.error(
       { event: 'deactivation_failed', why: describeFailure(hooks, hook, result) },

@@ -79,8 +79,10 @@ const journalSchema = z.object({
   restoring_service: z.string().optional(),
   /** The services whose rollback hook has not been started yet. */
   services_to_restore: z.array(z.string()).optional(),
-  /** The new services to deactivate if the node is still cut off after the rollback, and whose hook has not been started yet. */
-  services_to_undo: z.array(z.string()).optional(),
+  /** The hooks to try while the node is still cut off after the rollback. None of them has been started yet. */
+  undo_steps: z
+    .array(z.object({ service: z.string(), hook: z.enum(['activate', 'deactivate']), run_id: z.string() }))
+    .optional(),
   /** The services that have lost a former node's credential, and whose hook has not been started yet. */
   services_to_deactivate: z.array(z.string()).optional(),
   /** The installed settings of a managed agent. They also apply while the node is in provisioning mode. */

@@ -1,4 +1,4 @@
-import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { cutOffPrefix } from '../../../shared/model/activation-failure.js';
@@ -135,6 +135,30 @@ test.each([
     expect(node.isBlocked).toBe(false);
   },
 );
+
+const vpn = { activate: 'true', deactivate: 'true' };
+
+test.each<[string, Services, string[]]>([
+  ['its new file is wrong', { vpn: { ...vpn, activate: reload.replace('fw', 'vpn') } }, ['vpn.activate']],
+  [
+    'another new service blocks',
+    { fw: { activate: block, deactivate: unblock }, vpn },
+    ['vpn.activate', 'fw.deactivate'],
+  ],
+  [
+    'only stopping it helps',
+    { vpn: { activate: block, deactivate: unblock } },
+    ['vpn.activate', 'vpn.deactivate'],
+  ],
+  ['nothing helps', { vpn: { ...vpn, activate: block } }, ['vpn.activate', 'vpn.deactivate', 'vpn.activate']],
+])('stops a service that the machine already had only as a last resort: %s', async (_, services, hooks) => {
+  const node = await new Machine().enrol();
+  mkdirSync(join(node.allowed, 'vpn'), { mode: 0o755 });
+  node.write('vpn/conf', 'original');
+  await node.update(services);
+  expect(node.read('vpn/conf')).toBe('original');
+  expect(node.takeHooks().slice(Object.keys(services).length)).toEqual(hooks);
+});
 
 test('keeps an update if the network returns in time', async () => {
   const node = await new Machine().enrol();

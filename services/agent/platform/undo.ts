@@ -1,0 +1,64 @@
+// Gets a node back to its site if a rollback has left it cut off, by running hooks of the update's new services.
+
+import type { DeactivationOptions } from './deactivation.js';
+import type { Journal, Transaction } from './journal.js';
+import { probeUntil, type ReconnectOptions } from './reconnect.js';
+import type { Service } from './service.js';
+
+type UndoStep = NonNullable<Journal['undo_steps']>[number];
+
+/** A tunnel or a link can come up some time after its hook has returned. */
+const maxSettlingMs = 20_000;
+
+/**
+ * Returns the hooks to try, the least disruptive first.
+ *
+ * A service whose files were replaced may have run before Slipway knew it, and may carry the node's connection. It first
+ * loads its restored files, and is activated again if its deactivation does not help.
+ */
+export function planUndo(services: readonly Service[], transaction: Transaction): UndoStep[] {
+  const replaced = transaction.changes.filter(({ action }) => action === 'REPLACE');
+  const adopted = services.filter((service) => replaced.some(({ path }) => service.owns(path)));
+  const added = services.filter((service) => !adopted.includes(service));
+  const stoppable = adopted.filter(({ hooks }) => hooks.has('deactivate'));
+  const step = ({ name }: Service, hook: UndoStep['hook']): UndoStep => ({
+    service: name,
+    hook,
+    run_id: transaction.run_id,
+  });
+  return [
+    ...adopted.map((service) => step(service, 'activate')),
+    ...added.reverse().map((service) => step(service, 'deactivate')),
+    ...stoppable.reverse().flatMap((service) => [step(service, 'deactivate'), step(service, 'activate')]),
+  ];
+}
+
+/** Runs the journal's steps, each at most once, until the node reaches its site. */
+export async function undoWhileCutOff(options: DeactivationOptions & ReconnectOptions): Promise<void> {
+  const { journal, record, probe, clock } = options;
+  const { undo_steps: steps, managed, reconnect_timeout_ms: timeoutMs = 0 } = journal();
+  if (steps === undefined) return;
+  for (const [index, step] of steps.entries()) {
+    const waitMs = index === 0 ? 0 : Math.min(timeoutMs, maxSettlingMs);
+    const failure = await probeUntil(clock.monotonic() + waitMs, async () => await probe?.(managed), options);
+    if (failure === undefined) break;
+    record({ undo_steps: steps.slice(index + 1) });
+    await runStep(step, options);
+  }
+  record({ undo_steps: undefined });
+}
+
+async function runStep(
+  step: UndoStep,
+  { journal, services, runner, log }: DeactivationOptions & ReconnectOptions,
+): Promise<void> {
+  const [service] = services.named(journal(), [step.service]);
+  if (service === undefined) return;
+  if (step.hook === 'deactivate') {
+    await runner.deactivate(service.hooks, 'a new service may have cut the node off');
+    return;
+  }
+  const failure = await runner.restore(service.hooks, 'activate', step.run_id);
+  if (failure !== undefined)
+    log.error({ event: 'rollback_hook_failed', run_id: step.run_id }, `after the rollback, ${failure}`);
+}
