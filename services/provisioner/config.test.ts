@@ -65,6 +65,14 @@ describe("the provisioner's settings", () => {
     expect(config.confirm_timeout).toBeUndefined();
   });
 
+  it('leave the reconnect check off, and limit its time', () => {
+    expect(load(minimal).config.reconnect_timeout).toBe(0);
+    for (const value of ['10ms', '2h'])
+      expect(() => load(`${minimal}reconnect_timeout: ${value}\n`)).toThrow(/reconnect_timeout/);
+    const { warnings } = load(`${minimal}reconnect_timeout: 5m\nconfirm_timeout: 5m\n`);
+    expect(warnings).toContainEqual(expect.stringContaining('not longer than reconnect_timeout'));
+  });
+
   it('accept a list or a single value', () => {
     const { config } = load(`${minimal}lifecycle_component: agent\ntoken: [new, old]\n`, {
       SLIPWAY_DISCOVERY: '10.0.0.2:1,10.0.0.3:1',

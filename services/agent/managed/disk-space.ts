@@ -5,6 +5,8 @@ import { errorCode } from '../../../shared/errors.js';
 import { mebibytes } from '../../../shared/model/agent-upgrade.js';
 
 const diskErrorCodes = ['ENOSPC', 'EDQUOT', 'EFBIG', 'EROFS', 'EIO'];
+const reservedShare = 0.04;
+const maxReservedBytes = 32 * 2 ** 20;
 
 /** A file would not fit, so it is not written. */
 export class NoSpaceError extends Error {
@@ -13,15 +15,17 @@ export class NoSpaceError extends Error {
 
   constructor(neededBytes: number, availableBytes: number) {
     super(
-      `no space left on the disk: it needs ${mebibytes(neededBytes)} MiB, and ${mebibytes(availableBytes)} MiB are free`,
+      `no space left on the disk: it needs ${mebibytes(neededBytes)} MiB, and ${mebibytes(availableBytes)} MiB are available`,
     );
   }
 }
 
-/** Leaves out the space that is reserved for root. Returns Infinity if the file system has no size. */
+/** Leaves out root's space, and a reserve for renewals and workloads. Returns Infinity if the file system has no size. */
 export function freeBytes(directory: string): number {
   const { blocks, bavail, bsize } = statfsSync(directory);
-  return blocks === 0 ? Number.POSITIVE_INFINITY : bavail * bsize;
+  if (blocks === 0) return Number.POSITIVE_INFINITY;
+  const reserve = Math.min(blocks * bsize * reservedShare, maxReservedBytes);
+  return Math.max(bavail * bsize - reserve, 0);
 }
 
 /** Returns true if the disk is full, read-only or broken. */

@@ -170,9 +170,16 @@ test.runIf(mayMount).each([
   const body = archiveOf('1.0.0', fill(2 << 20));
   const { folder: directory } = SmallDisk.mount(join(temporaryDirectory(), 'disk'), '1m');
   expect(await install(body, (_, response) => response.end(body), { directory })).toMatchObject({
-    error: `Error: cannot store it in ${directory}: no space left on the disk: it needs 2.0 MiB, and 1.0 MiB are free`,
+    error: `Error: cannot store it in ${directory}: no space left on the disk: it needs 2.0 MiB, and 1.0 MiB are available`,
     entries: [],
   });
+});
+
+test.runIf(mayMount)('does not take the last free space', async () => {
+  const body = archiveOf('1.0.0', randomBytes(10_270_000));
+  const { folder: directory } = SmallDisk.mount(join(temporaryDirectory(), 'disk'), '10m');
+  const { error } = await install(body, (_, response) => response.end(body), { directory });
+  expect(error).toMatch(/it needs 9.8 MiB, and 9.6 MiB are available$/);
 });
 
 test.each([

@@ -79,7 +79,7 @@ async function download(
     await remove(file);
     return await download(archive, file, options, false);
   }
-  // The size reveals a login page or a cut file.
+  // The size reveals a login page or a truncated file.
   const size = counted((await stat(file)).size, 'byte');
   throw new Error(`${nameOf(archive)} (${size}) has the SHA-256 ${sha256} instead of ${archive.sha256}`);
 }

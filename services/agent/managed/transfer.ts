@@ -1,4 +1,4 @@
-// Copies a URL into a file. It resumes after each interruption, and gives up only if several attempts gain nothing.
+// Copies a URL into a file. It resumes after each interruption, and gives up only if several attempts make no progress.
 
 import { type FileHandle, open } from 'node:fs/promises';
 import type { IncomingMessage } from 'node:http';

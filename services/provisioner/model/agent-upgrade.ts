@@ -8,6 +8,7 @@ import {
   maxFailedStarts,
   provingMs,
 } from '../../../shared/model/agent-upgrade.js';
+import type { CheckIn } from '../../../shared/model/check-in.js';
 import type { Installation } from '../../../shared/model/installation.js';
 import { isWithin } from './node-past.js';
 import { type AgentFallback, isOpen, type NodeRecord, type RecordedUpdate } from './node-record.js';
@@ -37,6 +38,12 @@ export function activeDownload(
 export function isProving(update: RecordedUpdate | undefined, now: number): boolean {
   if (!isOpen(update) || update.unprovenSince === undefined) return false;
   return isWithin(maxProvingMs, update.unprovenSince, now);
+}
+
+/** Returns true if following the check-in would confirm an update too early. It delays a due renewal only briefly. */
+export function awaitsProof(update: RecordedUpdate | undefined, checkIn: CheckIn, now: number): boolean {
+  if (!checkIn.agentUnproven || update === undefined || update.state === 'CONFIRMED') return false;
+  return isProving(update, now) || (checkIn.updateRunId === update.runId && !checkIn.renewalDue);
 }
 
 /** Returns the time by which an update must be sent. Its whole wait starts again after a download. */

@@ -56,7 +56,7 @@ export interface RecordedUpdate extends UpdateRequest {
   readonly since: number;
   /** Older releases did not store it. */
   readonly requestedAt?: number | undefined;
-  /** The node's last word on the download that the update has waited for. It has no `progress` once that has ended. */
+  /** The node's last report of the download that the update has waited for. It has no `progress` once that has ended. */
   readonly download?: { readonly at: number; readonly progress?: DownloadProgress | undefined } | undefined;
   /** When the node first reported the update with a new agent that had yet to stay up. */
   readonly unprovenSince?: number | undefined;

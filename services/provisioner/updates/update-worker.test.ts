@@ -6,6 +6,7 @@ import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
 import { FakeRecords } from '../../../test/support/fakes/fake-records.js';
 import { FakeRuns } from '../../../test/support/fakes/fake-runs.js';
 import { upgradeReported } from '../history/records/apply-agent-upgrade.js';
+import { awaitsProof } from '../model/agent-upgrade.js';
 import type { Outcome } from '../model/outcome.js';
 import type { UpdateOutcome } from '../run/run.js';
 import { UpdateWorker } from './update-worker.js';
@@ -95,6 +96,20 @@ test('a node that goes silent during its download is unreachable', async () => {
   expect(update()).toMatchObject({ state: 'FAILED', reason: 'UNREACHABLE' });
 });
 
+test.each([
+  [0, 'FAILED'],
+  [1, 'PENDING'],
+])('a download that gains %i bytes between restarts leaves the update %s', async (gain, state) => {
+  const { clock, update, checkIn, endRun } = await startUpdate('rollout');
+  for (let start = 0; start < 6; start++) {
+    expect(update()?.state).toBe('PENDING');
+    await endRun({ kind: 'DOWNLOADING', progress: { receivedBytes: start * gain, totalBytes: 9 } });
+    checkIn({});
+    await clock.advance(20_000);
+  }
+  expect(update()?.state).toBe(state);
+});
+
 test('an update can be cancelled during its download', async () => {
   const { worker, update, endRun } = await startUpdate('rollout');
   await endRun({ kind: 'DOWNLOADING', progress });
@@ -112,4 +127,7 @@ test('a new agent has a limited time beyond confirm_timeout to stay up', async (
     states.push(update()?.state);
   }
   expect(states).toEqual(['SENT', 'FAILED']);
+  const late = { agentUnproven: true, updateRunId: update()?.runId } as CheckIn;
+  const checkIns = [late, { ...late, renewalDue: true }, { ...late, agentUnproven: false }];
+  expect(checkIns.map((each) => awaitsProof(update(), each, clock.now()))).toEqual([true, false, false]);
 });

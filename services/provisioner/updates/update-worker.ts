@@ -40,6 +40,8 @@ export interface UpdateWorkerOptions {
 
 /** The progress of a pending run in this process. */
 interface Sending {
+  /** The most that an attempt has found downloaded, and the attempts since then. */
+  download?: { readonly bytes: number; stalls: number };
   /** Aborted when the run may start no further attempt. */
   readonly withdrawn: AbortController;
   /** True once an attempt has got as far as Restart, so that the run may be on the node. */
@@ -59,6 +61,9 @@ const maxRolloutAttempts = 3;
 
 /** Outside a rollout, the wait only limits retries, so even a wait of zero leaves this time for an attempt. */
 const minAttemptMs = 60_000;
+
+const maxDownloadStalls = 5;
+const downloadStalled = "the agent's download keeps restarting without progress; see the agent's log";
 
 export class UpdateWorker {
   readonly #options: UpdateWorkerOptions;
@@ -165,7 +170,7 @@ export class UpdateWorker {
     return !sending.mayBeSent;
   }
 
-  /** The older run comes first, so that the node's runs stay in the order of their IDs. Only a download is overtaken. */
+  /** Runs go in the order of their IDs, except that a renewal precedes an update that waits for a download. */
   #next(): RecordedUpdate | undefined {
     const record = this.#stopped.signal.aborted ? undefined : this.#options.recordOf(this.#identity);
     if (yieldsToRenewals(record?.update) && isOpen(record?.renewal)) return record.renewal;
@@ -265,6 +270,8 @@ export class UpdateWorker {
       await tracker.follow(identity, report);
     switch (outcome.kind) {
       case 'DOWNLOADING':
+        if (this.#countStalls(runId, outcome.progress.receivedBytes) >= maxDownloadStalls)
+          return { finish: failed('ACTIVATION_FAILED', downloadStalled) };
         records.update(identity, (current) => downloadAwaited(current, runId, outcome.progress, clock.now()));
         return undefined;
       case 'INSTALLED':
@@ -281,6 +288,15 @@ export class UpdateWorker {
       default:
         return attemptOf({ ...result, outcome }, lastError, kind, isCallHome(address) && !update.rollout);
     }
+  }
+
+  /** Returns how many attempts in a row have found no new byte. An agent that keeps restarting cannot count them. */
+  #countStalls(runId: RunId, bytes: number): number {
+    const sending = this.#sendingOf(runId);
+    if (sending.download === undefined || bytes > sending.download.bytes)
+      sending.download = { bytes, stalls: 0 };
+    else sending.download.stalls++;
+    return sending.download.stalls;
   }
 
   /** The timeout restarts after a takeover or an outage of discovery, because no report could arrive. */

@@ -13,7 +13,7 @@ import { ThrottledWarning } from '../../../shared/telemetry/throttled-warning.js
 import { fellBack, upgradeReported } from '../history/records/apply-agent-upgrade.js';
 import { checkedIn } from '../history/records/apply-update-event.js';
 import type { NodeRecords } from '../history/records/node-records.js';
-import { isProving, yieldsToRenewals } from '../model/agent-upgrade.js';
+import { awaitsProof, yieldsToRenewals } from '../model/agent-upgrade.js';
 import type { Binding } from '../model/binding.js';
 import type { UpdateRequest } from '../model/event.js';
 import type { HostEvent, SightedNode } from '../model/node-event.js';
@@ -142,8 +142,7 @@ export class Updater {
     // A replayed report may be older than the record, so it can only move the record forwards.
     if (event.isReplayed && isBehind(record, runId)) return;
     records.update(identity, (current) => upgradeReported(current, checkIn, at));
-    // Following the check-in would confirm the update.
-    if (checkIn.agentUnproven && isProving(records.get(identity)?.update, now)) {
+    if (awaitsProof(records.get(identity)?.update, checkIn, now)) {
       this.#settle(identity, runId);
       return;
     }
@@ -287,7 +286,7 @@ export class Updater {
       });
       this.#settle(identity, runId);
     }
-    void lateFailures.count(identity, failure);
+    void lateFailures.count(identity, failure, record.update);
   }
 
   #logInternalError(identity: Identity, err: unknown): void {
@@ -306,6 +305,9 @@ export class Updater {
 }
 
 function isBehind(record: NodeRecord, runId: RunId): boolean {
-  const isAwaited = [record.update, record.renewal].some((each) => isOpen(each) && each.runId === runId);
-  return !isAwaited && runId < (installedRun(record) ?? '');
+  const { update, renewal } = record;
+  if ([update, renewal].some((each) => isOpen(each) && each.runId === runId)) return false;
+  // A renewal during a download has a later ID than the update that follows it.
+  if (update?.state === 'CONFIRMED' && renewal?.runId === runId && renewal.since < update.since) return true;
+  return runId < (installedRun(record) ?? '');
 }

@@ -41,7 +41,7 @@ export class InstallationReader {
     const edited = files
       .filter(({ path, sha256 }) => (hashes.get(path) ?? sha256) !== sha256)
       .map(({ path }) => path);
-    // The list is cut, and the provisioner must not miss a drifted path.
+    // The list is truncated, and the provisioner must not miss a drifted path.
     const modified = [...(this.#disk.driftedPaths?.() ?? []), ...edited];
     const credentials: Credential[] = [];
     for (const file of credentialFiles) credentials.push(await this.#readCredential(file, hashes, modified));

@@ -15,7 +15,8 @@ export function endUpdate(verdict: UpdateVerdict): StepResult {
 }
 
 export function isVerdict(outcome: UpdateOutcome): outcome is UpdateVerdict {
-  return ['INSTALLED', 'DOWNLOADING', 'UNCHANGED', 'DECLINED'].includes(outcome.kind);
+  const { kind } = outcome;
+  return kind === 'INSTALLED' || kind === 'DOWNLOADING' || kind === 'UNCHANGED' || kind === 'DECLINED';
 }
 
 export function notUpdatable(message: string): UpdateVerdict {

@@ -26,6 +26,15 @@ test('waits beyond --wait for the first new agent, and then gives proving nodes 
   expect((await site.store.get(id))?.counts.SUCCEEDED).toBe(4);
 });
 
+test('waits again for the first agent of another version', async () => {
+  const site = new RolloutSite('abcd');
+  site.workMs = 60_000;
+  site.change('a', { version: '9.0.0' });
+  const id = await site.member().start('UPDATE', { batchSize: 1 });
+  await report(site, 140, (now) => ({ state: 'SENT', unprovenSince: now }));
+  expect(await site.end(id)).toMatchObject({ order: '+a-a+b-b+c+d-c-d' });
+});
+
 test('keeps the batch size until a new agent has stayed up, if the first node got none', async () => {
   const site = new RolloutSite('abc');
   const id = await site.member().start('UPDATE', { batchSize: 1 });
@@ -70,6 +79,7 @@ test('a fallback counts once against a running rollout, also after a failed writ
 
   await owner.count('c', earlier);
   await owner.count('h', failure);
+  await newOwner().count('c', failure, { runId: failure.runId, rollout: 'another' });
   vi.spyOn(site.keyed, 'put').mockRejectedValueOnce(new Error('the store is down'));
   await owner.count('a', failure);
   expect(await failures()).toBe(0);
@@ -78,7 +88,7 @@ test('a fallback counts once against a running rollout, also after a failed writ
   await newOwner().count('a', failure);
   expect(await failures()).toBe(1);
 
-  await owner.count('b', failure);
+  await owner.count('b', failure, { runId: failure.runId, rollout: id });
   expect(await site.end(id)).toMatchObject({
     reason: 'MAX_FAILURES',
     results: { a: 'FAILED ACTIVATION_FAILED', b: 'FAILED ACTIVATION_FAILED', c: 'SUCCEEDED' },

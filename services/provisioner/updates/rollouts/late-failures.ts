@@ -5,10 +5,13 @@ import { Semaphore } from '../../../../shared/async/semaphore.js';
 import { messageOf } from '../../../../shared/errors.js';
 import type { ActivationFailure } from '../../../../shared/model/activation-failure.js';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
+import type { RecordedUpdate } from '../../model/node-record.js';
 import { failed, operations } from './operations.js';
 import { isActive, type NodeResult, type Rollout } from './rollout.js';
 import type { RolloutStore } from './rollout-store.js';
 import { withLateFailure } from './transitions.js';
+
+type UpdateOrigin = Pick<RecordedUpdate, 'runId' | 'rollout'>;
 
 export class LateFailures {
   readonly #store: RolloutStore;
@@ -23,12 +26,13 @@ export class LateFailures {
   }
 
   /** Only the node's owner may call it. It is idempotent, and never rejects. */
-  async count(identity: string, failure: ActivationFailure): Promise<void> {
+  async count(identity: string, failure: ActivationFailure, lastUpdate?: UpdateOrigin): Promise<void> {
     const key = `${identity} ${failure.runId}`;
     if (this.#handled.has(key)) return;
     this.#handled.set(key, true);
     try {
-      if (!(await this.#mutex.use(() => this.#count(identity, failure)))) this.#handled.delete(key);
+      if (!(await this.#mutex.use(() => this.#count(identity, failure, lastUpdate))))
+        this.#handled.delete(key);
     } catch (error) {
       this.#handled.delete(key);
       this.#log.warn(
@@ -39,11 +43,17 @@ export class LateFailures {
   }
 
   /** Returns false if a rollout is working on the node, and may be about to store its success. */
-  async #count(identity: string, { runId, message }: ActivationFailure): Promise<boolean> {
+  async #count(
+    identity: string,
+    { runId, message }: ActivationFailure,
+    lastUpdate: UpdateOrigin | undefined,
+  ): Promise<boolean> {
     const held = await this.#store.claimOf(identity);
     const running = (await this.#store.list()).filter(isActive);
     // The IDs of runs and rollouts sort by time.
-    const candidates = running.filter(({ id, operation }) => id < runId && operations[operation].needsRuns);
+    const candidates = running.filter(({ id, operation }) =>
+      lastUpdate?.runId === runId ? id === lastUpdate.rollout : id < runId && operations[operation].needsRuns,
+    );
     const result = failed('ACTIVATION_FAILED', message);
     for (const rollout of candidates) {
       if ((await this.#lastResult(rollout, identity)) !== 'SUCCEEDED') continue;

@@ -34,8 +34,8 @@ export interface Task extends SelectedNode {
   refusal?: Refusal | undefined;
   /** The time of the node's last known report of a download, by its owner's clock. */
   downloadAt?: number;
-  /** True while only the node's new agent has yet to stay up. */
-  isProving?: boolean;
+  /** The version of the node's new agent, while the update only waits for it to stay up. */
+  provingVersion?: string | undefined;
 }
 
 interface Lock {
@@ -73,7 +73,7 @@ export class Window {
   /** By position. */
   readonly #tasks = new Map<number, Task>();
   readonly #ended: (readonly [Task, Ending])[] = [];
-  #hasProvenAgent = false;
+  readonly #provenVersions = new Set<string>();
 
   constructor(context: RolloutContext, rollout: Rollout) {
     this.#context = context;
@@ -87,9 +87,11 @@ export class Window {
     return due.sort((a, b) => a.dueAt - b.dueAt).slice(0, maxConcurrentRequests);
   }
 
-  /** The open nodes that count towards the batch size. Once one new agent has stayed up, others need no slot for that. */
+  /** The open nodes that count towards the batch size. A node whose new agent has stayed up on another node does not. */
   get occupiedSlots(): number {
-    return [...this.#tasks.values()].filter((task) => !(task.isProving && this.#hasProvenAgent)).length;
+    return [...this.#tasks.values()].filter(
+      ({ provingVersion }) => provingVersion === undefined || !this.#provenVersions.has(provingVersion),
+    ).length;
   }
 
   /** Adds the open nodes that it lacks, with the claims of an earlier driver. Each node gets the whole wait. */
@@ -173,7 +175,7 @@ export class Window {
       if (result) this.#end(task, operation === 'UPDATE' ? endingOf(result) : { kind: 'RESULT', result });
       else if (claim && task.state === 'UNANSWERED' && receipt !== undefined)
         await this.#accept(task, claim, receipt);
-      else if (now >= task.deadline && !task.isProving) this.#expire(task);
+      else if (now >= task.deadline && task.provingVersion === undefined) this.#expire(task);
     }
   }
 
@@ -198,8 +200,9 @@ export class Window {
   /** Each report of a download starts the node's wait again. */
   #followUpgrade(task: Task, record: NodeRecord | undefined, result: NodeResult | undefined): void {
     const { clock } = this.#context;
-    if (task.isProving && result?.result === 'SUCCEEDED') this.#hasProvenAgent = true;
-    task.isProving = isProving(record?.update, clock.now());
+    if (task.provingVersion !== undefined && result?.result === 'SUCCEEDED')
+      this.#provenVersions.add(task.provingVersion);
+    task.provingVersion = isProving(record?.update, clock.now()) ? record?.version : undefined;
     const downloadAt = record === undefined ? undefined : downloadReportedAt(record);
     if (downloadAt === undefined || downloadAt === task.downloadAt) return;
     task.downloadAt = downloadAt;
