@@ -70,10 +70,14 @@ test("cloud-init adds the SSH key to the cloud's, and installs the .deb when the
   expect((await node.run('cat /home/debian/.ssh/authorized_keys')).split('\n').toSorted()).toEqual(
     [cloudKey, ownKey].toSorted(),
   );
+  await node.run('touch /run/console /dev/console && mount --bind /run/console /dev/console');
   await server.run(`systemd-run node -e '${packageServer}'`);
   await node.waitFor('test -e /run/cloud-init/result.json');
   expect(JSON.parse(await node.run('cat /run/cloud-init/result.json')).v1.errors).toEqual([]);
   await node.run('cloud-init schema --config-file /var/lib/cloud/seed/nocloud/user-data');
   expect(await node.run('dpkg-query --show slipway-agent')).toBe('slipway-agent\t1.2.3');
   await node.waitFor(`slipway agent status | grep -q 'Agent: *running'`);
+  await node.waitFor('grep -q "identity approve" /run/console');
+  const { identity, nodeKey } = JSON.parse(await node.run('slipway agent status --json'));
+  expect(await node.run('cat /run/console')).toContain(`slipway identity approve ${identity} ${nodeKey}`);
 });
