@@ -148,6 +148,10 @@ function warnAboutNodes(
     planned(matching, ({ reason }) => reason === 'PROFILE_LOST'),
   );
   warn(
+    'no hook could undo a new service if it cut the node off; see slipway plan for',
+    planned(selected, ({ effects }) => (effects?.servicesWithoutUndo.length ?? 0) > 0),
+  );
+  warn(
     'slipway plan predicts a failure for',
     planned(selected, (plan) => sectionOf(plan) === PlanResult.FAILED),
   );

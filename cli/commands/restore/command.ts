@@ -100,6 +100,7 @@ Enrolment is closed and rollouts are stopped, while enrolled nodes keep renewing
   token revocations           slipway token revoke, also for limited tokens that were used since then
   operator revocations        slipway operator revoke
   profile edits               and edits of secrets, the settings and the helper; then check "slipway plan"
+  certificate names           in the profiles; once the site is open, renewals deliver the restored names
 
 ${usesNodeKeys ? 'Then' : 'Closed enrolment has no effect while node_keys is off. After you turn node_keys on,'} let new nodes enrol:
   slipway identity open

@@ -125,7 +125,7 @@ export function effectNotes(node: NodePlan): string[] {
   if (possibleServices.length > 0) notes.push(`May run the hooks of: ${list(possibleServices)}.`);
   for (const name of effects.servicesWithoutUndo)
     notes.push(
-      `Warning: no hook could undo the new service ${printable(name)} if it cut the node off. Give it a deactivate or rollback hook.`,
+      `Warning: no hook could undo the new service ${printable(name)} if it cut the node off. If it affects the network, give it a deactivate hook.`,
     );
   if (effects.lacksReconnectCheck)
     notes.push(

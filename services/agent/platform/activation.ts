@@ -399,9 +399,10 @@ export class Activation {
     );
   }
 
-  /** Returns true for a new service whose activate hook the rollback does not undo. */
+  /** Returns true for a new service that has a hook left to try after the rollback. */
   #mayNeedUndo(service: Service): boolean {
-    if (this.#journal.reconnect_timeout_ms === undefined || service.hooks.has('rollback')) return false;
+    if (this.#journal.reconnect_timeout_ms === undefined) return false;
+    if (service.hooks.has('rollback') && !service.hooks.has('deactivate')) return false;
     return (
       !this.#options.services.isInstalled(this.#journal, service.name) || !this.#hasWorkedBefore(service)
     );

@@ -136,6 +136,16 @@ test.each([
   },
 );
 
+test.each(['false', 'true'])(
+  'deactivates a new service whose rollback hook does not help: %s',
+  async (rollback) => {
+    const node = await new Machine().enrol();
+    await node.update({ fw: { activate: block, rollback, deactivate: unblock } });
+    expect(node.takeHooks()).toEqual(['fw.activate', 'fw.rollback', 'fw.deactivate']);
+    expect(node.isBlocked).toBe(false);
+  },
+);
+
 const vpn = { activate: 'true', deactivate: 'true' };
 
 test.each<[string, Services, string[]]>([

@@ -69,7 +69,7 @@ export function renewalWaiting({ record, site, now }: Subject): Detected {
   const names = areKnown ? waits.map(({ id }) => describeCredential(id)).join(' and ') : 'certificates';
   return {
     cause: `waits to renew its ${names}, because the restored site may grant other names`,
-    details: `A renewal goes ahead at ${formatTimestamp(first.until)} at the latest`,
+    details: `the names can change at ${formatTimestamp(first.until)}, even if the site stays closed`,
     since: first.since,
   };
 }

@@ -253,7 +253,8 @@ const table = {
     health: 'WAITING',
     title: 'activating an update or a renewal',
     meaning: 'The node was sent an update or a renewal. Ends with its result, or after `confirm_timeout`',
-    advice: "Wait for the node's hooks to finish",
+    advice:
+      "Wait for the node's hooks to finish. If they take longer than usual, the change may have cut the node off",
     detect: updates.updateUnconfirmed,
   },
   UPDATE_WAITING: {

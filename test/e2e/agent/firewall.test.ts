@@ -70,6 +70,7 @@ test.skipIf(whyNoNat())('a node undoes a new firewall that cuts it off, and the 
   await expect
     .poll(async () => (await operator('plan')).text)
     .toContain('no hook could undo the new service firewall');
+  expect((await operator('update', '--all', '--dry-run')).stderr).toContain('no hook could undo a new');
   edit('new', { activate, deactivate: 'nft delete table inet site' });
   await expect
     .poll(async () => (await operator('plan')).text)
