@@ -30,8 +30,8 @@ async function open(reconnectTimeout: string) {
       SLIPWAY_TLS_KEY: join(site, 'certs/operator-key.pem'),
       SLIPWAY_TLS_CA: join(site, 'certs/ca.pem'),
     };
-    const { code, stdout } = await slipway(args, env, nat.enter('site'));
-    return { code, stdout, text: stdout.replaceAll(/\s+/g, ' ') };
+    const { code, stdout, stderr } = await slipway(args, env, nat.enter('site'));
+    return { code, stdout, stderr, text: stdout.replaceAll(/\s+/g, ' ') };
   };
   const edit = (motd: string, hooks?: object) => {
     const files = [
