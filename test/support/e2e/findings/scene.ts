@@ -1,6 +1,7 @@
 // A site with the settings of `slipway init`, its dashboard, and real agents that each have their own profile.
 
-import { mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parse, stringify } from 'yaml';
 import { startUiProcess, type UiProcess } from '../../../browser/ui-process.js';
@@ -24,12 +25,14 @@ export class Scene {
   dashboard!: UiProcess;
   /** How far the date of the services is ahead. */
   aheadMs = 0;
+  /** Outside the site, because the dashboard reads the clock while a restore replaces the site's files. */
+  readonly #clockDirectory = mkdtempSync(join(tmpdir(), 'slipway-clock-'));
   readonly #clock: MovableClock;
 
   private constructor(site: KeySite, store: Store) {
     this.site = site;
     this.store = store;
-    this.#clock = new MovableClock(site.directory);
+    this.#clock = new MovableClock(this.#clockDirectory);
     site.processEnv = this.#clock.env;
   }
 
@@ -68,7 +71,9 @@ export class Scene {
 
   async close(keep: boolean): Promise<void> {
     await this.dashboard?.stop();
+    writeFileSync(this.site.path('dashboard.log'), this.dashboard?.output() ?? '');
     await this.site.close(keep);
+    rmSync(this.#clockDirectory, { recursive: true });
   }
 }
 
