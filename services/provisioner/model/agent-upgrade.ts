@@ -40,9 +40,11 @@ export function isProving(update: RecordedUpdate | undefined, now: number): bool
   return isWithin(maxProvingMs, update.unprovenSince, now);
 }
 
-/** Returns true if following the check-in would confirm an update too early. It delays a due renewal only briefly. */
-export function awaitsProof(update: RecordedUpdate | undefined, checkIn: CheckIn, now: number): boolean {
+/** Returns true if following the check-in would confirm an update too early. The wait never lets a credential expire. */
+export function awaitsProof(record: NodeRecord | undefined, checkIn: CheckIn, now: number): boolean {
+  const { update, credentialExpiresAt = Number.POSITIVE_INFINITY } = record ?? {};
   if (!checkIn.agentUnproven || update === undefined || update.state === 'CONFIRMED') return false;
+  if (checkIn.renewalDue && credentialExpiresAt - now < maxProvingMs) return false;
   return isProving(update, now) || (checkIn.updateRunId === update.runId && !checkIn.renewalDue);
 }
 

@@ -118,7 +118,7 @@ test('an update can be cancelled during its download', async () => {
 });
 
 test('a new agent has a limited time beyond confirm_timeout to stay up', async () => {
-  const { clock, update, checkIn, endRun } = await startUpdate();
+  const { clock, records, update, checkIn, endRun } = await startUpdate();
   await endRun({ kind: 'PROVISIONED', unsettled: false });
   const states = [];
   for (const minutes of [6, 2]) {
@@ -129,5 +129,25 @@ test('a new agent has a limited time beyond confirm_timeout to stay up', async (
   expect(states).toEqual(['SENT', 'FAILED']);
   const late = { agentUnproven: true, updateRunId: update()?.runId } as CheckIn;
   const checkIns = [late, { ...late, renewalDue: true }, { ...late, agentUnproven: false }];
-  expect(checkIns.map((each) => awaitsProof(update(), each, clock.now()))).toEqual([true, false, false]);
+  expect(checkIns.map((each) => awaitsProof(records.get(identity), each, clock.now()))).toEqual([
+    true,
+    false,
+    false,
+  ]);
 });
+
+test.each([
+  [1, true, false],
+  [1, false, true],
+  [60, true, true],
+])(
+  'a credential has %i min left (due: %s), and a new agent is awaited: %s',
+  async (minutes, renewalDue, waits) => {
+    const { clock, records, update, checkIn, endRun } = await startUpdate();
+    await endRun({ kind: 'PROVISIONED', unsettled: false });
+    records.update(identity, () => ({ credentialExpiresAt: clock.now() + minutes * 60_000 }));
+    const report = { agentUnproven: true, updateRunId: update()?.runId, renewalDue } as CheckIn;
+    checkIn(report);
+    expect(awaitsProof(records.get(identity), report, clock.now())).toBe(waits);
+  },
+);

@@ -142,7 +142,7 @@ export class Updater {
     // A replayed report may be older than the record, so it can only move the record forwards.
     if (event.isReplayed && isBehind(record, runId)) return;
     records.update(identity, (current) => upgradeReported(current, checkIn, at));
-    if (awaitsProof(records.get(identity)?.update, checkIn, now)) {
+    if (awaitsProof(records.get(identity), checkIn, now)) {
       this.#settle(identity, runId);
       return;
     }
