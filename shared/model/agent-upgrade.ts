@@ -1,4 +1,4 @@
-// Defines what a managed node reports about the upgrade of its agent.
+// Defines a managed node's reports about the upgrade of its agent.
 
 /** Records keep it whole, so property names are a stored format. */
 export interface DownloadProgress {

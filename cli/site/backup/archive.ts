@@ -69,7 +69,7 @@ export async function writeArchive(
   );
 }
 
-/** @throws an Error that says what is wrong with the archive */
+/** @throws Error if the archive is invalid */
 export function parseManifest(text: string): Manifest {
   const { data, error } = manifestSchema.safeParse(tryParseJson(text));
   if (data === undefined) throw new Error(`its manifest is unusable: ${error.issues[0]?.message}`);

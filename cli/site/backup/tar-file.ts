@@ -42,7 +42,7 @@ const otherContainers: readonly (readonly [signature: string, problem: string])[
   ['Salted__', 'encrypted with OpenSSL; decrypt it'],
 ];
 
-/** @throws the errors of the visitor, zlib, tar and the system, or an Error that says what is wrong with the file */
+/** @throws the errors of the visitor, zlib, tar and the system, or an Error if the file is invalid */
 export async function readTar(file: string, limits: TarLimits, visitor: TarVisitor): Promise<void> {
   const input = createReadStream(file);
   try {

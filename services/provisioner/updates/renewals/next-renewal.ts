@@ -1,4 +1,4 @@
-// Decides from a node's record which credentials to renew next: what is needed, what goes together, and at which rate.
+// Selects the next renewal from a record: finds the due credentials, groups them, and chooses a rate limit.
 
 import { type CredentialId, credentialId, earliestExpiry } from '../../../../shared/model/installation.js';
 import { causeOf, type RenewalCause } from '../../model/renewal-cause.js';
