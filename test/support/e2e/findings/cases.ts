@@ -45,10 +45,11 @@ async function failUpdate(
   expect(await site.cli('update', node.identity)).toMatchObject({ code: 1 });
 }
 
+/** Keeps the default --wait, which also limits the update after the node's return. A stopped agent is absent sooner. */
 async function missUpdate(node: SceneNode, { site }: Scene): Promise<void> {
   await outdate(node);
   await node.machine.stop();
-  await site.cli('update', '--match', node.identity, '--yes', '--wait', '3s');
+  expect((await site.cli('update', '--match', node.identity, '--yes')).out).toContain('1 absent');
 }
 
 async function refuse(node: SceneNode): Promise<void> {
