@@ -95,7 +95,11 @@ export class Activation {
     if (this.#journal.renamed) await this.#retireFormerNode();
     await this.#deactivation.stopListed();
     if (this.#next !== undefined) await this.#activate(this.#next);
-    await undoWhileCutOff({ ...this.#options, ...this.#hookContext });
+    await undoWhileCutOff({
+      ...this.#options,
+      ...this.#hookContext,
+      recordRollbackFailure: (runId, failure) => this.#recordRollbackFailure(runId, failure),
+    });
     rmSync(this.#progress.path, { force: true });
     this.#clearServiceProgress();
     rmSync(backupDirectory(this.#stateDir), { recursive: true, force: true });

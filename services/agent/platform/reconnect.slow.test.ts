@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { cutOffPrefix } from '../../../shared/model/activation-failure.js';
+import { cutOffPrefix, rollbackFailedPrefix } from '../../../shared/model/activation-failure.js';
 import { boundCall, deliver } from '../../../test/support/agent-updates.js';
 import { LinuxAgentHarness } from '../../../test/support/harnesses/linux-agent-harness.js';
 import { readJournal } from './journal.js';
@@ -145,6 +145,18 @@ test.each(['false', 'true'])(
     expect(node.isBlocked).toBe(false);
   },
 );
+
+test.each([
+  ['deactivate', { activate: block, deactivate: 'exit 3' }],
+  ['activate', { activate: `test -e $APP/fw/conf || exit 3; ${block}` }],
+])('reports a failed rollback if the %s hook cannot undo a new service', async (hook, fw) => {
+  const node = await new Machine().enrol();
+  await node.update({ fw });
+  expect(await node.rollbackFailed()).toBe(true);
+  expect(await node.failure()).toMatch(
+    new RegExp(`^${rollbackFailedPrefix}services.fw.${hook} exited with code 3.*${cutOffPrefix}`, 's'),
+  );
+});
 
 const vpn = { activate: 'true', deactivate: 'true' };
 

@@ -7,6 +7,10 @@ import type { Service } from './service.js';
 
 type UndoStep = NonNullable<Journal['undo_steps']>[number];
 
+export interface UndoOptions extends DeactivationOptions, ReconnectOptions {
+  readonly recordRollbackFailure: (runId: string, failure: string) => Promise<void>;
+}
+
 /** A tunnel or a link can come up some time after its hook has returned. */
 const maxSettlingMs = 20_000;
 
@@ -34,7 +38,7 @@ export function planUndo(services: readonly Service[], transaction: Transaction)
 }
 
 /** Runs the journal's steps, each at most once, until the node reaches its site. */
-export async function undoWhileCutOff(options: DeactivationOptions & ReconnectOptions): Promise<void> {
+export async function undoWhileCutOff(options: UndoOptions): Promise<void> {
   const { journal, record, probe, clock } = options;
   const { undo_steps: steps, managed, reconnect_timeout_ms: timeoutMs = 0 } = journal();
   if (steps === undefined) return;
@@ -43,22 +47,19 @@ export async function undoWhileCutOff(options: DeactivationOptions & ReconnectOp
     const failure = await probeUntil(clock.monotonic() + waitMs, async () => await probe?.(managed), options);
     if (failure === undefined) break;
     record({ undo_steps: steps.slice(index + 1) });
-    await runStep(step, options);
+    const hookFailure = await runStep(step, options);
+    if (hookFailure !== undefined) await options.recordRollbackFailure(step.run_id, hookFailure);
   }
   record({ undo_steps: undefined });
 }
 
+/** Returns a description of the hook's failure, or undefined. */
 async function runStep(
   step: UndoStep,
-  { journal, services, runner, log }: DeactivationOptions & ReconnectOptions,
-): Promise<void> {
+  { journal, services, runner }: UndoOptions,
+): Promise<string | undefined> {
   const [service] = services.named(journal(), [step.service]);
-  if (service === undefined) return;
-  if (step.hook === 'deactivate') {
-    await runner.deactivate(service.hooks, 'a new service may have cut the node off');
-    return;
-  }
-  const failure = await runner.restore(service.hooks, 'activate', step.run_id);
-  if (failure !== undefined)
-    log.error({ event: 'rollback_hook_failed', run_id: step.run_id }, `after the rollback, ${failure}`);
+  if (service === undefined) return undefined;
+  if (step.hook === 'activate') return await runner.restore(service.hooks, 'activate', step.run_id);
+  return await runner.deactivate(service.hooks, 'a new service may have cut the node off');
 }
