@@ -13,7 +13,6 @@ import { readBinding } from '../../identity/bindings/bindings.js';
 import type { NodeKeysMode } from '../../model/binding.js';
 import { type Delivery, hasKnownFiles } from '../../model/delivery.js';
 import { type DeliveryMatch, matchRecord, reportedFiles } from '../../model/delivery-match.js';
-import { hasUncertainFiles } from '../../model/failed-update.js';
 import {
   type Fingerprint,
   failedDryRun,
@@ -49,6 +48,7 @@ import {
   type NodePlan,
   nodePlanOf,
   supersededUpdate,
+  uncertainVerdict,
   unknown,
   type Verdict,
 } from './verdict.js';
@@ -257,8 +257,7 @@ export class Planner {
     const hasMoved = previousProfile !== undefined && previousProfile !== (profile ?? '');
     const move = hasMoved ? { previousProfile, profile } : {};
     // An assessment is stored, so `conditionOf` applies this to it for only as long as it holds.
-    const unanswered =
-      purpose === 'PLAN' && hasUncertainFiles(record) ? unknown('UPDATE_UNANSWERED') : undefined;
+    const unanswered = purpose === 'PLAN' ? uncertainVerdict(record) : undefined;
     if (reply === undefined)
       return {
         ...(obstacle ?? unanswered ?? withoutReply(match, evaluation)),

@@ -9,7 +9,12 @@ import { rules } from '../../diagnosis/rules.js';
 import { currentFallback } from '../../model/agent-upgrade.js';
 import { configurationIdOf, type Delivery } from '../../model/delivery.js';
 import { reportedFiles } from '../../model/delivery-match.js';
-import { lastFailedUpdate, uncertainFilesMessage } from '../../model/failed-update.js';
+import {
+  hasUncertainFiles,
+  lastFailedUpdate,
+  unansweredUpdate,
+  uncertainFilesMessage,
+} from '../../model/failed-update.js';
 import type { Finding } from '../../model/finding.js';
 import { type Fingerprint, isPlanned, parseFingerprint } from '../../model/fingerprint.js';
 import { runningClone } from '../../model/node-condition.js';
@@ -60,6 +65,7 @@ const unknownMessages = {
   HELPER_NOT_CALLED: 'the node matches no profile, and helper_dry_run is off',
   INSPECTION_PENDING: "the node's facts or files have changed, and have not been fetched yet",
   NODE_REVERTED: "the node has an earlier configuration than the helper's last delivery",
+  UPDATE_UNCONFIRMED: uncertainFilesMessage,
   UPDATE_UNANSWERED: uncertainFilesMessage,
   REPLACEMENT_PENDING: 'another machine may have replaced the node',
   PLAN_TIMEOUT: "the node's evaluation did not finish before the call's deadline",
@@ -67,6 +73,12 @@ const unknownMessages = {
 
 export function unknown(reason: keyof typeof unknownMessages): Verdict {
   return { result: 'UNKNOWN', reason, message: unknownMessages[reason] };
+}
+
+/** Returns a verdict if the node may have either the old or the new files. Its reason is the code of the node's finding. */
+export function uncertainVerdict(record: NodeRecord): Verdict | undefined {
+  if (!hasUncertainFiles(record)) return undefined;
+  return unknown(unansweredUpdate(record) === undefined ? 'UPDATE_UNCONFIRMED' : 'UPDATE_UNANSWERED');
 }
 
 /**

@@ -61,6 +61,7 @@ async function expectInPlan({ site }: Scene, identity: string, code: FindingCode
   const [plan] = await collect(site.client.plan({ identities: [identity] }));
   const { isPlanResult, severity } = rules[code];
   if (!isPlanResult) expect(plan?.findings.map((each) => each.code)).toContain(code);
+  if (code === 'UPDATE_UNCONFIRMED' || code === 'UPDATE_UNANSWERED') expect(plan?.reason).toBe(code);
   if (severity === 'INFO') return;
   const text = await site.run('plan', identity);
   const isUnknown = (await site.record(identity))?.installation?.condition === 'UNKNOWN';
