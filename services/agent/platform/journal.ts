@@ -81,7 +81,15 @@ const journalSchema = z.object({
   services_to_restore: z.array(z.string()).optional(),
   /** The hooks to try while the node is still cut off after the rollback. None of them has been started yet. */
   undo_steps: z
-    .array(z.object({ service: z.string(), hook: z.enum(['activate', 'deactivate']), run_id: z.string() }))
+    .array(
+      z.object({
+        service: z.string(),
+        hook: z.enum(['activate', 'deactivate']),
+        run_id: z.string(),
+        /** True if the previous step stops the service, which the machine may need. */
+        is_stopped: z.boolean().optional(),
+      }),
+    )
     .optional(),
   /** The services that have lost a former node's credential, and whose hook has not been started yet. */
   services_to_deactivate: z.array(z.string()).optional(),

@@ -180,6 +180,28 @@ test.each<[string, Services, string[]]>([
   await node.update(services);
   expect(node.read('vpn/conf')).toBe('original');
   expect(node.takeHooks().slice(Object.keys(services).length)).toEqual(hooks);
+  const isStopped = hooks.at(-1) === 'vpn.deactivate';
+  expect(await node.rollbackFailed()).toBe(isStopped);
+  expect((await node.failure())?.includes('services.vpn stays stopped')).toBe(isStopped);
+});
+
+test('waits for the network after a reboot between two undo hooks', async () => {
+  const node = await new Machine().enrol();
+  mkdirSync(join(node.allowed, 'vpn'), { mode: 0o755 });
+  node.write('vpn/conf', 'original');
+  const rebootAfterUndo = async () => {
+    if (existsSync(join(node.root, 'undone'))) node.stopping.abort(new Error('reboot'));
+    return 'network is down';
+  };
+  node.platformOptions = { ...node.platformOptions, probe: rebootAfterUndo };
+  const activate = 'grep -q new $APP/vpn/conf || touch $ROOT/undone';
+  await expect(node.update({ vpn: { ...vpn, activate } })).rejects.toThrow('reboot');
+  expect(node.takeHooks()).toEqual(['vpn.activate', 'vpn.activate']);
+  const failures = ['network is down'];
+  node.platformOptions = { ...node.platformOptions, probe: async () => failures.pop() };
+  await node.boot();
+  expect(node.takeHooks()).toEqual([]);
+  expect(await node.rollbackFailed()).toBe(false);
 });
 
 test('keeps an update if the network returns in time', async () => {

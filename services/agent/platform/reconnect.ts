@@ -35,7 +35,7 @@ export async function probeUntil(
 ): Promise<string | undefined> {
   let failure = await probe();
   while (failure !== undefined && clock.monotonic() < deadline) {
-    await sleep(clock, retryMs, signal);
+    await sleep(clock, Math.min(retryMs, deadline - clock.monotonic()), signal);
     failure = await probe();
   }
   return failure;

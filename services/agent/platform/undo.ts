@@ -11,7 +11,7 @@ export interface UndoOptions extends DeactivationOptions, ReconnectOptions {
   readonly recordRollbackFailure: (runId: string, failure: string) => Promise<void>;
 }
 
-/** A tunnel or a link can come up some time after its hook has returned. */
+/** A tunnel or a link can come up some time after a hook or a reboot. */
 const maxSettlingMs = 20_000;
 
 /**
@@ -33,24 +33,42 @@ export function planUndo(services: readonly Service[], transaction: Transaction)
   return [
     ...adopted.map((service) => step(service, 'activate')),
     ...added.reverse().map((service) => step(service, 'deactivate')),
-    ...stoppable.reverse().flatMap((service) => [step(service, 'deactivate'), step(service, 'activate')]),
+    ...stoppable
+      .reverse()
+      .flatMap((service) => [
+        step(service, 'deactivate'),
+        { ...step(service, 'activate'), is_stopped: true },
+      ]),
   ];
 }
 
 /** Runs the journal's steps, each at most once, until the node reaches its site. */
 export async function undoWhileCutOff(options: UndoOptions): Promise<void> {
-  const { journal, record, probe, clock } = options;
-  const { undo_steps: steps, managed, reconnect_timeout_ms: timeoutMs = 0 } = journal();
+  const { journal, record, recordRollbackFailure } = options;
+  const steps = journal().undo_steps;
   if (steps === undefined) return;
   for (const [index, step] of steps.entries()) {
-    const waitMs = index === 0 ? 0 : Math.min(timeoutMs, maxSettlingMs);
-    const failure = await probeUntil(clock.monotonic() + waitMs, async () => await probe?.(managed), options);
-    if (failure === undefined) break;
+    if (await reachesSite(options)) {
+      if (step.is_stopped) await recordRollbackFailure(step.run_id, describeStopped(step));
+      break;
+    }
     record({ undo_steps: steps.slice(index + 1) });
-    const hookFailure = await runStep(step, options);
-    if (hookFailure !== undefined) await options.recordRollbackFailure(step.run_id, hookFailure);
+    const failure = await runStep(step, options);
+    if (failure !== undefined) await recordRollbackFailure(step.run_id, failure);
   }
   record({ undo_steps: undefined });
+}
+
+async function reachesSite(options: UndoOptions): Promise<boolean> {
+  const { journal, probe, clock } = options;
+  const { managed, reconnect_timeout_ms: timeoutMs = 0 } = journal();
+  const deadline = clock.monotonic() + Math.min(timeoutMs, maxSettlingMs);
+  return (await probeUntil(deadline, async () => await probe?.(managed), options)) === undefined;
+}
+
+/** The node cannot know whether the service had cut it off, or the site has just returned, so the operator decides. */
+function describeStopped({ service }: UndoStep): string {
+  return `services.${service} stays stopped, because the node connected only after its deactivate hook; start it if the machine needs it`;
 }
 
 /** Returns a description of the hook's failure, or undefined. */
