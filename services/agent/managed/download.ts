@@ -56,7 +56,7 @@ function remove(path: string): Promise<void> {
 }
 
 /** Leaves out the query and the user information, which can hold a secret. */
-function nameOf({ url }: Archive): string {
+export function nameOf({ url }: Archive): string {
   const { origin, pathname } = new URL(url);
   return origin + pathname;
 }

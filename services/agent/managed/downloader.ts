@@ -5,7 +5,7 @@ import { Semaphore } from '../../../shared/async/semaphore.js';
 import { messageOf } from '../../../shared/errors.js';
 import { type DownloadProgress, downloadReportMs } from '../../../shared/model/agent-upgrade.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
-import { type Archive, installArchive } from './download.js';
+import { type Archive, installArchive, nameOf } from './download.js';
 import type { GetOptions } from './http-get.js';
 import { type Versions, versionAt } from './versions.js';
 
@@ -73,9 +73,11 @@ export class Downloader {
     await this.#idle();
   }
 
-  #latestOf({ prefix, url }: Target): Download | undefined {
+  /** Ignores the URL's query, because a helper can sign the URL anew for each attempt of one update. */
+  #latestOf(target: Target): Download | undefined {
     const latest = this.#latest;
-    return latest?.target.prefix === prefix && latest.target.url === url ? latest : undefined;
+    if (latest?.target.prefix !== target.prefix) return undefined;
+    return nameOf(latest.target) === nameOf(target) ? latest : undefined;
   }
 
   #drop(): void {
