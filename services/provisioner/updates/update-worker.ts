@@ -40,7 +40,7 @@ export interface UpdateWorkerOptions {
 
 /** The progress of a pending run in this process. */
 interface Sending {
-  /** The most that an attempt has found downloaded, and the attempts since then. */
+  /** The download's highest byte count, and the number of attempts since it last grew. */
   download?: { readonly bytes: number; stalls: number };
   /** Aborted when the run may start no further attempt. */
   readonly withdrawn: AbortController;

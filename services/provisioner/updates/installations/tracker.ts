@@ -141,9 +141,9 @@ export class InstallationTracker {
     const match = matchDeliveries(stored, { runId, installation }, lastRun);
     // A lost update changes what the node is granted, so only its own connection can establish one.
     const isDirect = report.key === undefined && report.installation !== undefined;
-    const isUnproven = !isDirect && match.granted === undefined && match.lastDelivered !== lastRun;
+    const isUnverified = !isDirect && match.granted === undefined && match.lastDelivered !== lastRun;
     const digest = (report.installation && installationDigest) ?? known?.digest;
-    const lacksDetails = installationDigest !== undefined && (installationDigest !== digest || isUnproven);
+    const lacksDetails = installationDigest !== undefined && (installationDigest !== digest || isUnverified);
     const lacksFacts =
       factsDigest !== undefined &&
       match.installed !== undefined &&
@@ -162,7 +162,7 @@ export class InstallationTracker {
     this.#announce(record, runId, match);
     records.update(record.identity, () => ({
       ...change,
-      lastDelivered: isUnproven ? lastRun : match.lastDelivered,
+      lastDelivered: isUnverified ? lastRun : match.lastDelivered,
     }));
   }
 
