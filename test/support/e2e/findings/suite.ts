@@ -51,7 +51,7 @@ async function check(scene: Scene, node: SceneNode, each: FindingCase): Promise<
   for (const start of commands) {
     const command = new RegExp(`"slipway (${start}\\b[^"]*)"`).exec(advice)?.[1];
     expect(command, `"slipway ${start}" in: ${advice}`).toBeDefined();
-    await scene.site.run(...String(command).split(' '));
+    await follow(scene, node, String(command));
   }
   await vi.waitFor(async () => {
     const record = await scene.site.record(node.identity);
@@ -59,4 +59,14 @@ async function check(scene: Scene, node: SceneNode, each: FindingCase): Promise<
     expect(codes).not.toContain(code);
     expect(record?.health ?? 'GONE', codes.join()).toBe(result);
   }, polling);
+}
+
+/** Runs a command from the advice. The automatic retry can overtake "provision", which is then rightly refused. */
+async function follow({ site }: Scene, { identity }: SceneNode, command: string): Promise<void> {
+  const { code, out, err } = await site.cli(...command.split(' '));
+  if (code !== 0 && command.startsWith('provision '))
+    expect(['RUNNING', 'AWAITING_CONFIRMATION', 'CONFIRMED'], err).toContain(
+      (await site.record(identity))?.state,
+    );
+  else expect(code, out + err).toBe(0);
 }
