@@ -7,7 +7,9 @@ import {
   type ListNodeRecordsRequest,
   type ListNodeRecordsResponse,
   NodeFilter,
+  type NodeRecord,
 } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
+import { UpdateState } from '../../shared/gen/slipway/provisioner/v1/host.js';
 import {
   type NodePlan,
   type PlanNodesRequest,
@@ -76,17 +78,26 @@ function withSelection(node: NodePlan, updatesEnabled: boolean, { force }: PlanO
   return { ...node, selected: reason === undefined, leftOutReason: reason ?? '' };
 }
 
-/** Returns some nodes outside the plan whose update has failed, and that have a profile which the plan changes. */
+/** Returns some nodes outside the plan whose update has failed or has no result yet, and whose profile the plan changes. */
 export async function failedElsewhere(api: PlanApi, { nodes }: Plan): Promise<string[]> {
   const changed = nodes.filter(({ result, profile }) => result === PlanResult.CHANGED && profile !== '');
   const profiles = [...new Set(changed.map(({ profile }) => profile))].slice(0, maxProfiles);
   if (profiles.length === 0) return [];
-  const filter = NodeFilter.create({
-    profiles,
-    findings: ['UPDATE_FAILED', 'UPDATE_UNANSWERED', 'AGENT_FELL_BACK'],
-  });
+  // The lists are separate, because the second also has renewals, which could fill its page.
+  const [failed, activating] = await Promise.all([
+    someRecords(api, profiles, ['UPDATE_FAILED', 'UPDATE_UNANSWERED', 'AGENT_FELL_BACK']),
+    someRecords(api, profiles, ['UPDATE_UNCONFIRMED']),
+  ]);
+  const unconfirmed = activating.filter(({ update }) => update?.state === UpdateState.SENT);
+  const found = new Set([...failed, ...unconfirmed].map(({ identity }) => identity));
+  const planned = new Set(nodes.map(({ identity }) => identity));
+  return [...found].filter((identity) => !planned.has(identity));
+}
+
+/** Returns no records if the provisioner cannot apply the filter. */
+async function someRecords(api: PlanApi, profiles: string[], findings: string[]): Promise<NodeRecord[]> {
+  const filter = NodeFilter.create({ profiles, findings });
   const page = await extra(api.listNodeRecords({ filter, pageSize: maxFailedElsewhere, pageToken: '' }));
   if (page === undefined || page instanceof CommandError || ignoredFields(filter, page)) return [];
-  const planned = new Set(nodes.map(({ identity }) => identity));
-  return page.records.map(({ identity }) => identity).filter((identity) => !planned.has(identity));
+  return page.records;
 }

@@ -13,7 +13,7 @@ import { printable } from '../../shared/telemetry/printable.js';
 import { count } from '../../shared/text.js';
 import { CommandError } from '../command-error.js';
 import type { Connection } from '../connection/connect.js';
-import { fetchPlan, planApiOf } from '../connection/plan.js';
+import { failedElsewhere, fetchPlan, planApiOf } from '../connection/plan.js';
 import { filterOf } from '../options/node-filter.js';
 import { movesToHelperWithoutDryRun, sectionOf } from '../presentation/plan/groups.js';
 import type { Terminal } from '../terminal.js';
@@ -32,6 +32,8 @@ export interface UpdateOptions {
   readonly matching: readonly NodeRecord[];
   /** True if the command names one node, which is never left out. */
   readonly isOneUpdate: boolean;
+  /** False if the filter matches the whole fleet. */
+  readonly isPartial: boolean;
   readonly force: boolean;
   readonly allowRemoval: boolean | undefined;
 }
@@ -62,10 +64,11 @@ export const noPlannedNodes: NodeFilter = filterOf({ state: [NodeState.SHUT_DOWN
  */
 export async function selectUpdates(
   provisioner: Connection<unknown>,
-  { filter, matching, isOneUpdate, force, allowRemoval }: UpdateOptions,
+  { filter, matching, isOneUpdate, isPartial, force, allowRemoval }: UpdateOptions,
   terminal: Terminal,
 ): Promise<UpdateSelection> {
-  const plan = await fetchPlan(planApiOf(provisioner), filter, { allowRemoval, force });
+  const api = planApiOf(provisioner);
+  const plan = await fetchPlan(api, filter, { allowRemoval, force });
   if (!plan.updatesEnabled)
     throw new CommandError('updates need node_keys, which is off; use slipway reprovision');
   if (plan.revisionChanged)
@@ -90,6 +93,12 @@ export async function selectUpdates(
     if (leftOut[reason] > 0) terminal.err(`Left out ${count(leftOut[reason], 'node')} ${reasons[reason]}.\n`);
   if (leftOut.modified > 0) terminal.err('slipway plan lists the edits, and how to restore the files.\n');
   warnAboutNodes(selected, matching, plans, terminal);
+  if (isPartial)
+    warnAbout(
+      'an update of the same profile has failed, or has no result yet, on',
+      await failedElsewhere(api, plan),
+      terminal,
+    );
   return {
     selected,
     revision: plan.revision,
@@ -117,17 +126,24 @@ function asPlanned(record: NodeRecord, plan: NodePlan | undefined): NodeRecord {
   return { ...record, health, installation: { ...record.installation, condition: NodeCondition.OUTDATED } };
 }
 
+function warnAbout(text: string, identities: readonly string[], terminal: Terminal): void {
+  const names = identities.slice(0, shownNames).map((identity) => printable(identity));
+  const more = identities.length > shownNames ? ` and ${identities.length - shownNames} more` : '';
+  if (identities.length > 0) terminal.err(`warning: ${text} ${names.join(', ')}${more}\n`);
+}
+
 function warnAboutNodes(
   selected: readonly NodeRecord[],
   matching: readonly NodeRecord[],
   plans: ReadonlyMap<string, NodePlan>,
   terminal: Terminal,
 ): void {
-  const warn = (text: string, nodes: readonly NodeRecord[]) => {
-    const names = nodes.slice(0, shownNames).map(({ identity }) => printable(identity));
-    const more = nodes.length > shownNames ? ` and ${nodes.length - shownNames} more` : '';
-    if (nodes.length > 0) terminal.err(`warning: ${text} ${names.join(', ')}${more}\n`);
-  };
+  const warn = (text: string, nodes: readonly NodeRecord[]) =>
+    warnAbout(
+      text,
+      nodes.map(({ identity }) => identity),
+      terminal,
+    );
   warn(
     'an update that is forced or has other changes overwrites the local edits on',
     selected.filter(({ installation }) => installation?.modifiedCount),
@@ -158,6 +174,10 @@ function warnAboutNodes(
   warn(
     'the same update has already failed on',
     planned(selected, ({ repeatsFailure }) => repeatsFailure),
+  );
+  warn(
+    'an earlier update has no result yet on',
+    planned(selected, ({ reason }) => reason === 'UPDATE_UNCONFIRMED'),
   );
   warn(
     'an update reaches only one machine for each of these cloned nodes:',

@@ -151,9 +151,14 @@ async function selectAndRoll(
     throw new CommandError(`no nodes match${advice}`, { exitCode: exitCodes.notFound });
   }
   const isOneUpdate = name === 'update' && identity !== undefined && !hasFilter(flags);
+  const isPartial = identity !== undefined || hasFilter(flags);
   const { selected, revision, fingerprints, ...extra } =
     name === 'update'
-      ? await selectUpdates(provisioner, { filter, matching, isOneUpdate, force, allowRemoval }, terminal)
+      ? await selectUpdates(
+          provisioner,
+          { filter, matching, isOneUpdate, isPartial, force, allowRemoval },
+          terminal,
+        )
       : { selected: matching, revision: '', fingerprints: [] };
   const identities = selected.map((record) => record.identity);
   const { write, view } = textOutput(terminal, (json ?? flags.detach) === true);

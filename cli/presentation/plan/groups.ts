@@ -59,7 +59,7 @@ export function planFindings(nodes: readonly NodePlan[]): PlanFinding[] {
 /**
  * Returns why the plan should not be applied as it is, or an empty string.
  *
- * @param failedElsewhere nodes outside the plan whose update of one of its profiles has failed
+ * @param failedElsewhere nodes outside the plan whose update of one of its profiles has failed, or has no result yet
  */
 export function planWarning(nodes: readonly NodePlan[], failedElsewhere: readonly string[]): string {
   const names = (test: (node: NodePlan) => boolean) => nodes.filter(test).map(({ identity }) => identity);
@@ -68,7 +68,10 @@ export function planWarning(nodes: readonly NodePlan[], failedElsewhere: readonl
   if (repeated.length > 0)
     return `This change has already failed on ${list(repeated)}. Fix or revert it, and plan again. If the fault was in those nodes, repair them and update each by its name.`;
   if (failedElsewhere.length > 0)
-    return `An update of the same profile has failed on ${list(failedElsewhere)}. See "slipway why ${printable(failedElsewhere[0] ?? '')}" before you go on.`;
+    return `An update of the same profile has failed, or has no result yet, on ${list(failedElsewhere)}. See "slipway why ${printable(failedElsewhere[0] ?? '')}" before you go on.`;
+  const unconfirmed = names(({ reason }) => reason === 'UPDATE_UNCONFIRMED');
+  if (unconfirmed.length > 0)
+    return `An update has no result yet on ${list(unconfirmed)}. Wait for it and plan again, because a change can cut a node off.`;
   const failing = names(({ selected, result }) => selected === true && failingResults.includes(result));
   if (failing.length === 0) return '';
   return `The update would fail on ${list(failing)}, which stops a rollout. Correct that first, or leave the nodes out with --exclude.`;

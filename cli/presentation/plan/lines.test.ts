@@ -187,6 +187,7 @@ test('warns instead of suggesting a command if a node moves to a helper without 
 
 test.each([
   ['has already failed on n0', { result: CHANGED, selected: true, repeatsFailure: true }],
+  ['has no result yet on n0', { result: UNKNOWN, selected: true, reason: 'UPDATE_UNCONFIRMED' }],
   ['would fail on n0', { result: FAILED, selected: true }],
 ])('does not advise a change that %s, also in the dashboard', (warning, node) => {
   const nodes = [

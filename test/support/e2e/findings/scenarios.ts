@@ -56,6 +56,36 @@ export function defineScenarios(currentScene: () => Scene): void {
       .toMatchObject({ update: { state: 'FAILED' }, findings: [{ code: 'OUTDATED' }] });
   });
 
+  test('plan and update warn about a change that is unconfirmed or has failed on another node', async ({
+    expect,
+    onTestFinished,
+  }) => {
+    const { site } = currentScene();
+    const first = new SceneNode(currentScene(), 'pair-1.example.net');
+    const second = new SceneNode(currentScene(), 'pair-2.example.net');
+    onTestFinished(() => first.remove().finally(() => second.remove()));
+    const match = { identity: 'pair-*' };
+    await first.provision({ match });
+    await second.boot();
+    await expect.poll(() => site.record(second.identity)).toMatchObject({ health: 'WELL' });
+    await first.setProfile({ match, ...motd('wrong') });
+    const expectWarnings = async () => {
+      const warning = `has failed, or has no result yet, on ${first.identity}`;
+      await expect.poll(() => site.run('plan', second.identity)).toContain(warning);
+      expect(await site.run('update', second.identity, '--dry-run')).toContain(warning);
+      expect(await site.run('plan', '--match', 'pair-*')).not.toContain('run: slipway update');
+    };
+    expect(await site.run('plan', second.identity)).toContain('run: slipway update');
+
+    first.setFlag('hold');
+    first.setFlag('activate.broken');
+    await site.client.update(first.identity);
+    await expectWarnings();
+    first.setFlag('hold', false);
+    await expect.poll(() => site.record(first.identity)).toMatchObject({ update: { state: 'FAILED' } });
+    await expectWarnings();
+  });
+
   test("why suggests a node's full name, and shows its files and facts", async ({
     expect,
     onTestFinished,
