@@ -2,7 +2,9 @@
 
 import { renewalDelayMs } from '../../../shared/agent/state/credential-times.js';
 import type { NodeKey } from '../../../shared/agent/state/node-key.js';
-import type { ActivationFailure, NodeState } from '../../../shared/agent/state/node-state.js';
+import type { ActivationFailure, NodeState, PendingUpdate } from '../../../shared/agent/state/node-state.js';
+import { acceptedUpdate } from '../../../shared/agent/state/update.js';
+import { formatDuration } from '../../../shared/config/durations.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { productVersion } from '../../../shared/telemetry/version.js';
 
@@ -34,6 +36,8 @@ export interface ProcessStatus {
   readonly error: string | undefined;
 }
 
+type PendingUpdateStatus = Pick<PendingUpdate, 'kind' | 'runId' | 'reconnectTimeoutMs'>;
+
 /** The output of `--json`. Fields that do not apply are omitted. */
 export interface AgentStatus
   extends Pick<ProcessStatus, 'trustedCas' | 'caStatement' | 'managed' | 'discovery'> {
@@ -56,6 +60,8 @@ export interface AgentStatus
   readonly activationFailure: ActivationFailure | undefined;
   /** The last update or renewal that was activated. */
   readonly updateRunId?: string | undefined;
+  /** The update or renewal that is being activated. The mode stays `configured` meanwhile. */
+  readonly pendingUpdate?: PendingUpdateStatus | undefined;
   /** When the first credential expires. RFC 3339, like `renewalDueAt`. */
   readonly credentialsExpireAt?: string;
   /** Present only if it is true. */
@@ -90,9 +96,17 @@ export function statusOf(
     files: configuration?.files.map(({ path }) => path) ?? [],
     activationFailure: state?.activationFailure,
     updateRunId: configuration?.updateRunId,
+    pendingUpdate: state && pendingUpdateOf(state),
     ...(state && configuration && credentialStatus(state, key?.enrolment?.isBound === true)),
     ...process,
   };
+}
+
+function pendingUpdateOf(state: NodeState): PendingUpdateStatus | undefined {
+  const update = acceptedUpdate(state);
+  if (update === undefined) return undefined;
+  const { kind, runId, reconnectTimeoutMs } = update;
+  return { kind, runId, reconnectTimeoutMs };
 }
 
 function credentialStatus(state: NodeState, isEnrolled: boolean): Partial<AgentStatus> {
@@ -121,6 +135,7 @@ export function formatStatus(status: AgentStatus): string {
     ...Object.entries(status.tpm ?? {}).map(([algorithm, hash]) => ['TPM', `${hash} (${algorithm})`]),
     ['TPM', status.tpmError && `cannot be read: ${status.tpmError}`],
     ['Mode', status.mode],
+    ['Activating', status.pendingUpdate && describePending(status.pendingUpdate)],
     ['Agent', status.running ? `running, ${describeRoute(status)}` : 'not running'],
     ['Managed', status.discovery && `yes, with discovery at ${status.discovery.join(', ')}`],
     ['Error', status.error],
@@ -143,6 +158,12 @@ export function formatStatus(status: AgentStatus): string {
     lines.push(...failure.message.split(/\r?\n/).map((line) => `  ${line.replaceAll('\t', '  ')}`));
   }
   return lines.map((line) => `${printable(line)}\n`).join('');
+}
+
+function describePending({ kind, runId, reconnectTimeoutMs }: PendingUpdateStatus): string {
+  if (reconnectTimeoutMs === undefined) return `${kind} ${runId}`;
+  const limit = formatDuration(reconnectTimeoutMs);
+  return `${kind} ${runId}, which rolls back unless the node connects to its site within ${limit} after the hooks`;
 }
 
 function describeRoute({ listen, streamOpen }: AgentStatus): string {

@@ -4,6 +4,8 @@ import { expect, test } from 'vitest';
 import { cutOffPrefix, rollbackFailedPrefix } from '../../../shared/model/activation-failure.js';
 import { boundCall, deliver } from '../../../test/support/agent-updates.js';
 import { LinuxAgentHarness } from '../../../test/support/harnesses/linux-agent-harness.js';
+import { readStatus } from '../control/state-dir.js';
+import { formatStatus } from '../control/status.js';
 import { readJournal } from './journal.js';
 
 type Services = Record<string, Record<string, string>>;
@@ -208,8 +210,10 @@ test('keeps an update if the network returns in time', async () => {
   const node = await new Machine().enrol();
   const updated = node.update({ net: { activate: block } }, { reconnectTimeoutMs: 120_000 });
   await expect.poll(() => node.probes).toBeGreaterThan(0);
+  expect(formatStatus(await readStatus(node.stateDir))).toMatch(/^Activating: +update .* within 2m /m);
   rmSync(node.blocked);
   await updated;
+  expect((await readStatus(node.stateDir)).pendingUpdate).toBeUndefined();
   expect(await node.failure()).toBeUndefined();
   expect(node.read('motd')).toBe('new');
 });
