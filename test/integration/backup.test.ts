@@ -100,6 +100,10 @@ test('refuses a damaged archive, and changes nothing', async () => {
     });
     expect(snapshot(root)).toEqual(before);
   }
+  expect(await run('restore', cwd, site, '--force')).toMatchObject({
+    code: 2,
+    err: expect.stringContaining('is a directory'),
+  });
 });
 
 test('puts the files back if the store cannot be loaded', async () => {

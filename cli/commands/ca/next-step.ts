@@ -108,6 +108,8 @@ function certificateLag(record: NodeRecord, { files, loaded }: SiteState): strin
     ),
   );
   if ((!isUnknown && stale.length === 0) || renewal?.reason === 'NODE_REFUSED') return undefined;
+  if (record.findings.some(({ code }) => code === 'RENEWAL_WAITING'))
+    return 'its renewal waits until you finish the restore with "slipway identity open"';
   if (renewal?.reason) return `its renewal failed: ${renewal.reason}: ${renewal.message}`;
   const edits = installation.modifiedCount > 0 ? ', and has edited files' : '';
   return isUnknown

@@ -69,6 +69,21 @@ test('waits for lagging nodes unless they are skipped, and marks those that need
   });
 });
 
+test("names the closed site as the cause if a node's renewal waits after a restore", () => {
+  const record = NodeRecord.fromPartial({
+    trustedCas: [a.key, b.key],
+    caStatement: 1,
+    installation: {
+      reported: true,
+      credentials: [{ kind: CredentialKind.TLS_CERTIFICATE, authority: 'old' }],
+    },
+    findings: [{ code: 'RENEWAL_WAITING' }],
+  });
+  expect(nextStep('add', stateWith(), [record], [])).toMatchObject({
+    nodes: [{ why: expect.stringContaining('slipway identity open') }],
+  });
+});
+
 test.each([[[]], [['--compose']]])(
   'continues a step after any of its writes, keeps unrelated CAs, and never overwrites an unknown key: %j',
   async (flags) => {

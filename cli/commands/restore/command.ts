@@ -45,8 +45,10 @@ export function defineRestore(restore: Command, terminal: Terminal): void {
         resolve(expandHome(name, terminal.env)),
         resolve(expandHome(directory, terminal.env)),
       ];
-      if (!statSync(file, { throwIfNoEntry: false })?.isFile())
-        throw new UsageError(`${file} does not exist, or is not a regular file`);
+      const stats = statSync(file, { throwIfNoEntry: false });
+      if (stats?.isDirectory())
+        throw new UsageError(`${file} is a directory. If it is an unpacked backup, pack it with tar first.`);
+      if (!stats?.isFile()) throw new UsageError(`${file} does not exist, or is not a regular file`);
       if (options.systemd) assertSystemdSite(site);
       const manifest = await readArchive(file);
       const present = (existsSync(site) ? readdirSync(site) : []).filter(
@@ -116,7 +118,7 @@ function caAdvice(site: string, { kinds, stale, reverted }: NewerCas): string {
     reverted.length > 0 &&
       `The backup does not have the replaced site's ${reverted.join(', ')}. Each of these keys is now among the replaced data. If it is newer or belongs in the site, copy it back with its public file, and restart any running service. If it belongs offline, move it there.`,
     step !== 'finish' &&
-      'A CA rotation is unfinished. Continue it with "slipway ca rotate". Until the switch, --skip only the nodes that have already dropped the old site CA.',
+      'A CA rotation is unfinished. Continue it with "slipway ca rotate" after the steps below. Until the switch, --skip only the nodes that have already dropped the old site CA.',
   ];
   return (
     lines.filter(Boolean).join('\n') ||

@@ -82,7 +82,11 @@ function packagesAmong(checksums: readonly Checksum[]): ListedPackage[] {
 
 function ofOneVersion(listed: readonly ListedPackage[], source: URL | string): ListedPackage[] {
   const versions = [...new Set(listed.map(({ name }) => name.version))];
-  if (versions.length === 0) throw unusable(source, 'it lists no agent package');
+  if (versions.length === 0)
+    throw unusable(
+      source,
+      'it lists no agent package with a SHA-256 checksum. Serve the output of sha256sum for the packages.',
+    );
   const version = versions.length === 1 ? versions[0] : productVersion();
   const chosen = listed.filter(({ name }) => name.version === version);
   if (chosen.length > 0) return chosen;

@@ -2,6 +2,7 @@
 
 import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
+import { checksumFile } from '../../../shared/agent/package-name.js';
 import { messageOf } from '../../../shared/errors.js';
 import { CommandError } from '../../command-error.js';
 import { download } from './download.js';
@@ -24,7 +25,7 @@ export async function packageHash(source: URL | string): Promise<string> {
   });
   if (signatures.some((each) => start.startsWith(each))) return hash.digest('hex');
   throw new CommandError(
-    `cannot use the package ${describeSource(source)}: it is not a .deb, an .rpm or a .tar.gz`,
+    `cannot use the package ${describeSource(source)}: it is not a .deb, an .rpm or a .tar.gz. A list of checksums must be named ${checksumFile}.`,
   );
 }
 

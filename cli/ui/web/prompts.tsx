@@ -65,7 +65,8 @@ export const resumePrompt: Prompt = {
 
 export const openEnrolmentPrompt: Prompt = {
   question: 'Open enrolment?',
-  effect: 'Any machine with a valid token can then take a name that is not bound. Check the bindings first.',
+  effect:
+    'Any machine with a valid token can then take a name that is not bound, and renewals deliver the certificate names in the profiles. Check the bindings and the profiles first.',
   label: 'Open enrolment',
   request: { action: 'open-enrolment' },
 };

@@ -23,7 +23,10 @@ export const problemKinds = {
     'CRITICAL',
     'Start discovery, and check that the provisioner can reach its address.',
   ],
-  ENROLMENT_CLOSED: ['CRITICAL', 'Check the bindings, then run `slipway identity open`.'],
+  ENROLMENT_CLOSED: [
+    'CRITICAL',
+    'Check the bindings and the certificate names in the profiles, then run `slipway identity open`.',
+  ],
   LEASE_LAPSED: ['CRITICAL', "Check the member's load and its connection to the database."],
   MEMBER_DOWN: ['WARNING', 'Start the member or check its log. `slipway cluster` has the details.'],
   MEMBERS_DIFFER: ['WARNING', 'Give all members the same settings and files.'],
