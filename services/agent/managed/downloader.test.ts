@@ -39,7 +39,7 @@ async function open() {
   return { downloader, requests, ended, at: (path: string) => ({ ...release, prefix, url: origin + path }) };
 }
 
-test('downloads once for an update whose URL is signed anew for each attempt, and keeps the failure', async () => {
+test('downloads once for an update whose URL has a new signature in each attempt, and keeps the failure', async () => {
   const { downloader, requests, ended, at } = await open();
   downloader.request(at('/agent?signature=1'), 'update');
   downloader.request(at('/agent?signature=2'), 'update');

@@ -73,7 +73,7 @@ export class Downloader {
     await this.#idle();
   }
 
-  /** Ignores the URL's query, because a helper can sign the URL anew for each attempt of one update. */
+  /** Ignores the URL's query, because a helper can return a new signature for each attempt of one update. */
   #latestOf(target: Target): Download | undefined {
     const latest = this.#latest;
     if (latest?.target.prefix !== target.prefix) return undefined;
