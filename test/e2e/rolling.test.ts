@@ -35,7 +35,9 @@ test('reprovisions, restarts and shuts down nodes from their records after a res
   expect(await operate(stack, ['reprovision', '--all'])).toMatchObject({ code: 2 });
   expect(await operate(stack, ['reprovision', '--all'], { answer: '' })).toMatchObject({ code: 1 });
   expect(await operate(stack, ['reprovision', '--match', 'absent*', '--yes'])).toMatchObject({ code: 3 });
-  expect((await fleetOf(stack)).records).toEqual(before);
+  // A check-in can arrive meanwhile.
+  const checkInTimes = { lastSeenAt: expect.any(String), updatedAt: expect.any(String) };
+  expect((await fleetOf(stack)).records).toEqual(before.map((record) => ({ ...record, ...checkInTimes })));
 
   const stop = new AbortController();
   // The helper holds the second batch, so that the last node cannot begin before the interruption.
