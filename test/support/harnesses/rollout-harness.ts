@@ -107,6 +107,7 @@ export class RolloutSite {
       (await rollouts.start({ ...defaults, operation, identities: [...this.records.keys()], ...over }, 'ann'))
         .id;
     return {
+      context,
       rollouts,
       start,
       attention: new RolloutAttention(context),

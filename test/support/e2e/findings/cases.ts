@@ -14,7 +14,7 @@ export interface FindingCase {
   readonly code: FindingCode;
   /** Continues "ends". */
   readonly ends: string;
-  /** True if the case moves the date or changes the whole site. */
+  /** True if the case moves the date or changes the whole site, or if other cases pass through its finding. */
   readonly isExclusive?: true;
   readonly cause: Step;
   /** What the advice tells the operator to do by hand. */
@@ -66,24 +66,6 @@ function switchOffFor(ms: number, profile = {}): Step {
 }
 
 export const cases: readonly FindingCase[] = [
-  {
-    code: 'UPDATE_UNANSWERED',
-    ends: 'when the node returns',
-    cause: async (node, { site }) => {
-      await outdate(node, { ownProcess: true });
-      node.setFlag('hold');
-      await site.client.update(node.identity);
-      await eventually(
-        'a sent update',
-        async () => (await site.record(node.identity))?.update?.state === 'SENT',
-      );
-      await node.machine.stop();
-    },
-    repair: async (node) => {
-      node.setFlag('hold', false);
-      await node.start();
-    },
-  },
   {
     code: 'AGENT_FELL_BACK',
     ends: 'with an update after a revert',
@@ -212,38 +194,6 @@ export const cases: readonly FindingCase[] = [
     commands: ['provision'],
   },
   {
-    code: 'PROVISIONING',
-    ends: 'by itself',
-    cause: async (node) => {
-      await node.setProfile();
-      await node.prepare();
-      node.setFlag('hold');
-      await node.start();
-    },
-    repair: (node) => node.setFlag('hold', false),
-  },
-  {
-    code: 'UPDATE_UNCONFIRMED',
-    ends: 'by itself',
-    cause: async (node, { site }) => {
-      await outdate(node);
-      node.setFlag('hold');
-      await site.client.update(node.identity);
-    },
-    repair: (node) => node.setFlag('hold', false),
-  },
-  {
-    code: 'UPDATE_WAITING',
-    ends: 'when the node checks in',
-    cause: async (node, { site }) => {
-      await outdate(node);
-      await node.machine.stop();
-      await site.client.update(node.identity);
-    },
-    repair: (node) => node.start(),
-  },
-  { code: 'OUTDATED', ends: 'with an update', cause: (node) => outdate(node), commands: ['plan', 'update'] },
-  {
     code: 'FILES_MODIFIED',
     ends: 'with a forced update',
     cause: async (node) => {
@@ -285,6 +235,68 @@ export const cases: readonly FindingCase[] = [
     repair: (node) => node.machine.stop(),
     commands: ['identity forget'],
     result: 'GONE',
+  },
+  {
+    code: 'OUTDATED',
+    ends: 'with an update',
+    isExclusive: true,
+    cause: (node) => outdate(node),
+    commands: ['plan', 'update'],
+  },
+  {
+    code: 'PROVISIONING',
+    ends: 'by itself',
+    isExclusive: true,
+    cause: async (node) => {
+      await node.setProfile();
+      await node.prepare();
+      node.setFlag('hold');
+      await node.start();
+    },
+    repair: (node) => node.setFlag('hold', false),
+  },
+  {
+    code: 'UPDATE_UNCONFIRMED',
+    ends: 'by itself',
+    isExclusive: true,
+    cause: async (node, { site }) => {
+      await outdate(node);
+      node.setFlag('hold');
+      await site.client.update(node.identity);
+    },
+    repair: (node) => node.setFlag('hold', false),
+  },
+  {
+    code: 'UPDATE_WAITING',
+    ends: 'when the node checks in',
+    isExclusive: true,
+    cause: async (node, { site }) => {
+      await outdate(node);
+      await node.machine.stop();
+      await site.client.update(node.identity);
+    },
+    repair: (node) => node.start(),
+  },
+  {
+    code: 'UPDATE_UNANSWERED',
+    ends: 'when the node returns',
+    isExclusive: true,
+    cause: async (node, scene) => {
+      const { site } = scene;
+      await outdate(node, { ownProcess: true });
+      node.setFlag('hold');
+      await site.client.update(node.identity);
+      await eventually(
+        'a sent update',
+        async () => (await site.record(node.identity))?.update?.state === 'SENT',
+      );
+      await node.machine.stop();
+      await scene.missConfirmation(node.identity);
+    },
+    repair: async (node) => {
+      node.setFlag('hold', false);
+      await node.start();
+    },
   },
   {
     code: 'CREDENTIALS_UNUSABLE',

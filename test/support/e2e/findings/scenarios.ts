@@ -15,15 +15,22 @@ export function defineScenarios(currentScene: () => Scene): void {
     const node = new SceneNode(currentScene(), 'absent.example.net');
     onTestFinished(() => node.remove());
     await node.provision();
+    const startRollout = async () =>
+      JSON.parse((await site.cli('update', '--match', node.identity, '--yes', '--detach', '--json')).out);
     await node.setProfile(motd('second'));
-    await node.machine.stop();
-    const { id } = JSON.parse(
-      (await site.cli('update', '--match', node.identity, '--yes', '--wait', '15s', '--detach', '--json'))
-        .out,
-    );
+    node.setFlag('hold');
+    const first = await startRollout();
     await expect
       .poll(() => site.run('status'))
-      .toMatch(/It waits for 1 node to (check in|finish): absent.example.net/);
+      .toContain('It waits for 1 node to finish: absent.example.net');
+    node.setFlag('hold', false);
+    await expect
+      .poll(async () => (await site.cli('rollout', 'show', first.id, '--json')).out)
+      .toContain('FINISHED');
+
+    await node.setProfile(motd('third'));
+    await node.machine.stop();
+    const { id } = await startRollout();
     await expect
       .poll(() => site.run('status'))
       .toContain('It waits for 1 absent node to return: absent.example.net');

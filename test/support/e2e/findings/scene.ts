@@ -19,6 +19,9 @@ export interface Store {
   dropInstallation(site: KeySite, identity: string): Promise<void>;
 }
 
+/** Longer than a test, so that no finding ends by a timeout while the views are read. */
+const longTimeout = '15m';
+
 export class Scene {
   readonly site: KeySite;
   readonly store: Store;
@@ -37,7 +40,11 @@ export class Scene {
   }
 
   static async start(store: Store): Promise<Scene> {
-    const site = await KeySite.prepare({ ...store.settings, helper: undefined, confirm_timeout: '40s' });
+    const site = await KeySite.prepare({
+      ...store.settings,
+      helper: undefined,
+      confirm_timeout: longTimeout,
+    });
     const scene = new Scene(site, store);
     await site.startDiscovery();
     await site.startProvisioner();
@@ -49,6 +56,17 @@ export class Scene {
   advance(ms: number): void {
     this.aheadMs += ms;
     this.#clock.advance(ms);
+  }
+
+  /** Ends the wait for the result of an update that a stopped node was sent. Timers do not follow the date. */
+  async missConfirmation(identity: string): Promise<void> {
+    const { site } = this;
+    await site.restartProvisioner({ confirm_timeout: '1s' });
+    await eventually(
+      `a missed confirmation of ${identity}`,
+      async () => (await site.record(identity))?.update?.reason === 'CONFIRMATION_MISSED',
+    );
+    await site.restartProvisioner({ confirm_timeout: longTimeout });
   }
 
   /** Returns a function that restores the site, without the disk of a stopped machine, which is in its directory. */
@@ -105,7 +123,7 @@ export class SceneNode {
     mkdirSync(machine.path(), { recursive: true });
     const hook = (name: string) =>
       `while [ -e ${machine.path('hold')} ]; do sleep 0.1; done; test ! -e ${machine.path(`${name}.broken`)}`;
-    const hooks = { activate: hook('activate'), rollback: hook('rollback') };
+    const hooks = { activate: hook('activate'), rollback: hook('rollback'), timeout: longTimeout };
     this.#scene.site.configure(machine.disk, settings.managed ? {} : { hooks });
     this.#machines.push(machine);
     return machine;

@@ -1,0 +1,27 @@
+import { expect, test } from 'vitest';
+import { RolloutSite } from '../../../../test/support/harnesses/rollout-harness.js';
+import type { Rollout } from './rollout.js';
+import { describeWait } from './waits.js';
+
+test('names the nodes that have yet to check in, then the one that is changing, and then none', async () => {
+  const site = new RolloutSite();
+  for (const identity of 'abcde') {
+    site.change(identity, { address: '10.0.0.1:0', checkIn: { at: 0, trustedCas: [], caStatement: 0 } });
+    site.presence[identity] = 'EXPECTED';
+  }
+  site.ends.b = 'NEVER';
+  const { context, start } = site.member();
+  const id = await start('UPDATE');
+  const waitAfter = async (seconds: number) => {
+    for (let second = 0; second < seconds; second += 1) await site.clock.advance(1_000);
+    return await describeWait(context, (await site.store.get(id)) as Rollout);
+  };
+
+  expect(await waitAfter(1)).toBe(
+    '5 nodes to check in: a, b, c and 2 more. A node counts as absent after 20s',
+  );
+  delete site.presence.b;
+  expect(await waitAfter(10)).toBe('1 node to finish: b');
+  await site.end(id);
+  expect(await waitAfter(0)).toBeUndefined();
+});
