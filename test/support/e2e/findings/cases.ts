@@ -101,16 +101,6 @@ export const cases: readonly FindingCase[] = [
     repair: (node) => node.setProfile(),
   },
   {
-    code: 'RENEWAL_FAILED',
-    ends: 'by itself after the hook is fixed',
-    cause: async (node) => {
-      await node.provision();
-      node.setFlag('activate.broken');
-      rmSync(node.machine.path('node/tls/cert.pem'));
-    },
-    repair: (node) => node.setFlag('activate.broken', false),
-  },
-  {
     code: 'PROVISIONING_FAILED',
     ends: 'with a run after the template is fixed',
     cause: async (node) => {
@@ -295,6 +285,23 @@ export const cases: readonly FindingCase[] = [
     },
     repair: async (node) => {
       node.setFlag('hold', false);
+      await node.start();
+    },
+  },
+  {
+    code: 'RENEWAL_FAILED',
+    ends: 'by itself after the hook is fixed',
+    isExclusive: true,
+    cause: async (node) => {
+      await node.provision();
+      node.setFlag('activate.broken');
+      rmSync(node.machine.path('node/tls/cert.pem'));
+    },
+    repair: async (node, scene) => {
+      node.setFlag('activate.broken', false);
+      await node.machine.stop();
+      // Skips the backoff, which grows with each attempt that failed while the views were read.
+      scene.advance(11 * minute);
       await node.start();
     },
   },
