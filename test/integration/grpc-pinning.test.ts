@@ -169,7 +169,8 @@ test('calls to a silent peer fail at the handshake timeout and leak no socket', 
       neverConnected: true,
     });
   }
-  expect(sockets).toHaveLength(20);
+  // On a busy machine, the peer accepts a connection after the client has given up.
+  await expect.poll(() => sockets).toHaveLength(20);
   await allClosed();
 });
 
