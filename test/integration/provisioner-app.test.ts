@@ -18,7 +18,7 @@ import {
 } from './provisioner-support.js';
 
 const timeoutMs = 5_000;
-const patience = { timeout: 60_000 };
+const pollOptions = { timeout: 60_000 };
 
 describe('a provisioner', () => {
   it('provisions and confirms every node in the snapshot', async () => {
@@ -100,7 +100,7 @@ describe('a provisioner', () => {
         const { log } = await callUnary(client.getStatus.bind(client), {}, { timeoutMs });
         expect(log).toMatchObject({ uncommittedBytes: 0n });
         return log;
-      }, patience);
+      }, pollOptions);
       await app.stop();
       return written;
     };
@@ -139,7 +139,7 @@ describe('a pause', () => {
     await site.line(({ msg }) => msg === 'run finished: CANCELLED');
     answer();
     discovery.send(sighting(nodes, late));
-    await vi.waitFor(async () => expect(await metric(first, 'sightings_total')).toBe(2), patience);
+    await vi.waitFor(async () => expect(await metric(first, 'sightings_total')).toBe(2), pollOptions);
     expect(await metric(first, 'hosts', 'QUEUED')).toBe(1);
     await first.stop();
 

@@ -12,16 +12,16 @@ test('names the nodes that have yet to check in, then the one that is changing, 
   site.ends.b = 'NEVER';
   const { context, start } = site.member();
   const id = await start('UPDATE');
-  const waitAfter = async (seconds: number) => {
+  const describeAfter = async (seconds: number) => {
     for (let second = 0; second < seconds; second += 1) await site.clock.advance(1_000);
     return await describeWait(context, (await site.store.get(id)) as Rollout);
   };
 
-  expect(await waitAfter(1)).toBe(
+  expect(await describeAfter(1)).toBe(
     '5 nodes to check in: a, b, c and 2 more. A node counts as absent after 20s',
   );
   delete site.presence.b;
-  expect(await waitAfter(10)).toBe('1 node to finish: b');
+  expect(await describeAfter(10)).toBe('1 node to finish: b');
   await site.end(id);
-  expect(await waitAfter(0)).toBeUndefined();
+  expect(await describeAfter(0)).toBeUndefined();
 });

@@ -14,7 +14,10 @@ export interface FindingCase {
   readonly code: FindingCode;
   /** Continues "ends". */
   readonly ends: string;
-  /** True if the case moves the date or changes the whole site, or if other cases pass through its finding. */
+  /**
+   * True if the case must run alone: it moves the date or changes the whole site, or the nodes of other cases briefly
+   * have the same finding, which would change its count while the views are compared.
+   */
   readonly isExclusive?: true;
   readonly cause: Step;
   /** What the advice tells the operator to do by hand. */

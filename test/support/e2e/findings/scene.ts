@@ -58,7 +58,10 @@ export class Scene {
     this.#clock.advance(ms);
   }
 
-  /** Ends the wait for the result of an update that a stopped node was sent. Timers do not follow the date. */
+  /**
+   * Makes a stopped node's update fail with CONFIRMATION_MISSED. This needs a restart with a short timeout, because
+   * {@link advance} does not affect timers.
+   */
   async missConfirmation(identity: string): Promise<void> {
     const { site } = this;
     await site.restartProvisioner({ confirm_timeout: '1s' });
