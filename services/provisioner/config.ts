@@ -83,6 +83,12 @@ const fields = {
   node_networks: listOf(network()).default([]),
   /** The file of profiles, which are tried before the helper. Reloaded when it changes. */
   profiles: path().optional(),
+  /** The profiles are the revision that `slipway apply` has published, instead of files. */
+  publish: flag().default(false),
+  /** The directory with the secrets of published profiles. */
+  secrets_dir: path().optional(),
+  /** The addresses at which nodes reach discovery, for the user data that an admin creates with a context. */
+  node_discovery: hostPorts(defaultPorts.reports).optional(),
   /** The helper program and its arguments. */
   helper: text('a command')
     .transform((command, context) => {
@@ -212,10 +218,12 @@ export const provisionerSchema = z.object(fields).check(
       ? 'expected one of token and token_file, got both'
       : undefined,
   ),
-  rule<Readonly<{ helper?: unknown; profiles?: unknown }>>(['helper', 'profiles'], (config) =>
-    (config.helper ?? config.profiles) === undefined
-      ? 'is required: expected a command, unless profiles is set'
-      : undefined,
+  rule<Readonly<{ helper?: unknown; profiles?: unknown; publish: boolean }>>(
+    ['helper', 'profiles', 'publish'],
+    (config) =>
+      (config.helper ?? config.profiles) === undefined && !config.publish
+        ? 'is required: expected a command, unless profiles is set'
+        : undefined,
   ),
   rule<Readonly<{ node_keys: NodeKeysMode; attestation: AttestationSettings }>>(
     ['attestation.tpm', 'attestation.tpm_ca', 'attestation.required', 'node_keys'],

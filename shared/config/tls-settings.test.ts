@@ -90,7 +90,7 @@ describe('tls', () => {
       /^tls\.roles\.viewer\[1\]: the pattern "DNS:\(" is not a valid RE2 regular expression: /,
     ],
     ['viewer: ["DNS:(?=a)"]', /^tls\.roles\.viewer\[0\]: the pattern "DNS:\(\?=a\)" is not a valid RE2/],
-    ['admin: ["URI:a"]', /^tls\.roles\.admin: unknown setting/],
+    ['root: ["URI:a"]', /^tls\.roles\.root: unknown setting/],
   ])('rejects invalid role settings: %s', (roles, problem) => {
     expect(problemsWith(`tls: {${all}, roles: {${roles}}}`)).toEqual([expect.stringMatching(problem)]);
   });

@@ -82,6 +82,8 @@ export function tlsSettings() {
           viewer: rolePatterns('viewer'),
           /** May also pause, provision, release and discover. */
           operator: rolePatterns('operator'),
+          /** Is an operator, and may also publish profiles, issue tokens and read withheld hook output. */
+          admin: rolePatterns('admin'),
           /** May watch nodes and request discovery cycles. Used by the provisioner. */
           provisioner: rolePatterns('provisioner'),
         })

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { type AlternativeName, compileRoles, defaultRolePatterns, type RolePatterns } from './roles.js';
 
-const none: RolePatterns = { viewer: [], operator: [], provisioner: [] };
+const none: RolePatterns = { viewer: [], operator: [], admin: [], provisioner: [] };
 
 function rolesWith(patterns: Partial<RolePatterns>, ...names: string[]): string[] {
   const parsed = names.map((name): AlternativeName => {

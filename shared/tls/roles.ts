@@ -4,10 +4,10 @@ import { RE2JS } from 're2js';
 import { messageOf } from '../errors.js';
 
 /**
- * A viewer can watch and list. An operator can also use control commands. A provisioner can watch nodes and
- * request discovery cycles.
+ * A viewer can watch and list. An operator can also use control commands. An admin is an operator who can also change
+ * what nodes receive, and admit machines. A provisioner can watch nodes and request discovery cycles.
  */
-export const roles = ['viewer', 'operator', 'provisioner'] as const;
+export const roles = ['viewer', 'operator', 'admin', 'provisioner'] as const;
 
 export type Role = (typeof roles)[number];
 
@@ -20,6 +20,7 @@ export type RolePatterns = Readonly<Record<Role, readonly string[]>>;
 export const defaultRolePatterns: RolePatterns = {
   viewer: ['URI:slipway:role:viewer'],
   operator: ['URI:slipway:role:operator'],
+  admin: ['URI:slipway:role:admin'],
   provisioner: ['URI:slipway:role:provisioner'],
 };
 
@@ -43,7 +44,10 @@ export function compileRoles(patterns: RolePatterns): RolesOf {
       }
     }),
   );
-  return (names) => new Set(rules.filter(({ matches }) => names.some(matches)).map(({ role }) => role));
+  return (names) => {
+    const granted = new Set(rules.filter(({ matches }) => names.some(matches)).map(({ role }) => role));
+    return granted.has('admin') ? granted.add('operator') : granted;
+  };
 }
 
 /** @throws Error if the pattern is invalid */

@@ -113,6 +113,15 @@ export function sampleEvents(
     STORE_EXPORTED: { type: 'STORE_EXPORTED', by: 'operator' },
     ENROLMENT_OPENED: { type: 'ENROLMENT_OPENED', by: 'operator' },
     OPERATOR_REVOKED: { type: 'OPERATOR_REVOKED', by: 'operator', holder: 'ops-2', keyHash: 'ab'.repeat(32) },
+    PROFILES_PUBLISHED: {
+      type: 'PROFILES_PUBLISHED',
+      by: 'admin',
+      revision: '0123456789abcdef',
+      previousRevision: 'fedcba9876543210',
+      commit: 'ab'.repeat(20),
+    },
+    TOKEN_ISSUED: { type: 'TOKEN_ISSUED', by: 'admin', fingerprint: 'cd'.repeat(32) },
+    TOKEN_REVOKED: { type: 'TOKEN_REVOKED', by: 'admin', fingerprint: 'cd'.repeat(32) },
     UPDATE_STARTED: {
       type: 'UPDATE_STARTED',
       fingerprint: 'helper...',

@@ -104,6 +104,13 @@ export function describeEvent({ details }: Event, view: View): string {
       const { holder, by, keyHash } = details.value;
       return printable(`${holder || 'a key'} revoked by ${by}: ${keyHash}`);
     }
+    case 'profilesPublished': {
+      const { revision, commit, by } = details.value;
+      return printable(`revision ${revision}${commit && ` (commit ${commit})`} by ${by}`);
+    }
+    case 'tokenIssued':
+    case 'tokenRevoked':
+      return printable(`by ${details.value.by}: ${details.value.fingerprint}`);
     case 'storeExported':
     case 'enrolmentOpened':
       return `by ${printable(details.value.by)}`;

@@ -188,6 +188,13 @@ const events: readonly (readonly [keyof typeof EventType, Details, string])[] = 
     { $case: 'operatorRevoked', value: { by: 'ops-1', holder: 'ops-2', keyHash: 'ab' } },
     'ops-2 revoked by ops-1: ab',
   ],
+  [
+    'PROFILES_PUBLISHED',
+    { $case: 'profilesPublished', value: { by: 'eve', revision: 'ab12', commit: 'cd34' } },
+    'revision ab12 (commit cd34) by eve',
+  ],
+  ['TOKEN_ISSUED', { $case: 'tokenIssued', value: { by: 'eve', fingerprint: 'ab' } }, 'by eve: ab'],
+  ['TOKEN_REVOKED', { $case: 'tokenRevoked', value: { by: 'eve', fingerprint: 'ab' } }, 'by eve: ab'],
   ['UPDATE_STARTED', { $case: 'updateStarted', value: { by: 'eve', force: true } }, 'update --force by eve'],
   [
     'UPDATE_FINISHED',

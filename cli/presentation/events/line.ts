@@ -80,6 +80,9 @@ export function eventStyle({ type, details }: Event): Style | undefined {
     case EventType.WEBHOOK_SKIPPED:
     case EventType.ENROLMENT_OPENED:
     case EventType.OPERATOR_REVOKED:
+    case EventType.PROFILES_PUBLISHED:
+    case EventType.TOKEN_ISSUED:
+    case EventType.TOKEN_REVOKED:
     case EventType.PAUSED:
     case EventType.RESUMED:
       return 'busy';

@@ -113,7 +113,7 @@ export async function startListener(options: ListenerOptions): Promise<RunningSe
     ],
     credentialsFor,
     authenticator: options.recovery.observe(
-      certificateAuthenticator({ provisioner: provisionerNames, operator: [], viewer: [] }, clock),
+      certificateAuthenticator({ provisioner: provisionerNames, admin: [], operator: [], viewer: [] }, clock),
     ),
     reflection: false,
     quotas,

@@ -180,6 +180,14 @@ function detailsOf(event: ProvisioningEvent, at: number): Details {
         $case: 'operatorRevoked',
         value: { by: event.by, holder: event.holder, keyHash: event.keyHash },
       };
+    case 'PROFILES_PUBLISHED': {
+      const { by, revision, previousRevision, commit } = event;
+      return { $case: 'profilesPublished', value: { by, revision, previousRevision, commit } };
+    }
+    case 'TOKEN_ISSUED':
+      return { $case: 'tokenIssued', value: { by: event.by, fingerprint: event.fingerprint } };
+    case 'TOKEN_REVOKED':
+      return { $case: 'tokenRevoked', value: { by: event.by, fingerprint: event.fingerprint } };
     case 'PAUSED':
       return { $case: 'paused', value: { by: truncate(event.by), message: truncate(event.message) } };
     case 'RESUMED':

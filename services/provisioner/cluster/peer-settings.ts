@@ -72,15 +72,28 @@ export class PeerSettings {
   }
 
   /** Compares settings now. Returns a line for each live member that is not shown to have the same values. */
-  async describeDifferences(settings: readonly string[]): Promise<string[]> {
+  describeDifferences(settings: readonly string[]): Promise<string[]> {
+    return this.#describe(settings, (name) => settings.includes(name));
+  }
+
+  /**
+   * Returns a line for each live member that prevents publishing and stored revocations: it does not answer, its release
+   * lacks them, or one of its settings differs. The profiles do not count, because members load them at different times.
+   */
+  describeObstacles(): Promise<string[]> {
+    return this.#describe(['publish'], (name) => name !== 'profiles');
+  }
+
+  /** @param required the settings that an older release lacks */
+  async #describe(required: readonly string[], isCompared: (name: string) => boolean): Promise<string[]> {
     const { digest, fetch, membership } = this.#options;
     const lines = this.#livePeers().map(async (member) => {
       const theirs = await fetch(member).catch(() => undefined);
       if (theirs === undefined) return `member ${member.name} does not answer`;
-      if (!settings.every((name) => name in theirs))
+      if (!required.every((name) => name in theirs))
         return `member ${member.name} runs an older release; upgrade it`;
       const ours = await digest(member.peerToken);
-      const names = settings.filter((name) => ours[name] !== theirs[name]).join(', ');
+      const names = differingSettings(ours, theirs).filter(isCompared).join(', ');
       return names ? `members ${membership.self.name} and ${member.name} differ in ${names}` : [];
     });
     return (await Promise.all(lines)).flat();

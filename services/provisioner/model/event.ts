@@ -291,6 +291,15 @@ export type ProvisioningEvent =
       readonly holder: string;
       readonly keyHash: string;
     }
+  | {
+      readonly type: 'PROFILES_PUBLISHED';
+      readonly by: string;
+      readonly revision: string;
+      readonly previousRevision: string;
+      readonly commit: string;
+    }
+  | { readonly type: 'TOKEN_ISSUED'; readonly by: string; readonly fingerprint: string }
+  | { readonly type: 'TOKEN_REVOKED'; readonly by: string; readonly fingerprint: string }
   | ({ readonly type: 'PROBLEM_STARTED'; readonly members: readonly string[] } & SiteProblem)
   | ({ readonly type: 'PROBLEM_ENDED'; readonly members: readonly string[] } & SiteProblem)
   | { readonly type: 'PAUSED'; readonly by: string; readonly message: string }

@@ -11,6 +11,7 @@ import type { Trust } from './trust.js';
 
 /** Capacities, timeouts and paths are left out, because they may depend on the machine. */
 const plainSettings = [
+  'publish',
   'helper',
   'helper_dry_run',
   'update_catch_up',

@@ -46,6 +46,9 @@ const levels: Readonly<Record<EventType, 'debug' | 'info' | 'warn' | 'error'>> =
   STORE_EXPORTED: 'info',
   ENROLMENT_OPENED: 'info',
   OPERATOR_REVOKED: 'info',
+  PROFILES_PUBLISHED: 'info',
+  TOKEN_ISSUED: 'info',
+  TOKEN_REVOKED: 'info',
   UPDATE_STARTED: 'info',
   UPDATE_FINISHED: 'info',
   UPDATE_CONFIRMED: 'info',
@@ -94,6 +97,12 @@ function messageOf(event: LoggedEvent): string {
       return 'enrolment opened by an operator';
     case 'OPERATOR_REVOKED':
       return 'the key of an operator or a viewer was revoked';
+    case 'PROFILES_PUBLISHED':
+      return `revision ${event.revision} of the profiles was published`;
+    case 'TOKEN_ISSUED':
+      return 'a provisioning token was issued';
+    case 'TOKEN_REVOKED':
+      return 'a provisioning token was revoked';
     case 'UPDATE_STARTED':
       return `${kindOf(event)} started`;
     case 'UPDATE_FINISHED':

@@ -131,6 +131,12 @@ export const EventType = {
   PROBLEM_ENDED: 30,
   /** STORE_EXPORTED - An operator requested a snapshot of the store, for a backup. */
   STORE_EXPORTED: 32,
+  /** PROFILES_PUBLISHED - An admin made a revision of the profiles current. */
+  PROFILES_PUBLISHED: 33,
+  /** TOKEN_ISSUED - The provisioner signed a limited provisioning token for an admin. */
+  TOKEN_ISSUED: 34,
+  /** TOKEN_REVOKED - An admin revoked a provisioning token. */
+  TOKEN_REVOKED: 35,
   UNRECOGNIZED: -1,
 } as const;
 
@@ -170,6 +176,9 @@ export namespace EventType {
   export type PROBLEM_STARTED = typeof EventType.PROBLEM_STARTED;
   export type PROBLEM_ENDED = typeof EventType.PROBLEM_ENDED;
   export type STORE_EXPORTED = typeof EventType.STORE_EXPORTED;
+  export type PROFILES_PUBLISHED = typeof EventType.PROFILES_PUBLISHED;
+  export type TOKEN_ISSUED = typeof EventType.TOKEN_ISSUED;
+  export type TOKEN_REVOKED = typeof EventType.TOKEN_REVOKED;
   export type UNRECOGNIZED = typeof EventType.UNRECOGNIZED;
 }
 
@@ -586,6 +595,15 @@ export interface Event {
     | //
     /** For STORE_EXPORTED. */
     { $case: "storeExported"; value: StoreExported }
+    | //
+    /** Set if the type is PROFILES_PUBLISHED. */
+    { $case: "profilesPublished"; value: ProfilesPublished }
+    | //
+    /** Set if the type is TOKEN_ISSUED. */
+    { $case: "tokenIssued"; value: TokenIssued }
+    | //
+    /** Set if the type is TOKEN_REVOKED. */
+    { $case: "tokenRevoked"; value: TokenRevoked }
     | undefined;
 }
 
@@ -1011,6 +1029,34 @@ export interface BreakerOpened {
 export interface BreakerClosed {
   /** How long the breaker was open. */
   after: Duration | undefined;
+}
+
+/** An admin made a revision of the profiles current. */
+export interface ProfilesPublished {
+  /** The caller's name, as in OperatorCommand. */
+  by: string;
+  /** The revision's ID. */
+  revision: string;
+  /** The ID of the revision that was current before. Empty if there was none. */
+  previousRevision: string;
+  /** The git commit, as in Revision. It may be empty. */
+  commit: string;
+}
+
+/** The provisioner signed a limited provisioning token for an admin. */
+export interface TokenIssued {
+  /** The caller's name, as in OperatorCommand. */
+  by: string;
+  /** The token's SHA-256 fingerprint, in hex. */
+  fingerprint: string;
+}
+
+/** An admin revoked a provisioning token. Emitted again if the revocation is written back after a restore. */
+export interface TokenRevoked {
+  /** The caller's name, as in OperatorCommand. */
+  by: string;
+  /** The token's SHA-256 fingerprint, in hex. */
+  fingerprint: string;
 }
 
 function createBaseLogPosition(): LogPosition {
@@ -2055,6 +2101,15 @@ export const Event: MessageFns<Event> = {
       case "storeExported":
         StoreExported.encode(message.details.value, writer.uint32(378).fork()).join();
         break;
+      case "profilesPublished":
+        ProfilesPublished.encode(message.details.value, writer.uint32(386).fork()).join();
+        break;
+      case "tokenIssued":
+        TokenIssued.encode(message.details.value, writer.uint32(394).fork()).join();
+        break;
+      case "tokenRevoked":
+        TokenRevoked.encode(message.details.value, writer.uint32(402).fork()).join();
+        break;
     }
     return writer;
   },
@@ -2395,6 +2450,30 @@ export const Event: MessageFns<Event> = {
             message.details = { $case: "storeExported", value: StoreExported.decode(reader, reader.uint32()) };
             continue;
           }
+          case 48: {
+            if (tag !== 386) {
+              break;
+            }
+
+            message.details = { $case: "profilesPublished", value: ProfilesPublished.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 49: {
+            if (tag !== 394) {
+              break;
+            }
+
+            message.details = { $case: "tokenIssued", value: TokenIssued.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 50: {
+            if (tag !== 402) {
+              break;
+            }
+
+            message.details = { $case: "tokenRevoked", value: TokenRevoked.decode(reader, reader.uint32()) };
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2613,6 +2692,24 @@ export const Event: MessageFns<Event> = {
       case "storeExported": {
         if (object.details?.value !== undefined && object.details?.value !== null) {
           message.details = { $case: "storeExported", value: StoreExported.fromPartial(object.details.value) };
+        }
+        break;
+      }
+      case "profilesPublished": {
+        if (object.details?.value !== undefined && object.details?.value !== null) {
+          message.details = { $case: "profilesPublished", value: ProfilesPublished.fromPartial(object.details.value) };
+        }
+        break;
+      }
+      case "tokenIssued": {
+        if (object.details?.value !== undefined && object.details?.value !== null) {
+          message.details = { $case: "tokenIssued", value: TokenIssued.fromPartial(object.details.value) };
+        }
+        break;
+      }
+      case "tokenRevoked": {
+        if (object.details?.value !== undefined && object.details?.value !== null) {
+          message.details = { $case: "tokenRevoked", value: TokenRevoked.fromPartial(object.details.value) };
         }
         break;
       }
@@ -5298,6 +5395,231 @@ export const BreakerClosed: MessageFns<BreakerClosed> = {
     message.after = (object.after !== undefined && object.after !== null)
       ? Duration.fromPartial(object.after)
       : undefined;
+    return message;
+  },
+};
+
+function createBaseProfilesPublished(): ProfilesPublished {
+  return { by: "", revision: "", previousRevision: "", commit: "" };
+}
+
+export const ProfilesPublished: MessageFns<ProfilesPublished> = {
+  encode(message: ProfilesPublished, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.by !== undefined && message.by !== "") {
+      writer.uint32(10).string(message.by);
+    }
+    if (message.revision !== undefined && message.revision !== "") {
+      writer.uint32(18).string(message.revision);
+    }
+    if (message.previousRevision !== undefined && message.previousRevision !== "") {
+      writer.uint32(26).string(message.previousRevision);
+    }
+    if (message.commit !== undefined && message.commit !== "") {
+      writer.uint32(34).string(message.commit);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ProfilesPublished {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseProfilesPublished();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.by = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.revision = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.previousRevision = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.commit = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<ProfilesPublished>): ProfilesPublished {
+    return ProfilesPublished.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<ProfilesPublished>): ProfilesPublished {
+    const message = createBaseProfilesPublished();
+    message.by = object.by ?? "";
+    message.revision = object.revision ?? "";
+    message.previousRevision = object.previousRevision ?? "";
+    message.commit = object.commit ?? "";
+    return message;
+  },
+};
+
+function createBaseTokenIssued(): TokenIssued {
+  return { by: "", fingerprint: "" };
+}
+
+export const TokenIssued: MessageFns<TokenIssued> = {
+  encode(message: TokenIssued, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.by !== undefined && message.by !== "") {
+      writer.uint32(10).string(message.by);
+    }
+    if (message.fingerprint !== undefined && message.fingerprint !== "") {
+      writer.uint32(18).string(message.fingerprint);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): TokenIssued {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseTokenIssued();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.by = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.fingerprint = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<TokenIssued>): TokenIssued {
+    return TokenIssued.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<TokenIssued>): TokenIssued {
+    const message = createBaseTokenIssued();
+    message.by = object.by ?? "";
+    message.fingerprint = object.fingerprint ?? "";
+    return message;
+  },
+};
+
+function createBaseTokenRevoked(): TokenRevoked {
+  return { by: "", fingerprint: "" };
+}
+
+export const TokenRevoked: MessageFns<TokenRevoked> = {
+  encode(message: TokenRevoked, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.by !== undefined && message.by !== "") {
+      writer.uint32(10).string(message.by);
+    }
+    if (message.fingerprint !== undefined && message.fingerprint !== "") {
+      writer.uint32(18).string(message.fingerprint);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): TokenRevoked {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseTokenRevoked();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.by = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.fingerprint = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<TokenRevoked>): TokenRevoked {
+    return TokenRevoked.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<TokenRevoked>): TokenRevoked {
+    const message = createBaseTokenRevoked();
+    message.by = object.by ?? "";
+    message.fingerprint = object.fingerprint ?? "";
     return message;
   },
 };

@@ -111,6 +111,12 @@ export const EventType = {
   PROBLEM_ENDED: "PROBLEM_ENDED",
   /** STORE_EXPORTED - An operator requested a snapshot of the store, for a backup. */
   STORE_EXPORTED: "STORE_EXPORTED",
+  /** PROFILES_PUBLISHED - An admin made a revision of the profiles current. */
+  PROFILES_PUBLISHED: "PROFILES_PUBLISHED",
+  /** TOKEN_ISSUED - The provisioner signed a limited provisioning token for an admin. */
+  TOKEN_ISSUED: "TOKEN_ISSUED",
+  /** TOKEN_REVOKED - An admin revoked a provisioning token. */
+  TOKEN_REVOKED: "TOKEN_REVOKED",
   UNRECOGNIZED: "UNRECOGNIZED",
 } as const;
 
@@ -150,6 +156,9 @@ export namespace EventType {
   export type PROBLEM_STARTED = typeof EventType.PROBLEM_STARTED;
   export type PROBLEM_ENDED = typeof EventType.PROBLEM_ENDED;
   export type STORE_EXPORTED = typeof EventType.STORE_EXPORTED;
+  export type PROFILES_PUBLISHED = typeof EventType.PROFILES_PUBLISHED;
+  export type TOKEN_ISSUED = typeof EventType.TOKEN_ISSUED;
+  export type TOKEN_REVOKED = typeof EventType.TOKEN_REVOKED;
   export type UNRECOGNIZED = typeof EventType.UNRECOGNIZED;
 }
 
@@ -591,7 +600,19 @@ export interface Event {
     | SiteProblem
     | undefined;
   /** For STORE_EXPORTED. */
-  storeExported?: StoreExported | undefined;
+  storeExported?:
+    | StoreExported
+    | undefined;
+  /** Set if the type is PROFILES_PUBLISHED. */
+  profilesPublished?:
+    | ProfilesPublished
+    | undefined;
+  /** Set if the type is TOKEN_ISSUED. */
+  tokenIssued?:
+    | TokenIssued
+    | undefined;
+  /** Set if the type is TOKEN_REVOKED. */
+  tokenRevoked?: TokenRevoked | undefined;
 }
 
 /** A host was added to the queue. */
@@ -1016,4 +1037,32 @@ export interface BreakerOpened {
 export interface BreakerClosed {
   /** How long the breaker was open. */
   after?: Duration | undefined;
+}
+
+/** An admin made a revision of the profiles current. */
+export interface ProfilesPublished {
+  /** The caller's name, as in OperatorCommand. */
+  by: string;
+  /** The revision's ID. */
+  revision: string;
+  /** The ID of the revision that was current before. Empty if there was none. */
+  previousRevision: string;
+  /** The git commit, as in Revision. It may be empty. */
+  commit: string;
+}
+
+/** The provisioner signed a limited provisioning token for an admin. */
+export interface TokenIssued {
+  /** The caller's name, as in OperatorCommand. */
+  by: string;
+  /** The token's SHA-256 fingerprint, in hex. */
+  fingerprint: string;
+}
+
+/** An admin revoked a provisioning token. Emitted again if the revocation is written back after a restore. */
+export interface TokenRevoked {
+  /** The caller's name, as in OperatorCommand. */
+  by: string;
+  /** The token's SHA-256 fingerprint, in hex. */
+  fingerprint: string;
 }
