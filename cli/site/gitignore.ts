@@ -128,14 +128,11 @@ async function privatePaths(site: string): Promise<string[]> {
   // Git stages a link's target under its own name.
   const realSite = realpathSync(site);
   const targets = named.filter(existsSync).map((path) => join(site, relative(realSite, realpathSync(path))));
-  const all = [...named, ...targets];
-  const outermost = all.filter((path) => !all.includes(dirname(path)));
+  const all = new Set([...named, ...targets]);
+  const outermost = [...all].filter((path) => !all.has(dirname(path)));
   // A private file that the site does not know may be user data, an access file or a credential of the helper.
   const isPrivate = (path: string) => !known.has(path) && (lstatSync(path).mode & 0o004) === 0;
-  return [
-    ...outermost,
-    ...otherFiles(site, new Set(all)).filter((path) => isPrivate(path) || hasPrivateKey(path)),
-  ];
+  return [...outermost, ...otherFiles(site, all).filter((path) => isPrivate(path) || hasPrivateKey(path))];
 }
 
 /** Lists the files that no pattern covers yet, nearest first. */

@@ -21,10 +21,14 @@ import { siteDirectories, sitePaths } from './file-table.js';
 import { findSite, type SiteChoice } from './find.js';
 import { layoutOf, siteFile } from './layout.js';
 
+/** The roles that `slipway operator add` issues, each with more rights than the next. */
+export const personRoles = ['admin', 'operator', 'viewer'] as const;
+export type PersonRole = (typeof personRoles)[number];
+
 export interface Holder {
   readonly name: string;
   /** `service` includes CAs. Empty if the provisioner's `tls.roles` grants none. */
-  readonly role: 'operator' | 'viewer' | 'service' | '';
+  readonly role: PersonRole | 'service' | '';
   readonly keyHash: string;
   readonly certificate: X509Certificate;
   readonly intermediates: readonly X509Certificate[];
@@ -140,7 +144,7 @@ export function holderOf(
     names.some(({ value }) => value === 'slipway:role:discovery');
   return {
     name: /^CN=(.*)$/m.exec(certificate.subject ?? '')?.[1] ?? '',
-    role: (['operator', 'viewer'] as const).find((role) => roles.has(role)) ?? '',
+    role: personRoles.find((role) => roles.has(role)) ?? '',
     ...(isService && { role: 'service' }),
     keyHash: keySha256(certificate),
     certificate,

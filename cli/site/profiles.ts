@@ -6,13 +6,14 @@ import { dirname, resolve } from 'node:path';
 import { ProfileFiles, readBounded } from '../../services/provisioner/offline/profiles.js';
 import type { UnreadableFile } from './access/check.js';
 import { sitePaths } from './file-table.js';
-import { enclosingSite, hostPathOf } from './layout.js';
+import { enclosingSite, hostPathOf, siteFile } from './layout.js';
 
 /** Returns profiles.yaml if the working directory has it, or else the profiles file of the site around that directory. */
 export async function defaultProfilesFile(): Promise<string> {
   const site = enclosingSite(process.cwd());
   if (site === undefined || existsSync(sitePaths.profiles)) return sitePaths.profiles;
-  return (await profilesOf(site)) ?? sitePaths.profiles;
+  const starter = siteFile(site, sitePaths.profiles);
+  return (await profilesOf(site)) ?? (existsSync(starter) ? starter : sitePaths.profiles);
 }
 
 /** Returns the files of a set. In a compose site, they may have the container's absolute paths. */

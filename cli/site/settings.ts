@@ -52,6 +52,11 @@ export function readSettingPaths(
   return found;
 }
 
+/** Returns true if the site's profiles come from `slipway apply` instead of its files. */
+export function isPublishing(site: string): boolean {
+  return readSettings(site, 'provisioner').get('publish') === 'true';
+}
+
 /** Returns true if the settings file itself contains a secret, such as a database password. */
 export function hasInlineSecret(site: string, service: Service): boolean {
   return secretsIn(rawSettings(site, service), schemas[service]).length > 0;

@@ -1,6 +1,6 @@
 // Finds the files that a site's settings and profiles make a service read.
 
-import { realpathSync } from 'node:fs';
+import { readdirSync, realpathSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
 import { loadProfiles, ProfileFiles, readBounded } from '../../services/provisioner/offline/profiles.js';
 import { ignoreErrors } from '../../shared/errors.js';
@@ -8,7 +8,7 @@ import { isWithin } from '../../shared/model/file-rules.js';
 import { splitWords } from '../../shared/process/shell-words.js';
 import { type Service, siteDirectories, siteFiles, sitePaths } from './file-table.js';
 import { layoutOf, placeOf, siteFile, systemDirectory } from './layout.js';
-import { readSettingPaths, readSettings } from './settings.js';
+import { isPublishing, readSettingPaths, readSettings } from './settings.js';
 
 export interface UsedFile {
   /** The absolute path on this host. The file may be missing, or outside the site. */
@@ -24,7 +24,7 @@ export interface UsedFile {
 
 export interface UsedFiles {
   readonly files: readonly UsedFile[];
-  /** The profiles' secrets_dir on this host, unless that directory also holds the site's own files. */
+  /** The secrets_dir of the settings or the profiles on this host, unless that directory also holds the site's own files. */
   readonly secretsDirectory: string | undefined;
   /** False if the profiles are invalid, so that some of their files may be missing from the list. */
   readonly isComplete: boolean;
@@ -33,7 +33,8 @@ export interface UsedFiles {
 const writtenSettings = ['data_dir', 'logfile'];
 
 /**
- * Works on a damaged site too. It cannot know which files the helper opens.
+ * Works on a damaged site too. It cannot know which files the helper opens, or which secrets a published revision uses, so
+ * it lists all of those secrets.
  *
  * @param site an absolute path
  * @param root the site's directory as its services see it. Pass it for a copy that has yet to be adapted.
@@ -41,21 +42,58 @@ const writtenSettings = ['data_dir', 'logfile'];
 export async function usedFiles(
   site: string,
   service: Service,
-  root: string = layoutOf(site) === 'compose' ? systemDirectory : site,
+  root: string = rootOf(site),
 ): Promise<UsedFiles> {
+  const found = await findFiles(site, service, root);
+  const { secretsDirectory } = found;
+  const isShared = secretsDirectory !== undefined && holdsSiteFiles(site, secretsDirectory);
+  return isShared ? { ...found, secretsDirectory: undefined } : found;
+}
+
+/** Returns the host's path of the secrets_dir that the provisioner uses, whatever else that directory holds. */
+export async function findSecretsDirectory(site: string): Promise<string | undefined> {
+  return (await findFiles(site, 'provisioner', rootOf(site))).secretsDirectory;
+}
+
+/** Returns true if a directory contains any of the files that `slipway init` creates. */
+export function holdsSiteFiles(site: string, directory: string): boolean {
+  return siteFiles.some(({ path }) => isWithin(siteFile(site, path), directory));
+}
+
+/** Returns the paths of the entries of a secrets_dir, and of the nodes' own secrets in its directories. */
+export function listSecrets(directory: string): string[] {
+  const entriesOf = (parent: string) =>
+    (ignoreErrors(() => readdirSync(parent)) ?? []).map((name) => join(parent, name));
+  return entriesOf(directory).flatMap((path) => [path, ...entriesOf(path)]);
+}
+
+function rootOf(site: string): string {
+  return layoutOf(site) === 'compose' ? systemDirectory : site;
+}
+
+async function findFiles(site: string, service: Service, root: string): Promise<UsedFiles> {
   const onHost = (path: string) => (isWithin(path, root) ? join(site, relative(root, path)) : path);
   const used = (setting: string, servicePath: string): UsedFile => ({
     setting,
     servicePath,
     path: onHost(servicePath),
   });
+  const unread = [...writtenSettings, isPublishing(site) ? 'profiles' : 'secrets_dir'];
   const files = [used('', siteFile(root, sitePaths[service], layoutOf(site)))];
   for (const { setting, path } of readSettingPaths(site, service, root))
-    if (!writtenSettings.includes(setting)) files.push(used(setting, path));
+    if (!unread.includes(setting)) files.push(used(setting, path));
   const helper = ignoreErrors(() => splitWords(readSettings(site, service).get('helper') ?? '')) ?? [];
   for (const [index, word] of helper.entries())
     if (word.startsWith('/')) files.push({ ...used('helper', resolve(word)), isProgram: index === 0 });
 
+  const secrets = files.find(({ setting }) => setting === 'secrets_dir');
+  if (secrets !== undefined) {
+    for (const path of holdsSiteFiles(site, secrets.path) ? [] : listSecrets(secrets.path)) {
+      const servicePath = join(secrets.servicePath, relative(secrets.path, path));
+      files.push({ ...used('secrets_dir', servicePath), isInSecretsDir: true });
+    }
+    return { files, secretsDirectory: secrets.path, isComplete: true };
+  }
   const profiles = files.find(({ setting }) => setting === 'profiles');
   if (profiles === undefined) return { files, secretsDirectory: undefined, isComplete: true };
   const profileFiles: ProfileFiles = new ProfileFiles(profiles.servicePath, (path, limit) => {
@@ -68,14 +106,16 @@ export async function usedFiles(
     () => true,
     () => false,
   );
-  const directory = onHost(profileFiles.secretsDirectory || root);
-  const isShared = siteFiles.some(({ path }) => isWithin(siteFile(site, path), directory));
-  return { files, secretsDirectory: isShared ? undefined : directory, isComplete };
+  const { secretsDirectory } = profileFiles;
+  return { files, secretsDirectory: secretsDirectory ? onHost(secretsDirectory) : undefined, isComplete };
 }
 
-/** Returns true for a key of the site that only a profile or the helper's command names. A service must not gain it. */
+/**
+ * Returns true for a key of the site that only a profile, a link in secrets_dir or the helper's command names. A service
+ * must not gain it.
+ */
 export function isWithheld(site: string, { path, setting }: Pick<UsedFile, 'path' | 'setting'>): boolean {
-  return (setting === 'profiles' || setting === 'helper') && isSiteSecret(site, path);
+  return ['profiles', 'secrets_dir', 'helper'].includes(setting) && isSiteSecret(site, path);
 }
 
 /** Returns true if the path leads to one of the site's own keys or tokens, or to a directory with copies of them. */

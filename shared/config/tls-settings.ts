@@ -36,7 +36,11 @@ function hasNoFiles({ cert, key, ca }: TlsInput): boolean {
 }
 
 /** A list of patterns for the certificate names that grant a role. */
-export function rolePatterns(role: Role) {
+export function rolePatterns(role: Exclude<Role, 'admin'>) {
+  return patternList().default([...defaultRolePatterns[role]]);
+}
+
+function patternList() {
   const pattern = text(
     'a pattern such as URI:slipway:role:viewer or DNS:.*\\\\.ops\\\\.example\\\\.net',
   ).superRefine((value, context) => {
@@ -47,7 +51,7 @@ export function rolePatterns(role: Role) {
       context.addIssue({ code: 'custom', message });
     }
   });
-  return listOf(pattern).default([...defaultRolePatterns[role]]);
+  return listOf(pattern);
 }
 
 function groups() {
@@ -82,8 +86,11 @@ export function tlsSettings() {
           viewer: rolePatterns('viewer'),
           /** May also pause, provision, release and discover. */
           operator: rolePatterns('operator'),
-          /** Is an operator, and may also publish profiles, issue tokens and read withheld hook output. */
-          admin: rolePatterns('admin'),
+          /**
+           * Is an operator, and may also publish profiles, issue tokens and read withheld hook output. Its default
+           * applies only while `operator` has its own default.
+           */
+          admin: patternList().optional(),
           /** May watch nodes and request discovery cycles. Used by the provisioner. */
           provisioner: rolePatterns('provisioner'),
         })

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { type AlternativeName, compileRoles, defaultRolePatterns, type RolePatterns } from './roles.js';
 
-const none: RolePatterns = { viewer: [], operator: [], admin: [], provisioner: [] };
+const none: RolePatterns = { viewer: [], operator: [], provisioner: [] };
 
 function rolesWith(patterns: Partial<RolePatterns>, ...names: string[]): string[] {
   const parsed = names.map((name): AlternativeName => {
@@ -33,6 +33,16 @@ describe('roles', () => {
     ['URI:.*', 'DNS:a', false],
   ])('pattern %s matches name %j: %s', (pattern, name, matches) => {
     expect(rolesWith({ viewer: [pattern] }, name)).toEqual(matches ? ['viewer'] : []);
+  });
+
+  it.each([
+    [{}, ['admin', 'operator']],
+    [{ admin: [] }, []],
+    [{ operator: ['URI:site-a:operator'] }, []],
+    [{ operator: ['URI:slipway:role:(operator|admin)'] }, ['operator']],
+    [{ operator: [], admin: ['URI:slipway:role:admin'] }, ['admin', 'operator']],
+  ])("with %j, give the admin's default URI %j", (patterns, granted) => {
+    expect(rolesWith({ ...defaultRolePatterns, ...patterns }, 'URI:slipway:role:admin')).toEqual(granted);
   });
 
   it('are granted by any matching pattern, and one name can grant several', () => {

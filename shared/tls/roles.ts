@@ -1,5 +1,6 @@
 // Maps a certificate's subject alternative names (SANs) to roles.
 
+import { isDeepStrictEqual } from 'node:util';
 import { RE2JS } from 're2js';
 import { messageOf } from '../errors.js';
 
@@ -15,14 +16,25 @@ export type Role = (typeof roles)[number];
  * The configured patterns for each role: `URI:` or `DNS:`, then an RE2 expression that must match the whole
  * SAN.
  */
-export type RolePatterns = Readonly<Record<Role, readonly string[]>>;
+export interface RolePatterns {
+  readonly viewer: readonly string[];
+  readonly operator: readonly string[];
+  /** The default is `URI:slipway:role:admin`, or no pattern if `operator` differs from its default. */
+  readonly admin?: readonly string[] | undefined;
+  readonly provisioner: readonly string[];
+}
 
 export const defaultRolePatterns: RolePatterns = {
   viewer: ['URI:slipway:role:viewer'],
   operator: ['URI:slipway:role:operator'],
-  admin: ['URI:slipway:role:admin'],
   provisioner: ['URI:slipway:role:provisioner'],
 };
+
+/** Returns the URIs of a role's certificate. An admin's has the operator's too, for releases without that role. */
+export function roleUris(role: Role | 'discovery'): string[] {
+  const names = role === 'admin' ? ['operator', role] : [role];
+  return names.map((name) => `slipway:role:${name}`);
+}
 
 /** A SAN of a kind that can grant a role. */
 export interface AlternativeName {
@@ -35,8 +47,9 @@ export type RolesOf = (names: readonly AlternativeName[]) => ReadonlySet<Role>;
 
 /** @throws Error naming the role and the pattern, if a pattern is invalid */
 export function compileRoles(patterns: RolePatterns): RolesOf {
+  const all = { ...patterns, admin: patterns.admin ?? defaultAdminPatterns(patterns.operator) };
   const rules = roles.flatMap((role) =>
-    patterns[role].map((pattern) => {
+    all[role].map((pattern) => {
       try {
         return { role, matches: compilePattern(pattern) };
       } catch (error) {
@@ -48,6 +61,11 @@ export function compileRoles(patterns: RolePatterns): RolesOf {
     const granted = new Set(rules.filter(({ matches }) => names.some(matches)).map(({ role }) => role));
     return granted.has('admin') ? granted.add('operator') : granted;
   };
+}
+
+/** A site that names its own operators may share its CA with another site, whose admins must get no role here. */
+function defaultAdminPatterns(operator: readonly string[]): string[] {
+  return isDeepStrictEqual(operator, defaultRolePatterns.operator) ? ['URI:slipway:role:admin'] : [];
 }
 
 /** @throws Error if the pattern is invalid */

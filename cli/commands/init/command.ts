@@ -15,11 +15,13 @@ import { isSite, layoutOf, siteFile } from '../../site/layout.js';
 import { type SiteNetwork, siteNetwork } from '../../site/network.js';
 import { installSite, type Runtime } from '../../site/runtime/runtime.js';
 import { assertSystemdSite } from '../../site/runtime/systemd.js';
+import { isPublishing } from '../../site/settings.js';
 import type { Terminal } from '../../terminal.js';
 
 interface Options {
   readonly host: Host;
   readonly force?: true;
+  readonly publish?: true;
   readonly systemd?: true;
   readonly compose?: true;
   readonly context?: string | false;
@@ -28,7 +30,8 @@ interface Options {
 const forceHelp = `
 --force overwrites the configuration files and the helper, and renews the certificates and the token. It keeps the CAs,
 the signing key and the provisioning secret, so tokens that were issued earlier stay valid. It also keeps profiles.yaml,
-node_keys, data_dir and cluster. Each edited file is first copied to DIR/replaced.
+node_keys, data_dir, cluster, publish, secrets_dir and the operator's admin role. Each edited file is first copied to
+DIR/replaced. With --publish, it switches an existing site to published profiles.
 `;
 
 /** Adds the options and the action of `slipway init DIR`. */
@@ -41,6 +44,10 @@ export function defineInit(init: Command, terminal: Terminal): void {
     )
     .option('--force', 'replace existing files')
     .option(
+      '--publish',
+      'take the profiles from "slipway apply" instead of files, and make the operator an admin',
+    )
+    .option(
       '--systemd',
       'also install and start the services as systemd units; needs root, and /etc/slipway as DIR',
     )
@@ -52,37 +59,40 @@ export function defineInit(init: Command, terminal: Terminal): void {
     .option('--context <NAME>', "name of the operator's context (default: the name of DIR)", parseContextName)
     .option('--no-context', 'do not save a context')
     .addHelpText('after', forceHelp)
-    .action(async (directory: string, { host, force, systemd, compose, context: wanted }: Options) => {
-      if (directory === '') throw new UsageError('DIR is empty. Pass "." for the current directory.');
-      if (systemd) assertSystemdSite(directory);
-      const runtime = systemd
-        ? 'systemd'
-        : compose || layoutOf(directory) === 'compose'
-          ? 'compose'
-          : 'manual';
-      const isReplaced = isSite(directory);
-      const copies = await createSite({
-        directory,
-        host,
-        force: force === true,
-        runtime,
-        now: terminal.now(),
-      });
-      const site = resolve(directory);
-      await installSite(site, runtime, terminal);
-      const network = siteNetwork(host);
-      const context = operatorContext(site, network);
-      const saved =
-        wanted === false
-          ? undefined
-          : await saveSiteContext(context, { directory: site, wanted, env: terminal.env });
-      terminal.out(nextSteps(site, network, connectionSteps(context, saved), runtime));
-      if (isReplaced)
-        terminal.out(
-          '\nThe settings files and the helper were replaced. Repeat your edits, then restart the services.\n',
-        );
-      for (const copy of copies) terminal.out(`Kept the old version as ${copy}\n`);
-    });
+    .action(
+      async (directory: string, { host, force, publish, systemd, compose, context: wanted }: Options) => {
+        if (directory === '') throw new UsageError('DIR is empty. Pass "." for the current directory.');
+        if (systemd) assertSystemdSite(directory);
+        const runtime = systemd
+          ? 'systemd'
+          : compose || layoutOf(directory) === 'compose'
+            ? 'compose'
+            : 'manual';
+        const isReplaced = isSite(directory);
+        const copies = await createSite({
+          directory,
+          host,
+          force: force === true,
+          publish: publish === true,
+          runtime,
+          now: terminal.now(),
+        });
+        const site = resolve(directory);
+        await installSite(site, runtime, terminal);
+        const network = siteNetwork(host);
+        const context = operatorContext(site, network);
+        const saved =
+          wanted === false
+            ? undefined
+            : await saveSiteContext(context, { directory: site, wanted, env: terminal.env });
+        terminal.out(nextSteps(site, network, connectionSteps(context, saved), runtime));
+        if (isReplaced)
+          terminal.out(
+            '\nThe settings files and the helper were replaced. Repeat your edits, then restart the services.\n',
+          );
+        for (const copy of copies) terminal.out(`Kept the old version as ${copy}\n`);
+      },
+    );
 }
 
 function parseHostOption(text: string): Host {
@@ -141,6 +151,15 @@ Once every agent has a node key, set "node_keys: required" in ${path(sitePaths.p
   slipway provisioner --config ${path(sitePaths.provisioner)}
   slipway agent --config ${path(sitePaths.agent)}`,
   }[runtime];
+  const profiles = path(sitePaths.profiles);
+  const editing = isPublishing(directory)
+    ? `New machines wait until the profiles are published. Edit ${profiles} to choose what nodes receive, and publish it:
+
+  slipway apply ${profiles}
+
+Only an admin can publish. To add another, run "slipway operator add NAME --admin".
+`
+    : `Edit ${profiles} to choose what nodes receive. `;
   return `Created a site in ${directory}. Its certificates are valid for ${lifetimeDays.service / 365} years; "slipway certs renew" extends them.
 
 ${services}
@@ -150,7 +169,7 @@ ${connection}
   slipway events
   slipway why IDENTITY
 
-Edit ${path(sitePaths.profiles)} to choose what nodes receive. A node that matches no profile goes to ${sitePaths.helper}.
+${editing}A node that matches no profile goes to ${sitePaths.helper}.
 ${otherMachines}
 `;
 }

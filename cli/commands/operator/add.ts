@@ -12,6 +12,7 @@ import { expandHome } from '../../../shared/files/home.js';
 import { maxFileBytes, readTextFile } from '../../../shared/files/text-file.js';
 import { formatHostPort, parseHostPort } from '../../../shared/net/addresses.js';
 import { quoteWord } from '../../../shared/process/shell-words.js';
+import { roleUris } from '../../../shared/tls/roles.js';
 import {
   type IssuedCertificate,
   importSigningKey,
@@ -24,19 +25,28 @@ import { writeAtomically } from '../../files/write.js';
 import { jsonDocument } from '../../presentation/json/print.js';
 import { recordCertificate } from '../../site/certs/development.js';
 import { matchesKey } from '../../site/certs/inspect.js';
-import { newestOf, validity } from '../../site/certs/lifetimes.js';
+import { newestOf, periodOf, validity } from '../../site/certs/lifetimes.js';
 import { contextOf } from '../../site/context.js';
 import { siteDirectories, sitePaths } from '../../site/file-table.js';
 import { findSite, type SiteChoice } from '../../site/find.js';
 import { layoutOf, mounts, siteFile } from '../../site/layout.js';
 import { ports } from '../../site/network.js';
-import { certificatesIn, holdersOf, type OperatorSite, openSite } from '../../site/operators.js';
+import {
+  certificatesIn,
+  type Holder,
+  holdersOf,
+  type OperatorSite,
+  openSite,
+  type PersonRole,
+  personRoles,
+} from '../../site/operators.js';
 import { readReportAddress } from '../../site/settings.js';
 import type { Terminal } from '../../terminal.js';
 
 export interface AddOptions extends SiteChoice, Partial<Record<Peer | 'output' | 'key', string>> {
   readonly viewer?: true;
   readonly operator?: true;
+  readonly admin?: true;
   readonly days: number;
 }
 
@@ -46,15 +56,13 @@ export async function addOperator(name: string, options: AddOptions, terminal: T
   if (/^(?:discovery|provisioner|[0-9a-f]{64})$/i.test(name))
     throw new UsageError(`${name} would be mistaken for a service or a key hash; choose another name`);
   const site = openSite(findSite(options, terminal));
-  // Adding a name again renews it, and must not widen its access.
   const earlier = holdersOf(site, terminal.err).filter((each) => each.name === name);
-  const role =
-    options.viewer || (!options.operator && earlier.some((each) => each.role === 'viewer'))
-      ? 'viewer'
-      : 'operator';
-  const uri = `slipway:role:${role}`;
-  if (!site.rolesOf([{ kind: 'URI', value: uri }]).has(role))
-    throw new CommandError(`the site would refuse the certificate: add "URI:${uri}" to tls.roles.${role}`);
+  const role = personRoles.find((each) => options[each]) ?? roleToKeep(earlier);
+  const uris = roleUris(role);
+  if (!site.rolesOf(uris.map((value) => ({ kind: 'URI', value }))).has(role))
+    throw new CommandError(
+      `the site would refuse the certificate: add "URI:slipway:role:${role}" to tls.roles.${role}`,
+    );
   const addresses = addressesOf(site, options);
   const output = resolve(expandHome(options.output ?? `${name}.slipway.json`, terminal.env));
   const replaces = checkOutput(output, { name, ...addresses }, site);
@@ -65,7 +73,7 @@ export async function addOperator(name: string, options: AddOptions, terminal: T
     options.days,
     new X509Certificate(issuer.certificatePem),
   );
-  const request = { commonName: name, notBefore, notAfter, uris: [uri], usages: ['clientAuth'] } as const;
+  const request = { commonName: name, notBefore, notAfter, uris, usages: ['clientAuth'] } as const;
   const { certificatePem: cert, keyPem: key } = await issueCertificate(request, issuer);
   const access: AccessFile = {
     format: 1,
@@ -89,6 +97,19 @@ export async function addOperator(name: string, options: AddOptions, terminal: T
       `Wrote ${output}. It contains a private key, so send it over a private channel.\n` +
       `Its holder runs: slipway context import ${quoteWord(basename(output))}\n`,
   );
+  if (role !== 'admin' && earlier.some((each) => each.role === 'admin'))
+    terminal.err(
+      `warning: ${name} also has an admin's certificate, which works until it expires or is revoked; see "slipway operator list"\n`,
+    );
+}
+
+/** Adding a name again renews it, and must not widen its access. It stays an admin if its latest certificate is one. */
+function roleToKeep(earlier: readonly Holder[]): PersonRole {
+  const issuedAt = ({ certificate }: Holder) => periodOf(certificate).from;
+  const newest = Math.max(...earlier.map(issuedAt));
+  const latest = earlier.filter((each) => issuedAt(each) === newest);
+  if (latest.length > 0 && latest.every(({ role }) => role === 'admin')) return 'admin';
+  return earlier.some(({ role }) => role === 'viewer') ? 'viewer' : 'operator';
 }
 
 /** Defaults to the host that nodes use, because the site's own context has a loopback address. */

@@ -16,7 +16,16 @@ export function defineOperator(operator: Command, terminal: Terminal): void {
     .addOption(new Option('--context <NAME>', 'use the site that saved this context').conflicts('site'))
     .option('--viewer', 'give read-only access (the default for a name that has been a viewer)')
     .addOption(
-      new Option('--operator', 'give full access to a name that has been a viewer').conflicts('viewer'),
+      new Option(
+        '--operator',
+        'give the operator role to a name that has been a viewer or an admin',
+      ).conflicts('viewer'),
+    )
+    .addOption(
+      new Option(
+        '--admin',
+        'also allow publishing, tokens and hook output, which give root on managed nodes',
+      ).conflicts(['viewer', 'operator']),
     )
     .option('--output <FILE>', 'the file to write (default: NAME.slipway.json)')
     .option('--days <N>', "validity, limited by the CA's", wholeNumberParser(1, 3650), 365)
@@ -27,10 +36,16 @@ export function defineOperator(operator: Command, terminal: Terminal): void {
     )
     .option('--discovery <HOST:PORT>', "address for the holder (default: the provisioner's host)")
     .action((name: string, options: AddOptions) => addOperator(name, options, terminal));
-  addConnectionOptions(command('list', 'List the certificates of operators and viewers'), 'provisioner')
+  addConnectionOptions(
+    command('list', 'List the certificates of admins, operators and viewers'),
+    'provisioner',
+  )
     .option('--json', 'print JSON')
     .action((options: ListOptions) => listOperators(options, terminal));
-  addConnectionOptions(command('revoke', 'Permanently revoke an operator or a viewer'), 'provisioner')
+  addConnectionOptions(
+    command('revoke', 'Permanently revoke an admin, an operator or a viewer'),
+    'provisioner',
+  )
     .argument('<WHO>', 'a name, for all its certificates; a certificate or access file; or a key hash')
     .option('-y, --yes', 'do not ask before revoking the certificate in use')
     .action((who: string, options: RevokeOptions) => revokeOperator(who, options, terminal));

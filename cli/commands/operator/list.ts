@@ -39,7 +39,7 @@ export async function listOperators(options: ListOptions, terminal: Terminal): P
     return containsAuthority(path, trusted) ? 'valid' : 'ca-dropped';
   };
   const holders = (site ? holdersOf(site, terminal.err) : []).filter(
-    ({ role }) => role === 'operator' || role === 'viewer',
+    ({ role }) => role !== 'service' && role !== '',
   );
   const describe = ({ name, keyHash }: Pick<Holder, 'name' | 'keyHash'>, holder?: Holder) => ({
     name,

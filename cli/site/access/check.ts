@@ -21,7 +21,7 @@ export interface UnreadableFile {
   readonly message: string;
 }
 
-const optionalSettings = ['helper', 'expiry_files'];
+const optionalSettings = ['helper', 'expiry_files', 'secrets_dir'];
 
 /** Returns nothing if the service's user is unknown. It leaves missing files to the service's own check. */
 export async function findUnreadable(site: string, service: Service): Promise<UnreadableFile[]> {

@@ -1,11 +1,10 @@
 // Records which services can read a site's files, and gives them that access in a new or restored site.
 
-import { chmodSync, chownSync, readdirSync, realpathSync, statSync } from 'node:fs';
+import { chmodSync, chownSync, realpathSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { ignoreErrors } from '../../../shared/errors.js';
 import { isWithin } from '../../../shared/model/file-rules.js';
 import { type Service, services } from '../file-table.js';
-import { isWithheld, usedFiles } from '../used-files.js';
+import { isWithheld, listSecrets, usedFiles } from '../used-files.js';
 import { canActAs, type Permission } from './probe.js';
 import { type NeededFile, ServiceAccess } from './service-access.js';
 import { type ServiceUser, serviceUser } from './service-user.js';
@@ -61,14 +60,10 @@ export async function grantAccess(site: string, readers: Readers): Promise<void>
 /** Includes the unused files of secrets_dir. */
 async function namedFiles(site: string, service: Service): Promise<NeededFile[]> {
   const { files, secretsDirectory } = await usedFiles(site, service);
-  const secrets = secretsDirectory === undefined ? [] : entriesOf(secretsDirectory);
+  const secrets = secretsDirectory === undefined ? [] : listSecrets(secretsDirectory);
   return [...files, ...secrets.map((path) => ({ path, setting: 'profiles' }))].filter(
     (file) => !isWithheld(site, file),
   );
-}
-
-function entriesOf(directory: string): string[] {
-  return (ignoreErrors(() => readdirSync(directory)) ?? []).map((name) => join(directory, name));
 }
 
 /** Uses the entry's group if its mode was meant for one, or if the other service is the owner. Otherwise changes the owner. */

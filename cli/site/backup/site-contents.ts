@@ -98,8 +98,11 @@ function listOutside(site: string, used: readonly UsedFiles[]): string[] {
       found.add("the database's roles, and its TLS and password files if they are outside the site");
   }
   for (const { files, isComplete } of used) {
-    for (const { path, setting } of files)
+    for (const { path, setting, isInSecretsDir } of files) {
+      // The line for that directory covers its entries.
+      if (setting === 'secrets_dir' && isInSecretsDir) continue;
       if (!isWithin(path, site)) found.add(`${path}: outside the site, named by ${setting}`);
+    }
     if (!isComplete) found.add('possibly more files of the profiles, which cannot be loaded');
   }
   return [...found, "the services' environment variables, and files that the helper reads outside the site"];

@@ -4,6 +4,7 @@ import { randomBytes, X509Certificate } from 'node:crypto';
 import { mkdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { tryParseCertificate } from '../../../shared/tls/certificate-chain.js';
+import { type Role, roleUris } from '../../../shared/tls/roles.js';
 import { keySha256 } from '../../../shared/trust/ca-pin.js';
 import {
   type IssuedCertificate,
@@ -14,7 +15,14 @@ import { CommandError } from '../../command-error.js';
 import { copyOwner, writeAtomically } from '../../files/write.js';
 import { parseHost } from '../hosts.js';
 import { isSite } from '../layout.js';
-import { inspectAuthority, inspectCertificate, namesOf, pathsOf, readIfExists } from './inspect.js';
+import {
+  inspectAuthority,
+  inspectCertificate,
+  isAdminCertificate,
+  namesOf,
+  pathsOf,
+  readIfExists,
+} from './inspect.js';
 import { lifetimeDays, validity } from './lifetimes.js';
 
 export interface DevelopmentOptions {
@@ -25,6 +33,8 @@ export interface DevelopmentOptions {
   readonly hosts: readonly string[];
   /** Names of additional certificates with the operator role. */
   readonly operators?: readonly string[];
+  /** Issues the certificate `operator` for an admin. Without it, a renewed certificate keeps its role. */
+  readonly grantsAdmin?: boolean;
   /** Renews existing certificates. The CA is always kept. */
   readonly force: boolean;
   readonly now: Date;
@@ -54,8 +64,7 @@ export const members = [
 interface Member {
   readonly name: string;
   readonly isService: boolean;
-  /** Defaults to the name. */
-  readonly role?: string;
+  readonly role: Role | 'discovery';
 }
 
 /** @throws CommandError with one line per problem, before any file is written */
@@ -64,13 +73,8 @@ export async function makeDevelopmentCertificates(
 ): Promise<DevelopmentCertificates> {
   const { directory, force } = options;
   const authority = await inspectAuthority(directory, options.now);
-  const operators = [...new Set(options.operators)].map((name) => ({
-    name,
-    isService: false,
-    role: 'operator',
-  }));
   const inspected = await Promise.all(
-    [...members, ...operators].map(async (member) => ({
+    (await wantedMembers(options)).map(async (member) => ({
       member,
       names: await namesOf(directory, member.name),
       existing: await inspectCertificate(directory, member.name, {
@@ -118,6 +122,17 @@ export async function makeDevelopmentCertificates(
   return { directory, authority: { name: 'ca', state, certificatePem }, members: results };
 }
 
+async function wantedMembers({ directory, operators, grantsAdmin }: DevelopmentOptions): Promise<Member[]> {
+  const isAdmin = grantsAdmin || (await isAdminCertificate(directory, 'operator'));
+  const standard = members.map(
+    (member): Member => ({ ...member, role: member.name === 'operator' && isAdmin ? 'admin' : member.name }),
+  );
+  const additional = [...new Set(operators)].map(
+    (name): Member => ({ name, isService: false, role: 'operator' }),
+  );
+  return [...standard, ...additional];
+}
+
 /** Keeps a client's certificate, so that it can be revoked by name. Returns the copy's path. */
 export async function recordCertificate(directory: string, name: string, pem: string): Promise<string> {
   const path = join(
@@ -146,14 +161,14 @@ export async function createSiteAuthority({
 }
 
 function certificateRequest(
-  { name, isService, role = name }: Member,
+  { name, isService, role }: Member,
   issuer: IssuedCertificate,
   { hosts, days = isService ? lifetimeDays.service : lifetimeDays.client, now }: DevelopmentOptions,
 ): NewCertificate {
   const wanted = {
     commonName: name,
     ...validity(now, days, new X509Certificate(issuer.certificatePem)),
-    uris: [`slipway:role:${role}`],
+    uris: roleUris(role),
   };
   if (!isService) return { ...wanted, usages: ['clientAuth'] };
   const all = ['localhost', name, '127.0.0.1', '::1', ...hosts].map(parseHost);

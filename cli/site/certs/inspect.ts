@@ -2,9 +2,11 @@
 
 import { createPrivateKey, type X509Certificate } from 'node:crypto';
 import { join, resolve } from 'node:path';
-import { errorCode } from '../../../shared/errors.js';
+import { errorCode, ignoreErrors } from '../../../shared/errors.js';
 import { maxFileBytes, readTextFileAsync } from '../../../shared/files/text-file.js';
 import { pemCertificates, tryParseCertificate } from '../../../shared/tls/certificate-chain.js';
+import { readCertificate } from '../../../shared/tls/certificate-facts.js';
+import { compileRoles, defaultRolePatterns } from '../../../shared/tls/roles.js';
 import type { IssuedCertificate } from '../../../shared/trust/issue-certificate.js';
 import { siteDirectories } from '../file-table.js';
 import { parseHost } from '../hosts.js';
@@ -106,6 +108,18 @@ export async function namesOf(directory: string, name: string): Promise<string[]
   const certificate = tryParseCertificate((await readIfExists(pathsOf(directory, name).certificate)) ?? '');
   const entries = certificate?.subjectAltName?.split(', ') ?? [];
   return entries.flatMap((entry) => /^(?:DNS|IP Address):(.+)$/.exec(entry)?.[1] ?? []);
+}
+
+/** Returns true if an existing certificate, even an expired one, was issued for an admin. */
+export async function isAdminCertificate(directory: string, name: string): Promise<boolean> {
+  const certificate = tryParseCertificate((await readIfExists(pathsOf(directory, name).certificate)) ?? '');
+  return certificate !== undefined && hasAdminUri(certificate);
+}
+
+/** Returns true if the certificate has the URI that `--admin` and `--publish` issue. */
+export function hasAdminUri({ raw }: X509Certificate): boolean {
+  const names = ignoreErrors(() => readCertificate(raw).names) ?? [];
+  return compileRoles(defaultRolePatterns)(names).has('admin');
 }
 
 /** Returns the paths of a certificate and its key. A compose site keeps some of its certs/ in the mounts. */

@@ -25,6 +25,7 @@ import type { Host } from '../hosts.js';
 import { newKeyPair } from '../key-pair.js';
 import { isSite, layoutOf, mounts, placeOf, type SiteLayout, siteFile, systemDirectory } from '../layout.js';
 import { ports, siteNetwork } from '../network.js';
+import { chooseSecretsDir } from '../publishing.js';
 import { composeYaml } from '../runtime/compose.js';
 import { createProject } from '../runtime/compose-project.js';
 import type { Runtime } from '../runtime/runtime.js';
@@ -46,6 +47,8 @@ export interface SiteOptions {
   readonly host: Host;
   /** Replaces existing files, except the CAs, the signing key, the secret, the profiles and the revocation list. */
   readonly force: boolean;
+  /** Switches the site to published profiles, and makes its operator an admin. A site that publishes does not need it. */
+  readonly publish: boolean;
   readonly runtime: Runtime;
   readonly now: Date;
 }
@@ -56,10 +59,18 @@ export interface SiteOptions {
  * @returns the paths of the copies of replaced files
  * @throws CommandError before anything is written, if a file is in the way or an existing key is unusable
  */
-export async function createSite({ directory, host, force, runtime, now }: SiteOptions): Promise<string[]> {
+export async function createSite({
+  directory,
+  host,
+  force,
+  publish,
+  runtime,
+  now,
+}: SiteOptions): Promise<string[]> {
   const layout = runtime === 'compose' ? 'compose' : 'flat';
   const path = (name: keyof typeof sitePaths) => siteFile(directory, sitePaths[name], layout);
   refuseConflicts(directory, layout, force);
+  const secretsDir = await chooseSecretsDir(directory, layout, publish);
   const seed = (await readIfExists(path('signingKey'))) ?? newKeyPair().seed.reveal();
   const signingKey = parseSiteKey(seed, path('signingKey'));
   const secrets = (await readIfExists(path('secret'))) ?? `${randomBytes(32).toString('base64url')}\n`;
@@ -76,6 +87,7 @@ export async function createSite({ directory, host, force, runtime, now }: SiteO
   const { authority } = await makeDevelopmentCertificates({
     directory: join(directory, siteDirectories.certificates),
     hosts: [host.name],
+    grantsAdmin: publish,
     force,
     now,
   });
@@ -101,22 +113,20 @@ export async function createSite({ directory, host, force, runtime, now }: SiteO
     file('secret', secrets),
     file('digestKey', `${randomBytes(32).toString('hex')}\n`),
     file('revokedTokens', emptyRevocationList),
-    file('profiles', profilesYaml),
+    file('profiles', profilesYaml(secretsDir !== undefined)),
     file('caStatements', formatStatements([])),
   ].filter((each) => !existsSync(each.path));
   const settings = (program: Program, text: string) =>
-    file(program, layout === 'flat' ? text : forContainer(program, text));
+    file(program, layout === 'flat' ? text : forContainer(program, text, secretsDir));
   const helperDirectory = layout === 'flat' ? resolve(directory) : join(systemDirectory, 'provisioner');
+  const kept = { ...keptSettings(path('provisioner'), runtime), secretsDir };
   const files = [
     ...keptIfPresent,
     file('publicKey', rawPublicKey(signingKey.key).toString('hex')),
     file('token', token),
     file('userData', userData(network, token)),
     settings('discovery', discoveryYaml(network)),
-    settings(
-      'provisioner',
-      provisionerYaml(network, helperDirectory, keptSettings(path('provisioner'), runtime)),
-    ),
+    settings('provisioner', provisionerYaml(network, helperDirectory, kept)),
     settings('agent', agentYaml(network)),
     { ...file('helper', helperScript), isProgram: true },
   ];
@@ -135,10 +145,12 @@ export async function createSite({ directory, host, force, runtime, now }: SiteO
   return copies;
 }
 
-function forContainer(program: Program, text: string): string {
+function forContainer(program: Program, text: string, secretsDir: string | undefined): string {
   const file = new SettingsFile(program, text, systemDirectory, 'flat');
   file.moveReferences('compose', (name) => placeOf(name, 'compose'));
   file.useContainer();
+  // Unlike the other paths, this one is already relative to the container's directory.
+  if (program === 'provisioner' && secretsDir !== undefined) file.document.set('secrets_dir', secretsDir);
   return String(file);
 }
 

@@ -23,6 +23,8 @@ export interface KeptSettings {
   readonly dataDir: string | undefined;
   /** Without it, a member would start with an empty store of its own. */
   readonly cluster?: unknown;
+  /** Set if the site publishes its profiles. */
+  readonly secretsDir?: string | undefined;
 }
 
 /**
@@ -33,23 +35,32 @@ export interface KeptSettings {
 export function provisionerYaml(
   network: SiteNetwork,
   directory: string,
-  { nodeKeys, dataDir, cluster }: KeptSettings,
+  { nodeKeys, dataDir, cluster, secretsDir }: KeptSettings,
 ): string {
   const database = cluster ? `cluster: ${JSON.stringify(cluster)}\n` : '';
   const data =
     dataDir === undefined ? '' : `data_dir: ${dataDir === 'data' ? dataDir : yamlValue(dataDir)}\n`;
+  const profiles =
+    secretsDir === undefined
+      ? `profiles: ${sitePaths.profiles}`
+      : `# The profiles are the revision that an admin has sent with "slipway apply".
+publish: true
+# A revision can read every file in this directory, and no other file.
+secrets_dir: ${yamlValue(secretsDir)}`;
   return `# The provisioner gives each new node its profile, or else the helper's reply.
 # Relative paths are resolved from this file's directory.
 
 listen: ${address(network.listenHost, ports.provisioner)}
 ${commonSettings('provisioner', network)}
 discovery: ${address(network.localHost, ports.discovery)}
+# The address at which nodes reach discovery, for user data that an admin creates on another machine.
+node_discovery: ${yamlValue(network.reportAddress)}
 ${data}${database}# Long enough for slow activation hooks and for a reboot.
 confirm_timeout: 10m
 # A node rolls an update back unless it can connect to discovery within this time after the hooks. 0s turns this off.
 reconnect_timeout: 2m
 
-profiles: ${sitePaths.profiles}
+${profiles}
 # Runs for nodes that match no profile.
 # This is a command line, so the path is absolute. Update it if you move the directory.
 helper: ${yamlValue(quoteWord(join(directory, sitePaths.helper)))}
@@ -137,9 +148,11 @@ runcmd:
 `;
 }
 
-/** The starter profiles. The domain .invalid is reserved, so they match no real machine. */
-export const profilesYaml = `# Profiles decide what each node receives. The first match wins, and a node without one goes to ${sitePaths.helper}.
-# Changes apply without a restart. Try them with: slipway profiles render web-1.example.invalid
+/** Returns the starter profiles. The domain .invalid is reserved, so they match no real machine. */
+export function profilesYaml(isPublishing: boolean): string {
+  const effect = isPublishing ? 'Publish changes with "slipway apply"' : 'Changes apply without a restart';
+  return `# Profiles decide what each node receives. The first match wins, and a node without one goes to ${sitePaths.helper}.
+# ${effect}. Try them with: slipway profiles render web-1.example.invalid
 # See docs/guides/write-profiles.md in the Slipway package.
 
 profiles:
@@ -164,6 +177,7 @@ profiles:
   # To refuse all other nodes instead of running the helper:
   # - { name: others, match: { identity: "*" }, refuse: not in the inventory }
 `;
+}
 
 /** The starter helper. */
 export const helperScript = String.raw`#!/bin/sh

@@ -6,6 +6,7 @@ import { findUnreadable } from '../access/check.js';
 import { grantAccess, type Readers } from '../access/grant.js';
 import { services } from '../file-table.js';
 import { writeGitignores } from '../gitignore.js';
+import { createSecretsDirectory } from '../publishing.js';
 import { installCompose } from './compose.js';
 import { installUnits, startUnits } from './systemd.js';
 
@@ -27,6 +28,7 @@ export async function installSite(
   readers: Readers = new Map(),
 ): Promise<void> {
   const warn = (message: string) => err(`warning: ${printable(message)}\n`);
+  await createSecretsDirectory(site);
   for (const message of await writeGitignores(site)) warn(message);
   if (runtime === 'systemd') await installUnits();
   if (runtime === 'compose') await installCompose(site);
