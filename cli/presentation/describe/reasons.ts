@@ -37,6 +37,7 @@ export const reasonMeanings: Readonly<Record<FailureReason | UpgradeFailureReaso
     CSR_DENIED: 'a name in the certificate request is denied',
     CERTIFICATE_DENIED: 'a certificate would hold a role in this site, or has a denied name',
     PROFILE_FAILED: "the node's profile could not be rendered",
+    SECRET_MISSING: 'a secret that the node needs is missing or unusable',
     EMPTY_CONFIGURATION: 'the helper returned no configuration',
     KEY_INVALID: 'the helper returned an unusable private key',
     SERVER_CLAIMS_EXPIRED: 'the helper returned an expiry time that has passed or is too close',

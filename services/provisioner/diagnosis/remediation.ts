@@ -54,6 +54,8 @@ export const adviceByReason: Readonly<Record<Reason, string>> = {
     "Check jwt_signing_key and jwt_signing_token. For a certificate, check the certificates settings and Vault's role",
   PROFILE_FAILED:
     "Fix the template at the file and line in the message, or the node's data. slipway helper test shows the result",
+  SECRET_MISSING:
+    "Put the secret's file in secrets_dir, on every member of a cluster. slipway plan or the message names the file. No restart is needed",
   EMPTY_CONFIGURATION: 'Make the helper return a configuration, or defer to skip the node',
   FENCE_AHEAD:
     'Correct the clocks, then run slipway provision --force. Otherwise, the node rejects runs until the time of the fence has passed',

@@ -148,10 +148,10 @@ export class Fleet {
 
   /** Ends the backoff of the hosts that were refused or whose profile failed, because the result may now differ. */
   profilesChanged(): void {
+    const reasons = ['NODE_REFUSED', 'PROFILE_FAILED', 'SECRET_MISSING'];
     for (const host of [...this.#hosts.from('')]) {
-      const reason = this.#recordOf(host.identity)?.reason;
-      if (host.state.kind === 'BACKING_OFF' && (reason === 'NODE_REFUSED' || reason === 'PROFILE_FAILED'))
-        this.#enqueuer.endBackoff(host);
+      const reason = this.#recordOf(host.identity)?.reason ?? '';
+      if (host.state.kind === 'BACKING_OFF' && reasons.includes(reason)) this.#enqueuer.endBackoff(host);
     }
   }
 

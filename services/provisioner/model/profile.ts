@@ -2,15 +2,23 @@
 
 import type { HelperReply } from './helper.js';
 
+export type ProfileFailureReason = 'PROFILE_FAILED' | 'SECRET_MISSING';
+
+interface ProfileErrorOptions extends ErrorOptions {
+  readonly detail?: string;
+  readonly reason?: ProfileFailureReason;
+}
+
 /** A profile cannot produce a reply for one node. The message starts with a file and line, if there is one. */
 export class ProfileError extends Error {
   override readonly name = 'ProfileError';
-  readonly reason = 'PROFILE_FAILED';
+  readonly reason: ProfileFailureReason;
   /** The message for a user who can read the files. It may name a word of a template, so it must not be logged. */
   readonly #detail: string | undefined;
 
-  constructor(message: string, options: ErrorOptions & { readonly detail?: string } = {}) {
+  constructor(message: string, options: ProfileErrorOptions = {}) {
     super(message, options);
+    this.reason = options.reason ?? 'PROFILE_FAILED';
     this.#detail = options.detail;
   }
 

@@ -3,6 +3,7 @@
 import type { Identity } from '../../../../shared/model/identity.js';
 import type { HelperReply } from '../../model/helper.js';
 import type { HelperFailureReason } from '../../model/outcome.js';
+import type { ProfileFailureReason } from '../../model/profile.js';
 
 /** The result of one helper dry run. */
 export interface HelperDryRun {
@@ -10,7 +11,7 @@ export interface HelperDryRun {
     | { readonly kind: 'REPLY'; readonly reply: HelperReply; readonly text: string }
     | {
         readonly kind: 'FAILED';
-        readonly reason: HelperFailureReason | 'PROFILE_FAILED';
+        readonly reason: HelperFailureReason | ProfileFailureReason;
         readonly message: string;
       };
   /** Undefined if the helper was killed, did not start, or is persistent. */

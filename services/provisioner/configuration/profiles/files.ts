@@ -9,6 +9,7 @@ import { decodeText, TextFileError } from '../../../../shared/files/text-file.js
 import { isWithin } from '../../../../shared/model/file-rules.js';
 import { maxFilesBytes } from '../../../../shared/model/node-files.js';
 import { ProfileError } from '../../model/profile.js';
+import { maxSecretBytes } from './secrets/values.js';
 
 /** In bytes. The YAML parser and Liquid block the event loop, so their inputs are small. */
 const maxBytes = {
@@ -16,7 +17,7 @@ const maxBytes = {
   template: 2 ** 18,
   source: maxFilesBytes,
   data: 64 * 2 ** 20,
-  secret: 2 ** 20,
+  secret: maxSecretBytes,
 };
 const maxTotalBytes = 256 * 2 ** 20;
 
@@ -77,9 +78,8 @@ export class ProfileFiles {
         throw new ProfileError(
           `${kind} does not name a readable file (${errorCode(cause) ?? 'invalid'}); for inline text, use content`,
         );
-      const why = readProblems[errorCode(cause) ?? ''] ?? `cannot be used: ${messageOf(cause)}`;
       const hint = /\{[{%]/.test(name) ? `; the path in ${kind} is never rendered` : '';
-      throw new ProfileError(`${path} ${why}${hint}`, { cause });
+      throw new ProfileError(`${path} ${describeReadError(cause)}${hint}`, { cause });
     });
     this.#totalBytes += content.length;
     if (this.#totalBytes > maxTotalBytes)
@@ -93,19 +93,10 @@ export class ProfileFiles {
 
   /** Reads UTF-8 or UTF-16, and converts line endings to LF. @throws ProfileError */
   async readText(name: string, kind: keyof typeof maxBytes): Promise<string> {
-    try {
-      const bytes = await this.read(name, kind);
-      const text =
-        this.#texts.get(bytes) ??
-        decodeText(bytes, { strictEncoding: true }).replaceAll(/(?<!\r)\r+\n/g, '\n');
-      this.#texts.set(bytes, text);
-      return text;
-    } catch (cause) {
-      const hint = kind === 'secret' ? ', or in base64 if it is binary' : '';
-      throw cause instanceof TextFileError
-        ? new ProfileError(`${name} ${cause.message}${hint}`, { cause })
-        : cause;
-    }
+    const bytes = await this.read(name, kind);
+    const text = this.#texts.get(bytes) ?? decodeProfileText(name, bytes, kind);
+    this.#texts.set(bytes, text);
+    return text;
   }
 
   /** Frees the content. The versions remain. */
@@ -133,8 +124,37 @@ export class ProfileFiles {
 /** The {@link FileReader} for the file system. */
 export async function readBounded(path: string, limit: number): Promise<Buffer> {
   const stats = await stat(path);
+  if (stats.isDirectory()) throw new DirectoryError(path);
   // Opening a named pipe would block.
   if (!stats.isFile()) throw new Error('it is not a regular file');
   if (stats.size > limit) throw new Error(`it has ${stats.size} bytes; the limit is ${limit}`);
   return readFile(path);
+}
+
+/** {@link readBounded} found a directory. */
+export class DirectoryError extends Error {
+  override readonly name = 'DirectoryError';
+  readonly path: string;
+
+  constructor(path: string) {
+    super('it is not a regular file');
+    this.path = path;
+  }
+}
+
+/** Returns the words that follow a file's path in a message. */
+export function describeReadError(error: unknown): string {
+  return readProblems[errorCode(error) ?? ''] ?? `cannot be used: ${messageOf(error)}`;
+}
+
+/** Decodes UTF-8 or UTF-16, and converts line endings to LF. @throws ProfileError */
+export function decodeProfileText(name: string, bytes: Buffer, kind: keyof typeof maxBytes): string {
+  try {
+    return decodeText(bytes, { strictEncoding: true }).replaceAll(/(?<!\r)\r+\n/g, '\n');
+  } catch (cause) {
+    const hint = kind === 'secret' ? ', or in base64 if it is binary' : '';
+    throw cause instanceof TextFileError
+      ? new ProfileError(`${name} ${cause.message}${hint}`, { cause })
+      : cause;
+  }
 }

@@ -2,7 +2,6 @@
 
 import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
-import type { Secret } from '../../../../shared/trust/secret.js';
 import { ProfileError } from '../../model/profile.js';
 import { compileProfile } from './compile.js';
 import { columnName, columnProblem, type DataTable, parseDataTable } from './data-table.js';
@@ -11,12 +10,15 @@ import { mergeParts } from './parts.js';
 import type { Profile, ProfileSet } from './profile-set.js';
 import { invalid, type ParsedProfiles, readProfilesFile } from './profiles-file.js';
 import { hasAction } from './schema.js';
-import { hasSecretFiles, readSecret } from './secrets.js';
+import { hasSecretFiles, readSecret } from './secrets/read.js';
+import type { ListedSecret } from './secrets/values.js';
 import { TemplateLoader } from './template-loader.js';
 import { profileWarnings, type SiteFeatures, unusedParts } from './warnings.js';
 
 export interface LoadedProfiles {
   readonly set: ProfileSet;
+  /** The absolute path of the directory that holds the set's secrets, if there is one. */
+  readonly secretsDirectory: string | undefined;
   /** Each starts with a file. */
   readonly warnings: readonly string[];
 }
@@ -77,6 +79,7 @@ class Loader {
     const set = { revision: files.revision, profiles, data, secrets };
     return {
       set,
+      secretsDirectory: files.secretsDirectory,
       warnings: [...this.#warnings, ...unusedParts(this.#file), ...profileWarnings(set, features)],
     };
   }
@@ -130,7 +133,7 @@ class Loader {
     const reads =
       mode === 'READ' ||
       (mode === 'READ_IF_PRESENT' && (await hasSecretFiles(this.#files.secretsDirectory ?? '')));
-    const secrets = new Map<string, Secret | undefined>();
+    const secrets = new Map<string, ListedSecret>();
     for (const { settings, locate } of profiles.filter((each) => !hasAction(each.settings))) {
       for (const [index, name] of (settings.secrets ?? []).entries()) {
         if (secrets.has(name)) continue;

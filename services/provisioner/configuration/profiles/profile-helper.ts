@@ -19,7 +19,9 @@ import type { ProfileSource } from './profile-source.js';
 
 export interface ProfileHelperOptions {
   /** At least one of `profiles` and `helper` is set. */
-  readonly profiles: Pick<ProfileSource, 'current'> | undefined;
+  readonly profiles:
+    | (Pick<ProfileSource, 'current'> & Partial<Pick<ProfileSource, 'awaitOwnSecrets'>>)
+    | undefined;
   readonly helper: (Helper & HelperDryRunner) | undefined;
   /** Returns the labels that a node last reported. */
   readonly labelsOf: (identity: Identity) => ProfileInput['labels'];
@@ -75,15 +77,16 @@ export class ProfileHelper implements Helper, HelperDryRunner {
     return { verdict, exitCode: undefined, stderr: '', durationMs: clock.monotonic() - startedAt };
   }
 
-  #evaluate(
+  async #evaluate(
     input: ProfileInput | undefined,
     signal: AbortSignal,
     evaluate = evaluateProfiles,
   ): Promise<Evaluation | undefined> {
-    return this.#slicer.run(() => {
+    const { profiles } = this.#options;
+    const withheld = input && (await profiles?.awaitOwnSecrets?.(input.identity));
+    return await this.#slicer.run(() => {
       signal.throwIfAborted();
-      const { profiles } = this.#options;
-      return profiles && input && evaluate(profiles.current, input);
+      return profiles && input && evaluate(withholding(profiles.current, withheld), input);
     });
   }
 
@@ -118,4 +121,8 @@ function evaluateMasked(set: ProfileSet, input: ProfileInput): Evaluation | unde
   const real = evaluateProfiles(set, input);
   const masked = real?.reply.secrets && evaluateProfiles({ ...set, secrets: new Map() }, input);
   return masked ? { ...masked, reply: { ...masked.reply, key: real.reply.key } } : real;
+}
+
+function withholding(set: ProfileSet, withheld: ProfileSet['secrets'] | undefined): ProfileSet {
+  return withheld?.size ? { ...set, secrets: new Map([...set.secrets, ...withheld]) } : set;
 }

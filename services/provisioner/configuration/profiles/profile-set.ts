@@ -12,15 +12,16 @@ import { parseReply } from '../helper/reply.js';
 import { columnName, type DataTable, rowOf } from './data-table.js';
 import { RenderBudget } from './liquid/render-budget.js';
 import type { Match, ProfileSettings } from './schema.js';
-import { type SharedValues, Template, type Variables } from './template.js';
+import { type ListedSecret, valueFor } from './secrets/values.js';
+import { Template, type Variables } from './template.js';
 
 export interface ProfileSet {
-  /** A digest of the set's files. Only the provisioner adds the secrets; see `withKeyedRevision`. */
+  /** A digest of the set's files. Only the provisioner adds the secrets; see `SecretFiles`. */
   readonly revision: string;
   readonly profiles: readonly Profile[];
   readonly data: DataTable | undefined;
   /** Every secret that a profile lists. */
-  readonly secrets: SharedValues['secrets'];
+  readonly secrets: ReadonlyMap<string, ListedSecret>;
 }
 
 export interface Profile {
@@ -62,8 +63,8 @@ export interface Evaluation {
 export class RenderError extends ProfileError {
   readonly profile: string;
 
-  constructor(message: string, profile: string, options: ErrorOptions) {
-    super(message, options);
+  constructor(message: string, profile: string, cause: ProfileError) {
+    super(message, { cause, reason: cause.reason });
     this.profile = profile;
   }
 }
@@ -81,7 +82,7 @@ export function evaluateProfiles(set: ProfileSet, input: ProfileInput): Evaluati
   const shared = {
     table: set.data,
     vars,
-    secrets: new Map(listed.map((each) => [each, set.secrets.get(each)])),
+    secrets: new Map(listed.map((each) => [each, valueFor(set.secrets.get(each), input.identity)])),
   };
   const isMasked = [...shared.secrets.values()].includes(undefined);
   const budget = new RenderBudget();
@@ -99,7 +100,7 @@ export function evaluateProfiles(set: ProfileSet, input: ProfileInput): Evaluati
   } catch (cause) {
     if (!(cause instanceof ProfileError)) throw cause;
     const msg = `${cause.message} (profile ${name})`;
-    if (profile.settings.refuse === undefined) throw new RenderError(msg, name, { cause });
+    if (profile.settings.refuse === undefined) throw new RenderError(msg, name, cause);
     // A mistake in the reason must not let the node renew its credentials.
     const text = JSON.stringify({ refuse: true, msg: `the reason cannot be rendered: ${msg}` });
     return { reply: { ...parseReply(text), ...source }, text };

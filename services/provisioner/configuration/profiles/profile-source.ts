@@ -1,18 +1,17 @@
-// Holds the current profile set, and reloads it when one of its files changes.
+// Holds the current profile set, which combines an origin's profiles with the current secrets, and polls both.
 
-import { join } from 'node:path';
 import { type Clock, sleep } from '../../../../shared/async/clock.js';
-import { ConfigError } from '../../../../shared/config-error.js';
-import { messageOf } from '../../../../shared/errors.js';
 import { FilePoller } from '../../../../shared/files/file-poller.js';
 import { warnIfWorldReadable } from '../../../../shared/files/world-readable.js';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
-import { clip } from '../../../../shared/text.js';
 import type { Secret } from '../../../../shared/trust/secret.js';
-import { ProfileFiles } from './files.js';
-import { type LoadedProfiles, loadProfiles } from './load.js';
+import { describeLoadError, FileOrigin } from './file-origin.js';
+import type { LoadedProfiles } from './load.js';
+import type { ProfileOrigin } from './profile-origin.js';
 import type { ProfileSet } from './profile-set.js';
-import { withKeyedRevision } from './secrets.js';
+import { comparableDigests } from './secrets/digests.js';
+import { SecretFiles, type SecretProblem } from './secrets/secret-files.js';
+import type { MissingSecret } from './secrets/values.js';
 import type { SiteFeatures } from './warnings.js';
 
 export interface ProfileSourceOptions {
@@ -27,42 +26,55 @@ export interface ProfilesStatus {
   readonly dataRows: number;
   /** Unix milliseconds. */
   readonly loadedAt: number;
-  /** Why the files are not in use. Empty if they are. */
+  /** Why the origin's latest profiles are not in use. Empty if they are. */
   readonly problem: string;
 }
 
 const pollIntervalMs = 1_000;
-/** A read error can end without a change to the file. */
-const retryIntervalMs = 30_000;
 export const maxReloadWaitMs = 4_000;
-const maxProblemBytes = 1_024;
 
 export class ProfileSource extends FilePoller {
   readonly #options: ProfileSourceOptions;
+  readonly #origin: ProfileOrigin;
+  /** The origin's set from which `#set` was made. */
+  #loaded: LoadedProfiles;
+  #secrets: SecretFiles;
+  #secretProblems: readonly SecretProblem[] = [];
   #set: ProfileSet;
   #loadedAt: number;
-  /** The files of the latest attempt to load the set. */
-  #files: ProfileFiles;
-  /** When the files are loaded again although they have not changed, in monotonic milliseconds. */
-  #dueAt = 0;
-  /** The result of loading `#files` just after a change. */
-  #candidate: LoadedProfiles | string | undefined;
+  /** True while the origin or the secrets may have values that `#set` lacks. */
+  #isApplying = false;
   #digestKey: (() => Promise<Secret>) | undefined;
+  #key: Secret | undefined;
   #listener: (() => void) | undefined;
 
-  /** Loads the profiles and logs their warnings. @throws ConfigError */
+  /** Loads the profiles from a file, and logs their warnings. @throws ConfigError, but not for a secret */
   static async open(path: string, options: ProfileSourceOptions): Promise<ProfileSource> {
-    const files = new ProfileFiles(path);
-    return new ProfileSource(files, await loadProfiles(files, options.features, { isLogged: true }), options);
+    return await ProfileSource.from(await FileOrigin.open(path, options), options);
   }
 
-  private constructor(files: ProfileFiles, { set, warnings }: LoadedProfiles, options: ProfileSourceOptions) {
+  /** Reads the secrets of the origin's current set, and logs the warnings. */
+  static async from(origin: ProfileOrigin, options: ProfileSourceOptions): Promise<ProfileSource> {
+    const loaded = origin.current;
+    return new ProfileSource(origin, loaded, await secretsOf(loaded), options);
+  }
+
+  private constructor(
+    origin: ProfileOrigin,
+    loaded: LoadedProfiles,
+    secrets: SecretFiles,
+    options: ProfileSourceOptions,
+  ) {
     super(options.clock, pollIntervalMs);
     this.#options = options;
-    this.#files = files;
-    this.#set = set;
+    this.#origin = origin;
+    this.#loaded = loaded;
+    this.#secrets = secrets;
+    this.#set = secrets.addTo(loaded.set, undefined);
     this.#loadedAt = options.clock.now();
-    this.#warn(warnings);
+    this.#reportProblem(origin.problem);
+    this.#reportSecrets();
+    this.#warn(loaded.warnings);
   }
 
   /** The last valid set. */
@@ -76,10 +88,30 @@ export class ProfileSource extends FilePoller {
     return { revision, ...counts, loadedAt: this.#loadedAt, problem: this.problem ?? '' };
   }
 
+  /** The secrets of the current set that are missing or unusable. */
+  get secretProblems(): readonly SecretProblem[] {
+    return this.#secretProblems;
+  }
+
+  /** Returns the {@link comparableDigests} of the current secrets. */
+  secretDigests(): Record<string, string> {
+    return this.#key === undefined ? {} : comparableDigests(this.#set.secrets, this.#key);
+  }
+
   /** Adds the secrets to this and all later revisions. Call it once, before the set is used. @throws the error of `digestKey` */
   async useDigestKey(digestKey: () => Promise<Secret>): Promise<void> {
     this.#digestKey = digestKey;
-    this.#set = await this.#keyed(this.#set);
+    this.#key = await this.#keyFor(this.#loaded);
+    this.#set = this.#secrets.addTo(this.#loaded.set, this.#key);
+  }
+
+  /** Returns other profiles with their secrets as they are now, without using them. @throws the error of the digest key */
+  async withSecrets(
+    candidate: LoadedProfiles,
+  ): Promise<{ readonly set: ProfileSet; readonly problems: SecretProblem[] }> {
+    const key = await this.#keyFor(candidate);
+    const secrets = await secretsOf(candidate, this.#secrets);
+    return { set: secrets.addTo(candidate.set, key), problems: secrets.problems };
   }
 
   /** Sets the only listener, which is called when another revision comes into use. */
@@ -87,81 +119,98 @@ export class ProfileSource extends FilePoller {
     this.#listener = listener;
   }
 
-  /** Waits until a recent change of the files is in use or rejected, for at most `maxMs`. */
+  /** Waits until a recent change of the profiles or secrets is in use or rejected, for at most `maxMs`. */
   async awaitReload(maxMs = maxReloadWaitMs): Promise<void> {
-    const { clock } = this.#options;
-    const endsAt = clock.monotonic() + maxMs;
-    while (((await this.#files.hasChanged()) || this.#dueAt === 0) && clock.monotonic() < endsAt)
-      await sleep(clock, pollIntervalMs / 10);
+    await this.#waitWhile(
+      async () => (await this.#origin.hasChanged()) || (await this.#secrets.hasChanged()) || this.#isApplying,
+      maxMs,
+    );
   }
 
   /**
-   * Checks the files once. A partly written file can be valid, so a set is used only if none of its files has changed
-   * since the previous poll.
+   * Waits until a change of one node's own secrets is in use, because a poll checks only some of the nodes' files.
+   *
+   * @returns the secrets that are still outdated after the wait, to be used in place of those in `current`
    */
+  async awaitOwnSecrets(identity: string): Promise<ReadonlyMap<string, MissingSecret>> {
+    let changed: string[] = [];
+    await this.#waitWhile(async () => {
+      changed = await this.#secrets.changedFor(identity, this.#set);
+      return changed.length > 0;
+    }, maxReloadWaitMs);
+    return new Map(changed.map((name) => [name, { problem: `${name}/${identity} is being written` }]));
+  }
+
+  /** Checks the origin and the secrets once. The secrets do not wait for invalid profiles to be corrected. */
   async poll(): Promise<void> {
-    const previous = this.#files;
-    const hasChanged = await previous.hasChanged();
-    if (!hasChanged && this.#options.clock.monotonic() < this.#dueAt) return;
-    const result = (hasChanged ? undefined : this.#candidate) ?? (await this.#load());
-    const isSettled = !hasChanged && !(await previous.hasChanged());
-    this.#candidate = isSettled ? undefined : result;
-    if (!isSettled) return;
-    if (typeof result === 'string') this.#reject(result);
-    else this.#use(result);
+    await this.#origin.poll();
+    this.#isApplying = true;
+    const { current, problem } = this.#origin;
+    const keyProblem = await this.#apply(current).then(() => undefined, describeLoadError);
+    this.#reportProblem(problem ?? keyProblem);
+    this.#isApplying = false;
   }
 
-  /** Returns the set or its problem. */
-  async #load(): Promise<LoadedProfiles | string> {
-    const files = new ProfileFiles(this.#files.path);
-    const result = await loadProfiles(files, this.#options.features, { isLogged: true })
-      .then(async ({ set, warnings }) => ({ set: await this.#keyed(set), warnings }))
-      .catch(problemOf);
-    this.#files = files;
-    this.#dueAt = 0;
-    return result;
-  }
-
-  async #keyed(set: ProfileSet): Promise<ProfileSet> {
-    return set.secrets.size > 0 && this.#digestKey ? withKeyedRevision(set, await this.#digestKey()) : set;
-  }
-
-  #use({ set, warnings }: LoadedProfiles): void {
+  /** @throws the error of the digest key, if these are the first profiles that need it */
+  async #apply(loaded: LoadedProfiles): Promise<void> {
     const { clock, log } = this.#options;
-    this.#dueAt = Number.POSITIVE_INFINITY;
-    this.setProblem(undefined);
-    const { revision } = set;
-    if (revision === this.#set.revision) return;
-    this.#set = set;
+    const isReloaded = loaded !== this.#loaded;
+    if (!(await this.#secrets.poll()) && !isReloaded) return;
+    // An outage of the store must not keep an outdated secret in use.
+    this.#key = await this.#keyFor(loaded).catch((error: unknown) => this.#key ?? Promise.reject(error));
+    if (isReloaded) this.#secrets = await secretsOf(loaded, this.#secrets);
+    const previous = this.#set.revision;
+    this.#loaded = loaded;
+    this.#set = this.#secrets.addTo(loaded.set, this.#key);
+    this.#reportSecrets();
+    const { revision } = this.#set;
+    if (revision === previous) return;
     this.#loadedAt = clock.now();
     log.info(
       { event: 'profiles_reloaded', revision },
       `the profiles have changed; revision ${revision} is in use`,
     );
-    this.#warn(warnings);
+    this.#warn(isReloaded ? loaded.warnings : []);
     this.#listener?.();
   }
 
-  #reject(problem: string): void {
-    const { clock, log } = this.#options;
-    this.#dueAt = clock.monotonic() + retryIntervalMs;
-    if (this.setProblem(problem))
-      log.warn(
+  async #keyFor({ set }: LoadedProfiles): Promise<Secret | undefined> {
+    return set.secrets.size > 0 ? await this.#digestKey?.() : undefined;
+  }
+
+  async #waitWhile(condition: () => Promise<boolean>, maxMs: number): Promise<void> {
+    const { clock } = this.#options;
+    const endsAt = clock.monotonic() + maxMs;
+    while ((await condition()) && clock.monotonic() < endsAt) await sleep(clock, pollIntervalMs / 10);
+  }
+
+  #reportProblem(problem: string | undefined): void {
+    if (this.setProblem(problem) && problem !== undefined)
+      this.#options.log.warn(
         { event: 'profiles_invalid' },
         `the profiles are invalid, so the previous ones stay in use: ${problem}`,
       );
   }
 
+  #reportSecrets(): void {
+    const known = new Set(this.#secretProblems.map(({ message }) => message));
+    this.#secretProblems = this.#secrets.problems;
+    for (const { name, message } of this.#secretProblems.filter((each) => !known.has(each.message)))
+      this.#options.log.warn(
+        { event: 'secret_missing', name },
+        `the secret ${name} is missing, so the nodes that need it wait: ${message}`,
+      );
+  }
+
   #warn(warnings: readonly string[]): void {
     const { log } = this.#options;
-    for (const warning of warnings) log.warn({ event: 'profiles_warning' }, warning);
-    for (const name of this.#set.secrets.keys())
-      void warnIfWorldReadable('secrets_dir', join(this.#files.secretsDirectory ?? '', name), log);
+    const samples = this.#secrets.samples();
+    for (const warning of [...warnings, ...samples.flatMap((each) => each.warning ?? [])])
+      log.warn({ event: 'profiles_warning' }, warning);
+    for (const { path } of samples) void warnIfWorldReadable('secrets_dir', path, log);
   }
 }
 
-function problemOf(error: unknown): string {
-  const messages =
-    error instanceof ConfigError ? error.problems.map(({ message }) => message) : [messageOf(error)];
-  return clip(messages.join('; '), maxProblemBytes);
+function secretsOf({ set, secretsDirectory }: LoadedProfiles, previous?: SecretFiles): Promise<SecretFiles> {
+  return SecretFiles.read(secretsDirectory, set.secrets.keys(), previous);
 }

@@ -14,7 +14,7 @@ import { configurationDigestOf } from '../../transport/node-client/convert.js';
 import { ProfileFiles } from './files.js';
 import { loadProfiles } from './load.js';
 import { ProfileHelper } from './profile-helper.js';
-import { withKeyedRevision } from './secrets.js';
+import { withKeyedRevision } from './secrets/digests.js';
 
 const file = 'files: [{ path: f, content: "{{ secrets.pw }}" }]';
 const yaml = (line = file) => `${oneProfile(line, 'secrets: [pw]')}secrets_dir: s\n`;

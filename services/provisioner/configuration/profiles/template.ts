@@ -1,10 +1,11 @@
 // A template at one place in a profile, and the variables with which it is rendered for a node.
 
+import { LiquidError } from 'liquidjs';
 import type { Identity } from '../../../../shared/model/identity.js';
 import { maxFilesBytes } from '../../../../shared/model/node-files.js';
 import { printable } from '../../../../shared/telemetry/printable.js';
 import { clip } from '../../../../shared/text.js';
-import type { Secret } from '../../../../shared/trust/secret.js';
+import { Secret } from '../../../../shared/trust/secret.js';
 import { ProfileError } from '../../model/profile.js';
 import { typedValue } from './column-types.js';
 import { type DataTable, rowOf } from './data-table.js';
@@ -12,6 +13,7 @@ import { type ParsedTemplate, renderTemplate } from './liquid/engine.js';
 import { describeError, type Finding } from './liquid/errors.js';
 import type { RenderBudget } from './liquid/render-budget.js';
 import { controlCharacter, EmptyNumber, MaskedSecret, rules, trusted, type Use } from './liquid/values.js';
+import type { SecretValue } from './secrets/values.js';
 
 /** The variables of one node. */
 export interface Variables {
@@ -25,12 +27,12 @@ export interface Variables {
   readonly facts: unknown;
 }
 
-/** The values that are the same for all nodes of a profile. */
+/** The values that a node's profile provides. */
 export interface SharedValues {
   readonly table: DataTable | undefined;
   readonly vars: object | undefined;
   /** A secret without a value is masked. */
-  readonly secrets: ReadonlyMap<string, Secret | undefined>;
+  readonly secrets: ReadonlyMap<string, SecretValue | undefined>;
 }
 
 /** Returns the file and line of a template's row, which starts at 1. */
@@ -102,11 +104,13 @@ export class Template {
       vars: vars && cached(vars, use, () => trusted(vars, use)),
       rows: table && this.reads('rows') ? cached(table, use, () => typedRows(table, use)) : undefined,
       // A template that reaches for the secrets in a way that the parser misses has no protection, so it gets none.
-      secrets: this.reads('secrets') ? trusted(reveal(secrets), use) : undefined,
+      secrets: this.reads('secrets') ? reveal(secrets, use) : undefined,
     };
     try {
       return renderTemplate(parsed, scope, use, budget);
     } catch (error) {
+      const cause = error instanceof LiquidError ? error.originalError : error;
+      if (cause instanceof ProfileError) throw cause;
       const { row, message } = describeError(error, this.#text, 'RENDER');
       throw located(
         { row, message: message + hintFor(message, variables, Object.keys(scope)) },
@@ -151,10 +155,27 @@ function typedRow(
   );
 }
 
-function reveal(secrets: SharedValues['secrets']): object {
-  return Object.fromEntries(
-    [...secrets].map(([name, value]) => [name, value?.reveal() ?? new MaskedSecret(name)]),
-  );
+/** A missing secret fails only if the template uses it, because a profile can list secrets that only some of its nodes need. */
+function reveal(secrets: SharedValues['secrets'], use: Use): object {
+  const revealed = {};
+  for (const [name, value] of secrets) {
+    const get = () => {
+      if (value === undefined) return new MaskedSecret(name);
+      if (value instanceof Secret) return trusted(value.reveal(), use);
+      throw new ProfileError(`the secret ${name} is missing: ${value.problem}`, { reason: 'SECRET_MISSING' });
+    };
+    Object.defineProperty(revealed, name, { get: once(get), enumerable: true });
+  }
+  return revealed;
+}
+
+/** Filters such as `uniq` compare by identity. */
+function once(compute: () => unknown): () => unknown {
+  let value: unknown;
+  return () => {
+    value ??= compute();
+    return value;
+  };
 }
 
 const conversions = new WeakMap<object, Partial<Record<Use, unknown>>>();

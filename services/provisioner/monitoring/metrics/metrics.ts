@@ -263,6 +263,7 @@ const reasons: Readonly<Record<FailureReason, true>> = {
   CSR_DENIED: true,
   CERTIFICATE_DENIED: true,
   PROFILE_FAILED: true,
+  SECRET_MISSING: true,
   EMPTY_CONFIGURATION: true,
   KEY_INVALID: true,
   SERVER_CLAIMS_EXPIRED: true,

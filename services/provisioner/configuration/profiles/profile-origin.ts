@@ -1,0 +1,14 @@
+// Defines where a ProfileSource gets its profiles from.
+
+import type { LoadedProfiles } from './load.js';
+
+export interface ProfileOrigin {
+  /** The last valid set, loaded without the values of its secrets. It is the same object until another is loaded. */
+  readonly current: LoadedProfiles;
+  /** Why the origin's latest profiles are not in use, or undefined if they are. */
+  readonly problem: string | undefined;
+  /** Checks for a change once. Calls never overlap. Never rejects. */
+  poll(): Promise<void>;
+  /** Returns true if a recent change is neither in `current` nor rejected. Never rejects. */
+  hasChanged(): Promise<boolean>;
+}

@@ -1,0 +1,90 @@
+// Defines the values that a listed secret can have, and validates the content of a secret's file.
+
+import { parseIdentity } from '../../../../../shared/model/identity.js';
+import { Secret } from '../../../../../shared/trust/secret.js';
+import { ProfileError } from '../../../model/profile.js';
+
+/** A secret whose file is missing or unusable. */
+export interface MissingSecret {
+  /** Starts with the file, and never quotes its content. */
+  readonly problem: string;
+}
+
+export type SecretValue = Secret | MissingSecret;
+
+/** The content of a directory that has one secret for each node. */
+export interface NodeSecrets {
+  readonly directory: string;
+  readonly byIdentity: ReadonlyMap<string, SecretValue>;
+}
+
+/** Undefined if the secret was not read, in which case templates use a mask. */
+export type ListedSecret = SecretValue | NodeSecrets | undefined;
+
+export const maxSecretBytes = 2 ** 20;
+/** The limits for one directory of node secrets. */
+export const maxNodeSecrets = { files: 100_000, bytes: 256 * 2 ** 20 };
+
+const unusable: readonly (readonly [RegExp, string])[] = [
+  [/^\s*$/, 'is empty'],
+  [/[^\P{Cc}\t\n]/u, 'contains a control character; store a binary secret in base64'],
+  [
+    /ENC\[AES256_GCM,|^\$ANSIBLE_VAULT;|^-----BEGIN AGE ENCRYPTED FILE/,
+    'is still encrypted; decrypt it into secrets_dir',
+  ],
+  [/^<no value>$/, 'has the placeholder that Vault Agent writes for a missing field; correct its template'],
+];
+
+/** Editors and scripts leave such copies of a node's file, and a machine could give itself that name. */
+const copySuffix = /\.(?:bak|old|orig|save|swp|tmp)$/;
+
+/**
+ * Returns a file's text without the line breaks at its end.
+ *
+ * @throws ProfileError, which never quotes the content
+ */
+export function parseSecret(name: string, content: string): Secret {
+  const text = content.replace(/(?<!\n)\n+$/, '');
+  const [, problem] = unusable.find(([pattern]) => pattern.test(text)) ?? [];
+  if (problem !== undefined) throw new ProfileError(`${name} ${problem}`);
+  return new Secret(text);
+}
+
+/** Returns a warning if the secret has characters that were probably not intended. */
+export function secretWarning(name: string, secret: Secret): string | undefined {
+  return /^[\s\p{Cf}]|[\s\p{Cf}]$/u.test(secret.reveal())
+    ? `${name} starts or ends with white space or an invisible character, which counts as part of the secret`
+    : undefined;
+}
+
+/** Returns true if a node can have a file of this name. Identities are in lower case, and never start with a dot. */
+export function isNodeFile(name: string): boolean {
+  return parseIdentity(name) === name && !copySuffix.test(name);
+}
+
+/** @throws ProfileError if the directory's entries include no node's file, or too many */
+export function nodeFilesAmong(directory: string, entries: readonly string[]): string[] {
+  const names = entries.filter(isNodeFile);
+  if (names.length === 0)
+    throw new ProfileError(
+      `${directory} is a directory without a file for any node; name each file after its node, in lower case`,
+    );
+  if (names.length > maxNodeSecrets.files)
+    throw new ProfileError(`${directory} has ${names.length} files; the limit is ${maxNodeSecrets.files}`);
+  return names;
+}
+
+export function isPerNode(secret: ListedSecret): secret is NodeSecrets {
+  return secret !== undefined && 'byIdentity' in secret;
+}
+
+export function problemOf(secret: ListedSecret): string | undefined {
+  return secret !== undefined && 'problem' in secret ? secret.problem : undefined;
+}
+
+/** Returns the value that one node gets. The identity is only a key, and never becomes part of a path that is opened. */
+export function valueFor(secret: ListedSecret, identity: string): SecretValue | undefined {
+  if (!isPerNode(secret)) return secret;
+  const why = isNodeFile(identity) ? 'does not exist' : 'is ignored, because it is named like a backup copy';
+  return secret.byIdentity.get(identity) ?? { problem: `${secret.directory}/${identity} ${why}` };
+}
