@@ -29,6 +29,7 @@ plugins:
       - slipway.provisioner.v1.ProvisionerService
       - slipway.provisioner.v1.IdentityService
       - slipway.provisioner.v1.OperatorService
+      - slipway.provisioner.v1.TokenService
       - slipway.provisioner.v1.FleetService
       - slipway.provisioner.v1.InspectionService
       - slipway.provisioner.v1.PlanService

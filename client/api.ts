@@ -10,9 +10,24 @@ import type * as operators from '../shared/gen/readable/slipway/provisioner/v1/o
 import type * as plan from '../shared/gen/readable/slipway/provisioner/v1/plan.js';
 import type * as provisioner from '../shared/gen/readable/slipway/provisioner/v1/provisioner.js';
 import type * as rollouts from '../shared/gen/readable/slipway/provisioner/v1/rollouts.js';
+import type * as tokens from '../shared/gen/readable/slipway/provisioner/v1/tokens.js';
 import type * as webhooks from '../shared/gen/readable/slipway/provisioner/v1/webhooks.js';
 import type { Position, PositionStore } from './position.js';
 import type { SlipwayError } from './slipway-error.js';
+
+/** The limits of a new token. */
+export interface TokenOptions {
+  /** How many nodes it may enrol, up to 1,000,000. Default: 1. */
+  readonly uses?: number | undefined;
+  /** `Infinity` gives a token that never expires. Default: one day. */
+  readonly validityMs?: number | undefined;
+  /** Globs for the identities that may use it. Default: all. */
+  readonly identities?: readonly string[] | undefined;
+  /** Makes each new node wait for approval. */
+  readonly requireApproval?: boolean | undefined;
+  /** Makes the site forget each of its nodes after this much silence. */
+  readonly ephemeralMs?: number | undefined;
+}
 
 /** Each setting comes from the first of: its option, its variable, the context, the default. */
 export interface ConnectOptions {
@@ -190,6 +205,14 @@ export interface Client {
   revokeOperator(keyHashes: readonly string[], name?: string): Promise<operators.RevokeOperatorResponse>;
   /** Lists the revoked keys. */
   revokedOperators(): Promise<operators.ListRevokedOperatorsResponse>;
+  /** Returns the settings that a new node needs beside its token. Requires the admin role. */
+  nodeSettings(): Promise<tokens.GetNodeSettingsResponse>;
+  /** Signs a limited provisioning token, which cannot be fetched again. Requires the admin role. */
+  issueToken(options?: TokenOptions): Promise<tokens.IssueTokenResponse>;
+  /** Lists the issued and the revoked tokens, ordered by fingerprint. Requires the admin role. */
+  tokens(fingerprintPrefix?: string): AsyncGenerator<tokens.TokenSummary, void, undefined>;
+  /** Permanently revokes tokens. The revocation is complete if `unconfirmed` is empty. Requires the admin role. */
+  revokeTokens(fingerprints: readonly string[]): Promise<tokens.RevokeTokensResponse>;
   /** Predicts what an update would change on each confirmed node, ordered by identity. */
   plan(
     filter?: NodeFilter,

@@ -7,6 +7,7 @@ import type { ListIdentitiesResponse } from '../shared/gen/readable/slipway/prov
 import type { ListProfileInputsResponse } from '../shared/gen/readable/slipway/provisioner/v1/inspection.js';
 import type { PlanNodesResponse } from '../shared/gen/readable/slipway/provisioner/v1/plan.js';
 import type { ListHostsResponse } from '../shared/gen/readable/slipway/provisioner/v1/provisioner.js';
+import type { ListTokensResponse } from '../shared/gen/readable/slipway/provisioner/v1/tokens.js';
 import { RefusalServiceService } from '../shared/gen/slipway/discovery/v1/refusals.js';
 import {
   ApproveAuthoritiesRequest,
@@ -31,6 +32,7 @@ import {
   RolloutServiceService as rollouts,
   StartRolloutRequest,
 } from '../shared/gen/slipway/provisioner/v1/rollouts.js';
+import { TokenServiceService as tokens } from '../shared/gen/slipway/provisioner/v1/tokens.js';
 import { WebhookServiceService as webhooks } from '../shared/gen/slipway/provisioner/v1/webhooks.js';
 import { describeCallFailure } from '../shared/grpc/client/describe-failure.js';
 import { RpcError, statusName } from '../shared/grpc/errors.js';
@@ -43,6 +45,7 @@ import { readableResponse, wireFilter } from './readable.js';
 import { resolveSettings } from './settings.js';
 import { SettingsError } from './settings-error.js';
 import { SlipwayError, type StatusCode } from './slipway-error.js';
+import { tokenRequest } from './token-request.js';
 import { type Method, Transport } from './transport.js';
 import { inOrder, type Start, watchEvents } from './watch.js';
 
@@ -64,6 +67,7 @@ const optionNames = {
   listEvents: ['filter', 'newestFirst'],
   nodes: ['order', 'descending'],
   allowRebind: ['forMs'],
+  issueToken: ['uses', 'validityMs', 'identities', 'requireApproval', 'ephemeralMs'],
   startRollout: [
     'batchSize',
     'maxFailures',
@@ -240,6 +244,18 @@ export function connect(options: ConnectOptions = {}): Client {
     revokeOperator: (keyHashes, name = '') =>
       call(operators.revokeOperator, { keyHashes: [keyHashes].flat(), name }),
     revokedOperators: () => call(operators.listRevokedOperators, {}),
+    nodeSettings: () => call(tokens.getNodeSettings, {}),
+    async issueToken(given = {}) {
+      checkOptions('issueToken', given);
+      return await call(tokens.issueToken, tokenRequest(given));
+    },
+    async *tokens(fingerprintPrefix = '') {
+      const pages = pagesOf<ListTokensResponse>((pageToken) =>
+        call(tokens.listTokens, { fingerprintPrefix, pageSize, pageToken }),
+      );
+      for await (const page of pages) yield* page.tokens;
+    },
+    revokeTokens: (fingerprints) => call(tokens.revokeTokens, { fingerprints: [fingerprints].flat() }, slow),
     status: () => call(provisioner.getStatus, {}),
     async totals(given) {
       const filter = nodeFilter(given);

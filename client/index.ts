@@ -16,6 +16,7 @@ export type * from '../shared/gen/readable/slipway/provisioner/v1/plan.js';
 export type * from '../shared/gen/readable/slipway/provisioner/v1/problems.js';
 export type * from '../shared/gen/readable/slipway/provisioner/v1/provisioner.js';
 export type * from '../shared/gen/readable/slipway/provisioner/v1/rollouts.js';
+export type * from '../shared/gen/readable/slipway/provisioner/v1/tokens.js';
 export type * from '../shared/gen/readable/slipway/provisioner/v1/webhooks.js';
 export type {
   Client,
@@ -31,6 +32,7 @@ export type {
   NodeListOptions,
   RolloutOptions,
   SlipwayEvent,
+  TokenOptions,
 } from './api.js';
 export { connect } from './connect.js';
 export { type Position, type PositionStore, positionFile } from './position.js';

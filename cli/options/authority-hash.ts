@@ -1,14 +1,8 @@
 // Reads the hashes of the CA certificate that a provisioning token pins.
 
 import type { X509Certificate } from 'node:crypto';
-import {
-  hasKeyOf,
-  latestFirst,
-  pemCertificates,
-  servicePath,
-  tryParseCertificate,
-} from '../../shared/tls/certificate-chain.js';
-import { pinOf } from '../../shared/trust/ca-pin.js';
+import { pemCertificates, tryParseCertificate } from '../../shared/tls/certificate-chain.js';
+import { authorityToPin, pinOf } from '../../shared/trust/ca-pin.js';
 import { UsageError } from '../command-error.js';
 import { readText } from '../files/read.js';
 import type { Terminal } from '../terminal.js';
@@ -26,14 +20,14 @@ export async function readAuthorityPin(
   const pem = await readText(path, 'the CA certificate', terminal);
   const count = pem.split('-----BEGIN CERTIFICATE-----').length - 1;
   if (count > 1) {
-    const root =
-      issuedFile && rootOf(await readText(issuedFile, 'a certificate', terminal), pem, terminal.now());
-    if (root) return pinOf(root);
-    // A renewed CA has several certificates with one key.
-    const copies = latestFirst(pemCertificates(pem).flatMap((each) => tryParseCertificate(each) ?? []));
-    const [newest] = copies;
-    if (newest?.ca && copies.filter((each) => hasKeyOf(each, [newest])).length === count)
-      return pinOf(newest);
+    const trusted = readableCertificates(pem);
+    const chain = issuedFile
+      ? readableCertificates(await readText(issuedFile, 'a certificate', terminal))
+      : [];
+    // Without a chain to decide, an unreadable certificate may be the intended one.
+    const isDecidable = chain.length > 0 || trusted.length === count;
+    const authority = isDecidable ? authorityToPin(trusted, chain, terminal.now().getTime()) : undefined;
+    if (authority?.ca) return pinOf(authority);
     throw new UsageError(
       `${path} contains ${count} certificates: pass a file with only the root CA of discovery's certificate`,
     );
@@ -44,7 +38,6 @@ export async function readAuthorityPin(
   return pinOf(certificate);
 }
 
-function rootOf(chainPem: string, bundlePem: string, now: Date): X509Certificate | undefined {
-  const parse = (text: string) => pemCertificates(text).flatMap((pem) => tryParseCertificate(pem) ?? []);
-  return servicePath(parse(chainPem), parse(bundlePem), now.getTime()).slice(1).at(-1);
+function readableCertificates(text: string): X509Certificate[] {
+  return pemCertificates(text).flatMap((pem) => tryParseCertificate(pem) ?? []);
 }

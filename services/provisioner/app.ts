@@ -22,6 +22,7 @@ import { planService } from './api/plan-service.js';
 import { provisionerService } from './api/provisioner-service.js';
 import { createHistoryLoader, recordedEvents } from './api/recorded-events.js';
 import { rolloutService } from './api/rollout-service.js';
+import { tokenService } from './api/token-service.js';
 import { webhookService } from './api/webhook-service.js';
 import type { ProvisionerConfig } from './config.js';
 import { ProfileSource } from './configuration/profiles/profile-source.js';
@@ -170,8 +171,10 @@ export async function createApp(
     await webhooks.register();
     // Restore the pause before the API can change it.
     await waitForDatabase(() => provisioner.pause.restore(), config, context);
-    await waitForDatabase(() => provisioner.revocations.sync(), config, context);
-    provisioner.revocations.watch(stopping.signal);
+    for (const revocations of Object.values(provisioner.revocations)) {
+      await waitForDatabase(() => revocations.sync(), config, context);
+      revocations.watch(stopping.signal);
+    }
     const services = cluster.serve(
       [
         provisionerService({
@@ -216,7 +219,14 @@ export async function createApp(
         }),
         events,
         webhookService(webhooks, provisioner.events, log),
-        operatorService(provisioner.revocations, trust.tls, config.member?.name, log),
+        operatorService(provisioner.revocations.operators, trust.tls, config.member?.name, log),
+        tokenService({
+          config,
+          issued: provisioner.issuedTokens,
+          revocations: provisioner.revocations.tokens,
+          peerSettings: cluster.peerSettings,
+          log,
+        }),
         refusalService(provisioner.refusals, log),
       ],
       provisioner,

@@ -140,7 +140,7 @@ const fields = {
       required: flag().default(false),
     })
     .prefault({}),
-  /** The file with the key that signs server tokens. */
+  /** The file with the key that signs server tokens, and limited tokens if it matches `jwt_verify_cert`. */
   jwt_signing_key: path().optional(),
   /** The file with the token that the organisation issued for the signing key, unless it is the organisation's key. */
   jwt_signing_token: path().optional(),
@@ -432,7 +432,9 @@ function warningsAbout(config: ProvisionerConfig, env: ConfigSource['env']): str
     warnings.push(`${setting} has no effect: features.${feature} is off`);
   if (config.jwt_verify_cert !== undefined && !jwt) withoutEffect('jwt_verify_cert', 'jwt');
   if (config.revoked_tokens !== undefined && !jwt) withoutEffect('revoked_tokens', 'jwt');
-  if (config.jwt_signing_key !== undefined && !ed25519) withoutEffect('jwt_signing_key', 'ed25519');
+  // With node keys, it also signs the limited tokens that admins request.
+  if (config.jwt_signing_key !== undefined && !ed25519 && config.node_keys === 'off')
+    withoutEffect('jwt_signing_key', 'ed25519');
   if (config.jwt_signing_token !== undefined && !ed25519) withoutEffect('jwt_signing_token', 'ed25519');
   if (config.cert_deny_list !== undefined && !pki && !hasAuthority) withoutEffect('cert_deny_list', 'pki');
   if (config.cert_deny_list?.length === 0 && (pki || hasAuthority))

@@ -13,14 +13,17 @@ import type { NodeRecords } from './history/records/node-records.js';
 import type { BindingCommands } from './identity/bindings/commands.js';
 import type { NodeKeys } from './identity/bindings/node-keys.js';
 import { recordedRetirements } from './identity/bindings/recorded-retirements.js';
+import type { IssuedTokens } from './identity/tokens/issued-tokens.js';
 import type { EventSink } from './model/event.js';
 import { isCheckIn } from './model/node-event.js';
+import type { RevocationKind } from './model/revocation.js';
 import { createNodeMetrics } from './monitoring/metrics/nodes.js';
 import type { Overview } from './monitoring/status/overview.js';
 import type { OperatorControl } from './operator/operator-control.js';
-import { Revocations } from './operator/revocations.js';
+import type { Revocations } from './operator/revocations.js';
 import { NodeSelector } from './selection/selector.js';
 import { createBase, type Dependencies, type Later, type Overrides } from './startup/wiring/base.js';
+import { createCredentialLists } from './startup/wiring/credential-lists.js';
 import { createFleet, createIntake, createPause, createWork } from './startup/wiring/fleet.js';
 import { createStatus } from './startup/wiring/monitoring.js';
 import { createBindingWork, createControl, createEphemeralNames } from './startup/wiring/operator.js';
@@ -58,7 +61,8 @@ export interface Provisioner {
   readonly refusals: SiteRefusals;
   readonly nodeKeys: NodeKeys;
   readonly bindingCommands: BindingCommands;
-  readonly revocations: Revocations;
+  readonly revocations: Readonly<Record<RevocationKind, Revocations>>;
+  readonly issuedTokens: IssuedTokens;
   /** Publishes an event to the log and every other sink. */
   readonly events: EventSink;
   /** The caller closes them, after the API and before the stores. */
@@ -173,13 +177,7 @@ export function createProvisioner(
     refusals: network.refusals,
     nodeKeys,
     bindingCommands,
-    revocations: new Revocations({
-      store: base.keyedStore,
-      keys: base.trust.tls?.revoked,
-      discovery: network.sightings,
-      events,
-      clock,
-    }),
+    ...createCredentialLists(base, network),
     events,
     records,
     readiness,

@@ -1,14 +1,9 @@
 // Holds the client keys that a service refuses. A holder can alter a certificate's hash, but not that of its key.
 
 import type { RevocationList, RevokedTokens } from '../trust/revoked-tokens.js';
+import { sha256Pattern } from '../trust/stored-revocations.js';
 
-/** The most keys that a site can revoke through the API. */
-export const maxRevokedKeys = 10_000;
-
-/** Members that revoke at the same time, or write keys back after a restore, can exceed {@link maxRevokedKeys}. */
-export const revokedKeysCapacity = 2 * maxRevokedKeys;
-
-export const keyHashPattern = /^[0-9a-f]{64}$/;
+export const keyHashPattern: RegExp = sha256Pattern;
 
 export class RevokedKeys {
   /** The keys that were revoked through the API. None is ever removed. */

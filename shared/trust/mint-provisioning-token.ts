@@ -1,5 +1,6 @@
 // Mints provisioning tokens. Supports all of Choria's claims and writes them in Choria's order.
 
+import type { pinOf } from './ca-pin.js';
 import { backdatedSeconds } from './claims.js';
 import { newKsuid } from './ksuid.js';
 import { enrolmentPurpose, provisioningPurpose } from './provisioning-token.js';
@@ -85,6 +86,38 @@ export function mintProvisioningToken(
     jti: newKsuid(now),
   };
   return signToken(claims, key);
+}
+
+/** The limits of a token for user data. */
+export interface LimitedTokenTerms {
+  readonly uses: number;
+  /** Undefined for a token that never expires. */
+  readonly validitySeconds: number | undefined;
+  /** Empty allows all. */
+  readonly identities: readonly string[];
+  readonly requiresApproval: boolean;
+  readonly ephemeralSeconds: number | undefined;
+}
+
+/** The default validity of a limited token. */
+export const defaultValiditySeconds = 86_400;
+
+/** Mints the token for user data. It has the same claims whether the command or the provisioner signs it. */
+export function mintLimitedToken(
+  { uses, validitySeconds, identities, requiresApproval, ephemeralSeconds }: LimitedTokenTerms,
+  site: { readonly secret: Secret; readonly pin: ReturnType<typeof pinOf>; readonly key: SigningKey },
+  now: number,
+): Promise<string> {
+  const token = {
+    secret: site.secret,
+    ...site.pin,
+    ...(validitySeconds !== undefined && { expiresAt: now + validitySeconds }),
+    ...(identities.length > 0 && { identities }),
+    maxUses: uses,
+    requiresApproval,
+    ephemeralSeconds,
+  };
+  return mintProvisioningToken(token, site.key, now);
 }
 
 /** Returns null if there are no extensions, as Choria does. */

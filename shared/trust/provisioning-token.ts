@@ -143,7 +143,7 @@ function readClaims(token: DecodedToken): ProvisioningClaims {
   };
 }
 
-const maxIdentityPatterns = 100;
+export const maxIdentityPatterns = 100;
 
 /** The token travels in the metadata of every report. */
 const maxIdentityCharacters = 4_096;

@@ -15,6 +15,8 @@ const maxSeedChecks = 20;
 
 /** Caches verified tokens until the key changes. Validity times and revocation are checked on every call. */
 export class TokenVerifier {
+  /** The fingerprints of the tokens that were revoked through the API. None is ever removed. */
+  readonly revokedFingerprints = new Set<string>();
   readonly #currentKey: () => Promise<VerificationKey>;
   readonly #cache: LRUCache<string, ProvisioningClaims>;
   readonly #revoked: Pick<RevokedTokens, 'has'> | undefined;
@@ -45,6 +47,8 @@ export class TokenVerifier {
   async verify(token: string, now: number): Promise<ProvisioningClaims> {
     const claims = await this.#verifyCached(token, now);
     if (this.#revoked?.has(claims)) throw new TrustError('REVOKED', 'the token is revoked (revoked_tokens)');
+    if (this.revokedFingerprints.has(claims.fingerprint))
+      throw new TrustError('REVOKED', 'the token is revoked (see "slipway token list")');
     return claims;
   }
 
@@ -54,7 +58,8 @@ export class TokenVerifier {
    * @param now Unix seconds
    */
   isWithdrawn(claims: ProvisioningClaims, now: number): boolean {
-    if (now >= (claims.expiresAt ?? Number.POSITIVE_INFINITY) || this.#revoked?.has(claims)) return true;
+    if (now >= (claims.expiresAt ?? Number.POSITIVE_INFINITY)) return true;
+    if (this.#revoked?.has(claims) || this.revokedFingerprints.has(claims.fingerprint)) return true;
     const used = this.#verifiedBy.get(claims)?.key;
     const active = this.#activeKey?.key;
     return used !== active && !(used && active && isSameKey(active, used));

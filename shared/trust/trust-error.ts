@@ -12,7 +12,7 @@ export type TrustFault =
   | 'PURPOSE'
   | 'EXPIRED'
   | 'NOT_YET_VALID'
-  /** The token is listed in `revoked_tokens`. */
+  /** The token is listed in `revoked_tokens`, or an admin has revoked it. */
   | 'REVOKED'
   /** A required claim is missing, or a claim has the wrong type or value. */
   | 'CLAIM'

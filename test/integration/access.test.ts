@@ -55,6 +55,7 @@ const peers = 'slipway.provisioner.v1.PeerService';
 const plans = 'slipway.provisioner.v1.PlanService';
 const provisioner = 'slipway.provisioner.v1.ProvisionerService';
 const rollouts = 'slipway.provisioner.v1.RolloutService';
+const tokens = 'slipway.provisioner.v1.TokenService';
 const webhooks = 'slipway.provisioner.v1.WebhookService';
 
 const table: Readonly<Record<string, Requirement>> = {
@@ -70,6 +71,7 @@ const table: Readonly<Record<string, Requirement>> = {
   [`${tunnels}/CallInNodes`]: ['provisioner'],
   [`${bindings}/SetBindings`]: ['provisioner'],
   [`${bindings}/AddRevokedKeys`]: ['provisioner'],
+  [`${bindings}/AddRevokedTokens`]: ['provisioner'],
   [`${agent}/Identify`]: 'OPEN',
   [`${agent}/GetJwt`]: 'PROOF',
   [`${agent}/GenerateEd25519Key`]: 'PROOF',
@@ -125,6 +127,10 @@ const table: Readonly<Record<string, Requirement>> = {
   [`${rollouts}/ListUntouchedNodes`]: readers,
   [`${rollouts}/StopRollout`]: operators,
   [`${rollouts}/ResumeRollout`]: operators,
+  [`${tokens}/GetNodeSettings`]: ['admin'],
+  [`${tokens}/IssueToken`]: ['admin'],
+  [`${tokens}/ListTokens`]: ['admin'],
+  [`${tokens}/RevokeTokens`]: ['admin'],
   [`${webhooks}/ListWebhooks`]: readers,
   [`${webhooks}/TestWebhook`]: operators,
   [`${webhooks}/SkipWebhookEvent`]: operators,

@@ -10,7 +10,11 @@ export const discoveryAccess: AccessTable = {
 };
 
 /** Access rules for slipway.discovery.v1.BindingService. */
-export const bindingAccess: AccessTable = { SetBindings: ['provisioner'], AddRevokedKeys: ['provisioner'] };
+export const bindingAccess: AccessTable = {
+  SetBindings: ['provisioner'],
+  AddRevokedKeys: ['provisioner'],
+  AddRevokedTokens: ['provisioner'],
+};
 
 /** NodeRegistryService is open: nodes have no site certificate, so each report is authenticated on its own. */
 export const registryAccess: AccessTable = { Report: 'OPEN' };

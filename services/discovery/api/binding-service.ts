@@ -1,26 +1,36 @@
-// Implements slipway.discovery.v1.BindingService, through which the provisioner sends its bindings and revoked keys.
+// Implements slipway.discovery.v1.BindingService, through which the provisioner sends its bindings and revocations.
 
+import { status } from '@grpc/grpc-js';
 import type {
   AddRevokedKeysRequest,
+  AddRevokedTokensRequest,
   BindingServiceServer,
   SetBindingsRequest,
   NameBinding as WireBinding,
 } from '../../../shared/gen/slipway/discovery/v1/bindings.js';
-import { invalidField } from '../../../shared/grpc/errors.js';
+import { invalidField, RpcError } from '../../../shared/grpc/errors.js';
 import { unary } from '../../../shared/grpc/server/handler.js';
 import { fromDuration } from '../../../shared/grpc/time.js';
 import { parseIdentity } from '../../../shared/model/identity.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
-import { keyHashPattern, type RevokedKeys, revokedKeysCapacity } from '../../../shared/tls/revoked-keys.js';
 import { fingerprintFormat, parseFingerprint } from '../../../shared/trust/node-key.js';
+import { revocationsCapacity, sha256Pattern } from '../../../shared/trust/stored-revocations.js';
 import type { NameBinding } from '../registry/bindings.js';
 
 const maxBindings = 200;
 
+/** The sets that discovery's checks consult. */
+export interface RevokedHashes {
+  /** Undefined without TLS. */
+  readonly keys: Set<string> | undefined;
+  /** Undefined if tokens are not verified. */
+  readonly tokens: Set<string> | undefined;
+}
+
 /** Creates the handlers. Each applies all entries of a request or none. */
 export function bindingService(
   bind: (binding: NameBinding) => void,
-  revoked: RevokedKeys | undefined,
+  revoked: RevokedHashes,
   log: Logger,
 ): BindingServiceServer {
   return {
@@ -31,16 +41,25 @@ export function bindingService(
       return {};
     }),
     addRevokedKeys: unary(log, ({ keyHashes }: AddRevokedKeysRequest) => {
-      const total = new Set([...(revoked?.published ?? []), ...keyHashes]).size;
-      if (total > revokedKeysCapacity || !keyHashes.every((each) => keyHashPattern.test(each)))
-        throw invalidField(
-          'key_hashes',
-          `expected SHA-256 hashes, and at most ${revokedKeysCapacity} in total`,
-        );
-      for (const each of keyHashes) revoked?.published.add(each);
+      addHashes(revoked.keys ?? new Set(), keyHashes, 'key_hashes');
+      return {};
+    }),
+    addRevokedTokens: unary(log, ({ fingerprints }: AddRevokedTokensRequest) => {
+      if (revoked.tokens === undefined) {
+        const message = 'it verifies no tokens; set jwt_verify_cert there';
+        throw new RpcError(status.FAILED_PRECONDITION, message, { reason: 'TOKENS_OFF' });
+      }
+      addHashes(revoked.tokens, fingerprints, 'fingerprints');
       return {};
     }),
   };
+}
+
+function addHashes(revoked: Set<string>, hashes: readonly string[], field: string): void {
+  const total = new Set([...revoked, ...hashes]).size;
+  if (total > revocationsCapacity || !hashes.every((each) => sha256Pattern.test(each)))
+    throw invalidField(field, `expected SHA-256 hashes, and at most ${revocationsCapacity} in total`);
+  for (const each of hashes) revoked.add(each);
 }
 
 function toBinding(wire: WireBinding, index: number): NameBinding {

@@ -137,6 +137,7 @@ export class Listeners {
       markAuthenticated: (connection) => this.#servers[1]?.markAuthenticated(connection),
     });
     const tls = this.#tls;
+    const revoked = { keys: tls?.revoked.published, tokens: files.tokens?.revokedFingerprints };
     await this.#serve(
       listen,
       [
@@ -148,11 +149,12 @@ export class Listeners {
         },
         {
           definition: BindingServiceService,
-          implementation: bindingService((binding) => discovery.bind(binding), tls?.revoked, log),
+          implementation: bindingService((binding) => discovery.bind(binding), revoked, log),
           access: bindingAccess,
           limits: {
             SetBindings: { maxRequestBytes: 128 << 10 },
             AddRevokedKeys: { maxRequestBytes: 2 << 20 },
+            AddRevokedTokens: { maxRequestBytes: 2 << 20 },
           },
         },
         refusalService(discovery.recentRefusals, log),

@@ -12,8 +12,9 @@ import { unary } from '../../../shared/grpc/server/handler.js';
 import type { Tls } from '../../../shared/grpc/server/load-tls.js';
 import type { ServedService } from '../../../shared/grpc/server/server.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
-import { keyHashPattern, maxRevokedKeys } from '../../../shared/tls/revoked-keys.js';
+import { keyHashPattern } from '../../../shared/tls/revoked-keys.js';
 import { keySha256 } from '../../../shared/trust/ca-pin.js';
+import { maxRevocations } from '../../../shared/trust/stored-revocations.js';
 import { storableText } from '../history/records/storable-text.js';
 import type { Revocations } from '../operator/revocations.js';
 import { choices, parseRequest } from './arguments.js';
@@ -44,8 +45,8 @@ export function operatorService(
         const message = "cannot revoke the provisioner's own key; to withdraw it, replace the site CA";
         throw new RpcError(status.FAILED_PRECONDITION, message, { reason: 'SERVICE_KEY' });
       }
-      if (new Set([...revocations.all.keys(), ...keyHashes]).size > maxRevokedKeys) {
-        const message = `cannot store more than ${maxRevokedKeys} revoked keys; use the revoked_tokens file`;
+      if (!revocations.hasRoomFor(keyHashes)) {
+        const message = `cannot store more than ${maxRevocations} revoked keys; use the revoked_tokens file`;
         throw new RpcError(status.RESOURCE_EXHAUSTED, message, { reason: 'REVOCATIONS_LIMIT' });
       }
       const reach = await revocations.revoke(keyHashes, name, storableText(callerOf(context), 255));

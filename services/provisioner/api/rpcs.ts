@@ -13,6 +13,7 @@ import { OperatorServiceService } from '../../../shared/gen/slipway/provisioner/
 import { PlanServiceService } from '../../../shared/gen/slipway/provisioner/v1/plan.js';
 import { ProvisionerServiceService } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { RolloutServiceService } from '../../../shared/gen/slipway/provisioner/v1/rollouts.js';
+import { TokenServiceService } from '../../../shared/gen/slipway/provisioner/v1/tokens.js';
 import { WebhookServiceService } from '../../../shared/gen/slipway/provisioner/v1/webhooks.js';
 import type { Access } from '../../../shared/grpc/server/access.js';
 import type { MethodLimits } from '../../../shared/grpc/server/call-limits.js';
@@ -62,6 +63,7 @@ function declare<Service extends ServiceDefinition>(
 
 const readers = ['viewer', 'operator'] as const;
 const operators = ['operator'] as const;
+const admins = ['admin'] as const;
 
 /** Each watch buffers up to about 100 kB while its subscriber is not reading. */
 export const maxWatches = 1000;
@@ -140,6 +142,12 @@ export const rpcs: ReadonlyMap<string, Rpc> = new Map([
   ...declare(OperatorServiceService, {
     revokeOperator: { access: operators, limits: dialling, route: { to: 'ALL', merge: 'REVOKE' } },
     listRevokedOperators: { access: readers, limits: paged, route: any },
+  }),
+  ...declare(TokenServiceService, {
+    getNodeSettings: { access: admins, route: any },
+    issueToken: { access: admins, limits: dialling, route: any },
+    listTokens: { access: admins, limits: paged, route: any },
+    revokeTokens: { access: admins, limits: dialling, route: { to: 'ALL', merge: 'REVOKE' } },
   }),
   ...declare(ProvisioningEventServiceService, {
     watchEvents: { access: readers, limits: { maxCalls: maxWatches, reason: 'WATCHES_LIMIT' }, route: any },

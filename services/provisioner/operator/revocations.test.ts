@@ -1,17 +1,28 @@
 import { expect, it, vi } from 'vitest';
 import { systemClock } from '../../../shared/async/clock.js';
 import { RevokedKeys } from '../../../shared/tls/revoked-keys.js';
+import type { RevocationKind } from '../model/revocation.js';
 import { MemoryKeyedStore } from '../store/local/memory-keyed-store.js';
 import { Revocations } from './revocations.js';
 
 const [space, key] = ['revoked-operators', 'ab'.repeat(32)];
 
-function member(store: MemoryKeyedStore, publish = vi.fn()) {
+function member(store: MemoryKeyedStore, publish = vi.fn(), kind: RevocationKind = 'operators') {
   const keys = new RevokedKeys();
-  const discovery = { sendRevokedKeys: async () => ({ enforcedBy: [], unconfirmed: [] }) };
+  const discovery = {
+    sendRevocations: async () => ({ enforcedBy: [], unconfirmed: [] }),
+    describeObstacles: async () => [],
+  };
   return {
     keys,
-    revocations: new Revocations({ store, keys, discovery, events: { publish }, clock: systemClock }),
+    revocations: new Revocations({
+      kind,
+      store,
+      enforced: keys.published,
+      discovery,
+      events: { publish },
+      clock: systemClock,
+    }),
   };
 }
 
@@ -40,4 +51,14 @@ it("loads another member's revocation, and writes it back after a restore", asyn
   await revocations.sync();
   expect(keys.has(key)).toBe(true);
   expect((await store.get(space, key))?.value).toEqual(before?.value);
+});
+
+it("keeps tokens apart from operators' keys, with their own event", async () => {
+  const store = new MemoryKeyedStore();
+  const publish = vi.fn();
+  await member(store, publish, 'tokens').revocations.revoke([key], '', 'ann');
+  expect(publish.mock.calls).toEqual([[{ type: 'TOKEN_REVOKED', by: 'ann', fingerprint: key }]]);
+  const restarted = [member(store, vi.fn(), 'tokens'), member(store)];
+  for (const { revocations } of restarted) await revocations.sync();
+  expect(restarted.map(({ keys }) => keys.has(key))).toEqual([true, false]);
 });

@@ -1,31 +1,36 @@
-// Keeps the revoked operator keys the same in this process, the keyed store and discovery. The set only grows, so
-// merging in both directions also covers an outage or a restore of the store.
+// Keeps the revoked operator keys or tokens the same in this process, the keyed store and discovery. The set only grows,
+// so merging in both directions also covers an outage or a restore of the store.
 
 import { z } from 'zod';
 import { type Clock, sleep, waitAtMost } from '../../../shared/async/clock.js';
 import { messageOf } from '../../../shared/errors.js';
-import { keyHashPattern, type RevokedKeys, revokedKeysCapacity } from '../../../shared/tls/revoked-keys.js';
+import {
+  maxRevocations,
+  revocationsCapacity,
+  sha256Pattern,
+} from '../../../shared/trust/stored-revocations.js';
 import type { EventSink } from '../model/event.js';
+import type { RevocationKind } from '../model/revocation.js';
 import type { KeyedStore } from '../store/keyed-store.js';
 import type { RevocationReach, Sightings } from '../transport/sightings/sightings.js';
 
 export interface RevocationsOptions {
+  readonly kind: RevocationKind;
   readonly store: Pick<KeyedStore, 'list' | 'put'>;
-  /** The authenticator's keys. Undefined without TLS. */
-  readonly keys: RevokedKeys | undefined;
-  readonly discovery: Pick<Sightings, 'sendRevokedKeys'>;
+  /** The hashes that this process refuses. Undefined if it checks no certificates, or no tokens. */
+  readonly enforced: Set<string> | undefined;
+  readonly discovery: Pick<Sightings, 'sendRevocations' | 'describeObstacles'>;
   readonly events: EventSink;
   readonly clock: Clock;
 }
 
-/** `at` is in Unix milliseconds. A key with an unreadable value is still revoked. */
+/** `name` is empty for a token, and `at` is in Unix milliseconds. A hash with an unreadable value is still revoked. */
 export const revocationSchema = z
   .object({ name: z.string(), by: z.string(), at: z.number() })
   .catch({ name: '', by: '', at: 0 });
 
-type Revocation = z.infer<typeof revocationSchema>;
+export type Revocation = z.infer<typeof revocationSchema>;
 
-const space = 'revoked-operators';
 const intervalMs = 1_000;
 /** Shorter than the timeout of a call between members. */
 const storeWaitMs = 2_000;
@@ -38,23 +43,38 @@ export class Revocations {
     this.#options = options;
   }
 
-  /** By key hash. */
+  /** By key hash or fingerprint. */
   get all(): ReadonlyMap<string, Revocation> {
     return this.#all;
   }
 
-  /** Loads the stored keys, and stores those that are missing. @throws the store's error */
+  /** False if this process does not check what is revoked. */
+  get isEnforced(): boolean {
+    return this.#options.enforced !== undefined;
+  }
+
+  /** Returns false if revoking the hashes would exceed {@link maxRevocations}. */
+  hasRoomFor(hashes: readonly string[]): boolean {
+    return new Set([...this.#all.keys(), ...hashes]).size <= maxRevocations;
+  }
+
+  /** Returns a line for each discovery instance that is too old to enforce these revocations. */
+  describeObstacles(): Promise<string[]> {
+    return this.#options.discovery.describeObstacles(this.#options.kind);
+  }
+
+  /** Loads the stored hashes, and stores those that are missing. @throws the store's error */
   async sync(): Promise<void> {
-    const { store, events } = this.#options;
+    const { kind, store } = this.#options;
+    const space = `revoked-${kind}` as const;
     const missing = new Map(this.#all);
-    for (const { key, value } of await store.list(space, '', revokedKeysCapacity)) {
-      if (!missing.delete(key) && keyHashPattern.test(key)) this.#add(key, revocationSchema.parse(value));
+    for (const { key, value } of await store.list(space, '', revocationsCapacity)) {
+      if (!missing.delete(key) && sha256Pattern.test(key)) this.#add(key, revocationSchema.parse(value));
     }
-    for (const [keyHash, value] of missing) {
-      const { status } = await store.put(space, keyHash, value, { ifVersion: null });
+    for (const [hash, value] of missing) {
+      const { status } = await store.put(space, hash, value, { ifVersion: null });
       // Only one member's write succeeds. A restore that lost the entry has also lost its event.
-      if (status === 'OK')
-        events.publish({ type: 'OPERATOR_REVOKED', by: value.by, holder: value.name, keyHash });
+      if (status === 'OK') this.#announce(hash, value);
     }
   }
 
@@ -71,10 +91,10 @@ export class Revocations {
     void repeat(() => this.#publish());
   }
 
-  /** Refuses the keys at once, even if the store is unavailable. Never rejects. */
-  async revoke(keyHashes: readonly string[], name: string, by: string): Promise<RevocationReach> {
+  /** Refuses the hashes at once, even if the store is unavailable. Never rejects. */
+  async revoke(hashes: readonly string[], name: string, by: string): Promise<RevocationReach> {
     const { clock } = this.#options;
-    for (const key of keyHashes) this.#add(key, { name, by, at: clock.now() });
+    for (const hash of hashes) this.#add(hash, { name, by, at: clock.now() });
     let failure: string | undefined = 'no response yet';
     const storing = this.sync()
       .then(() => undefined, messageOf)
@@ -86,12 +106,18 @@ export class Revocations {
     return reach;
   }
 
-  #add(keyHash: string, revocation: Revocation): void {
-    if (!this.#all.has(keyHash)) this.#all.set(keyHash, revocation);
-    this.#options.keys?.published.add(keyHash);
+  #add(hash: string, revocation: Revocation): void {
+    if (!this.#all.has(hash)) this.#all.set(hash, revocation);
+    this.#options.enforced?.add(hash);
+  }
+
+  #announce(hash: string, { name, by }: Revocation): void {
+    const { kind, events } = this.#options;
+    if (kind === 'tokens') events.publish({ type: 'TOKEN_REVOKED', by, fingerprint: hash });
+    else events.publish({ type: 'OPERATOR_REVOKED', by, holder: name, keyHash: hash });
   }
 
   #publish(): Promise<RevocationReach> {
-    return this.#options.discovery.sendRevokedKeys([...this.#all.keys()]);
+    return this.#options.discovery.sendRevocations(this.#options.kind, [...this.#all.keys()]);
   }
 }

@@ -5,6 +5,7 @@ import { z } from 'zod';
 import { bindingSchema, tombstoneSchema } from '../identity/bindings/bindings.js';
 import { enrolmentSchema } from '../identity/bindings/enrolment-switch.js';
 import { tokenTimesSchema } from '../identity/bindings/token-uses.js';
+import { issuedTokenSchema } from '../identity/tokens/issued-tokens.js';
 import { approvalsSchema, laterApprovals } from '../model/ca-approvals.js';
 import { noLogId } from '../model/restored.js';
 import { announcedSchema } from '../monitoring/problems/announcer.js';
@@ -26,6 +27,9 @@ const spaceRules: Readonly<Record<Exclude<SpaceName, typeof siteSpace>, SpaceRul
   // The uses must agree with the counters, which come from the backup.
   uses: fromBackup(tokenTimesSchema.partial()),
   'revoked-operators': merged(revocationSchema, (backup) => backup),
+  'revoked-tokens': merged(revocationSchema, (backup) => backup),
+  // A token that was issued after the backup is still valid, so an admin must be able to find it.
+  'issued-tokens': merged(issuedTokenSchema, (backup) => backup),
   // A rollout names the old log, which stops it.
   rollouts: fromBackup(rolloutSchema),
   'rollout-pages': fromBackup(z.union([selectionPageSchema, entriesSchema])),

@@ -36,6 +36,8 @@ export interface Trust {
   readonly verificationKey: () => Promise<VerificationKey | undefined>;
   /** Returns the entries of revoked_tokens that must be in every member's file. */
   readonly revoked: () => RevocationList;
+  /** The fingerprints that the token verifier refuses beside those in the file. Undefined if nodes need no token. */
+  readonly revokedFingerprints?: Set<string> | undefined;
   readonly enrolment: Enrolment;
   /** The files for signing server tokens; undefined if features.ed25519 is off. */
   readonly signing: SigningFiles | undefined;
@@ -112,6 +114,7 @@ export async function openTrust(config: ProvisionerConfig, options: TrustOptions
     tokens: () => tokenFile?.current ?? config.tokens,
     verificationKey: async () => key?.current(),
     revoked: () => tls?.revoked.onlyInFile ?? revoked?.entries ?? new Set(),
+    revokedFingerprints: tokens?.revokedFingerprints,
     enrolment: {
       ...(tokens && { tokens }),
       ...(signing && { signing }),

@@ -1,12 +1,11 @@
-// RevokeOperator for a cluster: repeats the call at every member, so that it needs neither a poll nor the database.
+// RevokeOperator and RevokeTokens for a cluster: repeats the call at every member, so that it needs neither a poll nor
+// the database.
 
 import { messageOf } from '../../../../shared/errors.js';
-import type { RevokeOperatorResponse } from '../../../../shared/gen/slipway/provisioner/v1/operators.js';
+import type { RevocationReach } from '../../transport/sightings/sightings.js';
 import { memberTimeoutMs, type RoutedCall } from './routed-call.js';
 
-export async function revokeInCluster(
-  call: RoutedCall<RevokeOperatorResponse>,
-): Promise<RevokeOperatorResponse> {
+export async function revokeInCluster(call: RoutedCall<RevocationReach>): Promise<RevocationReach> {
   const own = await call.here();
   const { view, self } = call.membership;
   // A member that is down may have lost only its database, and still serve the API.
@@ -20,7 +19,7 @@ export async function revokeInCluster(
       return { enforcedBy: [], unconfirmed: [isOld ? tooOld : why] };
     }),
   );
-  const all: RevokeOperatorResponse[] = [own, ...(await Promise.all(answers))];
+  const all: RevocationReach[] = [own, ...(await Promise.all(answers))];
   return {
     enforcedBy: [...new Set(all.flatMap((each) => each.enforcedBy))].sort(),
     unconfirmed: [...new Set(all.flatMap((each) => each.unconfirmed))],

@@ -18,7 +18,7 @@ const space = 'uses';
 /** The entry with the latest times of any token whose uses were deleted. */
 const pruned = ['site', 'pruned-tokens'] as const;
 /** Members of older releases ignore that entry, and their clocks may be behind. */
-const keptAfterExpiryMs = 86_400_000;
+export const keptAfterExpiryMs = 86_400_000;
 const pageSize = 1_000;
 const concurrentDeletions = 16;
 
@@ -38,6 +38,11 @@ export async function hasUse(store: KeyedStore, token: Token, node: Applicant): 
   if (await mayBePruned(store, token)) return false;
   if ((await store.used(counterOf(token))) < token.maxUses) return true;
   return (await store.get(space, keyOf(token, node))) !== undefined;
+}
+
+/** Returns how many uses of a token are spent. @throws the store's error */
+export function spentUses(store: Pick<KeyedStore, 'used'>, fingerprint: string): Promise<number> {
+  return store.used(counterOf({ fingerprint }));
 }
 
 /**

@@ -19,6 +19,7 @@ import {
 import { callUnary } from '../../../../shared/grpc/client/call.js';
 import { fromServiceError, type RpcError } from '../../../../shared/grpc/errors.js';
 import { toDuration } from '../../../../shared/grpc/time.js';
+import type { RevocationKind } from '../../model/revocation.js';
 import { instanceChannelOptions } from './instance-channel.js';
 
 /** A message from the watch stream. `message` is undefined if it could not be decoded. */
@@ -98,8 +99,11 @@ export class DiscoveryClient {
   }
 
   /** @throws RpcError */
-  async addRevokedKeys(keyHashes: string[], timeoutMs: number): Promise<void> {
-    await callUnary(this.#bindings.addRevokedKeys.bind(this.#bindings), { keyHashes }, { timeoutMs });
+  async addRevocations(kind: RevocationKind, hashes: string[], timeoutMs: number): Promise<void> {
+    const client = this.#bindings;
+    if (kind === 'operators')
+      await callUnary(client.addRevokedKeys.bind(client), { keyHashes: hashes }, { timeoutMs });
+    else await callUnary(client.addRevokedTokens.bind(client), { fingerprints: hashes }, { timeoutMs });
   }
 
   close(): void {

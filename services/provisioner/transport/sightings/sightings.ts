@@ -1,6 +1,7 @@
 // Watches every instance of the configured discovery services, once each.
 
 import type { Logger } from '../../../../shared/telemetry/logger.js';
+import type { RevocationKind } from '../../model/revocation.js';
 import { ServiceWatches, type ServiceWatchesOptions } from './service-watches.js';
 import type { Watch, WatchStatus } from './watch.js';
 
@@ -70,19 +71,28 @@ export class Sightings {
     );
   }
 
-  /** Sends every instance the keys that it lacks, from an append-only list. Never rejects. */
-  async sendRevokedKeys(keyHashes: readonly string[]): Promise<RevocationReach> {
+  /** Sends every instance the hashes that it lacks, from an append-only list. Never rejects. */
+  async sendRevocations(kind: RevocationKind, hashes: readonly string[]): Promise<RevocationReach> {
     const reach: RevocationReach = { enforcedBy: [], unconfirmed: [] };
     const sending = this.statuses.map(async ({ discovery, address = discovery, lastError }) => {
       const watch = this.#watches.find(
         (each) => each.discovery === discovery && each.status.address === address,
       );
-      const why = watch ? await watch.sendRevokedKeys(keyHashes, revokeTimeoutMs) : lastError;
+      const why = watch ? await watch.sendRevocations(kind, hashes, revokeTimeoutMs) : lastError;
       if (why === undefined) reach.enforcedBy.push(`discovery ${address}`);
       else reach.unconfirmed.push(`discovery ${address}: ${why}`);
     });
     await Promise.all(sending);
     return reach;
+  }
+
+  /** Returns a line for each instance whose release lacks this kind of revocation. Omits those that do not answer. */
+  async describeObstacles(kind: RevocationKind): Promise<string[]> {
+    const lines = this.#watches.map(async (watch) => {
+      const isOld = await watch.lacksRevocations(kind, revokeTimeoutMs);
+      return isOld ? `discovery ${watch.status.address} runs an older release; upgrade it` : [];
+    });
+    return (await Promise.all(lines)).flat();
   }
 
   /** Stops the watches and waits for them to end. */

@@ -17,6 +17,7 @@ import { describeCallFailure } from '../../../../shared/grpc/client/describe-fai
 import { RpcError } from '../../../../shared/grpc/errors.js';
 import { fromDuration } from '../../../../shared/grpc/time.js';
 import type { NodeEvent } from '../../model/node-event.js';
+import type { RevocationKind } from '../../model/revocation.js';
 import { InvalidEventError, toNodeEvent } from './convert.js';
 import type { DiscoveryClient, PublishedBinding, WatchMessage } from './discovery-client.js';
 
@@ -38,7 +39,7 @@ export interface WatchListener {
 
 /** One connection to a discovery service. */
 export type DiscoveryConnection = Pick<DiscoveryClient, 'watch' | 'discover' | 'close'> &
-  Partial<Pick<DiscoveryClient, 'setBindings' | 'addRevokedKeys'>>;
+  Partial<Pick<DiscoveryClient, 'setBindings' | 'addRevocations'>>;
 
 /** Keeps a discovery instance's copy of the bindings current. */
 export interface BindingFeed {
@@ -101,8 +102,11 @@ export class Watch {
   readonly #stop = new AbortController();
   readonly #address: string;
   #client: DiscoveryConnection | undefined;
-  /** The number of revoked keys that each connection has acknowledged. */
-  readonly #sentKeys = new WeakMap<DiscoveryConnection, number>();
+  /** The number of revocations that each connection has acknowledged. */
+  readonly #sentRevocations: Record<RevocationKind, WeakMap<DiscoveryConnection, number>> = {
+    operators: new WeakMap(),
+    tokens: new WeakMap(),
+  };
   #followedEpoch: string | undefined;
   #isDuplicate = false;
   #position: Position | undefined;
@@ -187,20 +191,34 @@ export class Watch {
     if (this.#synced) await this.#client?.discover(timeoutMs);
   }
 
-  /** Sends the keys that the connection lacks, from an append-only list. Returns the cause if that fails. */
-  async sendRevokedKeys(keyHashes: readonly string[], timeoutMs: number): Promise<string | undefined> {
+  /** Sends the hashes that the connection lacks, from an append-only list. Returns the cause if that fails. */
+  async sendRevocations(
+    kind: RevocationKind,
+    hashes: readonly string[],
+    timeoutMs: number,
+  ): Promise<string | undefined> {
     const client = this.#client;
     if (client === undefined) return this.#lastError || 'not connected';
-    const unsent = keyHashes.slice(this.#sentKeys.get(client));
+    const sent = this.#sentRevocations[kind];
+    const unsent = hashes.slice(sent.get(client));
     try {
-      if (unsent.length > 0) await client.addRevokedKeys?.(unsent, timeoutMs);
-      this.#sentKeys.set(client, keyHashes.length);
+      if (unsent.length > 0) await client.addRevocations?.(kind, unsent, timeoutMs);
+      sent.set(client, hashes.length);
       return undefined;
     } catch (error) {
-      const isOld = error instanceof RpcError && error.code === status.UNIMPLEMENTED;
-      return isOld
+      return isUnimplemented(error)
         ? 'it is too old to enforce revocations; upgrade it'
         : describeCallFailure(messageOf(error));
+    }
+  }
+
+  /** Returns true if the instance answers, and its release lacks this kind of revocation. Never rejects. */
+  async lacksRevocations(kind: RevocationKind, timeoutMs: number): Promise<boolean> {
+    try {
+      await this.#client?.addRevocations?.(kind, [], timeoutMs);
+      return false;
+    } catch (error) {
+      return isUnimplemented(error);
     }
   }
 
@@ -329,9 +347,12 @@ async function whyNoBindings(client: DiscoveryConnection, signal: AbortSignal): 
     signal.throwIfAborted();
     return undefined;
   } catch (error) {
-    const isOld = error instanceof RpcError && error.code === status.UNIMPLEMENTED;
-    return isOld
+    return isUnimplemented(error)
       ? 'this discovery service does not support node_keys; upgrade it'
       : describeCallFailure(messageOf(error));
   }
+}
+
+function isUnimplemented(error: unknown): boolean {
+  return error instanceof RpcError && error.code === status.UNIMPLEMENTED;
 }

@@ -61,6 +61,16 @@ export interface AddRevokedKeysRequest {
 export interface AddRevokedKeysResponse {
 }
 
+/** The request for AddRevokedTokens. */
+export interface AddRevokedTokensRequest {
+  /** The fingerprint of each token, in lower-case hex. Discovery holds at most 20,000. */
+  fingerprints: string[];
+}
+
+/** Acknowledges that the tokens are refused. */
+export interface AddRevokedTokensResponse {
+}
+
 function createBaseSetBindingsRequest(): SetBindingsRequest {
   return { bindings: [] };
 }
@@ -376,6 +386,104 @@ export const AddRevokedKeysResponse: MessageFns<AddRevokedKeysResponse> = {
   },
 };
 
+function createBaseAddRevokedTokensRequest(): AddRevokedTokensRequest {
+  return { fingerprints: [] };
+}
+
+export const AddRevokedTokensRequest: MessageFns<AddRevokedTokensRequest> = {
+  encode(message: AddRevokedTokensRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.fingerprints ?? []) {
+      writer.uint32(10).string(v!);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): AddRevokedTokensRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseAddRevokedTokensRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.fingerprints.push(reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<AddRevokedTokensRequest>): AddRevokedTokensRequest {
+    return AddRevokedTokensRequest.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<AddRevokedTokensRequest>): AddRevokedTokensRequest {
+    const message = createBaseAddRevokedTokensRequest();
+    message.fingerprints = object.fingerprints?.map((e) => e) || [];
+    return message;
+  },
+};
+
+function createBaseAddRevokedTokensResponse(): AddRevokedTokensResponse {
+  return {};
+}
+
+export const AddRevokedTokensResponse: MessageFns<AddRevokedTokensResponse> = {
+  encode(_: AddRevokedTokensResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): AddRevokedTokensResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseAddRevokedTokensResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<AddRevokedTokensResponse>): AddRevokedTokensResponse {
+    return AddRevokedTokensResponse.fromPartial(base ?? {});
+  },
+  fromPartial(_: DeepPartial<AddRevokedTokensResponse>): AddRevokedTokensResponse {
+    const message = createBaseAddRevokedTokensResponse();
+    return message;
+  },
+};
+
 /** Served by discovery on its API port. */
 export type BindingServiceService = typeof BindingServiceService;
 export const BindingServiceService = {
@@ -407,6 +515,21 @@ export const BindingServiceService = {
       Buffer.from(AddRevokedKeysResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): AddRevokedKeysResponse => AddRevokedKeysResponse.decode(value),
   },
+  /**
+   * Treats provisioning tokens like entries of revoked_tokens, until discovery restarts. Requires the provisioner role.
+   * Fails with FAILED_PRECONDITION and the reason TOKENS_OFF if discovery verifies no tokens.
+   */
+  addRevokedTokens: {
+    path: "/slipway.discovery.v1.BindingService/AddRevokedTokens" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: AddRevokedTokensRequest): Buffer =>
+      Buffer.from(AddRevokedTokensRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): AddRevokedTokensRequest => AddRevokedTokensRequest.decode(value),
+    responseSerialize: (value: AddRevokedTokensResponse): Buffer =>
+      Buffer.from(AddRevokedTokensResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): AddRevokedTokensResponse => AddRevokedTokensResponse.decode(value),
+  },
 } as const;
 
 export interface BindingServiceServer extends UntypedServiceImplementation {
@@ -420,6 +543,11 @@ export interface BindingServiceServer extends UntypedServiceImplementation {
    * provisioner role.
    */
   addRevokedKeys: handleUnaryCall<AddRevokedKeysRequest, AddRevokedKeysResponse>;
+  /**
+   * Treats provisioning tokens like entries of revoked_tokens, until discovery restarts. Requires the provisioner role.
+   * Fails with FAILED_PRECONDITION and the reason TOKENS_OFF if discovery verifies no tokens.
+   */
+  addRevokedTokens: handleUnaryCall<AddRevokedTokensRequest, AddRevokedTokensResponse>;
 }
 
 export interface BindingServiceClient extends Client {
@@ -460,6 +588,25 @@ export interface BindingServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: AddRevokedKeysResponse) => void,
+  ): ClientUnaryCall;
+  /**
+   * Treats provisioning tokens like entries of revoked_tokens, until discovery restarts. Requires the provisioner role.
+   * Fails with FAILED_PRECONDITION and the reason TOKENS_OFF if discovery verifies no tokens.
+   */
+  addRevokedTokens(
+    request: AddRevokedTokensRequest,
+    callback: (error: ServiceError | null, response: AddRevokedTokensResponse) => void,
+  ): ClientUnaryCall;
+  addRevokedTokens(
+    request: AddRevokedTokensRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: AddRevokedTokensResponse) => void,
+  ): ClientUnaryCall;
+  addRevokedTokens(
+    request: AddRevokedTokensRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: AddRevokedTokensResponse) => void,
   ): ClientUnaryCall;
 }
 

@@ -33,7 +33,7 @@ export const protobufFileName = "slipway/discovery/v1/registry.proto";
  *   ARGUMENT_INVALID      INVALID_ARGUMENT     a google.rpc.BadRequest names the field
  *   SIGNATURE_INVALID     UNAUTHENTICATED      the certificate is missing, or its key did not sign the report
  *   TOKEN_INVALID         UNAUTHENTICATED      the bearer token is not a valid provisioning token of this site
- *   TOKEN_REVOKED         UNAUTHENTICATED      the token is listed in revoked_tokens
+ *   TOKEN_REVOKED         UNAUTHENTICATED      the token is listed in revoked_tokens, or an admin has revoked it
  *   IDENTITY_NOT_ALLOWED  PERMISSION_DENIED    the token is restricted to other identities
  *   KEY_MISMATCH          PERMISSION_DENIED    the name is bound to another node key
  *   KEY_UNKNOWN           UNAUTHENTICATED      an enrolled node has no valid token, and its name is not bound

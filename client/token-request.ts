@@ -1,0 +1,24 @@
+// Converts the limits of a new token to the request for IssueToken.
+
+import type { IssueTokenRequest } from '../shared/gen/slipway/provisioner/v1/tokens.js';
+import { toDuration } from '../shared/grpc/time.js';
+import type { TokenOptions } from './api.js';
+import { SettingsError } from './settings-error.js';
+
+const maxUint32 = 2 ** 32 - 1;
+
+/** The provisioner checks the ranges. @throws SettingsError for a value that the wire format would change */
+export function tokenRequest(options: TokenOptions): IssueTokenRequest {
+  const { uses = 1, validityMs, identities = [], requireApproval = false, ephemeralMs } = options;
+  if (!Number.isInteger(uses) || uses < 1 || uses > maxUint32)
+    throw new SettingsError('uses must be a whole number from 1 to 1000000');
+  const neverExpires = validityMs === Number.POSITIVE_INFINITY;
+  return {
+    uses,
+    validity: validityMs === undefined || neverExpires ? undefined : toDuration(validityMs),
+    neverExpires,
+    identities: [identities].flat(),
+    requireApproval,
+    ephemeral: ephemeralMs === undefined ? undefined : toDuration(ephemeralMs),
+  };
+}

@@ -1,0 +1,216 @@
+// Implements slipway.provisioner.v1.TokenService.
+
+import { status } from '@grpc/grpc-js';
+import { z } from 'zod';
+import type { Duration } from '../../../shared/gen/google/protobuf/duration.js';
+import {
+  type IssueTokenResponse,
+  type ListTokensResponse,
+  type RevokeTokensResponse,
+  type TokenServiceServer,
+  TokenServiceService,
+  TokenSummary,
+} from '../../../shared/gen/slipway/provisioner/v1/tokens.js';
+import { invalidField, RpcError } from '../../../shared/grpc/errors.js';
+import { countFitting, decodePageToken, encodePageToken } from '../../../shared/grpc/pages.js';
+import type { ServedCall } from '../../../shared/grpc/server/context.js';
+import { type CallContext, unary } from '../../../shared/grpc/server/handler.js';
+import type { ServedService } from '../../../shared/grpc/server/server.js';
+import { fromDuration, optionalTimestamp, toDuration } from '../../../shared/grpc/time.js';
+import type { Logger } from '../../../shared/telemetry/logger.js';
+import { defaultValiditySeconds } from '../../../shared/trust/mint-provisioning-token.js';
+import {
+  ephemeralLimits,
+  maxIdentityPatterns,
+  maxTokenUses,
+} from '../../../shared/trust/provisioning-token.js';
+import { maxRevocations, sha256Pattern } from '../../../shared/trust/stored-revocations.js';
+import { TrustError } from '../../../shared/trust/trust-error.js';
+import type { PeerSettings } from '../cluster/peer-settings.js';
+import type { ProvisionerConfig } from '../config.js';
+import { CannotSignError } from '../credentials/tokens/limited-token-signer.js';
+import { storableText } from '../history/records/storable-text.js';
+import { type IssuedTokens, type ListedToken, TokensLimitError } from '../identity/tokens/issued-tokens.js';
+import type { Revocations } from '../operator/revocations.js';
+import { StoreError } from '../store/log-store.js';
+import { choices, pageSizeArgument, parseRequest } from './arguments.js';
+import { callerOf } from './control-status.js';
+import { served } from './rpcs.js';
+
+export interface TokenServiceOptions {
+  readonly config: Pick<ProvisionerConfig, 'node_discovery' | 'member'>;
+  readonly issued: IssuedTokens;
+  readonly revocations: Revocations;
+  readonly peerSettings: Pick<PeerSettings, 'describeObstacles'>;
+  readonly log: Logger;
+}
+
+/** Above the longest duration that the command line accepts. */
+const maxValiditySeconds = 300 * 365 * 86_400;
+
+/** Yields whole seconds, or undefined if the duration is unset. */
+function secondsArgument(min: number, max: number, range: string) {
+  return z
+    .custom<Duration>()
+    .transform((duration) => Math.floor(fromDuration(duration) / 1000))
+    .refine((seconds) => seconds >= min && seconds <= max, `expected ${range}`)
+    .optional();
+}
+
+const issueSchema = z
+  .object({
+    uses: z.number().max(maxTokenUses, `expected at most ${maxTokenUses}`),
+    validity: secondsArgument(1, maxValiditySeconds, 'one second to 300 years'),
+    neverExpires: z.boolean(),
+    identities: choices(z.string().toLowerCase(), maxIdentityPatterns),
+    requireApproval: z.boolean(),
+    ephemeral: secondsArgument(
+      ephemeralLimits.minSeconds,
+      ephemeralLimits.maxSeconds,
+      'one minute to 365 days',
+    ),
+  })
+  .refine(({ neverExpires, validity }) => !neverExpires || validity === undefined, {
+    path: ['validity'],
+    error: 'must be unset for a token that never expires',
+  });
+
+const listSchema = z.object({
+  fingerprintPrefix: z
+    .string()
+    .toLowerCase()
+    .regex(/^[0-9a-f]{0,64}$/, 'expected at most 64 hex digits'),
+  pageSize: pageSizeArgument,
+  pageToken: z.string().transform((token, context) => {
+    const after = decodePageToken(token);
+    if (after === '' || (after !== undefined && sha256Pattern.test(after))) return after;
+    context.addIssue({ code: 'custom', message: 'is not a token returned by ListTokens' });
+    return z.NEVER;
+  }),
+});
+
+const revokeSchema = z.object({
+  fingerprints: choices(z.string().toLowerCase().regex(sha256Pattern, 'expected 64 hex digits'), 500).refine(
+    (list) => list.length > 0,
+    'is empty',
+  ),
+});
+
+export function tokenService(options: TokenServiceOptions): ServedService {
+  const { config, issued, log } = options;
+  const implementation: TokenServiceServer = {
+    getNodeSettings: unary(log, () => ({ discovery: [...(config.node_discovery ?? [])] })),
+    issueToken: unary(log, (request: unknown, context) => issueToken(issued, request, context)),
+    listTokens: unary(log, (request: unknown) => listTokens(issued, request)),
+    revokeTokens: (call, callback) => {
+      const isForwarded = (call as ServedCall).forwardedFor !== undefined;
+      unary(log, (request: unknown, context) => revokeTokens(options, request, context, isForwarded))(
+        call,
+        callback,
+      );
+    },
+  };
+  return served(TokenServiceService, implementation);
+}
+
+async function issueToken(
+  issued: IssuedTokens,
+  request: unknown,
+  context: CallContext,
+): Promise<IssueTokenResponse> {
+  const given = parseRequest(issueSchema, request);
+  const terms = {
+    uses: given.uses || 1,
+    validitySeconds: given.neverExpires ? undefined : (given.validity ?? defaultValiditySeconds),
+    identities: given.identities,
+    requiresApproval: given.requireApproval,
+    ephemeralSeconds: given.ephemeral,
+  };
+  try {
+    const { token, listed } = await issued.issue(terms, storableText(callerOf(context), 255));
+    return { token: token.reveal(), summary: toSummary(listed) };
+  } catch (error) {
+    // The schema has checked the other terms.
+    if (error instanceof TrustError) throw invalidField('identities', error.message);
+    if (error instanceof CannotSignError)
+      throw new RpcError(status.FAILED_PRECONDITION, error.message, { reason: error.reason });
+    if (error instanceof TokensLimitError)
+      throw new RpcError(status.RESOURCE_EXHAUSTED, error.message, { reason: error.reason });
+    return rethrowStoreError(error);
+  }
+}
+
+async function listTokens(issued: IssuedTokens, request: unknown): Promise<ListTokensResponse> {
+  const { fingerprintPrefix: prefix, pageSize, pageToken: after } = parseRequest(listSchema, request);
+  const found = (await issued.list({ prefix, after, limit: pageSize + 1 }).catch(rethrowStoreError)).map(
+    toSummary,
+  );
+  const fitting = countFitting(found, (summary) => TokenSummary.encode(summary).finish().length);
+  const tokens = found.slice(0, Math.min(fitting, pageSize));
+  const last = tokens.length < found.length ? tokens.at(-1) : undefined;
+  return { tokens, nextPageToken: last === undefined ? '' : encodePageToken(last.fingerprint) };
+}
+
+/** @param isForwarded true if another member has accepted the revocation, which this one must then not refuse */
+async function revokeTokens(
+  options: TokenServiceOptions,
+  request: unknown,
+  context: CallContext,
+  isForwarded: boolean,
+): Promise<RevokeTokensResponse> {
+  const { config, revocations } = options;
+  const { fingerprints } = parseRequest(revokeSchema, request);
+  if (!isForwarded) await assertRevocable(options, fingerprints);
+  const reach = await revocations.revoke(fingerprints, '', storableText(callerOf(context), 255));
+  const self = config.member ? `member ${config.member.name}` : 'the provisioner';
+  return { ...reach, enforcedBy: [self, ...reach.enforcedBy] };
+}
+
+async function assertRevocable(
+  { revocations, peerSettings }: TokenServiceOptions,
+  fingerprints: readonly string[],
+): Promise<void> {
+  const refusal = (code: status, reason: string, why: string) =>
+    new RpcError(code, `cannot store the revocation: ${why}; the revoked_tokens file is the alternative`, {
+      reason,
+    });
+  if (!revocations.isEnforced)
+    throw refusal(
+      status.FAILED_PRECONDITION,
+      'TOKENS_OFF',
+      'features.jwt is off, so the provisioner checks no tokens',
+    );
+  const obstacles = (
+    await Promise.all([peerSettings.describeObstacles(), revocations.describeObstacles()])
+  ).flat();
+  if (obstacles.length > 0) throw refusal(status.FAILED_PRECONDITION, 'SITE_NOT_READY', obstacles.join('; '));
+  if (!revocations.hasRoomFor(fingerprints))
+    throw refusal(
+      status.RESOURCE_EXHAUSTED,
+      'REVOCATIONS_LIMIT',
+      `the limit is ${maxRevocations} revoked tokens`,
+    );
+}
+
+function rethrowStoreError(cause: unknown): never {
+  if (!(cause instanceof StoreError)) throw cause;
+  const message = `cannot access the list of tokens: ${cause.message}`;
+  throw new RpcError(status.UNAVAILABLE, message, { reason: 'STORE_UNAVAILABLE', cause });
+}
+
+function toSummary({ fingerprint, issued, revocation, usesSpent }: ListedToken): TokenSummary {
+  return {
+    fingerprint,
+    issuedBy: issued?.by ?? '',
+    issuedAt: optionalTimestamp(issued?.at),
+    expiresAt: optionalTimestamp(issued?.expiresAt),
+    uses: issued?.uses ?? 0,
+    usesSpent,
+    identities: issued?.identities ?? [],
+    requireApproval: issued?.requiresApproval ?? false,
+    ephemeral:
+      issued?.ephemeralSeconds === undefined ? undefined : toDuration(issued.ephemeralSeconds * 1000),
+    revokedBy: revocation?.by ?? '',
+    revokedAt: optionalTimestamp(revocation?.at),
+  };
+}

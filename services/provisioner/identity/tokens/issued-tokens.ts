@@ -1,0 +1,158 @@
+// Issues limited tokens and keeps a bounded list of them. The store holds their terms, but never a token.
+
+import { z } from 'zod';
+import type { Clock } from '../../../../shared/async/clock.js';
+import type { LimitedTokenTerms } from '../../../../shared/trust/mint-provisioning-token.js';
+import { readProvisioningToken } from '../../../../shared/trust/provisioning-token.js';
+import { Secret } from '../../../../shared/trust/secret.js';
+import type { EventSink } from '../../model/event.js';
+import type { Revocation, Revocations } from '../../operator/revocations.js';
+import type { KeyedEntry, KeyedStore } from '../../store/keyed-store.js';
+import { keptAfterExpiryMs, spentUses } from '../bindings/token-uses.js';
+
+/** The stored value. `at` and `expiresAt` are in Unix milliseconds. */
+export const issuedTokenSchema = z.object({
+  by: z.string(),
+  at: z.number(),
+  expiresAt: z.number().optional(),
+  uses: z.number(),
+  identities: z.array(z.string()),
+  requiresApproval: z.boolean(),
+  ephemeralSeconds: z.number().optional(),
+});
+
+type IssuedToken = z.infer<typeof issuedTokenSchema>;
+
+export interface ListedToken {
+  readonly fingerprint: string;
+  /** Undefined if only the revocation is known. */
+  readonly issued: IssuedToken | undefined;
+  readonly revocation: Revocation | undefined;
+  readonly usesSpent: number;
+}
+
+export interface TokenQuery {
+  /** Selects the fingerprints that start with it. */
+  readonly prefix: string;
+  /** The last fingerprint of the previous page, or empty. */
+  readonly after: string;
+  readonly limit: number;
+}
+
+export interface IssuedTokensOptions {
+  readonly store: KeyedStore;
+  /** Returns a token in compact form. `now` is in whole Unix seconds. */
+  readonly sign: (terms: LimitedTokenTerms, now: number) => Promise<string>;
+  readonly revocations: Pick<Revocations, 'all'>;
+  readonly events: EventSink;
+  readonly clock: Clock;
+}
+
+/** Concurrent calls and a restore can exceed it. */
+export const maxIssuedTokens = 10_000;
+
+export class TokensLimitError extends Error {
+  override readonly name = 'TokensLimitError';
+  readonly reason = 'TOKENS_LIMIT';
+
+  constructor() {
+    super(
+      `cannot list more than ${maxIssuedTokens} tokens; wait until some have been expired for a day, and give new ones more uses`,
+    );
+  }
+}
+
+const space = 'issued-tokens';
+const pageSize = 1_000;
+const pruneIntervalMs = 3_600_000;
+
+export class IssuedTokens {
+  readonly #options: IssuedTokensOptions;
+  /** Monotonic milliseconds. */
+  #pruneAt = Number.NEGATIVE_INFINITY;
+
+  constructor(options: IssuedTokensOptions) {
+    this.#options = options;
+  }
+
+  /**
+   * Returns a new token once its entry is durable, so that every token in use can be listed.
+   *
+   * @throws TokensLimitError; the error of `sign` or of the store
+   */
+  async issue(terms: LimitedTokenTerms, by: string): Promise<{ token: Secret; listed: ListedToken }> {
+    const { store, sign, events, clock } = this.#options;
+    const at = clock.now();
+    const token = await sign(terms, Math.floor(at / 1000));
+    const { fingerprint, expiresAt } = readProvisioningToken(token);
+    await this.#makeRoom();
+    const issued: IssuedToken = {
+      by,
+      at,
+      expiresAt: expiresAt === undefined ? undefined : expiresAt * 1000,
+      uses: terms.uses,
+      identities: [...terms.identities],
+      requiresApproval: terms.requiresApproval,
+      ephemeralSeconds: terms.ephemeralSeconds,
+    };
+    await store.put(space, fingerprint, issued, { ifVersion: null });
+    events.publish({ type: 'TOKEN_ISSUED', by, fingerprint });
+    return { token: new Secret(token), listed: { fingerprint, issued, revocation: undefined, usesSpent: 0 } };
+  }
+
+  /** Returns the issued and the revoked tokens, ordered by fingerprint. @throws the store's error */
+  async list({ prefix, after, limit }: TokenQuery): Promise<ListedToken[]> {
+    const { store, revocations } = this.#options;
+    const issued = new Map<string, IssuedToken>();
+    // All fingerprints have one length, so a proper prefix sorts just before those that start with it.
+    const start = prefix.slice(0, -1);
+    const isSelected = (fingerprint: string) => fingerprint > after && fingerprint.startsWith(prefix);
+    for await (const entry of this.#entries(after > start ? after : start)) {
+      if (issued.size === limit || !entry.key.startsWith(start)) break;
+      const token = this.#current(entry);
+      if (token !== undefined && isSelected(entry.key)) issued.set(entry.key, token);
+    }
+    const fingerprints = new Set([...issued.keys(), ...[...revocations.all.keys()].filter(isSelected)]);
+    const listed: ListedToken[] = [];
+    for (const fingerprint of [...fingerprints].sort().slice(0, limit)) {
+      listed.push({
+        fingerprint,
+        issued: issued.get(fingerprint),
+        revocation: revocations.all.get(fingerprint),
+        usesSpent: await spentUses(store, fingerprint),
+      });
+    }
+    return listed;
+  }
+
+  /** Only issuing adds entries, so pruning here needs no timer. */
+  async #makeRoom(): Promise<void> {
+    const { store, clock } = this.#options;
+    const isFull = async () => (await store.count(space)) >= maxIssuedTokens;
+    if (clock.monotonic() < this.#pruneAt && !(await isFull())) return;
+    for await (const entry of this.#entries('')) {
+      if (this.#current(entry) === undefined) await store.delete(space, entry.key, entry.version);
+    }
+    this.#pruneAt = clock.monotonic() + pruneIntervalMs;
+    if (await isFull()) throw new TokensLimitError();
+  }
+
+  /**
+   * Returns undefined if the entry is unreadable or obsolete. It lasts as long as the count of the token's uses.
+   * For a token without an expiry, the revocation takes its place.
+   */
+  #current({ key, value }: KeyedEntry): IssuedToken | undefined {
+    const { revocations, clock } = this.#options;
+    const token = issuedTokenSchema.safeParse(value).data;
+    const endedAt = token?.expiresAt ?? revocations.all.get(key)?.at;
+    return endedAt !== undefined && endedAt + keptAfterExpiryMs <= clock.now() ? undefined : token;
+  }
+
+  async *#entries(start: string): AsyncGenerator<KeyedEntry> {
+    for (let after: string | undefined = start; after !== undefined; ) {
+      const page = await this.#options.store.list(space, after, pageSize);
+      yield* page;
+      after = page.at(-1)?.key;
+    }
+  }
+}
