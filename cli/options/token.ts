@@ -2,7 +2,7 @@
 
 import { InvalidArgumentError } from 'commander';
 import { DurationError, durationMs } from '../../shared/config/durations.js';
-import { messageOf } from '../../shared/errors.js';
+import { ignoreErrors, messageOf } from '../../shared/errors.js';
 import { namePatternProblem } from '../../shared/model/name-pattern.js';
 import { ephemeralLimits, readProvisioningToken } from '../../shared/trust/provisioning-token.js';
 import { parseSigningKey, type SigningKey } from '../../shared/trust/signing-key.js';
@@ -62,9 +62,22 @@ export function parseEphemeral(text: string): number {
   return seconds;
 }
 
-/** @throws UsageError if the file is not a provisioning token */
+/** Marks the output of `slipway user-data`. */
+export const userDataNotice = '# Keep this user data private: it contains a provisioning token.';
+
+/** The header and the claims of a token are JSON objects in base64url. */
+const embeddedToken = /(?<![\w-])eyJ[\w-]+\.eyJ[\w-]+\.[\w-]+/g;
+
+/** @throws UsageError if the file is neither a provisioning token nor user data with one */
 export async function readTokenFingerprint(file: string, terminal: Terminal): Promise<string> {
   const text = await readText(file, 'the token', terminal);
+  if (text.includes(userDataNotice)) {
+    // Other settings may hold tokens of other kinds.
+    const [claims] = (text.match(embeddedToken) ?? []).flatMap(
+      (each) => ignoreErrors(() => readProvisioningToken(each)) ?? [],
+    );
+    if (claims !== undefined) return claims.fingerprint;
+  }
   try {
     return readProvisioningToken(text).fingerprint;
   } catch (error) {

@@ -1,7 +1,8 @@
-// The `slipway token` commands, which create, view, verify and revoke tokens.
+// The `slipway token` commands, which create, view, verify, list and revoke tokens.
 
 import type { Command } from 'commander';
 import type { Terminal } from '../../terminal.js';
+import { addListCommand } from './list.js';
 import { addProvisioningCommand } from './provisioning.js';
 import { addRevokeCommand } from './revoke.js';
 import { addVerifyCommand } from './verify.js';
@@ -11,5 +12,6 @@ export function defineToken(token: Command, terminal: Terminal): void {
   addProvisioningCommand(token, terminal);
   addViewCommand(token, terminal);
   addVerifyCommand(token, terminal);
+  addListCommand(token, terminal);
   addRevokeCommand(token, terminal);
 }

@@ -1,43 +1,90 @@
-// The `slipway token revoke` command, which adds provisioning tokens to the services' revocation list.
+// The `slipway token revoke` command, which revokes provisioning tokens at the provisioner or in a file.
 
 import { existsSync } from 'node:fs';
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { emptyRevocationList, parseRevocationEntry } from '../../../shared/trust/revoked-tokens.js';
 import { UsageError } from '../../command-error.js';
+import { addConnectionOptions, type ConnectionOptions } from '../../connection/options.js';
 import { readTokenFingerprint } from '../../options/token.js';
 import { appendToList, readList } from '../../site/revocation-list.js';
 import type { Terminal } from '../../terminal.js';
+import { abbreviationLength } from './list.js';
+import { revokeStored } from './revoke-stored.js';
 
 export function addRevokeCommand(token: Command, terminal: Terminal): void {
-  token
+  const command = token
     .command('revoke')
-    .description('Revoke provisioning tokens by adding them to the revoked_tokens file')
-    .argument('[FILE...]', 'token files ("-" for standard input)')
-    .requiredOption('--revoked-tokens <FILE>', 'the file that the revoked_tokens setting names')
+    .description('Revoke provisioning tokens at the provisioner, or in the revoked_tokens file')
+    .argument('[TOKEN...]', 'a token or user data file ("-" for standard input), or a fingerprint')
+    .addOption(
+      new Option(
+        '--revoked-tokens <FILE>',
+        'add them to the file that the revoked_tokens setting names',
+      ).conflicts('json'),
+    )
     .option(
       '--id <JTI>',
-      'revoke by the jti claim, if you no longer have the token (repeatable)',
+      'with --revoked-tokens: revoke by the jti claim, if you no longer have the token (repeatable)',
       (id, before: string[] = []) => [...before, id],
     )
-    .addHelpText(
-      'after',
-      '\nThe services reload the file within a second. If they run on several machines, copy it to each one.',
-    )
-    .action((files: string[], options: Options) => revoke(files, options, terminal));
+    .option('--json', "print the provisioner's response as JSON")
+    .addHelpText('after', notes);
+  // The provisioner first waits up to 10 s for the settings of each member.
+  addConnectionOptions(command, 'provisioner', '30s').action((words: string[], options: Options) =>
+    revoke(words, options, terminal),
+  );
 }
 
-interface Options {
-  readonly revokedTokens: string;
+const notes = `
+Without --revoked-tokens, the command needs the admin role, and the revocation is permanent. A fingerprint may then be
+abbreviated as in "slipway token list".
+
+With it, the services reload the file within a second. If they run on several machines, copy it to each one.`;
+
+interface Options extends ConnectionOptions {
+  readonly revokedTokens?: string;
   readonly id?: readonly string[];
+  readonly json?: true;
 }
 
-async function revoke(files: readonly string[], options: Options, terminal: Terminal): Promise<void> {
+async function revoke(words: readonly string[], options: Options, terminal: Terminal): Promise<void> {
   const { revokedTokens: path, id: ids = [] } = options;
-  if (files.length + ids.length === 0) throw new UsageError('nothing to revoke: pass a token file or --id');
+  if (words.length + ids.length === 0)
+    throw new UsageError('nothing to revoke: pass a token file, a fingerprint or --id');
+  if (path === undefined && ids.length > 0)
+    throw new UsageError('--id needs --revoked-tokens, because the provisioner revokes only by fingerprint');
+  const wordsByHash = new Map<string, string>();
+  for (const word of words) wordsByHash.set(await hashOf(word, terminal), word);
+  if (path === undefined) await revokeStored([...wordsByHash.keys()], options, terminal);
+  else await revokeInFile(path, wordsByHash, ids, terminal);
+}
+
+/** Returns the fingerprint that an argument names, or its first digits. A file takes precedence. */
+async function hashOf(word: string, terminal: Terminal): Promise<string> {
+  const digits = /^(?:sha256:)?([0-9a-f]+)$/i.exec(word)?.[1];
+  if (digits === undefined || existsSync(word)) return await readTokenFingerprint(word, terminal);
+  if (digits.length >= abbreviationLength && digits.length <= 64) return digits.toLowerCase();
+  throw new UsageError(
+    `${printable(word)} is neither a file nor a fingerprint, which has ${abbreviationLength} to 64 hex digits`,
+  );
+}
+
+async function revokeInFile(
+  path: string,
+  wordsByHash: ReadonlyMap<string, string>,
+  ids: readonly string[],
+  terminal: Terminal,
+): Promise<void> {
   const labels = new Map<string, string>();
-  for (const file of files)
-    labels.set(`sha256:${await readTokenFingerprint(file, terminal)}`, printable(file));
+  for (const [hash, word] of wordsByHash) {
+    const entry = parseRevocationEntry(`sha256:${hash}`);
+    if (entry === undefined)
+      throw new UsageError(
+        `--revoked-tokens needs the whole fingerprint for ${hash}; see "slipway token list --json"`,
+      );
+    labels.set(entry, printable(word));
+  }
   for (const id of ids) labels.set(entryOfId(id), `--id ${id}`);
 
   const isNew = !existsSync(path);

@@ -8,7 +8,6 @@ import { parseConfig, readConfigFile } from '../../../shared/config/config-file.
 import { UsageError } from '../../command-error.js';
 import { sitePaths } from '../../site/file-table.js';
 import { systemDirectory } from '../../site/layout.js';
-import { readReportAddress } from '../../site/settings.js';
 
 /** The settings' path on the node. */
 export const agentSettingsPath: string = join(systemDirectory, sitePaths.agent);
@@ -23,14 +22,19 @@ export interface AgentSettings {
 /**
  * Adds the site's defaults to the settings in the file at `path`. `managed` overrides the file.
  *
+ * @param siteDiscovery returns the site's address for nodes, and is called only if the file has none
  * @throws ConfigError with the file's line numbers; UsageError
  */
-export function agentSettings(site: string, path: string | undefined, managed: boolean): AgentSettings {
+export function agentSettings(
+  siteDiscovery: () => unknown,
+  path: string | undefined,
+  managed: boolean,
+): AgentSettings {
   const file =
     path === undefined
       ? parseConfig('', 'the defaults')
       : readConfigFile({ path, namedBy: '--agent-config' });
-  const discovery = file.settings.discovery ?? readReportAddress(site);
+  const discovery = file.settings.discovery ?? siteDiscovery();
   const settings = {
     discovery,
     call_home: true,

@@ -1,40 +1,38 @@
 // The `slipway user-data` command, which prints everything that a new machine needs to be provisioned.
 
-import { chmodSync, existsSync, lstatSync } from 'node:fs';
-import { resolve } from 'node:path';
+import { accessSync, chmodSync, constants, existsSync, lstatSync, realpathSync, statSync } from 'node:fs';
+import { dirname, resolve } from 'node:path';
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import { ignoreErrors } from '../../../shared/errors.js';
+import { ignoreErrors, messageOf } from '../../../shared/errors.js';
 import { expandHome } from '../../../shared/files/home.js';
 import { readOrEmpty } from '../../../shared/files/text-file.js';
 import { isWithin } from '../../../shared/model/file-rules.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { count } from '../../../shared/text.js';
 import { formatUnixTime } from '../../../shared/trust/claims.js';
-import { mintProvisioningToken } from '../../../shared/trust/mint-provisioning-token.js';
+import { defaultValiditySeconds } from '../../../shared/trust/mint-provisioning-token.js';
 import { maxTokenUses, readProvisioningToken } from '../../../shared/trust/provisioning-token.js';
-import { UsageError } from '../../command-error.js';
+import { CommandError, UsageError } from '../../command-error.js';
+import { addConnectionOptions } from '../../connection/options.js';
 import { assertDistinctPaths, writeAtomically } from '../../files/write.js';
-import { readAuthorityPin } from '../../options/authority-hash.js';
 import { parseSpan, wholeNumberParser } from '../../options/parsers.js';
 import {
   addPattern,
-  assertReadable,
   parseEphemeral,
   parseValidity,
-  readSigningKey,
+  userDataNotice,
   type Validity,
 } from '../../options/token.js';
 import { sitePaths } from '../../site/file-table.js';
-import { findSite, type SiteChoice, siteOption } from '../../site/find.js';
-import { siteFile } from '../../site/layout.js';
+import { siteOption } from '../../site/find.js';
 import type { Terminal } from '../../terminal.js';
 import { agentPackagesOf, type PackageOptions } from './agent-packages.js';
 import { agentSettings, agentSettingsPath } from './agent-settings.js';
-import { notice, renderers } from './render.js';
-import { readSite } from './site.js';
+import { renderers } from './render.js';
 import { readSshKeys } from './ssh-keys.js';
+import { type SourceOptions, type TokenSource, withTokenSource } from './token-source.js';
 
-interface Options extends SiteChoice, PackageOptions {
+interface Options extends SourceOptions, PackageOptions {
   readonly uses: number;
   readonly validity?: Validity;
   readonly identity?: readonly string[];
@@ -49,14 +47,15 @@ interface Options extends SiteChoice, PackageOptions {
   readonly retryFor: number;
   readonly output?: string;
   readonly format: keyof typeof renderers;
-  readonly signingKey?: string;
-  readonly ca?: string;
 }
 
 /** Amazon EC2's limit, the lowest among the large clouds. */
 const portableBytes = 16 * 1024;
 
 const notes = `
+The command signs the token itself if it can read the site's signing key. Otherwise, or with --provisioner, it requests
+the token from the provisioner, which needs the admin role.
+
 Without --package-url, the image must contain the agent. With it, and without --package-file or --package-sha256, this
 command downloads that file once to get the hashes. With the URL of SHA256SUMS, each node picks the package that fits it.
 Keep the output private: it contains the token.
@@ -106,63 +105,45 @@ export function defineUserData(command: Command, terminal: Terminal): void {
         .choices(Object.keys(renderers))
         .default('cloud-config'),
     )
-    .addOption(siteOption())
-    .addOption(new Option('--context <NAME>', 'use the site that saved this context').conflicts('site'))
-    .option(
-      '--signing-key <FILE>',
-      `the key that signs the token (default: the site's ${sitePaths.signingKey})`,
+    .addOption(siteOption().conflicts(['context', 'provisioner']))
+    .addOption(
+      new Option(
+        '--signing-key <FILE>',
+        `the key that signs the token (default: the site's ${sitePaths.signingKey})`,
+      ).conflicts('provisioner'),
     )
-    .option('--ca <FILE>', "the CA certificate to pin (default: the provisioner's tls.ca)")
-    .addHelpText('after', notes)
-    .action((options: Options) => printUserData(options, terminal));
+    .addOption(
+      new Option('--ca <FILE>', "the CA certificate to pin (default: the provisioner's tls.ca)").conflicts(
+        'provisioner',
+      ),
+    )
+    .addHelpText('after', notes);
+  addConnectionOptions(command, 'provisioner').action((options: Options) =>
+    withTokenSource(options, terminal, (source) => printUserData(options, source, terminal)),
+  );
 }
 
-async function printUserData(options: Options, terminal: Terminal): Promise<void> {
+async function printUserData(options: Options, source: TokenSource, terminal: Terminal): Promise<void> {
   const { env } = terminal;
   const notify = (line: string) => terminal.err(`${printable(line)}\n`);
-  const site = findSite(options, terminal);
-  const { secret, ca, cert } = readSite(site, env);
   const expand = (path: string | undefined) => path && expandHome(path, env);
-  const agent = agentSettings(site, expand(options.agentConfig), options.managed ?? false);
+  const agent = agentSettings(source.discovery, expand(options.agentConfig), options.managed ?? false);
   const keyFiles = (options.sshAuthorizedKey ?? []).map((path) => expandHome(path, env));
   const sshKeys = [...new Set(keyFiles.flatMap(readSshKeys))];
-  const signingKeyFile = options.signingKey ?? siteFile(site, sitePaths.signingKey);
-  const signingKey = await readSigningKey(signingKeyFile, terminal);
-  const pin = await readAuthorityPin(options.ca ?? ca, terminal, options.ca === undefined ? cert : undefined);
   const agentPackages = await agentPackagesOf(options, env);
   const output = expand(options.output) ?? '-';
-  for (const input of [
-    options.agentConfig,
-    options.packageFile,
-    options.ca ?? ca,
-    signingKeyFile,
-    ...keyFiles,
-  ])
+  for (const input of [options.agentConfig, options.packageFile, ...source.inputs, ...keyFiles])
     assertDistinctPaths([expand(input), output]);
-  if (
-    output !== '-' &&
-    isWithin(resolve(output), resolve(site)) &&
-    existsSync(output) &&
-    !readOrEmpty(output).includes(notice)
-  )
-    throw new UsageError(`--output ${output} would replace one of the site's files; choose another name`);
+  if (output !== '-') checkOutput(output, source.directory);
 
-  const now = Math.floor(terminal.now().getTime() / 1000);
-  const { seconds } = options.validity ?? parseValidity('1d');
-  const token = await mintProvisioningToken(
-    {
-      secret,
-      ...pin,
-      ...(seconds !== undefined && { expiresAt: now + seconds }),
-      ...(options.identity && { identities: options.identity }),
-      maxUses: options.uses,
-      ephemeralSeconds: options.ephemeral,
-      requiresApproval: options.requireApproval ?? false,
-    },
-    signingKey,
-    now,
-  );
-  assertReadable(token);
+  // The provisioner lists each token that it issues, so everything that can fail comes first.
+  const token = await source.issue({
+    uses: options.uses,
+    validitySeconds: options.validity === undefined ? defaultValiditySeconds : options.validity.seconds,
+    identities: options.identity ?? [],
+    requiresApproval: options.requireApproval ?? false,
+    ephemeralSeconds: options.ephemeral,
+  });
 
   const files = [
     { path: agent.config.jwt_file, content: token },
@@ -180,9 +161,10 @@ async function printUserData(options: Options, terminal: Terminal): Promise<void
   if (output === '-') terminal.out(text);
   else await writePrivately(output, text);
 
-  const expiry = seconds === undefined ? 'with no expiry' : `until ${formatUnixTime(now + seconds)}`;
-  notify(`The token enrols at most ${count(options.uses, 'node')} in the site ${site}, ${expiry}.`);
-  notify(`Its fingerprint is ${readProvisioningToken(token).fingerprint}.`);
+  const { expiresAt, fingerprint } = readProvisioningToken(token);
+  const expiry = expiresAt === undefined ? 'with no expiry' : `until ${formatUnixTime(expiresAt)}`;
+  notify(`The token enrols at most ${count(options.uses, 'node')} in ${source.name}, ${expiry}.`);
+  notify(`Its fingerprint is ${fingerprint}.`);
   const offered = agentPackages.flatMap(({ name }) => (name ? `${name.architecture} ${name.format}` : []));
   if (offered.length > 0)
     notify(
@@ -195,6 +177,21 @@ async function printUserData(options: Options, terminal: Terminal): Promise<void
     notify('warning: the token expires in a day, and then no machine can join or return; pass --validity');
   if (Buffer.byteLength(text) > portableBytes)
     notify('warning: the user data exceeds 16 KiB, which some clouds reject');
+}
+
+/** @throws UsageError if the file belongs to the site; CommandError if it cannot be written */
+function checkOutput(path: string, site: string | undefined): void {
+  const isInSite = site !== undefined && isWithin(resolve(path), resolve(site));
+  if (isInSite && existsSync(path) && !readOrEmpty(path).includes(userDataNotice))
+    throw new UsageError(`--output ${path} would replace one of the site's files; choose another name`);
+  try {
+    const existing = statSync(path, { throwIfNoEntry: false });
+    if (existing?.isFile() === false) throw new Error('it is not a regular file');
+    // The new content is staged beside the file that a link leads to.
+    accessSync(dirname(existing === undefined ? path : realpathSync(path)), constants.W_OK);
+  } catch (cause) {
+    throw new CommandError(`cannot write ${path}: ${messageOf(cause)}`, { cause });
+  }
 }
 
 /** A replaced file would keep its group's access, so its mode changes before it receives the token. */

@@ -1,11 +1,10 @@
 // Renders user data as a cloud-config document or a shell script. Both run the same commands on the node.
 
 import { Document, Scalar, visit } from 'yaml';
+import { userDataNotice } from '../../options/token.js';
 import { type Installation, type Setup, script } from './script.js';
 
 type UserData = Installation & Setup;
-
-export const notice = '# Keep this user data private: it contains a provisioning token.';
 
 export const renderers = { 'cloud-config': cloudConfig, shell: shellScript };
 
@@ -30,9 +29,9 @@ function cloudConfig(data: UserData): string {
   const text = document
     .toString({ lineWidth: 0, doubleQuotedAsJSON: true, directives: false })
     .replace(unsafe, (character) => `\\U${character.codePointAt(0)?.toString(16).padStart(8, '0')}`);
-  return `#cloud-config\n${notice}\n${text}`;
+  return `#cloud-config\n${userDataNotice}\n${text}`;
 }
 
 function shellScript(data: UserData): string {
-  return `#!/bin/sh\n${notice}\n${script(data, data)}`;
+  return `#!/bin/sh\n${userDataNotice}\n${script(data, data)}`;
 }

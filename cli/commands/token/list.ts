@@ -1,0 +1,106 @@
+// The `slipway token list` command, which lists the tokens that the provisioner has issued or revoked.
+
+import type { Command } from 'commander';
+import { pageSize, pagesOf } from '../../../client/pages.js';
+import { formatDuration } from '../../../shared/config/durations.js';
+import {
+  ListTokensResponse,
+  type TokenServiceService,
+  type TokenSummary,
+} from '../../../shared/gen/slipway/provisioner/v1/tokens.js';
+import { fromDuration } from '../../../shared/grpc/time.js';
+import { printable } from '../../../shared/telemetry/printable.js';
+import { type Connection, withTokens } from '../../connection/connect.js';
+import { addConnectionOptions, type ConnectionOptions } from '../../connection/options.js';
+import { printJson } from '../../presentation/json/print.js';
+import { type Column, table } from '../../presentation/text/table.js';
+import { formatRoughSpan } from '../../presentation/text/time.js';
+import { type View, viewOf } from '../../presentation/text/view.js';
+import type { Terminal } from '../../terminal.js';
+
+export type TokenConnection = Connection<typeof TokenServiceService>;
+
+/** The length of a fingerprint in the table. */
+export const abbreviationLength = 12;
+
+const columns: readonly Column[] = [
+  { title: 'FINGERPRINT', noTruncate: true },
+  { title: 'STATE', noTruncate: true },
+  { title: 'USED', noTruncate: true, alignRight: true },
+  { title: 'EXPIRES', noTruncate: true },
+  { title: 'ISSUED', noTruncate: true },
+  { title: 'BY' },
+  { title: 'NOTE', optional: true },
+];
+
+export function addListCommand(token: Command, terminal: Terminal): void {
+  const list = token
+    .command('list')
+    .description('List the tokens that the provisioner has issued or revoked (needs the admin role)')
+    .option('--json', 'print JSON, with whole fingerprints');
+  addConnectionOptions(list, 'provisioner').action(
+    async (options: ConnectionOptions & { readonly json?: true }) => {
+      const tokens = await withTokens(options, terminal, (connection) => fetchTokens(connection, ''));
+      tokens.sort(
+        (one, other) => Number(one.issuedAt ?? one.revokedAt) - Number(other.issuedAt ?? other.revokedAt),
+      );
+      if (options.json) {
+        const type = 'slipway.provisioner.v1.ListTokensResponse';
+        await printJson(type, ListTokensResponse, { tokens, nextPageToken: '' }, terminal);
+      } else if (tokens.length === 0) {
+        terminal.err(
+          "no tokens to list; those signed with the site's files appear only once they are revoked\n",
+        );
+      } else {
+        terminal.out(`${tokenLines(tokens, viewOf(terminal)).join('\n')}\n`);
+      }
+    },
+  );
+}
+
+/** Returns every listed token whose fingerprint starts with the prefix. */
+export async function fetchTokens(
+  { client, call }: TokenConnection,
+  fingerprintPrefix: string,
+): Promise<TokenSummary[]> {
+  const tokens: TokenSummary[] = [];
+  for await (const page of pagesOf((pageToken) =>
+    call(client.listTokens, { fingerprintPrefix, pageSize, pageToken }),
+  ))
+    tokens.push(...page.tokens);
+  return tokens;
+}
+
+export function tokenLines(tokens: readonly TokenSummary[], view: View): string[] {
+  const rows = tokens.map((token) => {
+    const { issuedAt, expiresAt } = token;
+    const expiry = expiresAt === undefined ? 'never' : relativeTime(expiresAt, view);
+    const terms =
+      issuedAt === undefined
+        ? ['-', '-', '-', '-']
+        : [`${token.usesSpent}/${token.uses}`, expiry, relativeTime(issuedAt, view), token.issuedBy];
+    const abbreviation = token.fingerprint.slice(0, abbreviationLength);
+    return [abbreviation, stateOf(token, view), ...terms, noteOf(token)].map((cell) => printable(cell));
+  });
+  return table(columns, rows, view);
+}
+
+function stateOf({ revokedAt, expiresAt, uses, usesSpent }: TokenSummary, { now }: View): string {
+  if (revokedAt !== undefined) return 'revoked';
+  if (expiresAt !== undefined && expiresAt.getTime() <= now) return 'expired';
+  return usesSpent >= uses ? 'exhausted' : 'valid';
+}
+
+function relativeTime(date: Date, { now }: View): string {
+  const offsetMs = date.getTime() - now;
+  return offsetMs > 0 ? `in ${formatRoughSpan(offsetMs)}` : `${formatRoughSpan(-offsetMs)} ago`;
+}
+
+function noteOf({ revokedBy, requireApproval, ephemeral, identities }: TokenSummary): string {
+  return [
+    ...(revokedBy === '' ? [] : [`revoked by ${revokedBy}`]),
+    ...(requireApproval ? ['needs approval'] : []),
+    ...(ephemeral === undefined ? [] : [`ephemeral (${formatDuration(fromDuration(ephemeral))})`]),
+    ...(identities.length === 0 ? [] : [`for ${identities.join(' ')}`]),
+  ].join(', ');
+}

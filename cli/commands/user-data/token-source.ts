@@ -1,0 +1,130 @@
+// Chooses what signs the token of user data: the site's files on this machine, or the provisioner.
+
+import { accessSync, constants } from 'node:fs';
+import { ignoreErrors } from '../../../shared/errors.js';
+import type { TokenServiceService } from '../../../shared/gen/slipway/provisioner/v1/tokens.js';
+import { toDuration } from '../../../shared/grpc/time.js';
+import { type LimitedTokenTerms, mintLimitedToken } from '../../../shared/trust/mint-provisioning-token.js';
+import { UsageError } from '../../command-error.js';
+import { type Connection, withTokens } from '../../connection/connect.js';
+import { type ConnectionOptions, resolveTarget } from '../../connection/options.js';
+import { readAuthorityPin } from '../../options/authority-hash.js';
+import { assertReadable, readSigningKey } from '../../options/token.js';
+import { sitePaths } from '../../site/file-table.js';
+import { findSite, type SiteChoice } from '../../site/find.js';
+import { siteFile } from '../../site/layout.js';
+import { readReportAddress } from '../../site/settings.js';
+import type { Terminal } from '../../terminal.js';
+import { readSite } from './site.js';
+
+export interface SourceOptions extends SiteChoice, ConnectionOptions {
+  readonly signingKey?: string;
+  readonly ca?: string;
+}
+
+export interface TokenSource {
+  /** Names the site in messages. */
+  readonly name: string;
+  /** The site's directory, or a copy of it, if there is one on this machine. */
+  readonly directory: string | undefined;
+  /** The files that it reads, which the output must not replace. */
+  readonly inputs: readonly string[];
+  /** Returns the `discovery` setting for nodes. @throws UsageError if the site has none */
+  discovery(): unknown;
+  /** Returns the token in compact form. */
+  issue(terms: LimitedTokenTerms): Promise<string>;
+}
+
+/**
+ * Uses the site's files if an option names one of them, or if the signing key is readable here, which it is not in a
+ * git checkout. Otherwise uses the provisioner, if a connection is configured.
+ */
+export async function withTokenSource(
+  options: SourceOptions,
+  terminal: Terminal,
+  use: (source: TokenSource) => Promise<void>,
+): Promise<void> {
+  const quiet = { env: terminal.env, err: () => {} };
+  const directory = ignoreErrors(() => findSite(options, quiet));
+  const hasKey = directory !== undefined && isReadable(siteFile(directory, sitePaths.signingKey));
+  const canConnect = () => ignoreErrors(() => resolveTarget('provisioner', options, quiet)) !== undefined;
+  const isRemote = options.provisioner !== undefined || (!namesFiles(options) && !hasKey && canConnect());
+  if (!isRemote) return await use(await localSource(options, terminal));
+  await withTokens(options, terminal, async (connection) => use(await remoteSource(connection, directory)));
+}
+
+function namesFiles({ site, signingKey, ca }: SourceOptions): boolean {
+  return (site ?? signingKey ?? ca) !== undefined;
+}
+
+function isReadable(path: string): boolean {
+  try {
+    accessSync(path, constants.R_OK);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+async function localSource(options: SourceOptions, terminal: Terminal): Promise<TokenSource> {
+  const directory = siteOf(options, terminal);
+  const { secret, ca, cert } = readSite(directory, terminal.env);
+  const keyFile = options.signingKey ?? siteFile(directory, sitePaths.signingKey);
+  const key = await readSigningKey(keyFile, terminal);
+  const pin = await readAuthorityPin(options.ca ?? ca, terminal, options.ca === undefined ? cert : undefined);
+  return {
+    name: `the site ${directory}`,
+    directory,
+    inputs: [options.ca ?? ca, keyFile],
+    discovery: () => readReportAddress(directory),
+    issue: async (terms) => {
+      const now = Math.floor(terminal.now().getTime() / 1000);
+      const token = await mintLimitedToken(terms, { secret, pin, key }, now);
+      assertReadable(token);
+      return token;
+    },
+  };
+}
+
+function siteOf(options: SourceOptions, terminal: Terminal): string {
+  try {
+    return findSite(options, terminal);
+  } catch (cause) {
+    if (!(cause instanceof UsageError) || namesFiles(options)) throw cause;
+    const alternative = 'On another machine, import an admin\'s access file with "slipway context import".';
+    throw new UsageError(`${cause.message} ${alternative}`, { cause });
+  }
+}
+
+async function remoteSource(
+  { client, call, target, transport }: Connection<typeof TokenServiceService>,
+  directory: string | undefined,
+): Promise<TokenSource> {
+  const { discovery } = await call(client.getNodeSettings, {});
+  return {
+    name: `the site at ${transport.address}`,
+    directory,
+    inputs: Object.values(target.tls ?? {}),
+    discovery: () => {
+      if (discovery.length > 0) return discovery.length === 1 ? discovery[0] : discovery;
+      throw new UsageError(
+        "found no discovery address for nodes. Set node_discovery in the provisioner's settings, or discovery in the file for --agent-config.",
+      );
+    },
+    issue: async ({ uses, validitySeconds, identities, requiresApproval, ephemeralSeconds }) => {
+      const { token } = await call(client.issueToken, {
+        uses,
+        validity: durationOf(validitySeconds),
+        neverExpires: validitySeconds === undefined,
+        identities: [...identities],
+        requireApproval: requiresApproval,
+        ephemeral: durationOf(ephemeralSeconds),
+      });
+      return token;
+    },
+  };
+}
+
+function durationOf(seconds: number | undefined) {
+  return seconds === undefined ? undefined : toDuration(seconds * 1000);
+}
