@@ -35,8 +35,10 @@ export function authorityToPin(
   const root = servicePath(chain, trusted, now).slice(1).at(-1);
   if (root !== undefined) return root;
   // A renewed CA has several certificates with one key.
-  const [newest] = latestFirst(trusted);
-  return newest?.ca && trusted.every((each) => hasKeyOf(each, [newest])) ? newest : undefined;
+  const distinct = latestFirst(trusted);
+  const [newest] = distinct;
+  const isOneCa = newest?.ca && distinct.filter((each) => hasKeyOf(each, [newest])).length === trusted.length;
+  return isOneCa ? newest : undefined;
 }
 
 /** Returns whether the token pins a CA at all. */
