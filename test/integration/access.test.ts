@@ -219,7 +219,7 @@ beforeAll(async () => {
   certificates.set('not yet valid', await site.issue({ ...good, notBefore: new Date(Date.now() + dayMs) }));
   certificates.set('for servers', await site.issue({ ...good, usages: ['serverAuth'] }));
   certificates.set('without usage', await site.issue({ uris: all }));
-  const foreign = { uris: ['slipway:role:admin'], dns: ['slipway-role-viewer'] };
+  const foreign = { uris: ['slipway:role:owner'], dns: ['slipway-role-viewer'] };
   certificates.set('no role', await site.issue({ ...good, ...foreign }));
   for (const role of roles)
     certificates.set(role, await site.issue({ ...good, uris: [`slipway:role:${role}`] }));
