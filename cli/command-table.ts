@@ -140,7 +140,7 @@ export const commandTable: readonly CommandGroup[] = [
       ),
       entry(
         'operator',
-        'Add, list and revoke operators and viewers',
+        'Add, list and revoke admins, operators and viewers',
         async () => (await import('./commands/operator/commands.js')).defineOperator,
       ),
       entry(
@@ -205,6 +205,11 @@ export const commandTable: readonly CommandGroup[] = [
         'events',
         'List or follow provisioning events',
         async () => (await import('./commands/events/command.js')).defineEvents,
+      ),
+      entry(
+        'hook-output <ID>',
+        "Fetch a failed hook's withheld output from a managed node",
+        async () => (await import('./commands/hook-output/command.js')).defineHookOutput,
       ),
       entry(
         'cluster',

@@ -177,6 +177,8 @@ export interface Client {
   update(identity: string, options?: { readonly force?: boolean }): Promise<fleet.UpdateNodeResponse>;
   /** Ends an update that still waits for its node. */
   cancelUpdate(identity: string, runId: string): Promise<fleet.CancelUpdateResponse>;
+  /** Fetches the output of failed hooks that a managed node has withheld. It needs the admin role. */
+  hookOutput(identity: string): Promise<fleet.GetHookOutputResponse>;
   /** Starts to apply an operation to nodes, a few at a time, and returns at once. */
   startRollout(
     operation: Exclude<rollouts.RolloutOperation, 'UNSPECIFIED' | 'UNRECOGNIZED'>,

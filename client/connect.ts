@@ -275,6 +275,7 @@ export function connect(options: ConnectOptions = {}): Client {
     update: (identity, { force = false } = {}) =>
       call(fleet.updateNode, { identity, force, revision: '', wait: undefined }, slow),
     cancelUpdate: (identity, runId) => call(fleet.cancelUpdate, { identity, runId }, slow),
+    hookOutput: (identity) => call(fleet.getHookOutput, { identity }, slow),
     async startRollout(operation, given, { wait, ...options } = {}) {
       checkOptions('startRollout', options);
       if (!Array.isArray(given)) throw new SettingsError('startRollout takes a list of identities');

@@ -21,6 +21,7 @@ const types = [
   EventType.PROFILES_PUBLISHED,
   EventType.TOKEN_ISSUED,
   EventType.TOKEN_REVOKED,
+  EventType.HOOK_OUTPUT_REQUEST,
   EventType.WEBHOOK_SKIPPED,
   EventType.STORE_EXPORTED,
   EventType.PAUSED,

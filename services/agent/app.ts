@@ -97,6 +97,7 @@ async function start(
     recovery,
     tpm: new Tpm(config.tpm_tcti, env),
     provisionerNames: config.provisioner_names,
+    stateDir: config.state_dir,
     clock,
     log,
   });

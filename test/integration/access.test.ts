@@ -100,6 +100,7 @@ const table: Readonly<Record<string, Requirement>> = {
   [`${fleet}/ShutdownNode`]: operators,
   [`${fleet}/UpdateNode`]: operators,
   [`${fleet}/CancelUpdate`]: operators,
+  [`${fleet}/GetHookOutput`]: ['admin'],
   [`${identities}/ListIdentities`]: readers,
   [`${identities}/ListPendingMachines`]: readers,
   [`${identities}/ApproveIdentity`]: operators,
@@ -143,7 +144,7 @@ interface Rpc {
 }
 
 /** A mock node without a key does not serve these. The tests in test/e2e/agent check their access. */
-const realAgentOnly = ['AgentReleaseService', 'SiteCaService', 'TpmService'];
+const realAgentOnly = ['AgentReleaseService', 'HookOutputService', 'SiteCaService', 'TpmService'];
 
 /** Every RPC of every contract, from the descriptors that buf builds. */
 const contracts: readonly Rpc[] = (() => {

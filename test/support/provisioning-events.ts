@@ -110,6 +110,7 @@ export function sampleEvents(
       operation: 'UPDATE',
       nodes: 3,
     },
+    HOOK_OUTPUT_REQUEST: { type: 'HOOK_OUTPUT_REQUEST', ...host, by: 'admin' },
     STORE_EXPORTED: { type: 'STORE_EXPORTED', by: 'operator' },
     ENROLMENT_OPENED: { type: 'ENROLMENT_OPENED', by: 'operator' },
     OPERATOR_REVOKED: { type: 'OPERATOR_REVOKED', by: 'operator', holder: 'ops-2', keyHash: 'ab'.repeat(32) },

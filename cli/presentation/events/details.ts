@@ -111,6 +111,7 @@ export function describeEvent({ details }: Event, view: View): string {
     case 'tokenIssued':
     case 'tokenRevoked':
       return printable(`by ${details.value.by}: ${details.value.fingerprint}`);
+    case 'hookOutputRequest':
     case 'storeExported':
     case 'enrolmentOpened':
       return `by ${printable(details.value.by)}`;

@@ -181,6 +181,7 @@ const events: readonly (readonly [keyof typeof EventType, Details, string])[] = 
     },
     'stop by eve: update of 3 nodes, rollout r1',
   ],
+  ['HOOK_OUTPUT_REQUEST', { $case: 'hookOutputRequest', value: { by: 'eve' } }, 'by eve'],
   ['STORE_EXPORTED', { $case: 'storeExported', value: { by: 'ops-2' } }, 'by ops-2'],
   ['ENROLMENT_OPENED', { $case: 'enrolmentOpened', value: { by: 'eve' } }, 'by eve'],
   [

@@ -83,6 +83,7 @@ export function eventStyle({ type, details }: Event): Style | undefined {
     case EventType.PROFILES_PUBLISHED:
     case EventType.TOKEN_ISSUED:
     case EventType.TOKEN_REVOKED:
+    case EventType.HOOK_OUTPUT_REQUEST:
     case EventType.PAUSED:
     case EventType.RESUMED:
       return 'busy';

@@ -17,6 +17,7 @@ import type { SiteCa } from '../../../shared/agent/site-ca/site-ca.js';
 import type { Clock } from '../../../shared/async/clock.js';
 import { errorCode, messageOf } from '../../../shared/errors.js';
 import { AgentReleaseServiceService } from '../../../shared/gen/slipway/node/v1/agent_release.js';
+import { HookOutputServiceService } from '../../../shared/gen/slipway/node/v1/hook_output.js';
 import { NodeAgentServiceService } from '../../../shared/gen/slipway/node/v1/node.js';
 import { TpmServiceService } from '../../../shared/gen/slipway/node/v1/tpm.js';
 import { RpcError } from '../../../shared/grpc/errors.js';
@@ -28,6 +29,7 @@ import {
 } from '../../../shared/grpc/server/server-credentials.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
 import type { Tpm } from '../tpm/tpm.js';
+import { createHookOutputApi } from './hook-output-service.js';
 import { createReleaseApi, type ReleaseApiOptions } from './release-service.js';
 import { createTpmApi } from './tpm-service.js';
 
@@ -47,6 +49,7 @@ export interface ListenerOptions extends Pick<ReleaseApiOptions, 'management'> {
   readonly recovery: CaRecovery;
   readonly tpm: Tpm;
   readonly provisionerNames: readonly string[];
+  readonly stateDir: string;
   readonly clock: Clock;
   readonly log: Logger;
 }
@@ -104,6 +107,11 @@ export async function startListener(options: ListenerOptions): Promise<RunningSe
         definition: AgentReleaseServiceService,
         implementation: createReleaseApi(options),
         access: { DownloadRelease: ['provisioner'] },
+      },
+      {
+        definition: HookOutputServiceService,
+        implementation: createHookOutputApi(options),
+        access: { GetHookOutput: ['provisioner'] },
       },
       {
         definition: TpmServiceService,

@@ -103,12 +103,18 @@ export class LinuxPlatform implements Platform {
     const { config, identity, env, clock, log } = options;
     this.#options = options;
     this.#facts = new FactsWatch(config, clock);
+    const managedIdentity = options.management && identity;
     this.#hookOptions = {
       commands: config.hooks,
       timeoutMs: config.hooks.timeout,
       logDirectory: config.state_dir,
       withhold: (service, failure) =>
-        withholdOutput({ ...config, services: this.#servicesWithAllPaths() }, service, failure, clock.now()),
+        withholdOutput(
+          { ...config, services: this.#servicesWithAllPaths(), managedIdentity },
+          service,
+          failure,
+          clock.now(),
+        ),
       env: { ...hookEnvironment(env), SLIPWAY_IDENTITY: identity, SLIPWAY_CONFIG_DIR: config.config_dir },
       spawnHook: options.spawnHook,
       clock,

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { messageOf } from '../../../shared/errors.js';
 import { replaceFileSync } from '../../../shared/files/replace-file.js';
 import { withRegularFile } from '../../../shared/files/safe-fs.js';
-import { readOrEmpty } from '../../../shared/files/text-file.js';
+import { readOrEmpty, readTextFile } from '../../../shared/files/text-file.js';
 import { isWithin } from '../../../shared/model/file-rules.js';
 import { lastBytes } from './hook-output.js';
 import { readJournal } from './journal.js';
@@ -15,6 +15,8 @@ import { resolvableDirectories } from './write-policy.js';
 interface Settings {
   readonly state_dir: string;
   readonly services: Readonly<Record<string, { readonly paths: readonly string[] }>>;
+  /** The node's identity if it is managed, so that an admin of its site can fetch the output. */
+  readonly managedIdentity: string | undefined;
 }
 
 /** A hook's own log is not enough, because the rollback can run the same hook again. */
@@ -49,10 +51,24 @@ export function withholdOutput(
       path,
       lastBytes(`${readOrEmpty(path)}${new Date(now).toISOString()} ${failure}\n`, maxLogBytes),
     );
-    return `The output may contain a secret, so it stays on the node, in ${path}`;
+    const { managedIdentity } = settings;
+    const advice = managedIdentity
+      ? `. An admin can read it with "slipway hook-output ${managedIdentity}"`
+      : '';
+    return `The output may contain a secret, so it stays on the node, in ${path}${advice}`;
   } catch (error) {
     return `The output may contain a secret, and cannot be saved in ${path}: ${messageOf(error)}`;
   }
+}
+
+/**
+ * Returns the failures that {@link withholdOutput} has kept, or empty text if there are none.
+ *
+ * @throws Error if the log cannot be read, or is larger than the agent writes it
+ */
+export function readWithheldOutput(stateDir: string): string {
+  const path = join(stateDir, failureLogName);
+  return lstatIfExists(path) === undefined ? '' : readTextFile(path, maxLogBytes, { regularOnly: true });
 }
 
 /** Removes the output of a former node's hooks from the state directory. */

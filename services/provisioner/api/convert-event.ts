@@ -188,6 +188,8 @@ function detailsOf(event: ProvisioningEvent, at: number): Details {
       return { $case: 'tokenIssued', value: { by: event.by, fingerprint: event.fingerprint } };
     case 'TOKEN_REVOKED':
       return { $case: 'tokenRevoked', value: { by: event.by, fingerprint: event.fingerprint } };
+    case 'HOOK_OUTPUT_REQUEST':
+      return { $case: 'hookOutputRequest', value: { by: event.by } };
     case 'PAUSED':
       return { $case: 'paused', value: { by: truncate(event.by), message: truncate(event.message) } };
     case 'RESUMED':

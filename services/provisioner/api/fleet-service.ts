@@ -6,6 +6,7 @@ import {
   type FleetServiceServer,
   FleetServiceService,
   type GetFleetTotalsRequest,
+  type GetHookOutputRequest,
   type RestartNodeRequest,
   type ShutdownNodeRequest,
   type UpdateNodeRequest,
@@ -17,14 +18,20 @@ import type { ServedService } from '../../../shared/grpc/server/server.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
 import type { OperatorControl } from '../operator/operator-control.js';
 import { describeCaller } from './control-status.js';
-import { cancelUpdate, stopNode, type UpdateNodeOptions, updateNode } from './node-commands.js';
+import {
+  cancelUpdate,
+  getHookOutput,
+  stopNode,
+  type UpdateNodeOptions,
+  updateNode,
+} from './node-commands.js';
 import { getFleetHealth, getFleetTotals, listNodeRecords, type RecordSources } from './node-records.js';
 import { served } from './rpcs.js';
 
 export interface FleetServiceOptions extends UpdateNodeOptions, RecordSources {
   /** Undefined without TLS. */
   readonly authenticator?: Authenticator | undefined;
-  readonly control: Pick<OperatorControl, 'stop'>;
+  readonly control: Pick<OperatorControl, 'stop' | 'hookOutput'>;
   readonly log: Logger;
 }
 
@@ -58,6 +65,9 @@ export function fleetService(options: FleetServiceOptions): ServedService {
     ),
     cancelUpdate: unary(log, (request: CancelUpdateRequest, context: CallContext) =>
       cancelUpdate(options, request, context),
+    ),
+    getHookOutput: unary(log, (request: GetHookOutputRequest, context: CallContext) =>
+      getHookOutput(control, request, context),
     ),
   };
   return served(FleetServiceService, implementation);

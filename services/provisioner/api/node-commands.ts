@@ -1,10 +1,12 @@
-// Handlers for the operator's commands for one node: provision, reprovision, restart, shutdown and release.
+// Handlers for the operator's commands for one node: provision, reprovision, restart, shutdown, release and hook output.
 
 import { z } from 'zod';
 import { type Clock, raceAbort } from '../../../shared/async/clock.js';
 import type {
   CancelUpdateRequest,
   CancelUpdateResponse,
+  GetHookOutputRequest,
+  GetHookOutputResponse,
   RestartNodeRequest,
   UpdateNodeRequest,
   UpdateNodeResponse,
@@ -28,13 +30,13 @@ import { fingerprintArgument, identityArgument, parseRequest } from './arguments
 import { callerOf, withRpcErrors } from './control-status.js';
 import { toHost } from './convert-host.js';
 
-const releaseSchema = z.object({ identity: identityArgument });
-const addressSchema = releaseSchema.extend({ address: z.string() });
+const identitySchema = z.object({ identity: identityArgument });
+const addressSchema = identitySchema.extend({ address: z.string() });
 const stopSchema = addressSchema.extend({ ifBootId: z.string().optional() });
 const provisionSchema = addressSchema.extend({ force: z.boolean() });
 
-const cancelSchema = releaseSchema.extend({ runId: z.string() });
-const updateSchema = releaseSchema.extend({
+const cancelSchema = identitySchema.extend({ runId: z.string() });
+const updateSchema = identitySchema.extend({
   force: z.boolean(),
   revision: z.string().regex(/^[\w-]{0,64}$/, 'is not a revision of the profiles'),
   wait: z.number().min(0, 'must not be negative').max(maxDeferralMs, 'must be at most a day'),
@@ -108,13 +110,25 @@ export async function cancelUpdate(
   return { cancelled: await updater.cancel(identity, runId, callerOf(context)) };
 }
 
+/** @throws RpcError */
+export async function getHookOutput(
+  control: Pick<OperatorControl, 'hookOutput'>,
+  request: GetHookOutputRequest,
+  context: CallContext,
+): Promise<GetHookOutputResponse> {
+  const { identity } = parseRequest(identitySchema, request);
+  return {
+    output: await withRpcErrors(() => control.hookOutput(identity, callerOf(context), context.signal)),
+  };
+}
+
 /** The release completes even if the caller cancels. @throws RpcError */
 export async function releaseHost(
   control: Pick<OperatorControl, 'release'>,
   request: ReleaseHostRequest,
   context: CallContext,
 ): Promise<ReleaseHostResponse> {
-  const { identity } = parseRequest(releaseSchema, request);
+  const { identity } = parseRequest(identitySchema, request);
   const by = callerOf(context);
   const { previous, run } = await withRpcErrors(() => control.release(identity, by));
   const fields = { identity, state: previous, by, ...(run && { run_id: run.runId }) };

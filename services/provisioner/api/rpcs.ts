@@ -108,6 +108,7 @@ export const rpcs: ReadonlyMap<string, Rpc> = new Map([
     shutdownNode: { access: operators, limits: dialling, route: change },
     updateNode: { access: operators, limits: dialling, route: change },
     cancelUpdate: { access: operators, limits: dialling, route: change },
+    getHookOutput: { access: admins, limits: dialling, route: change },
   }),
   ...declare(InspectionServiceService, {
     listNodeProblems: { access: readers, limits: paged, route: { to: 'ALL', merge: 'PROBLEMS' } },

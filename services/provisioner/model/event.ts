@@ -298,6 +298,7 @@ export type ProvisioningEvent =
       readonly previousRevision: string;
       readonly commit: string;
     }
+  | { readonly type: 'HOOK_OUTPUT_REQUEST'; readonly identity: Identity; readonly by: string }
   | { readonly type: 'TOKEN_ISSUED'; readonly by: string; readonly fingerprint: string }
   | { readonly type: 'TOKEN_REVOKED'; readonly by: string; readonly fingerprint: string }
   | ({ readonly type: 'PROBLEM_STARTED'; readonly members: readonly string[] } & SiteProblem)

@@ -182,6 +182,8 @@ export interface NodeAgent {
     release: AgentRelease,
     limits: CallLimits,
   ): Promise<DownloadProgress | undefined>;
+  /** Returns the output that a managed node has withheld, which may contain secrets. */
+  getHookOutput?(caller: Caller, limits: CallLimits): Promise<string>;
   /** Absent if the client cannot reach a TPM. */
   readonly tpm?: NodeTpm;
   /** Closes the connection. */

@@ -1,4 +1,5 @@
-// The entry point for operator requests: provision, reprovision, restart, shutdown, release and helper dry runs.
+// The entry point for operator requests: provision, reprovision, restart, shutdown, release, hook output and helper
+// dry runs.
 
 import { type Identity, newRunId } from '../../../shared/model/identity.js';
 import { isCallHome } from '../../../shared/model/route.js';
@@ -13,6 +14,7 @@ import type { NodeRecord, OperatorCall } from '../model/node-record.js';
 import type { HostSummary } from '../monitoring/status/host-queries.js';
 import { ControlError, refuseIfRetired } from './control-error.js';
 import { type DryRun, type DryRunInput, type DryRunOptions, dryRun } from './dry-run/dry-run.js';
+import { fetchHookOutput } from './hook-output.js';
 import type { NodeLocation } from './identify-node.js';
 import { nextBoot } from './next-boot.js';
 import { type ProvisionOptions, type ProvisionRequest, provision } from './provision.js';
@@ -117,6 +119,25 @@ export class OperatorControl {
       'HOST_NOT_FOUND',
       `cannot release ${identity}: the host is unknown`,
     );
+  }
+
+  /**
+   * Emits HOOK_OUTPUT_REQUEST, and returns the output that a managed node has withheld.
+   *
+   * @throws ControlError, or the signal's reason
+   */
+  async hookOutput(identity: Identity, by: string, signal: AbortSignal): Promise<string> {
+    const { records, events, bindingOf } = this.#options;
+    refuseIfRetired(identity, bindingOf?.(identity));
+    const record = records.get(identity);
+    if (record === undefined || record.address === '')
+      throw new ControlError(
+        'UNKNOWN_HOST',
+        'HOST_NOT_FOUND',
+        `cannot contact ${identity}: the node is unknown`,
+      );
+    events.publish({ type: 'HOOK_OUTPUT_REQUEST', identity, by });
+    return await fetchHookOutput(this.#options, record, signal);
   }
 
   /**

@@ -18,7 +18,7 @@ import {
 } from '../state/node-state.js';
 import { Admission } from './admission.js';
 import type { AgentOptions } from './agent-options.js';
-import type { Call, StopRpc } from './call.js';
+import type { Call, Caller, StopRpc } from './call.js';
 import { CertificateKeys, type PublicKeys, type WantedKeys } from './certificate-keys.js';
 import type { Configuration } from './configuration.js';
 import { ConfigurationCommitter } from './configuration-committer.js';
@@ -198,6 +198,18 @@ export class Agent {
    */
   admitDownload(call: Call): Promise<void> {
     return this.#mutations.admitRead('DownloadRelease', call);
+  }
+
+  /**
+   * Admits a call for withheld hook output, and changes nothing. Only a managed node serves it, because its site can run
+   * any command on it anyway.
+   *
+   * @throws RefusedError, AgentStoppedError, UnsupportedError
+   */
+  admitHookOutput(caller: Caller): void {
+    this.#admission.admit('GetHookOutput', caller);
+    if (this.#options.platform.management === undefined)
+      throw new UnsupportedError('the node is not managed');
   }
 
   /**

@@ -19,7 +19,8 @@ export type Rpc =
   | 'Restart'
   | 'Shutdown'
   | 'Reprovision'
-  | 'GetRunStatus';
+  | 'GetRunStatus'
+  | 'GetHookOutput';
 
 /** The RPCs after which the agent stops or restarts. */
 export type StopRpc = 'Restart' | 'Shutdown' | 'UpdateRelease' | 'Reprovision';

@@ -250,3 +250,20 @@ describe('the argument checks', () => {
     expect(checkRequest(call, node)?.reason ?? 'admitted').toBe(expected);
   });
 });
+
+describe('GetHookOutput', () => {
+  test.each([
+    ['a configured node', { ...configured, boundSite: 'default' }, 'inspection', undefined],
+    ['a node in provisioning mode', { ...unconfigured, boundSite: 'default' }, 'inspection', undefined],
+    ['a node that is not enrolled', unconfigured, 'inspection', 'NOT_PROVISIONING'],
+    ["another site's node", { ...configured, boundSite: 'other' }, 'inspection', 'NOT_PROVISIONING'],
+    [
+      'a node whose lock it would take',
+      { ...configured, boundSite: 'default' },
+      'update',
+      'NOT_PROVISIONING',
+    ],
+  ] as const)('is admitted only as an inspection by the binding site: %s', (_, node, update, reason) => {
+    expect(checkAdmission('GetHookOutput', { ...caller, update }, node)?.reason).toBe(reason);
+  });
+});

@@ -87,6 +87,11 @@ function checkProof(_rpc: Rpc, caller: Caller, node: AdmissionContext): Refusal 
 }
 
 function checkMode(rpc: Rpc, caller: Caller, node: AdmissionContext): Refusal | undefined {
+  if (rpc === 'GetHookOutput') {
+    // A node whose first activation has failed is in provisioning mode again.
+    const isServed = caller.update === 'inspection' && node.boundSite === caller.site;
+    return isServed ? undefined : { reason: 'NOT_PROVISIONING' };
+  }
   if (caller.update !== undefined) {
     if (node.provisioning) return { reason: 'PROVISIONING' };
     const isAllowed = caller.update === 'inspection' ? rpc === 'GetInventory' : rpc !== 'UpdateRelease';

@@ -49,6 +49,7 @@ const levels: Readonly<Record<EventType, 'debug' | 'info' | 'warn' | 'error'>> =
   PROFILES_PUBLISHED: 'info',
   TOKEN_ISSUED: 'info',
   TOKEN_REVOKED: 'info',
+  HOOK_OUTPUT_REQUEST: 'info',
   UPDATE_STARTED: 'info',
   UPDATE_FINISHED: 'info',
   UPDATE_CONFIRMED: 'info',
@@ -103,6 +104,8 @@ function messageOf(event: LoggedEvent): string {
       return 'a provisioning token was issued';
     case 'TOKEN_REVOKED':
       return 'a provisioning token was revoked';
+    case 'HOOK_OUTPUT_REQUEST':
+      return 'withheld hook output requested by an admin';
     case 'UPDATE_STARTED':
       return `${kindOf(event)} started`;
     case 'UPDATE_FINISHED':

@@ -297,6 +297,7 @@ const rpcs: Readonly<Record<NodeRpc, true>> = {
   Reprovision: true,
   GetRunStatus: true,
   ApplyCaStatements: true,
+  GetHookOutput: true,
 };
 
 const codes: Readonly<Record<CallCode, true>> = {

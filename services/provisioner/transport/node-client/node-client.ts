@@ -9,6 +9,10 @@ import {
   DownloadReleaseResponse,
 } from '../../../../shared/gen/slipway/node/v1/agent_release.js';
 import {
+  GetHookOutputResponse,
+  HookOutputServiceService,
+} from '../../../../shared/gen/slipway/node/v1/hook_output.js';
+import {
   ConfigureResponse,
   GenerateCsrRequest,
   GenerateCsrResponse,
@@ -91,7 +95,8 @@ export type NodeRpc =
   | 'Shutdown'
   | 'Reprovision'
   | 'GetRunStatus'
-  | 'ApplyCaStatements';
+  | 'ApplyCaStatements'
+  | 'GetHookOutput';
 
 /** Notified after every call attempt. */
 export interface AttemptObserver {
@@ -110,6 +115,8 @@ export interface NodeClientOptions {
 
 /** Size limit for all replies except inventories. */
 export const maxReplyBytes = 1 << 20;
+/** The 64 KiB of output that the contract allows, and its encoding. */
+const maxHookOutputReplyBytes = 65 << 10;
 
 interface Method<Req> {
   readonly path: string;
@@ -252,6 +259,13 @@ export class NodeClient implements NodeAgent {
     const method = SiteCaServiceService.applyCaStatements;
     const read = (reply: Buffer) => ApplyCaStatementsResponse.decode(reply).caStatement;
     return this.#call({ rpc: 'ApplyCaStatements', method, request: { statementsJson }, read }, limits);
+  }
+
+  getHookOutput(caller: Caller, limits: CallLimits): Promise<string> {
+    const method = HookOutputServiceService.getHookOutput;
+    const read = (reply: Buffer) => GetHookOutputResponse.decode(reply).output;
+    const maxBytes = maxHookOutputReplyBytes;
+    return this.#call({ rpc: 'GetHookOutput', method, request: {}, caller, maxBytes, read }, limits);
   }
 
   close(): void {

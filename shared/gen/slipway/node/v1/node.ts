@@ -57,8 +57,8 @@ export const protobufFileName = "slipway/node/v1/node.proto";
  * The Configure call of a renewal has only credentials, and its configuration_json is "{}". The agent replaces
  * those files and leaves all others as they are. It refuses a file that the installed configuration lacks.
  *
- * An agent that announces Features.installation serves GetInventory, and no other call, with "inspection". That call
- * neither checks nor takes the lock and the fence, so that it cannot disturb a run.
+ * An agent that announces Features.installation serves GetInventory, and no other call of this service, with
+ * "inspection". That call neither checks nor takes the lock and the fence, so that it cannot disturb a run.
  *
  * A refusal carries a google.rpc.ErrorInfo with the domain "slipway" and one of these stable reasons. The
  * agent checks them in this order:

@@ -137,6 +137,8 @@ export const EventType = {
   TOKEN_ISSUED: 34,
   /** TOKEN_REVOKED - An admin revoked a provisioning token. */
   TOKEN_REVOKED: 35,
+  /** HOOK_OUTPUT_REQUEST - An admin requested a node's withheld hook output. */
+  HOOK_OUTPUT_REQUEST: 36,
   UNRECOGNIZED: -1,
 } as const;
 
@@ -179,6 +181,7 @@ export namespace EventType {
   export type PROFILES_PUBLISHED = typeof EventType.PROFILES_PUBLISHED;
   export type TOKEN_ISSUED = typeof EventType.TOKEN_ISSUED;
   export type TOKEN_REVOKED = typeof EventType.TOKEN_REVOKED;
+  export type HOOK_OUTPUT_REQUEST = typeof EventType.HOOK_OUTPUT_REQUEST;
   export type UNRECOGNIZED = typeof EventType.UNRECOGNIZED;
 }
 
@@ -604,6 +607,9 @@ export interface Event {
     | //
     /** Set if the type is TOKEN_REVOKED. */
     { $case: "tokenRevoked"; value: TokenRevoked }
+    | //
+    /** Set if the type is HOOK_OUTPUT_REQUEST. */
+    { $case: "hookOutputRequest"; value: HookOutputRequest }
     | undefined;
 }
 
@@ -1057,6 +1063,12 @@ export interface TokenRevoked {
   by: string;
   /** The token's SHA-256 fingerprint, in hex. */
   fingerprint: string;
+}
+
+/** An admin requested a node's withheld hook output. The event precedes the call to the node, which may fail. */
+export interface HookOutputRequest {
+  /** The caller's name, as in OperatorCommand. */
+  by: string;
 }
 
 function createBaseLogPosition(): LogPosition {
@@ -2110,6 +2122,9 @@ export const Event: MessageFns<Event> = {
       case "tokenRevoked":
         TokenRevoked.encode(message.details.value, writer.uint32(402).fork()).join();
         break;
+      case "hookOutputRequest":
+        HookOutputRequest.encode(message.details.value, writer.uint32(410).fork()).join();
+        break;
     }
     return writer;
   },
@@ -2474,6 +2489,14 @@ export const Event: MessageFns<Event> = {
             message.details = { $case: "tokenRevoked", value: TokenRevoked.decode(reader, reader.uint32()) };
             continue;
           }
+          case 51: {
+            if (tag !== 410) {
+              break;
+            }
+
+            message.details = { $case: "hookOutputRequest", value: HookOutputRequest.decode(reader, reader.uint32()) };
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2710,6 +2733,12 @@ export const Event: MessageFns<Event> = {
       case "tokenRevoked": {
         if (object.details?.value !== undefined && object.details?.value !== null) {
           message.details = { $case: "tokenRevoked", value: TokenRevoked.fromPartial(object.details.value) };
+        }
+        break;
+      }
+      case "hookOutputRequest": {
+        if (object.details?.value !== undefined && object.details?.value !== null) {
+          message.details = { $case: "hookOutputRequest", value: HookOutputRequest.fromPartial(object.details.value) };
         }
         break;
       }
@@ -5620,6 +5649,61 @@ export const TokenRevoked: MessageFns<TokenRevoked> = {
     const message = createBaseTokenRevoked();
     message.by = object.by ?? "";
     message.fingerprint = object.fingerprint ?? "";
+    return message;
+  },
+};
+
+function createBaseHookOutputRequest(): HookOutputRequest {
+  return { by: "" };
+}
+
+export const HookOutputRequest: MessageFns<HookOutputRequest> = {
+  encode(message: HookOutputRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.by !== undefined && message.by !== "") {
+      writer.uint32(10).string(message.by);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): HookOutputRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseHookOutputRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.by = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<HookOutputRequest>): HookOutputRequest {
+    return HookOutputRequest.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<HookOutputRequest>): HookOutputRequest {
+    const message = createBaseHookOutputRequest();
+    message.by = object.by ?? "";
     return message;
   },
 };

@@ -609,6 +609,21 @@ export interface CancelUpdateResponse {
   cancelled: boolean;
 }
 
+/** The request for GetHookOutput. */
+export interface GetHookOutputRequest {
+  /** The node's identity. */
+  identity: string;
+}
+
+/** The response of GetHookOutput. */
+export interface GetHookOutputResponse {
+  /**
+   * The last 64 KiB of the node's failures, oldest first, each starting with its time. Empty if there are none. It may
+   * contain secrets and control characters.
+   */
+  output: string;
+}
+
 function createBaseNodeFilter(): NodeFilter {
   return {
     states: [],
@@ -3479,9 +3494,119 @@ export const CancelUpdateResponse: MessageFns<CancelUpdateResponse> = {
   },
 };
 
+function createBaseGetHookOutputRequest(): GetHookOutputRequest {
+  return { identity: "" };
+}
+
+export const GetHookOutputRequest: MessageFns<GetHookOutputRequest> = {
+  encode(message: GetHookOutputRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.identity !== undefined && message.identity !== "") {
+      writer.uint32(10).string(message.identity);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): GetHookOutputRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseGetHookOutputRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.identity = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<GetHookOutputRequest>): GetHookOutputRequest {
+    return GetHookOutputRequest.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<GetHookOutputRequest>): GetHookOutputRequest {
+    const message = createBaseGetHookOutputRequest();
+    message.identity = object.identity ?? "";
+    return message;
+  },
+};
+
+function createBaseGetHookOutputResponse(): GetHookOutputResponse {
+  return { output: "" };
+}
+
+export const GetHookOutputResponse: MessageFns<GetHookOutputResponse> = {
+  encode(message: GetHookOutputResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.output !== undefined && message.output !== "") {
+      writer.uint32(10).string(message.output);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): GetHookOutputResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseGetHookOutputResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.output = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<GetHookOutputResponse>): GetHookOutputResponse {
+    return GetHookOutputResponse.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<GetHookOutputResponse>): GetHookOutputResponse {
+    const message = createBaseGetHookOutputResponse();
+    message.output = object.output ?? "";
+    return message;
+  },
+};
+
 /**
  * Node records and node actions. ListNodeRecords, GetFleetTotals and GetFleetHealth require the viewer or operator
- * role. The other RPCs require the operator role.
+ * role. GetHookOutput requires the admin role, and the other RPCs the operator role.
  */
 export type FleetServiceService = typeof FleetServiceService;
 export const FleetServiceService = {
@@ -3575,6 +3700,24 @@ export const FleetServiceService = {
       Buffer.from(CancelUpdateResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): CancelUpdateResponse => CancelUpdateResponse.decode(value),
   },
+  /**
+   * Fetches the output of failed hooks that a managed node has withheld from its reports, because it may contain a secret.
+   * Emits HOOK_OUTPUT_REQUEST before it contacts the node. The site neither stores nor logs the output.
+   *
+   * Fails with NOT_FOUND if the node has no recorded address, with UNAVAILABLE if it does not respond, and with
+   * FAILED_PRECONDITION and one of the reasons NODE_RETIRED, NOT_MANAGED, NOT_ENROLLED and FEATURE_MISSING (its agent is
+   * too old).
+   */
+  getHookOutput: {
+    path: "/slipway.provisioner.v1.FleetService/GetHookOutput" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: GetHookOutputRequest): Buffer => Buffer.from(GetHookOutputRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): GetHookOutputRequest => GetHookOutputRequest.decode(value),
+    responseSerialize: (value: GetHookOutputResponse): Buffer =>
+      Buffer.from(GetHookOutputResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): GetHookOutputResponse => GetHookOutputResponse.decode(value),
+  },
 } as const;
 
 export interface FleetServiceServer extends UntypedServiceImplementation {
@@ -3604,6 +3747,15 @@ export interface FleetServiceServer extends UntypedServiceImplementation {
   updateNode: handleUnaryCall<UpdateNodeRequest, UpdateNodeResponse>;
   /** Fails an update with CANCELLED unless it has begun to configure the node. That attempt goes on, but is not repeated. */
   cancelUpdate: handleUnaryCall<CancelUpdateRequest, CancelUpdateResponse>;
+  /**
+   * Fetches the output of failed hooks that a managed node has withheld from its reports, because it may contain a secret.
+   * Emits HOOK_OUTPUT_REQUEST before it contacts the node. The site neither stores nor logs the output.
+   *
+   * Fails with NOT_FOUND if the node has no recorded address, with UNAVAILABLE if it does not respond, and with
+   * FAILED_PRECONDITION and one of the reasons NODE_RETIRED, NOT_MANAGED, NOT_ENROLLED and FEATURE_MISSING (its agent is
+   * too old).
+   */
+  getHookOutput: handleUnaryCall<GetHookOutputRequest, GetHookOutputResponse>;
 }
 
 export interface FleetServiceClient extends Client {
@@ -3730,6 +3882,29 @@ export interface FleetServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: CancelUpdateResponse) => void,
+  ): ClientUnaryCall;
+  /**
+   * Fetches the output of failed hooks that a managed node has withheld from its reports, because it may contain a secret.
+   * Emits HOOK_OUTPUT_REQUEST before it contacts the node. The site neither stores nor logs the output.
+   *
+   * Fails with NOT_FOUND if the node has no recorded address, with UNAVAILABLE if it does not respond, and with
+   * FAILED_PRECONDITION and one of the reasons NODE_RETIRED, NOT_MANAGED, NOT_ENROLLED and FEATURE_MISSING (its agent is
+   * too old).
+   */
+  getHookOutput(
+    request: GetHookOutputRequest,
+    callback: (error: ServiceError | null, response: GetHookOutputResponse) => void,
+  ): ClientUnaryCall;
+  getHookOutput(
+    request: GetHookOutputRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: GetHookOutputResponse) => void,
+  ): ClientUnaryCall;
+  getHookOutput(
+    request: GetHookOutputRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: GetHookOutputResponse) => void,
   ): ClientUnaryCall;
 }
 

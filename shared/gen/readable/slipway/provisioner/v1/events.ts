@@ -117,6 +117,8 @@ export const EventType = {
   TOKEN_ISSUED: "TOKEN_ISSUED",
   /** TOKEN_REVOKED - An admin revoked a provisioning token. */
   TOKEN_REVOKED: "TOKEN_REVOKED",
+  /** HOOK_OUTPUT_REQUEST - An admin requested a node's withheld hook output. */
+  HOOK_OUTPUT_REQUEST: "HOOK_OUTPUT_REQUEST",
   UNRECOGNIZED: "UNRECOGNIZED",
 } as const;
 
@@ -159,6 +161,7 @@ export namespace EventType {
   export type PROFILES_PUBLISHED = typeof EventType.PROFILES_PUBLISHED;
   export type TOKEN_ISSUED = typeof EventType.TOKEN_ISSUED;
   export type TOKEN_REVOKED = typeof EventType.TOKEN_REVOKED;
+  export type HOOK_OUTPUT_REQUEST = typeof EventType.HOOK_OUTPUT_REQUEST;
   export type UNRECOGNIZED = typeof EventType.UNRECOGNIZED;
 }
 
@@ -612,7 +615,11 @@ export interface Event {
     | TokenIssued
     | undefined;
   /** Set if the type is TOKEN_REVOKED. */
-  tokenRevoked?: TokenRevoked | undefined;
+  tokenRevoked?:
+    | TokenRevoked
+    | undefined;
+  /** Set if the type is HOOK_OUTPUT_REQUEST. */
+  hookOutputRequest?: HookOutputRequest | undefined;
 }
 
 /** A host was added to the queue. */
@@ -1065,4 +1072,10 @@ export interface TokenRevoked {
   by: string;
   /** The token's SHA-256 fingerprint, in hex. */
   fingerprint: string;
+}
+
+/** An admin requested a node's withheld hook output. The event precedes the call to the node, which may fail. */
+export interface HookOutputRequest {
+  /** The caller's name, as in OperatorCommand. */
+  by: string;
 }

@@ -590,3 +590,18 @@ export interface CancelUpdateResponse {
   /** True if this call ended the update. */
   cancelled: boolean;
 }
+
+/** The request for GetHookOutput. */
+export interface GetHookOutputRequest {
+  /** The node's identity. */
+  identity: string;
+}
+
+/** The response of GetHookOutput. */
+export interface GetHookOutputResponse {
+  /**
+   * The last 64 KiB of the node's failures, oldest first, each starting with its time. Empty if there are none. It may
+   * contain secrets and control characters.
+   */
+  output: string;
+}
