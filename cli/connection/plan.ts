@@ -18,6 +18,7 @@ import {
   PlanServiceService,
 } from '../../shared/gen/slipway/provisioner/v1/plan.js';
 import { whyLeftOut } from '../../shared/model/plan-selection.js';
+import { withoutSecrets } from '../../shared/model/profiles-revision.js';
 import { CommandError } from '../command-error.js';
 import { enumName } from '../presentation/text/enum-name.js';
 import type { Connection } from './connect.js';
@@ -25,7 +26,10 @@ import { extra } from './extra.js';
 import { checked } from './records.js';
 
 export interface Plan extends PlanNodesResponse {
-  /** True if the pages used different revisions of the profiles. `revision` is then that of the last page. */
+  /**
+   * True if the pages used different revisions of the profiles. `revision` is then that of the last page. If only secrets
+   * have changed, it is false and `revision` is that of the first page, so a rollout checks each node's fingerprint.
+   */
   readonly revisionChanged: boolean;
 }
 
@@ -59,12 +63,16 @@ export async function fetchPlan(
   for await (const page of pagesOf((pageToken) => api.planNodes({ ...options, filter, pageSize, pageToken })))
     pages.push(checked(filter, page, ignoredFields));
   const last = pages.at(-1) ?? PlanNodesResponse.create();
+  const revisionChanged = pages.some(
+    ({ revision }) => withoutSecrets(revision) !== withoutSecrets(last.revision),
+  );
   return {
     ...last,
+    revision: revisionChanged ? last.revision : (pages[0]?.revision ?? ''),
     nodes: pages.flatMap(({ nodes, updatesEnabled }) =>
       nodes.map((node) => withSelection(node, updatesEnabled, options)),
     ),
-    revisionChanged: pages.some(({ revision }) => revision !== last.revision),
+    revisionChanged,
   };
 }
 

@@ -44,12 +44,14 @@ const reasons = {
   refused: 'that would be refused',
   unconfirmed: 'without a confirmed configuration',
   profileLost: 'that no profile matches any more',
+  secretMissing: 'whose secret is missing',
 } as const;
 
 const leftOutKeys: ReadonlyMap<string, keyof typeof reasons> = new Map([
   ['MODIFIED', 'modified'],
   ['REFUSED', 'refused'],
   ['PROFILE_LOST', 'profileLost'],
+  ['SECRET_MISSING', 'secretMissing'],
 ]);
 
 const shownNames = 10;
@@ -80,7 +82,7 @@ export async function selectUpdates(
     terminal.err(`warning: ${problem}\n`);
   }
   const plans = new Map(plan.nodes.map((node) => [node.identity, node]));
-  const leftOut = { unchanged: 0, modified: 0, refused: 0, unconfirmed: 0, profileLost: 0 };
+  const leftOut = { unchanged: 0, modified: 0, refused: 0, unconfirmed: 0, profileLost: 0, secretMissing: 0 };
   const selected: NodeRecord[] = [];
   for (const record of matching) {
     const node = plans.get(record.identity);
@@ -89,7 +91,14 @@ export async function selectUpdates(
     // A node without a plan has stopped matching the filter since it was listed.
     else if (node !== undefined) leftOut[leftOutKey(node)] += 1;
   }
-  for (const reason of ['unchanged', 'refused', 'unconfirmed', 'profileLost', 'modified'] as const)
+  for (const reason of [
+    'unchanged',
+    'refused',
+    'unconfirmed',
+    'profileLost',
+    'secretMissing',
+    'modified',
+  ] as const)
     if (leftOut[reason] > 0) terminal.err(`Left out ${count(leftOut[reason], 'node')} ${reasons[reason]}.\n`);
   if (leftOut.modified > 0) terminal.err('slipway plan lists the edits, and how to restore the files.\n');
   warnAboutNodes(selected, matching, plans, terminal);
@@ -162,6 +171,10 @@ function warnAboutNodes(
   warn(
     'these nodes have lost their profile, and keep their files; see slipway plan:',
     planned(matching, ({ reason }) => reason === 'PROFILE_LOST'),
+  );
+  warn(
+    'these nodes wait for a secret, and keep their files; see slipway plan:',
+    planned(matching, ({ reason }) => reason === 'SECRET_MISSING'),
   );
   warn(
     'no hook could undo a new service if it cut the node off; see slipway plan for',

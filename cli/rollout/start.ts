@@ -168,7 +168,11 @@ async function selectAndRoll(
   };
   if (selected.length === 0) {
     const hasEdits = 'leftOut' in extra && extra.leftOut.modified > 0;
-    const other = 'leftOut' in extra && extra.leftOut.profileLost + extra.leftOut.refused > 0 ? 'other ' : '';
+    const other =
+      'leftOut' in extra &&
+      extra.leftOut.profileLost + extra.leftOut.refused + extra.leftOut.secretMissing > 0
+        ? 'other '
+        : '';
     write(hasEdits ? 'No node would change without --force.\n' : `No ${other}node needs an update.\n`);
     return printUnstarted();
   }

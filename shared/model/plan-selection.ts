@@ -1,6 +1,12 @@
 // Decides which nodes a plan selects. The provisioner applies it; a client does so only for an older provisioner.
 
-export type LeftOutReason = 'UNCHANGED' | 'MODIFIED' | 'REFUSED' | 'PROFILE_LOST' | 'NOT_CHANGED';
+export type LeftOutReason =
+  | 'UNCHANGED'
+  | 'MODIFIED'
+  | 'REFUSED'
+  | 'PROFILE_LOST'
+  | 'SECRET_MISSING'
+  | 'NOT_CHANGED';
 
 export interface PlannedResult {
   /** The name of a PlanResult. */
@@ -19,7 +25,7 @@ export function whyLeftOut(
 ): LeftOutReason | undefined {
   // Unlike an update, a reprovisioning that fails leaves its node in provisioning mode.
   if (!updatesEnabled) return result === 'CHANGED' ? undefined : 'NOT_CHANGED';
-  if (reason === 'PROFILE_LOST') return reason;
+  if (reason === 'PROFILE_LOST' || reason === 'SECRET_MISSING') return reason;
   if (force) return undefined;
   // Its stored configuration is unchanged, and it needs an approval instead of an update.
   if (reason === 'REPLACEMENT_PENDING') return 'UNCHANGED';

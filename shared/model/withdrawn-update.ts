@@ -2,5 +2,5 @@
 
 /** Returns true if this reason for a FAILED update or renewal lies with the site or an operator, not with the node. */
 export function isWithdrawn(reason: string | undefined): boolean {
-  return reason === 'CANCELLED' || reason === 'SITE_UNAVAILABLE' || reason === 'PROFILES_CHANGED';
+  return ['CANCELLED', 'SITE_UNAVAILABLE', 'PROFILES_CHANGED', 'SECRET_MISSING'].includes(reason ?? '');
 }

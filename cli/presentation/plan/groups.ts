@@ -9,7 +9,7 @@ import { sentence } from '../text/sentence.js';
 import type { Style } from '../text/style.js';
 
 /** A node's result, with lost profiles and the local edits of unchanged nodes set apart. */
-export type Section = PlanResult | 'MODIFIED' | 'PROFILE_LOST';
+export type Section = PlanResult | 'MODIFIED' | 'PROFILE_LOST' | 'SECRET_MISSING';
 
 /** Returns the section that lists and counts the node. */
 export function sectionOf({
@@ -18,7 +18,7 @@ export function sectionOf({
   modifiedPaths,
   modifiedCount = modifiedPaths.length,
 }: NodePlan): Section {
-  if (reason === 'PROFILE_LOST') return reason;
+  if (reason === 'PROFILE_LOST' || reason === 'SECRET_MISSING') return reason;
   return result === PlanResult.UNCHANGED && modifiedCount > 0 ? 'MODIFIED' : result;
 }
 
@@ -146,6 +146,7 @@ export function isListed(node: NodePlan): boolean {
 export const sections: readonly (readonly [Section, string, Style])[] = [
   [PlanResult.CHANGED, 'would change', 'busy'],
   ['PROFILE_LOST', 'without a profile', 'bad'],
+  ['SECRET_MISSING', 'without a secret', 'bad'],
   [PlanResult.FAILED, 'would fail', 'bad'],
   [PlanResult.REFUSED, 'would be refused', 'bad'],
   [PlanResult.DEFERRED, 'would be deferred', 'busy'],

@@ -138,7 +138,12 @@ function nextStep(
   if (hasChanges)
     return `${caution}To apply the changes${hasUnknown ? ' and bring the unknown nodes up to date' : ''}, ${how}`;
   if (hasUnknown) return `${caution || 'No change is known. '}To bring the unknown nodes up to date, ${how}`;
-  if (has('PROFILE_LOST') || has(PlanResult.REFUSED) || planFindings(nodes).length > 0)
+  if (
+    has('PROFILE_LOST') ||
+    has('SECRET_MISSING') ||
+    has(PlanResult.REFUSED) ||
+    planFindings(nodes).length > 0
+  )
     return 'No node would change, but those listed above need attention.';
   return `Nothing would change${has('MODIFIED') ? ' without --force' : ''}.`;
 }

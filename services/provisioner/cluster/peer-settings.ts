@@ -11,6 +11,12 @@ export type SettingDigests = Readonly<Record<string, string>>;
 /** Each webhook is a setting of its own, named with this prefix. */
 export const webhookPrefix = 'webhooks.';
 
+/**
+ * The parts of the setting `profiles`: the files under this name, and each secret below it. Members that report them
+ * compare those that both have, so a missing secret is not a difference.
+ */
+export const profileParts = 'profiles/';
+
 export interface PeerSettingsOptions {
   readonly membership: Pick<Membership, 'view' | 'self' | 'onChange'>;
   /** Returns this member's digests under a member's peer token. */
@@ -69,6 +75,13 @@ export class PeerSettings {
     };
     await waitAtMost(clock, waitMs, Promise.allSettled(this.#livePeers().map(awaitAgreement)));
     return [...differing].sort();
+  }
+
+  /** Returns true if the member has this member's profiles, but not all the same secret files. @throws RpcError */
+  async hasOtherSecrets(member: Member): Promise<boolean> {
+    const { digest, fetch } = this.#options;
+    const [ours, theirs] = await Promise.all([digest(member.peerToken), fetch(member)]);
+    return ours.profiles !== theirs.profiles && !differingSettings(ours, theirs).includes('profiles');
   }
 
   /** Compares settings now. Returns a line for each live member that is not shown to have the same values. */
@@ -142,7 +155,9 @@ export class PeerSettings {
 /** Returns the names of the settings that differ. A setting that only one release knows is not compared. */
 function differingSettings(ours: SettingDigests, theirs: SettingDigests): string[] {
   const isCompared = (name: string) => name.startsWith(webhookPrefix) || (name in ours && name in theirs);
-  return Object.keys({ ...ours, ...theirs })
-    .filter((name) => isCompared(name) && ours[name] !== theirs[name])
-    .sort();
+  const hasParts = isCompared(profileParts);
+  const names = Object.keys({ ...ours, ...theirs })
+    .filter((name) => isCompared(name) && ours[name] !== theirs[name] && !(hasParts && name === 'profiles'))
+    .map((name) => (name.startsWith(profileParts) ? 'profiles' : name));
+  return [...new Set(names)].sort();
 }

@@ -27,9 +27,16 @@ export function profileLost(subject: Subject): Detected {
   return { cause: 'has lost its profile', details: obstacle.message, reason: 'PROFILE_LOST' };
 }
 
+export function secretMissing(subject: Subject): Detected {
+  const { reason, message } = obstacleOf(subject) ?? {};
+  if (reason !== 'SECRET_MISSING') return undefined;
+  return { cause: 'cannot be updated, because a secret is missing', details: message, reason };
+}
+
 export function updateBlocked(subject: Subject): Detected {
   const { isBlocked, isProfileLost, reason } = obstacleOf(subject) ?? {};
-  if (!isBlocked || isProfileLost || reason === refusalReason) return undefined;
+  if (!isBlocked || isProfileLost || reason === refusalReason || reason === 'SECRET_MISSING')
+    return undefined;
   return { cause: `cannot be updated, because an update would end with ${reason}`, reason };
 }
 

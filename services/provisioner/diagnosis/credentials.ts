@@ -113,5 +113,6 @@ function unsupersededRenewal({ update, renewal }: NodeRecord): RecordedUpdate | 
 /** A refusal ends as soon as a profile accepts the node again, although the next attempt can be an hour away. */
 function hasLastingCause({ profile, assessment }: NodeRecord, { reason }: Failure): boolean {
   if (reason === refusalReason && profile) return assessment?.reason === refusalReason;
-  return !isWithdrawn(reason);
+  // Only a renewal that needs the profile's reply fails for this reason, and it fails again until the file appears.
+  return reason === 'SECRET_MISSING' || !isWithdrawn(reason);
 }

@@ -55,7 +55,7 @@ export const adviceByReason: Readonly<Record<Reason, string>> = {
   PROFILE_FAILED:
     "Fix the template at the file and line in the message, or the node's data. slipway helper test shows the result",
   SECRET_MISSING:
-    "Put the secret's file in secrets_dir, on every member of a cluster. slipway plan or the message names the file. No restart is needed",
+    'Provide the file that the message names, on every member of a cluster. No restart is needed',
   EMPTY_CONFIGURATION: 'Make the helper return a configuration, or defer to skip the node',
   FENCE_AHEAD:
     'Correct the clocks, then run slipway provision --force. Otherwise, the node rejects runs until the time of the fence has passed',
@@ -120,6 +120,10 @@ export const planAdvice: ReadonlyMap<string, string> = new Map([
   [
     'PROFILE_LOST',
     'Updates leave the node alone. Correct the profile\'s match or the data file. To pass the node to the helper, see "slipway plan NAME --allow-removal"',
+  ],
+  [
+    'SECRET_MISSING',
+    'Updates leave the node alone, and its renewals continue. Provide the file, on every member of a cluster. No restart is needed',
   ],
   [
     'PATH_NOT_ALLOWED',

@@ -131,6 +131,18 @@ const table = {
     blocksUpdates: true,
     detect: assessment.profileLost,
   },
+  SECRET_MISSING: {
+    severity: 'WARNING',
+    health: 'FAILING',
+    title: 'waiting for a secret',
+    meaning:
+      "The node's templates use a secret whose file is missing or unusable. In a cluster, the node's owner decides. Ends when the file is usable",
+    advice: planAdvice.get('SECRET_MISSING') ?? '',
+    groupAdvice: listReasons,
+    isPlanResult: true,
+    blocksUpdates: true,
+    detect: assessment.secretMissing,
+  },
   UPDATE_BLOCKED: {
     severity: 'WARNING',
     health: 'FAILING',
@@ -148,7 +160,7 @@ const table = {
     health: 'FAILING',
     title: 'failed an update',
     meaning:
-      "The last update failed. Ends when one succeeds, or when you fix or revert the node's content in the profiles. An update that ended as `CANCELLED`, `SITE_UNAVAILABLE` or `PROFILES_CHANGED` was withdrawn, and does not count",
+      "The last update failed. Ends when one succeeds, or when you fix or revert the node's content in the profiles. An update that ended as `CANCELLED`, `SITE_UNAVAILABLE`, `PROFILES_CHANGED` or `SECRET_MISSING` was withdrawn, and does not count",
     advice: 'Then run "slipway update NAME"',
     startsWithRemedy: true,
     detect: updates.updateFailed,

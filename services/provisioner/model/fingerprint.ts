@@ -21,6 +21,8 @@ export interface Fingerprint {
 
 /** For a node whose profile fails. */
 export const noContent: Fingerprint = { source: 'profile', digest: '', kept: [], removed: [] };
+/** For a node that needs a secret which this member lacks. */
+export const withoutSecret: Fingerprint = { ...noContent, digest: 'secret-missing' };
 export const unknownHelperContent: Fingerprint = { ...noContent, source: 'helper' };
 export const failedDryRun: Fingerprint = { ...unknownHelperContent, digest: 'failed' };
 

@@ -3,6 +3,7 @@
 
 import { sleep } from '../../../shared/async/clock.js';
 import { suggestion } from '../../../shared/config/nearest.js';
+import { withoutSecrets } from '../../../shared/model/profiles-revision.js';
 import { clip, quote } from '../../../shared/text.js';
 import { columnName, columnProblem } from '../configuration/profiles/data-table.js';
 import type { NodeRecords } from '../history/records/node-records.js';
@@ -194,9 +195,12 @@ function whyUnreliable({ surveys, gaps }: Surveys, selection: NodeSelection): Se
       'MEMBER_UNREACHABLE',
       `${subject}: ${gap.message}; run "slipway cluster" to check the members`,
     );
-  if (selection.data === undefined || new Set(surveys.map(({ revision }) => revision)).size === 1)
+  if (
+    selection.data === undefined ||
+    new Set(surveys.map(({ revision }) => withoutSecrets(revision))).size === 1
+  )
     return undefined;
-  const advice = 'give all members the same profiles, templates, data, secrets and digest key';
+  const advice = 'give all members the same profiles, templates and data';
   return new SelectionError(
     'PROFILES_DIFFER',
     `${subject}: the cluster's members have different profiles; ${advice}`,

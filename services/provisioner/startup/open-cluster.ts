@@ -55,7 +55,13 @@ export function openCluster(config: ProvisionerConfig, context: ClusterContext):
   const digest = async (peerToken: string) => {
     // A plan at another member often follows an edit here within a second.
     await context.profiles?.awaitReload();
-    return digestSettings(config, trust, peerToken, context.profiles?.current.revision);
+    return digestSettings(
+      config,
+      trust,
+      peerToken,
+      context.profiles?.current.revision,
+      context.profiles?.secretDigests(),
+    );
   };
   const peerSettings = new PeerSettings({
     membership,

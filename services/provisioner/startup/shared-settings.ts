@@ -1,8 +1,9 @@
 // Lists the settings that must be the same on every member, because they affect nodes or shared data.
 
 import { createHash, createHmac } from 'node:crypto';
+import { withoutSecrets } from '../../../shared/model/profiles-revision.js';
 import type { RevocationList } from '../../../shared/trust/revoked-tokens.js';
-import { type SettingDigests, webhookPrefix } from '../cluster/peer-settings.js';
+import { profileParts, type SettingDigests, webhookPrefix } from '../cluster/peer-settings.js';
 import type { ProvisionerConfig } from '../config.js';
 import { readHeaders } from '../monitoring/webhooks/headers.js';
 import { readKeys } from '../monitoring/webhooks/signing.js';
@@ -46,6 +47,7 @@ export async function digestSettings(
   trust: Pick<Trust, 'tokens' | 'verificationKey' | 'revoked' | 'tpms'> & CaSources,
   key: string,
   profilesRevision: string | undefined,
+  secretDigests: Readonly<Record<string, string>> = {},
 ): Promise<SettingDigests> {
   const webhooks = config.webhooks.map(async (webhook) => {
     const { name, url, format, interval, types, outcomes, secret_file: file } = webhook;
@@ -66,6 +68,8 @@ export async function digestSettings(
       Object.entries(config[group]).map(([name, value]) => [`${group}.${name}`, value] as const),
     ),
     ['profiles', profilesRevision],
+    [profileParts, profilesRevision && withoutSecrets(profilesRevision)],
+    ...Object.entries(secretDigests).map(([name, value]) => [profileParts + name, value] as const),
     ['digest_key_file', config.digestKey?.reveal()],
     ['attestation', trust.tpms?.fingerprints],
     ...Object.entries(await caSettings(trust)),

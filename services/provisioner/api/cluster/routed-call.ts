@@ -19,7 +19,7 @@ export interface Cluster {
   readonly webhooks: WebhookOwners;
   readonly peers: Pick<Peers, 'call'>;
   readonly revoked?: RevokedKeys | undefined;
-  readonly peerSettings: Pick<PeerSettings, 'differences'>;
+  readonly peerSettings: Pick<PeerSettings, 'differences' | 'hasOtherSecrets'>;
   readonly digestSettings: (peerToken: string) => Promise<SettingDigests>;
   readonly clock: Clock;
 }
@@ -69,12 +69,12 @@ export class RoutedCall<Response = unknown> {
   }
 
   /** @throws RpcError from the member's handler; PeerError */
-  async at(member: Member, timeoutMs = this.leftMs): Promise<Response> {
+  async at(member: Member, timeoutMs = this.leftMs, request = this.request): Promise<Response> {
     const { path, requestSerialize, responseDeserialize } = this.#method.definition;
     const certificate = this.#context.auth.sslPeerCertificate;
     const response = await this.cluster.peers.call(member, {
       path,
-      request: requestSerialize(this.request),
+      request: requestSerialize(request),
       caller: callerOf(this.#context),
       callerKeyHash: certificate && keySha256(new X509Certificate(certificate.raw)),
       timeoutMs,

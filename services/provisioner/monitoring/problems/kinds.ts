@@ -15,6 +15,10 @@ export const problemKinds = {
   SIGNER_UNAVAILABLE: ['CRITICAL', 'Repair the signer or replace its file. No restart is needed.'],
   FILE_INVALID: ['WARNING', 'Replace the file. The provisioner reloads it without a restart.'],
   PROFILES_INVALID: ['WARNING', 'Correct the files, and check them with `slipway profiles check`.'],
+  SECRET_MISSING: [
+    'WARNING',
+    'Provide the file. The provisioner reads it without a restart. `slipway plan` lists the configured nodes that need it.',
+  ],
   HELPER_FAILING: [
     'CRITICAL',
     'Fix the helper, and check it with `slipway helper test`. Runs resume after the next successful probe.',

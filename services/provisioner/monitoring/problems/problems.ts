@@ -42,7 +42,9 @@ export interface ProblemSources extends PolledSources {
   readonly database: Pick<DatabaseHealth, 'outage'> | undefined;
   readonly membership: Pick<Membership, 'suspendedReason' | 'view' | 'self'> | undefined;
   readonly breaker: Pick<Breaker, 'status'>;
-  readonly profiles: Pick<ProfileSource, 'status'> | undefined;
+  readonly profiles:
+    | (Pick<ProfileSource, 'status'> & Partial<Pick<ProfileSource, 'secretProblems'>>)
+    | undefined;
 }
 
 export interface FoundProblem extends SiteProblem {
@@ -51,6 +53,9 @@ export interface FoundProblem extends SiteProblem {
 }
 
 const blocking = { blocksReadiness: true } as const;
+
+/** A missing directory must not cause an event for each of its secrets. */
+const maxSecretProblems = 10;
 
 /** A webhook's retries cover a shorter outage. */
 const maxWebhookLagMs = 5 * 60_000;
@@ -69,6 +74,7 @@ export function findProblems(sources: ProblemSources, now: number): FoundProblem
     ...credentialProblems(sources, now),
     ...nodeProblems(sources),
     ...provisioningProblems(sources),
+    ...secretProblems(sources),
     ...peerProblems(sources),
   ];
   return all.filter(
@@ -185,6 +191,25 @@ function provisioningProblems(sources: ProblemSources): FoundProblem[] {
         advice ? { advice: `${advice.replaceAll('"', '`')}.` } : {},
       );
     }),
+  ];
+}
+
+/** The member is part of the message, so that the status of a cluster lists each member's problem. */
+function secretProblems({ profiles, membership }: ProblemSources): FoundProblem[] {
+  const all = profiles?.secretProblems ?? [];
+  const where = membership ? ` on member ${membership.self.name}` : '';
+  const others = all.length - maxSecretProblems;
+  return [
+    ...all
+      .slice(0, maxSecretProblems)
+      .flatMap(({ name, message }) =>
+        problem('SECRET_MISSING', name, `the secret ${name} is missing${where}: ${message}`),
+      ),
+    ...problem(
+      'SECRET_MISSING',
+      'other secrets',
+      others > 0 && `secrets_dir${where} lacks ${count(others, 'more secret')}`,
+    ),
   ];
 }
 

@@ -2,9 +2,16 @@
 // to keep.
 
 import { credentialId, describeCredential, kindOf } from '../../../../shared/model/installation.js';
+import { withoutSecrets } from '../../../../shared/model/profiles-revision.js';
 import { configurationIdOf, credentialIdsOf, type Delivery, hasKnownFiles } from '../../model/delivery.js';
 import type { DeliveryMatch } from '../../model/delivery-match.js';
-import { fingerprintOf, isPlanned, parseFingerprint } from '../../model/fingerprint.js';
+import {
+  fingerprintOf,
+  inputDigest,
+  isPlanned,
+  parseFingerprint,
+  withoutSecret,
+} from '../../model/fingerprint.js';
 import type { HelperReply } from '../../model/helper.js';
 import type { UpdateFailureReason } from '../../model/outcome.js';
 import { profileLoss, removedCertificates } from '../../model/removals.js';
@@ -83,22 +90,55 @@ async function checkPlan(
     const reason = comparison === 'EDITED' ? 'PROFILES_CHANGED' : 'PLAN_CHANGED';
     return failed(reason, "the helper's reply differs from the plan; plan again");
   }
-  const edited = checkRevision(run, reply);
+  const edited = checkRevision(run, reply) ?? checkSecrets(run, reply, next);
+  if (edited?.kind === 'DECLINED' && edited.reason === 'PLAN_CHANGED') await storeInput(run, next);
   if (edited !== undefined || planned === undefined || planned.source === 'estimate') return edited;
-  // An older agent does not announce new facts, so the next plan would be wrong again.
-  const { input, factsDigest } = next;
-  await run.deliveries?.amend(record.identity, (each) => ({ ...each, input, factsDigest }));
+  await storeInput(run, next);
   return failed(
     'PLAN_CHANGED',
     "the node's facts or labels have changed its content since the plan; plan again, or update it by its ID",
   );
 }
 
+/** An older agent does not announce new facts, so the next plan would be wrong again. @throws the store's error */
+async function storeInput(run: RunContext, { input, factsDigest }: Delivery): Promise<void> {
+  await run.deliveries?.amend(run.task.node.identity, (each) => ({ ...each, input, factsDigest }));
+}
+
 function checkRevision(run: RunContext, reply: HelperReply): UpdateVerdict | undefined {
   const { revision } = required(run.task.update, 'the update');
   const used = reply.profile?.revision || run.profilesRevision?.() || 'none';
-  if (revision === '' || used === revision) return undefined;
-  return failed('PROFILES_CHANGED', `the profiles have changed from revision ${revision} to ${used}`);
+  if (revision === '' || withoutSecrets(used) === withoutSecrets(revision)) return undefined;
+  return profilesChanged(revision, used);
+}
+
+/**
+ * Declines content with secrets if the site's secrets differ from the plan's. That stops a rollout only if it is the sole
+ * explanation, because another node's secret may be all that has changed or is missing here.
+ */
+function checkSecrets(
+  run: RunContext,
+  reply: HelperReply,
+  { factsDigest }: Delivery,
+): UpdateVerdict | undefined {
+  const { revision, fingerprint, record, rollout } = required(run.task.update, 'the update');
+  const used = reply.profile?.revision ?? '';
+  const planned = parseFingerprint(fingerprint);
+  const wasMissing = planned?.digest === withoutSecret.digest;
+  if (revision === '' || reply.secrets === undefined || (used === revision && !wasMissing)) return undefined;
+  const wasKnown = planned?.digest && !wasMissing;
+  const hasSameInput =
+    planned?.input === inputDigest(factsDigest ?? inputOf(run).inventory.factsJson, record.labels);
+  if ((wasKnown && hasSameInput) || (planned === undefined && !rollout))
+    return profilesChanged(revision, used);
+  return failed(
+    'PLAN_CHANGED',
+    "the secrets have changed, and the node's content is not known to be what was planned; plan again",
+  );
+}
+
+function profilesChanged(planned: string, used: string): UpdateVerdict {
+  return failed('PROFILES_CHANGED', `the profiles have changed from revision ${planned} to ${used}`);
 }
 
 function checkUpgrade({ settings, inventory }: RunContext, reply: HelperReply): UpdateVerdict | undefined {

@@ -20,6 +20,7 @@ import {
   inputDigest,
   noContent,
   unknownHelperContent,
+  withoutSecret,
 } from '../../model/fingerprint.js';
 import type { HelperInput, HelperReply } from '../../model/helper.js';
 import type { Assessment } from '../../model/node-record.js';
@@ -343,6 +344,7 @@ export class Planner {
         reason: error.reason,
         message: error.message,
         profile,
+        ...(error.reason === 'SECRET_MISSING' && { fingerprint: withoutSecret }),
       };
     }
     if (!mayCallHelper || !config.helper_dry_run || siteHelper === undefined) return undefined;

@@ -124,6 +124,7 @@ function conditionFor({ installation }: NodeRecord, verdict: Verdict, authoritie
       return { condition: 'UNKNOWN', message, reason };
     default:
       if (reason === 'PROFILE_LOST') return { condition: 'UNKNOWN', isProfileLost: true, message, reason };
+      if (reason === 'SECRET_MISSING') return { condition: 'UNKNOWN', isBlocked: true, message, reason };
       // Viewers can read records, but only operators may see a plan's messages.
       return { condition: 'UNKNOWN', isBlocked: true, message: `an update would end with ${reason}`, reason };
   }

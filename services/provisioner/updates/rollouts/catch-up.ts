@@ -1,7 +1,13 @@
 // Returns absent nodes to their rollouts when they check in again, and stops waiting for those that are gone. Each member
 // does this for the nodes that it owns.
 
-import { type Fingerprint, failedDryRun, isPlanned, parseFingerprint } from '../../model/fingerprint.js';
+import {
+  type Fingerprint,
+  failedDryRun,
+  isPlanned,
+  parseFingerprint,
+  withoutSecret,
+} from '../../model/fingerprint.js';
 import { isOpen, type NodeRecord } from '../../model/node-record.js';
 import type { RolloutContext } from './context.js';
 import { lookaheadSize } from './lookahead.js';
@@ -112,7 +118,7 @@ export class CatchUp {
     if (planned?.digest === '' || planned?.digest === failedDryRun.digest) return 'PLAN_CHANGED';
     const actual = await planner.fingerprint(record, planned?.source === 'helper');
     if (!actual?.digest) return 'PLAN_CHANGED';
-    if (actual.digest === failedDryRun.digest) return 'WAIT';
+    if (actual.digest === failedDryRun.digest || actual.digest === withoutSecret.digest) return 'WAIT';
     const isSame = planned ? isPlanned(planned, actual) : rollout.revision === this.#context.revision();
     return isSame ? 'UPDATE' : 'PLAN_CHANGED';
   }

@@ -50,6 +50,7 @@ export function endingOf(result: NodeResult): Ending {
       return { kind: 'UNTOUCHED', stop: profilesChanged };
     case 'PLAN_CHANGED':
     case 'PROFILE_LOST':
+    case 'SECRET_MISSING':
     case 'REMOVAL_NOT_PLANNED':
       return { kind: 'RESULT', result, isExemptFromLimit: true };
     default:

@@ -1,23 +1,30 @@
 // Checks that a node of an update would still receive its planned content.
 
-import { type Comparison, comparePlans, parseFingerprint } from '../../model/fingerprint.js';
+import { type Comparison, comparePlans, parseFingerprint, withoutSecret } from '../../model/fingerprint.js';
 import type { NodeRecord } from '../../model/node-record.js';
 import type { RolloutSite } from './context.js';
 import { type Rollout, untouchedPositions } from './rollout.js';
 
-/** Finds out whether an edit of the profiles has changed the node's content. @throws the store's error */
+/**
+ * Finds out whether an edit of the profiles has changed the node's content.
+ *
+ * @returns UNCHECKED if a secret is or was missing here, so that only the node's owner can tell
+ * @throws the store's error
+ */
 export async function checkProfiles(
   site: RolloutSite,
   { operation, revision, hasFingerprints }: Rollout,
   fingerprint: string | undefined,
   record: NodeRecord | undefined,
-): Promise<Comparison> {
+): Promise<Comparison | 'UNCHECKED'> {
   if (operation !== 'UPDATE' || revision === site.revision()) return 'PLANNED';
   if (!hasFingerprints) return 'EDITED';
   const planned = parseFingerprint(fingerprint);
   // The owner refuses the update of a node that is not confirmed.
   if (planned && record?.state !== 'CONFIRMED') return 'PLANNED';
-  return comparePlans(planned, record && (await site.planner.fingerprint(record, false)));
+  const actual = record && (await site.planner.fingerprint(record, false));
+  if ([planned?.digest, actual?.digest].includes(withoutSecret.digest)) return 'UNCHECKED';
+  return comparePlans(planned, actual);
 }
 
 /** Returns true if an edit has changed this node's content, so that its rollout must not run. @throws the store's error */

@@ -247,10 +247,11 @@ export class Window {
   async #request(task: Task, claim: Claim, record: NodeRecord | undefined): Promise<void> {
     const [context, rollout] = [this.#context, this.#rollout];
     const { identity, fingerprint, state } = task;
-    const revision = context.revision();
+    const checked = context.revision();
     const content = await checkProfiles(context, rollout, fingerprint, record);
     if (content === 'UNCERTAIN') return this.#end(task, uncertain);
     if (content === 'EDITED') return this.#end(task, { kind: 'UNTOUCHED', stop: profilesChanged });
+    const revision = content === 'UNCHECKED' ? rollout.revision : checked;
     // If an earlier request has ended the boot, the owner refuses this one, so the node never restarts twice.
     const ifBootId = (state === 'UNANSWERED' && claim.before.bootId) || undefined;
     const answer = await context.fleet.send(rollout, { identity, ifBootId, fingerprint, revision });

@@ -113,7 +113,10 @@ export interface NodePlan {
   selected?:
     | boolean
     | undefined;
-  /** If `selected` is false: UNCHANGED, MODIFIED, REFUSED or PROFILE_LOST, or, if updates are not enabled, NOT_CHANGED. */
+  /**
+   * If `selected` is false: UNCHANGED, MODIFIED, REFUSED, PROFILE_LOST or SECRET_MISSING, or, if updates are not
+   * enabled, NOT_CHANGED.
+   */
   leftOutReason: string;
   /** The human-readable next step for this result. Commands are in double quotes, with NAME for the node. May be empty. */
   advice: string;
@@ -904,7 +907,7 @@ export const PlanServiceService = {
    * Evaluates the last input of each confirmed node that matches a filter against the current profiles or helper.
    *
    * Fails with UNAVAILABLE if the store cannot be read, and with FAILED_PRECONDITION and the reason PROFILES_DIFFER if
-   * the members of a cluster have different profiles.
+   * the members of a cluster have different profiles, or different values of a secret.
    */
   planNodes: {
     path: "/slipway.provisioner.v1.PlanService/PlanNodes" as const,
@@ -922,7 +925,7 @@ export interface PlanServiceServer extends UntypedServiceImplementation {
    * Evaluates the last input of each confirmed node that matches a filter against the current profiles or helper.
    *
    * Fails with UNAVAILABLE if the store cannot be read, and with FAILED_PRECONDITION and the reason PROFILES_DIFFER if
-   * the members of a cluster have different profiles.
+   * the members of a cluster have different profiles, or different values of a secret.
    */
   planNodes: handleUnaryCall<PlanNodesRequest, PlanNodesResponse>;
 }
@@ -932,7 +935,7 @@ export interface PlanServiceClient extends Client {
    * Evaluates the last input of each confirmed node that matches a filter against the current profiles or helper.
    *
    * Fails with UNAVAILABLE if the store cannot be read, and with FAILED_PRECONDITION and the reason PROFILES_DIFFER if
-   * the members of a cluster have different profiles.
+   * the members of a cluster have different profiles, or different values of a secret.
    */
   planNodes(
     request: PlanNodesRequest,

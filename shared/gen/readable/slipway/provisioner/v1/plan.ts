@@ -96,7 +96,10 @@ export interface NodePlan {
   selected?:
     | boolean
     | undefined;
-  /** If `selected` is false: UNCHANGED, MODIFIED, REFUSED or PROFILE_LOST, or, if updates are not enabled, NOT_CHANGED. */
+  /**
+   * If `selected` is false: UNCHANGED, MODIFIED, REFUSED, PROFILE_LOST or SECRET_MISSING, or, if updates are not
+   * enabled, NOT_CHANGED.
+   */
   leftOutReason: string;
   /** The human-readable next step for this result. Commands are in double quotes, with NAME for the node. May be empty. */
   advice: string;
