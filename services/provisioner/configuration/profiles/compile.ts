@@ -83,6 +83,7 @@ export async function compileProfile(settings: ProfileSettings, context: Compile
     reply,
     locate: context.locate,
     hasReportedNames,
+    selectableSecrets: compiler.selectsSecretByIdentity ? [...compiler.namedSecrets] : [],
     secretUse,
   };
   const sample = buildReply(profile, (part) =>
@@ -126,6 +127,8 @@ class Compiler {
   /** The text that stands in for a template when the profile is checked. */
   readonly samples = new Map<Template, string>();
   readonly secretUse = { files: new Set<number>(), standardFiles: false };
+  readonly namedSecrets = new Set<string>();
+  selectsSecretByIdentity = false;
   hasReportedNames = false;
   /** The size of the files that are the same for every node. */
   fixedBytes = 0;
@@ -293,6 +296,8 @@ class Compiler {
       throw new ProfileError(
         `${this.#context.locate(path)}: a secret would not stay private here; use it in a file's content, a setting or supplied_certificate.key`,
       );
+    for (const name of template.secretNames) this.namedSecrets.add(name);
+    this.selectsSecretByIdentity ||= template.selectsSecretByIdentity;
     if (path[0] === 'files') this.secretUse.files.add(Number(path[1]));
     else this.secretUse.standardFiles = true;
     return template;

@@ -32,6 +32,8 @@ export interface Profile {
   readonly locate: (path: readonly (string | number)[]) => string;
   /** Whether a certificate's names depend on facts or labels. */
   readonly hasReportedNames: boolean;
+  /** The secrets that templates use by name, if `secrets[identity]` could select them too. */
+  readonly selectableSecrets: readonly string[];
   /** The indexes of the files that use a secret, and whether a setting or the supplied key does. */
   readonly secretUse: { readonly files: ReadonlySet<number>; readonly standardFiles: boolean };
 }

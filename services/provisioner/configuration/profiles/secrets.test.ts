@@ -174,3 +174,22 @@ test('warns about a group that the default mode shuts out', async () => {
   const { warnings } = await load(file.replace('path: f', 'path: f, group: app'));
   expect(warnings).toEqual([expect.stringContaining('set mode: 0640')]);
 });
+
+test.each([
+  ['identity: "*.example.net", labels: { role: db }', 1],
+  ['identity: [db-1, "*.example.net"], facts: { role: db }', 1],
+  ['identity: "db-*.example.net", labels: { role: db }', 0],
+  ['identity: "*.example.net", labels: { role: db }, extensions: { role: db }', 0],
+  ['identity: "*.example.net"', 0],
+])('warns if a node can choose the secrets of a whole domain: %s', async (match, count) => {
+  const { warnings } = await loaded(yaml().replace('identity: "*"', match), { 's/pw': 'x' });
+  expect(warnings).toEqual(Array(count).fill(expect.stringContaining('any node of a domain')));
+});
+
+test('warns if secrets[identity] can select a secret that the profile shares', async () => {
+  const own = '{ path: own, content: "{{ secrets[identity] }}" }';
+  expect((await load(`files: [${own}]`)).warnings).toEqual([]);
+  expect((await load(file.replace('[', `[${own}, `))).warnings).toEqual([
+    expect.stringContaining('a node named pw'),
+  ]);
+});

@@ -2,6 +2,7 @@
 
 import { suggestion } from '../../../../shared/config/nearest.js';
 import type { ProfileError } from '../../model/profile.js';
+import { CaseVariants } from './case-variants.js';
 import { columnProblem, type DataTable } from './data-table.js';
 import { type ParsedTemplate, parseTemplate, type Reference } from './liquid/engine.js';
 import { describeError, type Finding, notLiquidHint } from './liquid/errors.js';
@@ -29,10 +30,12 @@ interface Entry {
 export class TemplateLoader {
   readonly warnings: ProfileError[] = [];
   readonly #table: DataTable | undefined;
+  readonly #caseVariants: CaseVariants;
   readonly #entries = new Map<string, Entry | Finding>();
 
   constructor(table: DataTable | undefined) {
     this.#table = table;
+    this.#caseVariants = new CaseVariants(table);
   }
 
   /** @throws ProfileError for a syntax error, or for a variable that no node of the profile can have */
@@ -51,18 +54,27 @@ export class TemplateLoader {
 
   #lint({ parsed, ignored, findings }: Entry, vars: ProfileSettings['vars']): readonly Finding[] {
     if (parsed === undefined) return [];
-    const used = parsed.references.filter(({ name }) => name === 'vars').map(({ key = '' }) => vars?.[key]);
+    const used = parsed.references
+      .filter(({ name }) => name === 'vars')
+      .map(({ key }) => (key === undefined ? vars : vars?.[key]));
+    // The values matter only if they can select rows.
+    const readsRows = parsed.references.some(({ name }) => name === 'rows');
     const types = JSON.stringify(used, (_key, value: unknown) =>
-      typeof value === 'object' ? value : typeof value,
+      readsRows || typeof value === 'object' ? value : typeof value,
     );
     const typeOfColumn = (column: string) =>
       this.#table?.columns.includes(column) ? (this.#table.types.get(column) ?? 'untyped') : undefined;
     const found =
       findings.get(types) ??
-      [...ignored, ...lintTemplate(parsed.nodes, { vars, typeOfColumn, hasNumbers: this.#hasNumbers })].slice(
-        0,
-        maxWarningsOfTemplate,
-      );
+      [
+        ...ignored,
+        ...lintTemplate(parsed.nodes, {
+          vars,
+          typeOfColumn,
+          hasNumbers: this.#hasNumbers,
+          caseVariants: this.#caseVariants,
+        }),
+      ].slice(0, maxWarningsOfTemplate);
     findings.set(types, found);
     return found;
   }

@@ -69,6 +69,16 @@ export class Template {
     return this.#parsed?.references.some(({ name }) => names.includes(name)) ?? false;
   }
 
+  /** The secrets that it names. */
+  get secretNames(): string[] {
+    return this.#parsed?.references.flatMap(({ name, key }) => (name === 'secrets' ? (key ?? []) : [])) ?? [];
+  }
+
+  /** True if it takes the node's identity as the name of a secret. */
+  get selectsSecretByIdentity(): boolean {
+    return this.reads('secrets') && /\bsecrets\[\s*identity\s*\]/.test(this.#text);
+  }
+
   /** Withholds the node's labels. A check with {@link reads} is not enough, because it misses a computed name. */
   hideLabels(): void {
     this.#hidesLabels = true;

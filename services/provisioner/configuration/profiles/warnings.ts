@@ -1,5 +1,7 @@
 // Finds profiles that are valid, but that trust a node too much or have no effect.
 
+import { parseIdentity } from '../../../../shared/model/identity.js';
+import { matchesNamePattern } from '../../../../shared/model/name-pattern.js';
 import type { NodeKeysMode } from '../../model/binding.js';
 import type { CertificateSettings } from '../../model/certificate-settings.js';
 import type { Profile, ProfileSet } from './profile-set.js';
@@ -71,12 +73,18 @@ export function isSelectedByNode(match: Match): boolean {
   return (match.facts ?? match.labels) !== undefined && !isVouchedFor(match) && allowsAnyName(match);
 }
 
+/** Returns true if unverified values decide among all the names of a domain, as with `*.example.net` and a label. */
+function isSelectedWithinDomain(match: Match): boolean {
+  const hosts = match.identity?.map((glob) => glob.split('.', 1)[0] ?? '');
+  return hosts !== undefined && isSelectedByNode({ ...match, identity: hosts });
+}
+
 function isVouchedFor({ data, extensions, tpm }: Match): boolean {
   return (data ?? extensions ?? tpm) !== undefined;
 }
 
 function warningsOf(
-  { settings, hasReportedNames, secretUse }: Profile,
+  { settings, hasReportedNames, secretUse, selectableSecrets }: Profile,
   features: SiteFeatures | undefined,
 ): string[] {
   const { match, certificate = settings.certificates?.[0], ssh_host_certificate: ssh } = settings;
@@ -85,6 +93,11 @@ function warningsOf(
   const unreadable = settings.files?.find(
     ({ owner, group, mode }, index) => secretUse.files.has(index) && group && !owner && !mode,
   );
+  const selectable = selectableSecrets.find(
+    (name) =>
+      parseIdentity(name) === name &&
+      (match.identity?.some((glob) => matchesNamePattern(glob, name)) ?? true),
+  );
   const lacks = (feature: keyof SiteFeatures, key: keyof ProfileSettings) =>
     features?.[feature] === false &&
     settings[key] !== undefined &&
@@ -92,6 +105,12 @@ function warningsOf(
   return [
     isSelectedByNode(match) &&
       'is selected only by facts or labels, and a node can report anything; also match identity, data or extensions',
+    configures &&
+      settings.secrets !== undefined &&
+      isSelectedWithinDomain(match) &&
+      'gives its secrets to any node of a domain that reports the right facts or labels; also match data or extensions, or narrow identity',
+    selectable !== undefined &&
+      `uses secrets[identity], so a node named ${selectable} would get that secret as its own; put the nodes' secrets in a directory, as NAME/IDENTITY`,
     hasReportedNames &&
       "takes a certificate's names from facts or labels, and a node can report anything; use identity or data",
     Boolean(certificate ?? ssh) &&

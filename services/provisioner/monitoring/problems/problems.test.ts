@@ -29,6 +29,11 @@ test.each([
   ],
   ['STORE_UNWRITABLE', 'CRITICAL', { records: { writeError: 'full' }, storeProbe: { error: 'full' } }],
   ['PROFILES_INVALID', 'WARNING', { profiles: { status: { problem: 'private reply' } } }],
+  [
+    'SECRET_MISSING',
+    'WARNING',
+    { profiles: { status: {}, secretProblems: [{ name: 'db', message: 'db is empty' }] } },
+  ],
   ['ENROLMENT_CLOSED', 'CRITICAL', { isEnrolmentClosed: true }],
   ['ROLLOUT_UNRESOLVED', 'WARNING', { rollouts: [{ id: 'r1', needsFollowUp: true }, { id: 'r2' }] }],
   ['MEMBER_DOWN', 'WARNING', { membership: membership('DOWN') }],

@@ -137,6 +137,17 @@ export const cases: readonly FindingCase[] = [
     commands: ['plan'],
   },
   {
+    code: 'SECRET_MISSING',
+    ends: 'when the file appears',
+    isExclusive: true,
+    cause: async (node) => {
+      await node.provision();
+      await node.setProfile({ secrets: ['late'], ...motd('{{ secrets.late }}') });
+    },
+    repair: (node) => node.setSecret('late', 'value'),
+    result: 'OUTDATED',
+  },
+  {
     code: 'UPDATE_BLOCKED',
     ends: 'when the template is fixed',
     cause: async (node) => {

@@ -22,6 +22,8 @@ export interface Store {
 /** Longer than a test, so that no finding ends by a timeout while the views are read. */
 const longTimeout = '15m';
 
+const secretsDirectory = 'profile-secrets';
+
 export class Scene {
   readonly site: KeySite;
   readonly store: Store;
@@ -168,10 +170,16 @@ export class SceneNode {
     const isDeclined = 'refuse' in changes || 'shutdown' in changes;
     const content = isDeclined ? {} : { certificate: { directory: 'tls' }, ...motd('first') };
     const own = { name: identity, match: { identity }, ...content, ...changes };
-    writeFileSync(`${file}.new`, stringify({ profiles: [...others, own] }));
+    writeFileSync(`${file}.new`, stringify({ secrets_dir: secretsDirectory, profiles: [...others, own] }));
     renameSync(`${file}.new`, file);
     // A plan waits for the reload.
     await site.run('plan', '--match', identity);
+  }
+
+  setSecret(name: string, value: string): void {
+    const directory = this.#scene.site.path(secretsDirectory);
+    mkdirSync(directory, { recursive: true });
+    writeFileSync(join(directory, name), value, { mode: 0o600 });
   }
 
   /** Creates or removes one of the files that control the hooks. */

@@ -34,11 +34,13 @@ export interface Reference {
 export interface ParsedTemplate {
   readonly nodes: Node[];
   readonly references: readonly Reference[];
+  /** False if a single step could take much longer than a copy of its values. */
+  readonly isSimple: boolean;
 }
 
 /**
  * The characters and list items that one template's filters and ranges may allocate. A node's facts can set their
- * size, and the time limit cannot interrupt them.
+ * size.
  */
 const maxAllocation = 5_000_000;
 
@@ -131,27 +133,64 @@ export function parseTemplate(text: string): ParsedTemplate {
     if (name !== undefined && name !== 'continue' && !references.has(id))
       references.set(id, { name, key, row: location.row, isOptional: optional.has(id) });
   }
-  return { nodes, references: [...references.values()] };
+  return { nodes, references: [...references.values()], isSimple: isSimple(text) };
 }
 
 /** @throws the library's errors, which can quote the text and the values */
 export function renderTemplate(
-  { nodes }: ParsedTemplate,
+  parsed: ParsedTemplate,
   scope: object,
   use: Use,
   budget: RenderBudget,
 ): string {
-  const context = new Context(scope, liquid.options, { sync: true, memoryLimit: maxAllocation }, { liquid });
+  const render = () => liquid.renderSync(parsed.nodes, createContext(scope, use, budget));
+  return parsed.isSimple ? budget.measure(render) : budget.measureInterruptibly(render);
+}
+
+function createContext(scope: object, use: Use, budget: RenderBudget): Context {
+  const context = new TimedContext(
+    scope,
+    liquid.options,
+    { sync: true, memoryLimit: maxAllocation },
+    { liquid },
+  );
+  context.budget = budget;
   context.renderLimit.check = () => budget.check();
   const allocate = context.memoryLimit.use.bind(context.memoryLimit);
   // Liquid reports the size of each range here, and would take one whose bound is not a number as empty.
   context.memoryLimit.use = (size) => {
     if (Number.isNaN(size)) throw new TemplateError(`a range needs a number, ${notANumber}`);
+    budget.checkTime();
     allocate(size);
   };
   context.setRegister('use', use);
   context.setRegister('characters', 0);
-  return budget.measure(() => liquid.renderSync(nodes, context));
+  return context;
+}
+
+/** Checks the time for each item of a filter such as `where` or `where_exp`, which gives each item a scope. */
+class TimedContext extends Context {
+  budget: RenderBudget | undefined;
+
+  override push(scope: object): ReturnType<Context['push']> {
+    this.budget?.checkTime();
+    return super.push(scope);
+  }
+
+  override spawn(scope?: object): Context {
+    this.budget?.checkTime();
+    return super.spawn(scope);
+  }
+}
+
+const simpleFilters =
+  /^(?:default|append|prepend|upcase|downcase|capitalize|[lr]?strip|strip_newlines|size|first|last|split|join|json|base64_encode|plus|minus|times|divided_by|modulo)$/;
+
+/** Judges by the text, which includes the expressions that filters take as strings. */
+function isSimple(text: string): boolean {
+  const filters = [...text.matchAll(/\|\s*(\w+)/g)].map(([, name = '']) => name);
+  const isCostly = (name: string) => Object.hasOwn(liquid.filters, name) && !simpleFilters.test(name);
+  return !filters.some(isCostly) && !/\b(?:rows|contains)\b/.test(text);
 }
 
 export function childrenOf(node: Node): Node[] {

@@ -25,6 +25,11 @@ export interface LintScope {
   readonly typeOfColumn: (column: string) => 'untyped' | 'text' | 'number' | 'boolean' | undefined;
   readonly hasNumbers: (column: string) => boolean;
   readonly vars: unknown;
+  /** These return the line of a row whose cell in `column` differs only in case from a text, or from a cell of another column. */
+  readonly caseVariants: {
+    ofText(column: string, text: string): number | undefined;
+    ofColumn(column: string, other: string): number | undefined;
+  };
 }
 
 interface Inferred {
@@ -34,8 +39,10 @@ interface Inferred {
   readonly isUntyped?: boolean;
   /** True for a string or a number that is written in the expression itself. */
   readonly isLiteral?: boolean;
-  /** For `vars`: the map. */
+  /** For `vars`: the map. For text: its value, if it is known. */
   readonly value?: unknown;
+  /** Set for a cell that no filter has changed. */
+  readonly column?: string | undefined;
 }
 
 const unknown: Inferred = { type: 'unknown' };
@@ -57,6 +64,8 @@ class Linter {
   readonly #variables: Map<unknown, Inferred>;
   /** The position of the next finding. */
   #token: Token | undefined;
+  /** The filter, such as `where_exp`, whose expression is being visited. */
+  #selectingFilter: string | undefined;
 
   constructor(scope: LintScope) {
     this.#scope = scope;
@@ -120,6 +129,8 @@ class Linter {
       else if (['and', 'or', 'not'].includes(operator))
         for (const each of [left, right]) this.#condition(each);
       else if (operator !== 'contains') this.#comparison(operator, left, right);
+      if (this.#selectingFilter !== undefined && (operator === '==' || operator === '!='))
+        this.#caseOfRows(this.#selectingFilter, left, right);
       stack.push({ type: 'boolean' });
     }
     return filters.reduce((input, filter) => this.#filter(input, filter), stack[0] ?? unknown);
@@ -127,7 +138,7 @@ class Linter {
 
   #operand(token: unknown): Inferred {
     if (TypeGuards.isQuotedToken(token))
-      return token.content === '' ? unknown : { type: 'text', isLiteral: true };
+      return token.content === '' ? unknown : { type: 'text', isLiteral: true, value: token.content };
     if (TypeGuards.isNumberToken(token)) return { type: 'number', isLiteral: true };
     if (TypeGuards.isLiteralToken(token)) {
       if (typeof token.content === 'boolean') return { type: 'boolean' };
@@ -147,7 +158,7 @@ class Linter {
     if (parent.type === 'labels') return { type: 'text', subject: `labels.${key}` };
     const value = isMap(parent.value) ? parent.value[key] : undefined;
     const [type, subject] = [typeof value, `${parent.subject}.${key}`];
-    if (type === 'string') return { type: 'text', subject };
+    if (type === 'string') return { type: 'text', subject, value };
     return type === 'number' || type === 'boolean' ? { type, subject } : { type: 'vars', subject, value };
   }
 
@@ -155,7 +166,7 @@ class Linter {
     const type = this.#scope.typeOfColumn(column);
     const isUntyped = type === 'untyped';
     if (type !== undefined)
-      return { type: isUntyped ? 'text' : type, subject: `the column ${column}`, isUntyped };
+      return { type: isUntyped ? 'text' : type, subject: `the column ${column}`, isUntyped, column };
     this.#warn('the data file has no such column', `the data file has no column ${column}`);
     return unknown;
   }
@@ -166,7 +177,9 @@ class Linter {
     if (arithmeticFilters.has(name)) return { type: 'number' };
     if (input.type === 'rows' && itemFilters.test(name)) return { type: 'row' };
     if (input.type === 'rows') return listFilters.test(name) ? input : unknown;
-    if (name !== 'default') return input.type === 'text' && textFilters.test(name) ? input : unknown;
+    if (input.type === 'text' && textFilters.test(name))
+      return { ...input, value: undefined, column: undefined };
+    if (name !== 'default') return unknown;
     const isFalse = TypeGuards.isLiteralToken(args[0]) && args[0].content === false;
     if (input.type === 'boolean' && input.subject && args.length === 1 && !isFalse)
       this.#warn(`default also replaces false in ${input.subject}; add allow_false: true`);
@@ -182,9 +195,30 @@ class Linter {
     if (!selectingFilters.test(name)) return;
     if (name.endsWith('_exp')) {
       const value = TypeGuards.isQuotedToken(second) && ignoreErrors(() => new Value(second.content, liquid));
+      this.#selectingFilter = name;
       if (value) this.#with(first.content, { type: 'row' }, () => this.#condition(this.#value(value)));
+      this.#selectingFilter = undefined;
     } else if (second === undefined) this.#condition(this.#cell(first.content));
-    else this.#comparison('==', this.#cell(first.content), this.#operand(second));
+    else {
+      const cell = this.#cell(first.content);
+      const expected = this.#operand(second);
+      this.#comparison('==', cell, expected);
+      this.#caseOfRows(name, cell, expected);
+    }
+  }
+
+  /** A profile's `match` ignores case, so a node can get a role's profile and be left out of that role's list. */
+  #caseOfRows(filter: string, left: Inferred, right: Inferred): void {
+    const [{ column }, other] = left.column === undefined ? [right, left] : [left, right];
+    if (column === undefined || left.type !== 'text' || right.type !== 'text') return;
+    const { caseVariants } = this.#scope;
+    let line: number | undefined;
+    if (typeof other.value === 'string') line = caseVariants.ofText(column, other.value);
+    else if (other.column !== undefined) line = caseVariants.ofColumn(column, other.column);
+    if (line !== undefined)
+      this.#warn(
+        `${filter} misses the row on line ${line} of the data file only because of the case of its ${column}; match ignores case, but templates do not, so use one spelling`,
+      );
   }
 
   #condition({ type, subject, isUntyped, isLiteral }: Inferred): void {

@@ -1,11 +1,15 @@
 // Limits the time and the output of all templates of one node together.
 
+import { type Context, createContext, Script } from 'node:vm';
 import { maxFilesBytes } from '../../../../../shared/model/node-files.js';
 import { TemplateError } from './values.js';
 
 const maxMs = 500;
 /** The process's time includes its other threads, so a small template gets more room. */
 const small = { steps: 1_000, maxMs: 1_500 };
+/** Longer than the limits above, whose error has the exact line. */
+const interruptMs = 2_500;
+const tooSlow = `rendering took more than ${maxMs} ms of processor time`;
 
 export class RenderBudget {
   characters = 2 * maxFilesBytes;
@@ -25,12 +29,56 @@ export class RenderBudget {
     }
   }
 
-  /** Liquid calls this between tags. Time in which the process waits for a processor does not count. */
-  check(): void {
-    const leftMs = (++this.#steps <= small.steps ? small.maxMs : maxMs) - this.#usedMs;
-    if (performance.now() - this.#startedAt.wall > leftMs && cpuMs() - this.#startedAt.cpu > leftMs)
-      throw new TemplateError(`rendering took more than ${maxMs} ms of processor time`);
+  /**
+   * Like {@link measure}, but also interrupts work that never calls {@link checkTime}, such as a sort or a regular
+   * expression. This starts a thread, which takes longer than a simple template.
+   */
+  measureInterruptibly(render: () => string): string {
+    for (let timeout = interruptMs; ; timeout *= 2) {
+      const startedAt = cpuMs();
+      const usedMs = this.#usedMs;
+      try {
+        return this.measure(() => runWithTimeout(render, timeout));
+      } catch (error) {
+        if (!isTimeout(error)) throw error;
+        if (cpuMs() - startedAt > small.maxMs) throw new TemplateError(tooSlow);
+        // The process was waiting for a processor.
+        this.#usedMs = usedMs;
+      }
+    }
   }
+
+  /** Liquid calls this between tags. */
+  check(): void {
+    this.#steps += 1;
+    this.checkTime();
+  }
+
+  /** Time in which the process waits for a processor does not count. @throws TemplateError */
+  checkTime(): void {
+    const leftMs = (this.#steps <= small.steps ? small.maxMs : maxMs) - this.#usedMs;
+    if (performance.now() - this.#startedAt.wall > leftMs && cpuMs() - this.#startedAt.cpu > leftMs)
+      throw new TemplateError(tooSlow);
+  }
+}
+
+const callRender = new Script('render()');
+let sandbox: Context | undefined;
+
+/** Only a script can have a timeout, but it also covers the functions that the script calls. */
+function runWithTimeout(render: () => string, timeout: number): string {
+  sandbox ??= createContext();
+  sandbox.render = render;
+  try {
+    return callRender.runInContext(sandbox, { timeout, displayErrors: false });
+  } finally {
+    sandbox.render = undefined;
+  }
+}
+
+/** The error comes from the script's context, so it is not an instance of this context's Error. */
+function isTimeout(error: unknown): boolean {
+  return (error as { code?: unknown } | undefined)?.code === 'ERR_SCRIPT_EXECUTION_TIMEOUT';
 }
 
 function cpuMs(): number {
