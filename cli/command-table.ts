@@ -64,6 +64,11 @@ export const commandTable: readonly CommandGroup[] = [
         async () => (await import('./commands/profiles/commands.js')).defineProfiles,
       ),
       entry(
+        'apply [PATH]',
+        'Publish the profiles and update the nodes',
+        async () => (await import('./commands/apply/command.js')).defineApply,
+      ),
+      entry(
         'plan [ID]',
         'Show what an update would change on each node',
         async () => (await import('./commands/plan/command.js')).definePlan,

@@ -9,6 +9,7 @@ import type * as inspection from '../shared/gen/readable/slipway/provisioner/v1/
 import type * as operators from '../shared/gen/readable/slipway/provisioner/v1/operators.js';
 import type * as plan from '../shared/gen/readable/slipway/provisioner/v1/plan.js';
 import type * as provisioner from '../shared/gen/readable/slipway/provisioner/v1/provisioner.js';
+import type * as revisions from '../shared/gen/readable/slipway/provisioner/v1/revisions.js';
 import type * as rollouts from '../shared/gen/readable/slipway/provisioner/v1/rollouts.js';
 import type * as tokens from '../shared/gen/readable/slipway/provisioner/v1/tokens.js';
 import type * as webhooks from '../shared/gen/readable/slipway/provisioner/v1/webhooks.js';
@@ -152,6 +153,8 @@ export interface Client {
   pending(): Promise<identity.ListPendingMachinesResponse>;
   /** Returns the state and the lag of each webhook. */
   webhooks(): Promise<webhooks.ListWebhooksResponse>;
+  /** Lists the published revisions of the profiles, newest first. */
+  revisions(): Promise<revisions.ListRevisionsResponse>;
   /** Returns the running and the recent rollouts, newest first. */
   rollouts(): Promise<rollouts.ListRolloutsResponse>;
   /** Returns a rollout and a page of its entries. To follow it, pass the number of entries received so far. */
@@ -202,7 +205,7 @@ export interface Client {
     options?: { readonly forMs?: number | undefined },
   ): Promise<identity.AllowRebindResponse>;
   /** Lets new nodes enrol again after a restore or a failover. */
-  openEnrolment(): Promise<identity.OpenEnrolmentResponse>;
+  openEnrolment(options?: { readonly keepRevision?: boolean }): Promise<identity.OpenEnrolmentResponse>;
   /** Permanently revokes operators' or viewers' keys. The revocation is complete if `unconfirmed` is empty. */
   revokeOperator(keyHashes: readonly string[], name?: string): Promise<operators.RevokeOperatorResponse>;
   /** Lists the revoked keys. */

@@ -27,6 +27,7 @@ import { InspectionServiceService as inspection } from '../shared/gen/slipway/pr
 import { OperatorServiceService as operators } from '../shared/gen/slipway/provisioner/v1/operators.js';
 import { PlanServiceService as plans } from '../shared/gen/slipway/provisioner/v1/plan.js';
 import { ProvisionerServiceService as provisioner } from '../shared/gen/slipway/provisioner/v1/provisioner.js';
+import { RevisionServiceService } from '../shared/gen/slipway/provisioner/v1/revisions.js';
 import {
   RolloutOperation,
   RolloutServiceService as rollouts,
@@ -240,7 +241,8 @@ export function connect(options: ConnectOptions = {}): Client {
         duration: forMs === undefined ? undefined : toDuration(forMs),
       });
     },
-    openEnrolment: () => call(identities.openEnrolment, {}),
+    openEnrolment: ({ keepRevision } = {}) => call(identities.openEnrolment, { keepRevision }),
+    revisions: () => call(RevisionServiceService.listRevisions, {}),
     revokeOperator: (keyHashes, name = '') =>
       call(operators.revokeOperator, { keyHashes: [keyHashes].flat(), name }),
     revokedOperators: () => call(operators.listRevokedOperators, {}),

@@ -24,10 +24,10 @@ export interface Method<Req, Res> {
   readonly responseDeserialize: (bytes: Buffer) => Res;
 }
 
-/** A TestHelper response contains the helper's input (up to 4 MiB) and its reply (up to 32 MiB). */
+/** The largest response has the files of a revision, which are up to 64 MiB. */
 const channelOptions: ChannelOptions = {
   ...serviceChannelOptions,
-  'grpc.max_receive_message_length': 40 << 20,
+  'grpc.max_receive_message_length': 65 << 20,
 };
 
 /** By the API's naming convention, these methods change nothing and can be repeated. */

@@ -65,3 +65,16 @@ export function resolveTarget(
 export function flagOf(option: string): string {
   return `--${option.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`;
 }
+
+/** Returns the words that connect another command to the same provisioner. */
+export function connectionWords(options: ConnectionOptions): string[] {
+  const flag = (name: string, value: string | undefined) => (value === undefined ? [] : [`--${name}`, value]);
+  return [
+    ...flag('context', options.context),
+    ...flag('provisioner', options.provisioner),
+    ...flag('tls-cert', options.tlsCert),
+    ...flag('tls-key', options.tlsKey),
+    ...flag('tls-ca', options.tlsCa),
+    ...(options.insecure ? ['--insecure'] : []),
+  ];
+}

@@ -17,7 +17,7 @@ import { operationOf, stateOf } from '../presentation/describe/rollouts.js';
 import { jsonDocument } from '../presentation/json/print.js';
 import { type View, viewOf } from '../presentation/text/view.js';
 import type { Terminal } from '../terminal.js';
-import { commandFrom, RolloutReport } from './report.js';
+import { commandFrom, RolloutReport, undoCommand } from './report.js';
 
 export type Call = Connection<unknown>['call'];
 
@@ -29,6 +29,8 @@ export interface FollowOptions {
   readonly once?: boolean;
   /** The command line that started the rollout. */
   readonly args?: readonly string[];
+  /** Selects the same site in the command that undoes a failed update. */
+  readonly connection: ConnectionOptions;
   /** Further properties of the JSON document. */
   readonly extra?: object;
 }
@@ -68,10 +70,17 @@ export function interruptOf(terminal: Terminal): AbortSignal {
 }
 
 /** Prints the ID of a rollout that the command does not follow. */
-export function printDetached(rollout: Rollout, json: true | undefined, terminal: Terminal): void {
+export function printDetached(
+  rollout: Rollout,
+  json: true | undefined,
+  terminal: Terminal,
+  extra: object = {},
+): void {
   const { id } = rollout;
   terminal.out(
-    json ? jsonDocument({ operation: operationOf(rollout), dryRun: false, id, state: 'RUNNING' }) : `${id}\n`,
+    json
+      ? jsonDocument({ operation: operationOf(rollout), dryRun: false, id, state: 'RUNNING', ...extra })
+      : `${id}\n`,
   );
   terminal.err(`To follow the rollout, run: slipway rollout show ${id} --follow\n`);
 }
@@ -135,11 +144,16 @@ export async function follow(
           ...(options.args && isInOrder ? [commandFrom(options.args, next)] : []),
           ...(rollout.canResume === false ? [] : [`slipway rollout resume ${id}`]),
         ];
-  report.end(stopped, commands);
+  report.end(
+    stopped,
+    commands,
+    rollout.undoRevision && undoCommand(rollout.undoRevision, options.connection),
+  );
   if (options.json) {
     const document = { operation: operationOf(rollout), dryRun: false, results, untouched, stopped };
     const absent = results.filter(({ reason }) => reason === 'ABSENT').map(({ identity }) => identity);
-    const added = { id, absent, state: stateOf(rollout).toUpperCase(), ...options.extra };
+    const { undoRevision } = rollout;
+    const added = { id, absent, state: stateOf(rollout).toUpperCase(), undoRevision, ...options.extra };
     terminal.out(jsonDocument({ ...document, continueCommand: commands[0] ?? '', ...added }));
   }
   return report;

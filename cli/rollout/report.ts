@@ -11,6 +11,7 @@ import {
 import { quoteWord } from '../../shared/process/shell-words.js';
 import { printable } from '../../shared/telemetry/printable.js';
 import { count } from '../../shared/text.js';
+import { type ConnectionOptions, connectionWords } from '../connection/options.js';
 import { failedProfile } from '../presentation/describe/attention.js';
 import { resultOf, totalsOf } from '../presentation/describe/rollouts.js';
 import { enumName } from '../presentation/text/enum-name.js';
@@ -87,8 +88,11 @@ export class RolloutReport {
     else this.#draw(wasAbsent ? [`${printable(identity)} has returned, and was updated`] : []);
   }
 
-  /** @param commands each continues with the untouched nodes */
-  end(stopped: string, commands: readonly string[]): void {
+  /**
+   * @param commands each continues with the untouched nodes
+   * @param undo goes back to the previous revision
+   */
+  end(stopped: string, commands: readonly string[], undo?: string): void {
     const { nodes, failed, unfinished, servesFailedProfile } = this.rollout;
     const advice = servesFailedProfile
       ? 'If the fault is only in the failed nodes, to continue'
@@ -99,6 +103,7 @@ export class RolloutReport {
       ...(servesFailedProfile ? [`${failedProfile.title} ${failedProfile.text}`] : []),
       ...this.#notes(),
       ...(failed + unfinished > 0 ? ['To see the state of a node, run: slipway why ID'] : []),
+      ...(undo ? ['To go back to the previous revision, run:', `  ${undo}`] : []),
       ...commands.flatMap((command, index) => [
         index === 0 ? `${advice} with the untouched nodes, run:` : 'Or resume this rollout:',
         `  ${command}`,
@@ -150,6 +155,14 @@ export function commandFrom(args: readonly string[], identity: string): string {
     (arg, index) => arg !== '--from' && args[index - 1] !== '--from' && !arg.startsWith('--from='),
   );
   const end = kept.includes('--') ? kept.indexOf('--') : kept.length;
-  const words = ['slipway', ...kept.toSpliced(end, 0, '--from', identity)];
+  return commandLine(kept.toSpliced(end, 0, '--from', identity));
+}
+
+export function undoCommand(revision: string, connection: ConnectionOptions): string {
+  return commandLine(['apply', '--revision', revision, ...connectionWords(connection)]);
+}
+
+function commandLine(args: readonly string[]): string {
+  const words = ['slipway', ...args];
   return printable(words.map((word) => (/^[\w.,:=/@+-]+$/.test(word) ? word : quoteWord(word))).join(' '));
 }

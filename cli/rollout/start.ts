@@ -5,6 +5,7 @@ import { type Command, InvalidArgumentError, Option } from 'commander';
 import { durationMs } from '../../shared/config/durations.js';
 import {
   FleetServiceService,
+  type NodeFilter,
   type NodeRecord,
   NodeState,
 } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
@@ -37,9 +38,9 @@ import type { View } from '../presentation/text/view.js';
 import type { Terminal } from '../terminal.js';
 import { type BatchSize, nodesAtOnce, parseBatchSize } from './batch-size.js';
 import { checkEnd, follow, interruptOf, printDetached, textOutput, withRollouts } from './follow.js';
-import { selectUpdates } from './select-updates.js';
+import { selectUpdates, type UpdateSelection } from './select-updates.js';
 
-type Provisioner = Connection<ProvisionerServiceService>;
+export type Provisioner = Connection<ProvisionerServiceService>;
 
 export interface RolloutFlags extends ConnectionOptions, FilterOptions {
   readonly all?: true;
@@ -63,7 +64,11 @@ export interface Invocation {
   readonly flags: RolloutFlags;
   /** The whole command line, to print the command that continues the rollout. */
   readonly args: readonly string[];
+  /** Further properties of the JSON document. */
+  readonly extra?: object;
 }
+
+type Selection = Omit<UpdateSelection, 'leftOut'> & Partial<UpdateSelection>;
 
 const defaults = { batch: 10, maxFailures: 1, wait: '10m' } as const;
 /** The rows that precede the question. A dry run lists all. */
@@ -103,6 +108,16 @@ export function addRolloutOptions(command: Command): Command {
     .optionsGroup('Options:');
 }
 
+export function addUpdateOptions(command: Command): Command {
+  return command
+    .option('--force', 'send the configuration and new credentials even if nothing has changed')
+    .option(
+      '--allow-removal',
+      'pass nodes that have lost their profile to the helper, and remove certificates that the plan does not list',
+    )
+    .option('--json', 'print JSON');
+}
+
 /** Returns true if the flags ask for more than one request without waiting. */
 export function hasRolloutFlags(flags: RolloutFlags): boolean {
   const { all, from, batch, maxFailures, wait, dryRun, detach } = flags;
@@ -126,15 +141,13 @@ export async function runRollout(invocation: Invocation, terminal: Terminal): Pr
   await withRollouts(flags, terminal, (provisioner) => selectAndRoll(invocation, provisioner, terminal));
 }
 
-async function selectAndRoll(
-  invocation: Invocation,
+/** Returns the nodes that match, without retired ones and those before --from. @throws CommandError */
+export async function findNodes(
   provisioner: Provisioner,
-  terminal: Terminal,
-): Promise<void> {
-  const { name, identity, flags, args } = invocation;
-  const { from = '', force = false, allowRemoval, json } = flags;
-  const { client, call } = provisioner;
-  const filter = filterOf(flags, identity === undefined ? [] : [identity]);
+  filter: NodeFilter,
+  { from = '' }: RolloutFlags,
+  terminal: Pick<Terminal, 'err'>,
+): Promise<NodeRecord[]> {
   const found = await allRecords({ ...provisioner, client: FleetServiceService }, filter);
   for (const warning of await checkFilter(planApiOf(provisioner), filter))
     terminal.err(`warning: ${warning}\n`);
@@ -142,6 +155,18 @@ async function selectAndRoll(
   const matching = inRange.filter((record) => record.reason !== 'NODE_RETIRED');
   const retired = inRange.length - matching.length;
   if (retired > 0) terminal.err(`Left out ${count(retired, 'retired node')}.\n`);
+  return matching;
+}
+
+async function selectAndRoll(
+  invocation: Invocation,
+  provisioner: Provisioner,
+  terminal: Terminal,
+): Promise<void> {
+  const { name, identity, flags } = invocation;
+  const { force = false, allowRemoval } = flags;
+  const filter = filterOf(flags, identity === undefined ? [] : [identity]);
+  const matching = await findNodes(provisioner, filter, flags, terminal);
   if (matching.length === 0) {
     const advice =
       identity === undefined
@@ -150,9 +175,9 @@ async function selectAndRoll(
           '; an ID is the full name that "slipway fleet" shows';
     throw new CommandError(`no nodes match${advice}`, { exitCode: exitCodes.notFound });
   }
-  const isOneUpdate = name === 'update' && identity !== undefined && !hasFilter(flags);
+  const isOneUpdate = isUpdateById(invocation);
   const isPartial = identity !== undefined || hasFilter(flags);
-  const { selected, revision, fingerprints, ...extra } =
+  const selection =
     name === 'update'
       ? await selectUpdates(
           provisioner,
@@ -160,6 +185,29 @@ async function selectAndRoll(
           terminal,
         )
       : { selected: matching, revision: '', fingerprints: [] };
+  await roll(invocation, selection, provisioner, terminal);
+}
+
+function isUpdateById({ name, identity, flags }: Invocation): boolean {
+  return name === 'update' && identity !== undefined && !hasFilter(flags);
+}
+
+/**
+ * Lists the selected nodes, asks, starts the rollout and follows it.
+ *
+ * @throws CommandError, or SilentExitError if a node failed or the rollout stopped early
+ */
+export async function roll(
+  invocation: Invocation,
+  { selected, revision, fingerprints, leftOut }: Selection,
+  provisioner: Provisioner,
+  terminal: Terminal,
+): Promise<void> {
+  const { name, flags, args } = invocation;
+  const { force = false, allowRemoval, json } = flags;
+  const { client, call } = provisioner;
+  const isOneUpdate = isUpdateById(invocation);
+  const extra = { leftOut, ...invocation.extra };
   const identities = selected.map((record) => record.identity);
   const { write, view } = textOutput(terminal, (json ?? flags.detach) === true);
   const printUnstarted = () => {
@@ -167,10 +215,9 @@ async function selectAndRoll(
     if (json) terminal.out(jsonDocument({ ...document, stopped: '', continueCommand: '', ...extra }));
   };
   if (selected.length === 0) {
-    const hasEdits = 'leftOut' in extra && extra.leftOut.modified > 0;
+    const hasEdits = leftOut !== undefined && leftOut.modified > 0;
     const other =
-      'leftOut' in extra &&
-      extra.leftOut.profileLost + extra.leftOut.refused + extra.leftOut.secretMissing > 0
+      leftOut !== undefined && leftOut.profileLost + leftOut.refused + leftOut.secretMissing > 0
         ? 'other '
         : '';
     write(hasEdits ? 'No node would change without --force.\n' : `No ${other}node needs an update.\n`);
@@ -178,8 +225,7 @@ async function selectAndRoll(
   }
   if (!isOneUpdate || flags.dryRun)
     write(selectionText(selected, flags.dryRun ? selected.length : previewRows, view));
-  const batchSize = nodesAtOnce(flags.batch ?? { nodes: defaults.batch }, selected.length);
-  const pace = selected.length > batchSize ? `, ${batchSize} at a time` : '';
+  const pace = paceOf(flags, selected.length);
   const plan = `${name === 'shutdown' ? 'shut down' : name} ${count(selected.length, 'node')}`;
   if (flags.dryRun) {
     write(`Dry run: the command would ${plan}${pace}.\n`);
@@ -196,7 +242,7 @@ async function selectAndRoll(
   const request = {
     operation: operations[name].wire,
     identities,
-    batchSize,
+    batchSize: batchSizeOf(flags, selected.length),
     maxFailures: flags.maxFailures ?? defaults.maxFailures,
     wait: toDuration(flags.wait ?? durationMs(defaults.wait)),
     force,
@@ -209,12 +255,22 @@ async function selectAndRoll(
   const { rollout = Rollout.create() } = await call(RolloutServiceService.startRollout, request).catch(
     warnIfUnanswered,
   );
-  if (flags.detach && !interrupt.aborted) return printDetached(rollout, json, terminal);
+  if (flags.detach && !interrupt.aborted) return printDetached(rollout, json, terminal, invocation.extra);
   write(`Started rollout ${rollout.id}. It continues if this terminal is closed; Ctrl-C stops it.\n`);
-  const report = await follow(call, rollout, { json, interrupt, args, extra }, terminal);
+  const report = await follow(call, rollout, { json, interrupt, args, connection: flags, extra }, terminal);
   checkEnd(report.rollout);
   const refused = report.results.find(({ result, reason }) => result === 'SKIPPED' && reason !== 'UNCHANGED');
   if (isOneUpdate && refused) throw new CommandError(refused.message);
+}
+
+/** Returns, for example, `, 10 at a time`, or nothing if one batch holds all the nodes. */
+export function paceOf(flags: RolloutFlags, nodes: number): string {
+  const batchSize = batchSizeOf(flags, nodes);
+  return nodes > batchSize ? `, ${batchSize} at a time` : '';
+}
+
+function batchSizeOf(flags: RolloutFlags, nodes: number): number {
+  return nodesAtOnce(flags.batch ?? { nodes: defaults.batch }, nodes);
 }
 
 /** A rollout whose reply was lost runs unobserved, and repeating the command would act on each node twice. */

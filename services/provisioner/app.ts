@@ -21,6 +21,7 @@ import { operatorService } from './api/operator-service.js';
 import { planService } from './api/plan-service.js';
 import { provisionerService } from './api/provisioner-service.js';
 import { createHistoryLoader, recordedEvents } from './api/recorded-events.js';
+import { type Publishing, revisionService } from './api/revision-service.js';
 import { rolloutService } from './api/rollout-service.js';
 import { tokenService } from './api/token-service.js';
 import { webhookService } from './api/webhook-service.js';
@@ -36,6 +37,7 @@ import { Webhooks } from './monitoring/webhooks/webhooks.js';
 import { withoutDatabasePassword } from './settings/cluster.js';
 import { openCluster } from './startup/open-cluster.js';
 import { openStores } from './startup/open-stores.js';
+import { openPublishedProfiles } from './startup/published-profiles.js';
 import { openTrust } from './startup/trust.js';
 import { waitForDatabase } from './startup/wait-for-database.js';
 import { watchProblems } from './startup/watch-problems.js';
@@ -67,15 +69,21 @@ export async function createApp(
 ): Promise<ProvisionerApp> {
   const { clock = systemClock, random = systemRandom } = overrides;
   await prepareDataDir(config.data_dir);
-  const [features, profilesFile] = [siteFeatures(config), config.profiles];
-  const profiles =
-    profilesFile === undefined ? undefined : await ProfileSource.open(profilesFile, { features, clock, log });
+  const profileFiles =
+    config.profiles === undefined
+      ? undefined
+      : await ProfileSource.open(config.profiles, { features: siteFeatures(config), clock, log });
   const trust = await openTrust(config, { clock, log });
   const instance = randomUUID();
   const tracer = await openTracer(env, { site: config.site, instance, clock, log });
   const context = { clock, log, instance };
   const stores = await waitForDatabase(() => openStores(config, context), config, context);
   const eventLog = stores.events;
+  const logId = () => eventLog.status.logId;
+  const published = config.publish
+    ? await openPublishedProfiles(config, { keyedStore: stores.keyed, logId, clock, log })
+    : undefined;
+  const profiles = published?.profiles ?? profileFiles;
   const events = provisioningEventService({ events: eventLog, clock, log });
   const metrics = new Metrics({ site: config.site, service: 'provisioner' });
   const cluster = openCluster(config, {
@@ -108,6 +116,7 @@ export async function createApp(
   let attention: RolloutAttention | undefined;
   let server: RunningServer | undefined;
   let rollouts: Rollouts | undefined;
+  let publishing: Publishing | undefined;
   let monitor: Monitor | undefined;
   const subscribers = () => events.subscribers;
   const onReadinessChange = () => server?.setServing(provisioner.readiness().ready);
@@ -150,6 +159,7 @@ export async function createApp(
     .add('cluster', () => cluster.close())
     .add('subscribers', () => events.close())
     .add('monitor', () => monitor?.close())
+    .add('candidates', () => publishing?.publisher.close())
     .add('profiles', () => profiles?.close())
     .add('credentials', () => trust.close())
     .add('node records', () => provisioner.records.close())
@@ -166,6 +176,7 @@ export async function createApp(
     if (!membership.isShared) await provisioner.restore(allPartitions);
     const digestKey = async () => config.digestKey ?? (await storedDigestKey(stores.keyed));
     await waitForDatabase(async () => profiles?.useDigestKey(digestKey), config, context);
+    await published?.profiles.refresh();
     profiles?.watch();
     await checkNodeKeysMode(config.node_keys, stores.keyed);
     await webhooks.register();
@@ -214,6 +225,7 @@ export async function createApp(
           ...provisioner.nodeKeys,
           commands: provisioner.bindingCommands,
           store: stores.keyed,
+          profiles,
           clock,
           log,
         }),
@@ -234,9 +246,10 @@ export async function createApp(
     const rolloutApi = rolloutService({ site: provisioner.rolloutSite, services, profiles, membership, log });
     rollouts = rolloutApi.rollouts;
     attention = rolloutApi.attention;
+    publishing = published?.startPublishing({ ...provisioner, peers: cluster.peerSettings, rollouts });
     server = await startServer({
       listen: config.listen,
-      services: [...services, rolloutApi],
+      services: [...services, rolloutApi, revisionService(publishing, log)],
       ...(trust.tls && {
         credentials: trust.tls.serverCredentials,
         authenticator: trust.tls.authenticator,

@@ -43,6 +43,7 @@ import {
   type MemberConfig,
   memberConfigOf,
 } from './settings/cluster.js';
+import { checkSecretsDirectory, publishingWarnings } from './settings/publishing.js';
 import { webhooksField, webhookWarnings } from './settings/webhooks.js';
 import { readDigestKeyFile } from './updates/deliveries/digest-key.js';
 
@@ -235,6 +236,11 @@ export const provisionerSchema = z.object(fields).check(
         : undefined;
     },
   ),
+  rule<Readonly<{ publish: boolean; tls: { mode: string } }>>(['publish', 'tls.mode'], ({ publish, tls }) =>
+    publish && tls.mode === 'insecure'
+      ? 'needs TLS, because any caller could otherwise publish profiles; set tls.mode to required'
+      : undefined,
+  ),
   oneClusterUrl,
   rule<Cluster & { readonly leader_election: boolean }>(
     ['leader_election', 'cluster.url', 'cluster.url_file'],
@@ -333,16 +339,22 @@ export function loadProvisionerConfig(source: ConfigSource): Loaded<ProvisionerC
   const features = { ...settings.features, jwt: needsTokens(settings.features) };
   const member = memberConfigOf(settings.cluster);
   const digestKey = settings.digest_key_file && { digestKey: readDigestKeyFile(settings.digest_key_file) };
-  const pendingRestore = resolve(chooseFile(source, 'provisioner').path, '..', pendingRestoreFolder);
+  const file = resolve(chooseFile(source, 'provisioner').path);
+  checkSecretsDirectory(settings, file);
+  const pendingRestore = resolve(file, '..', pendingRestoreFolder);
   const config = {
     ...settings,
+    ...(settings.publish && { profiles: undefined }),
     ...(existsSync(pendingRestore) && { pendingRestore }),
     features,
     tokens: tokensOf(settings),
     ...digestKey,
     ...(member && { member }),
   };
-  return { config, warnings: [...warnings, ...warningsAbout(config, source.env)] };
+  return {
+    config,
+    warnings: [...warnings, ...publishingWarnings(settings), ...warningsAbout(config, source.env)],
+  };
 }
 
 /**

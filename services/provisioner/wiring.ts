@@ -5,6 +5,7 @@ import type { Readiness } from '../../shared/telemetry/monitor.js';
 import { type FleetWork, soleWork } from './cluster/fleet-work.js';
 import type { MemberWork } from './cluster/membership.js';
 import type { ProvisionerConfig } from './config.js';
+import type { ProfileSet } from './configuration/profiles/profile-set.js';
 import type { SiteWatch } from './diagnosis/site-watch.js';
 import type { Fleet } from './fleet/fleet.js';
 import type { OperatorPause } from './fleet/pause.js';
@@ -32,6 +33,7 @@ import { createNetwork } from './startup/wiring/transport.js';
 import {
   createCaApproval,
   createCaDistribution,
+  createCandidatePlanners,
   createPlanner,
   createRolloutSite,
   createSiteWatch,
@@ -54,6 +56,8 @@ export interface Provisioner {
   readonly updater: Updater;
   readonly deliveries: StoredDeliveries;
   readonly planner: Planner;
+  /** Returns a planner for profiles that are not in use. */
+  readonly plannerFor: (set: ProfileSet) => Planner;
   readonly site: SiteWatch;
   readonly nodes: NodeSelector;
   readonly caApproval: CaApproval;
@@ -169,6 +173,7 @@ export function createProvisioner(
     control,
     deliveries: runs.deliveries,
     planner,
+    plannerFor: createCandidatePlanners(base, runs, nodes, site),
     site,
     nodes,
     caApproval,

@@ -14,10 +14,12 @@ export interface Obstacle {
  * @param forUpdates ignores the helper's breaker, which updates bypass
  */
 export function obstacleOf(status: GetStatusResponse, forUpdates = false): Obstacle | undefined {
-  const { pause, breaker, ready, notReadyBecause, credentials, cluster } = status;
+  const { pause, breaker, ready, notReadyBecause, credentials, cluster, profiles } = status;
   // A member that cannot provision hands its partitions to the others.
   const owners = cluster?.members.filter(({ partitions }) => partitions > 0);
   if (pause?.paused) return { message: 'the provisioner is paused; run slipway resume', isBrief: false };
+  const whyNone = profiles?.publication?.whyNone;
+  if (whyNone) return { message: `${noRevisionMessage(whyNone)}; run slipway apply`, isBrief: false };
   if (!forUpdates && breaker?.open && (owners?.every((member) => member.status?.breakerOpen) ?? true)) {
     return {
       message: `the helper fails for every node (${breaker.reason}); see slipway status`,
@@ -28,6 +30,11 @@ export function obstacleOf(status: GetStatusResponse, forUpdates = false): Obsta
   const unusable = credentials.find(({ usable }) => !usable);
   if (unusable === undefined || owners?.every(({ name }) => name !== cluster?.answeredBy)) return undefined;
   return { message: `${unusable.name} is unusable: ${unusable.message}`, isBrief: true };
+}
+
+/** @param why as in PublicationStatus */
+export function noRevisionMessage(why: string): string {
+  return `no revision of the profiles is in use, because ${why}`;
 }
 
 /** Precedes advice whose command a pause would refuse. */

@@ -18,7 +18,13 @@ import { addConnectionOptions, type ConnectionOptions } from '../../connection/o
 import type { OperationName } from '../../presentation/describe/rollouts.js';
 import { provisionLine, releaseLine, reprovisionLine, stopLine } from '../../presentation/hosts/control.js';
 import { printJson } from '../../presentation/json/print.js';
-import { addRolloutOptions, hasRolloutFlags, type RolloutFlags, runRollout } from '../../rollout/start.js';
+import {
+  addRolloutOptions,
+  addUpdateOptions,
+  hasRolloutFlags,
+  type RolloutFlags,
+  runRollout,
+} from '../../rollout/start.js';
 import type { Terminal } from '../../terminal.js';
 
 interface Options extends ConnectionOptions {
@@ -97,18 +103,11 @@ export function defineShutdown(command: Command, terminal: Terminal, args: reado
 }
 
 export function defineUpdate(command: Command, terminal: Terminal, args: readonly string[]): void {
-  command
-    .option('--force', 'send the configuration and new credentials even if nothing has changed')
-    .option(
-      '--allow-removal',
-      'pass nodes that have lost their profile to the helper, and remove certificates that the plan does not list',
-    )
-    .option('--json', 'print JSON')
-    .addHelpText(
-      'after',
-      '\nWith an ID, waits for the result. With filters or --all, leaves out the nodes that would\n' +
-        'not change, asks for confirmation, updates a single node, and then --batch nodes at a time.',
-    );
+  addUpdateOptions(command).addHelpText(
+    'after',
+    '\nWith an ID, waits for the result. With filters or --all, leaves out the nodes that would\n' +
+      'not change, asks for confirmation, updates a single node, and then --batch nodes at a time.',
+  );
   addConnectionOptions(addRolloutOptions(command), 'provisioner', timeout).action(
     (identity: string | undefined, flags: RolloutFlags) => {
       rejectPattern(identity);

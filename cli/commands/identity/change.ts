@@ -107,9 +107,12 @@ export function allowRebind(
   );
 }
 
-export async function open(options: IdentityOptions, terminal: Terminal): Promise<void> {
+export async function open(
+  options: IdentityOptions & { readonly keepRevision?: true },
+  terminal: Terminal,
+): Promise<void> {
   const response = await withIdentities(options, terminal, ({ client, call }) =>
-    call(client.openEnrolment, {}),
+    call(client.openEnrolment, { keepRevision: options.keepRevision }),
   );
   if (options.json)
     await printJson(

@@ -76,9 +76,9 @@ export function defineIdentity(identity: Command, terminal: Terminal): void {
   )
     .option('--for <DURATION>', 'length of the window, at most 30d; 0 closes it (default: 1h)', parseWindow)
     .action((names: string[], options) => allowRebind(names, options, terminal));
-  define('open', 'Let new nodes enrol again after a restore or a failover').action((options) =>
-    open(options, terminal),
-  );
+  define('open', 'Let new nodes enrol again after a restore or a failover')
+    .option('--keep-revision', 'keep the restored revision of published profiles, without "slipway apply"')
+    .action((options) => open(options, terminal));
 }
 
 function parseWindow(text: string): number {

@@ -8,7 +8,7 @@ import { CommandError, exitCodes } from '../../command-error.js';
 import { withFleet } from '../../connection/connect.js';
 import { extra, extraTimeoutMs } from '../../connection/extra.js';
 import { checkFilter, suggestName } from '../../connection/names.js';
-import { addConnectionOptions, type ConnectionOptions } from '../../connection/options.js';
+import { addConnectionOptions, type ConnectionOptions, connectionWords } from '../../connection/options.js';
 import { failedElsewhere, fetchPlan, type Plan, planApiOf } from '../../connection/plan.js';
 import {
   addFilterOptions,
@@ -77,15 +77,9 @@ function printDocument(plan: Plan, terminal: Terminal): Promise<void> {
 
 /** Returns the arguments that select the same site and nodes in another command. */
 function selectionOf(identity: string | undefined, options: Options): string[] {
-  const flag = (name: string, value: string | undefined) => (value === undefined ? [] : [`--${name}`, value]);
   const filters = filterWords(options);
   return [
     ...(identity === undefined && filters.length === 0 ? ['--all'] : filters.concat(identity ?? [])),
-    ...flag('context', options.context),
-    ...flag('provisioner', options.provisioner),
-    ...flag('tls-cert', options.tlsCert),
-    ...flag('tls-key', options.tlsKey),
-    ...flag('tls-ca', options.tlsCa),
-    ...(options.insecure ? ['--insecure'] : []),
+    ...connectionWords(options),
   ];
 }

@@ -19,6 +19,7 @@ import type { Terminal } from '../../terminal.js';
 import { defineDiff } from './diff-command.js';
 import { renderedDocument, renderedLines } from './lines.js';
 import { addNodeOptions, identityOf, type NodeOptions, readNodeValues } from './node-options.js';
+import { addRevisionCommands } from './revision-commands.js';
 
 const fileHelp = 'profiles file (default: profiles.yaml, or that of the site in this directory)';
 
@@ -58,6 +59,7 @@ export function defineProfiles(profiles: Command, terminal: Terminal): void {
     )
     .action((name: string, options: RenderOptions) => renderNode(name, options, terminal));
   defineDiff(profiles.command('diff'), fileHelp, terminal);
+  addRevisionCommands(profiles, terminal);
 }
 
 /** Returns the error instead of throwing it. */

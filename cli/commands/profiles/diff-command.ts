@@ -2,29 +2,23 @@
 
 import { stat } from 'node:fs/promises';
 import { type Command, Option } from 'commander';
-import { ignoredFields } from '../../../client/ignored-filter.js';
-import { pageSize, pagesOf } from '../../../client/pages.js';
 import { SettingsError } from '../../../client/settings-error.js';
 import type { ProfileSet } from '../../../services/provisioner/offline/profiles.js';
 import { loadProfiles, type ProfileFiles } from '../../../services/provisioner/offline/profiles.js';
 import { ConfigError } from '../../../shared/config-error.js';
 import { expandHome } from '../../../shared/files/home.js';
-import {
-  InspectionServiceService as inspection,
-  type NodeProfileInput,
-} from '../../../shared/gen/slipway/provisioner/v1/inspection.js';
 import { RpcError } from '../../../shared/grpc/errors.js';
 import { matchesGlob } from '../../../shared/model/name-pattern.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { CommandError, exitCodes, UsageError } from '../../command-error.js';
 import { withFleet } from '../../connection/connect.js';
 import { addConnectionOptions, type ConnectionOptions, flagOf } from '../../connection/options.js';
-import { checked } from '../../connection/records.js';
+import { profileInputPages } from '../../connection/profile-inputs.js';
 import { addFilterOptions, type FilterOptions, filterNames, filterOf } from '../../options/node-filter.js';
+import { compareNodes, type DiffReport, reportText } from '../../presentation/diff/report.js';
 import { jsonDocument } from '../../presentation/json/print.js';
 import { defaultProfilesFile, profileFilesAt } from '../../site/profiles.js';
 import type { Terminal } from '../../terminal.js';
-import { compareNodes, type DiffInput, type DiffReport, reportText } from './diff-report.js';
 import { filesAtRevision } from './git-revision.js';
 import { addNodeOptions, identityOf, type NodeOptions, readNodeValues } from './node-options.js';
 
@@ -101,14 +95,13 @@ async function compareFleet(
   terminal: Terminal,
 ): Promise<DiffReport | undefined> {
   let mayFallBack = options.label === undefined && fleetFlags.every((name) => options[name] === undefined);
-  const request = { filter: filterOf(options), pageSize };
+  const filter = filterOf(options);
   try {
-    return await withFleet(options, terminal, ({ call }) => {
-      const pages = pagesOf((pageToken) => call(inspection.listProfileInputs, { ...request, pageToken }));
+    return await withFleet(options, terminal, (connection) => {
       async function* inputs() {
-        for await (const page of pages) {
+        for await (const page of profileInputPages(connection, filter)) {
           mayFallBack = false;
-          yield* checked(request.filter, page, ignoredFields).nodes.map(toInput);
+          yield* page;
         }
       }
       return compareNodes(...sets, inputs());
@@ -127,17 +120,6 @@ function describeMissingService(error: unknown): string | undefined {
   if (!(error instanceof CommandError) || error.exitCode !== exitCodes.unreachable) return undefined;
   // An error with a reason comes from the provisioner itself.
   return error.cause instanceof RpcError && error.cause.reason === '' ? error.message : undefined;
-}
-
-function toInput(node: NodeProfileInput): DiffInput {
-  if (node.missingReason !== '') return node;
-  return {
-    identity: identityOf(node.identity),
-    inventory: { factsJson: node.factsJson },
-    labels: node.labels,
-    claimsJson: `{"extensions":${node.extensionsJson}}`,
-    tpm: node.tpmEkSha256 === '' ? null : { ekSha256: node.tpmEkSha256, certified: node.tpmCertified },
-  };
 }
 
 async function compareLocally(sets: Sets, options: Options, terminal: Terminal): Promise<DiffReport> {

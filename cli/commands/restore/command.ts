@@ -88,6 +88,7 @@ function nextSteps(
   const usesNodeKeys = !['off', 'false'].includes(
     readSettings(site, 'provisioner').get('node_keys') ?? 'off',
   );
+  const isPublishing = readSettings(site, 'provisioner').get('publish') === 'true';
   return `Restored the backup of ${created} to ${site}.
 ${store === undefined ? 'The provisioner loads the store when it first starts.' : `The store is in ${store}.`}
 ${context.kind === 'saved' ? `The operator's context is ${context.name}.` : `No context was saved: ${context.why}.`}
@@ -101,7 +102,7 @@ Enrolment is closed and rollouts are stopped, while enrolled nodes keep renewing
   approvals and retirements   slipway identity approve, retire and forget
   token revocations           slipway token revoke, also for limited tokens that were used since then
   operator revocations        slipway operator revoke
-  profile edits               and edits of secrets, the settings and the helper; then check "slipway plan"
+  profile edits               and edits of secrets, the settings and the helper; then ${isPublishing ? 'run "slipway apply", even without edits' : 'check "slipway plan"'}
   certificate names           in the profiles; once the site is open, renewals deliver the restored names
 
 ${usesNodeKeys ? 'Then' : 'Closed enrolment has no effect while node_keys is off. After you turn node_keys on,'} let new nodes enrol:

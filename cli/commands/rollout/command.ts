@@ -81,18 +81,27 @@ const show: Action = async (call, id, options, terminal) => {
   const at = rollout.startedAt ? ` at ${formatClock(rollout.startedAt, view)}` : '';
   const by = `started${at} by ${rollout.startedBy}${rollout.resumedBy && `, resumed by ${rollout.resumedBy}`}`;
   write(`Rollout ${rollout.id} (${operationOf(rollout)}, ${printable(by)}) is ${stateOf(rollout)}.\n`);
-  const report = await follow(call, rollout, { json: options.json, once: !options.follow }, terminal);
+  const report = await follow(
+    call,
+    rollout,
+    { json: options.json, once: !options.follow, connection: options },
+    terminal,
+  );
   if (options.follow) checkEnd(report.rollout);
 };
 
-const stop: Action = async (call, id, { json }, terminal) => {
+const stop: Action = async (call, id, options, terminal) => {
   const { rollout = Rollout.create() } = await call(rollouts.stopRollout, { id });
-  await follow(call, rollout, { json }, terminal);
+  await follow(call, rollout, { json: options.json, connection: options }, terminal);
 };
 
-const resume: Action = async (call, id, { json, detach }, terminal) => {
+const resume: Action = async (call, id, options, terminal) => {
+  const { json, detach } = options;
   const interrupt = interruptOf(terminal);
   const { rollout = Rollout.create() } = await call(rollouts.resumeRollout, { id });
   if (detach && !interrupt.aborted) return printDetached(rollout, json, terminal);
-  checkEnd((await follow(call, rollout, { json, interrupt }, terminal)).rollout, rollout);
+  checkEnd(
+    (await follow(call, rollout, { json, interrupt, connection: options }, terminal)).rollout,
+    rollout,
+  );
 };

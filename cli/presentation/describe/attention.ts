@@ -11,6 +11,15 @@ export const failedProfile = {
   text: 'Revert or fix it, or repair the failed nodes and update them.',
 } as const;
 
+/** Returns the advice for a rollout whose failed profile is still served. */
+export function failedProfileAdvice({ undoRevision }: Rollout): string {
+  const undo =
+    undoRevision === undefined
+      ? ''
+      : ` To revert it, run "slipway apply --revision ${printable(undoRevision)}".`;
+  return failedProfile.text + undo;
+}
+
 /** An older provisioner does not decide this, so all of its stopped rollouts count. */
 export function needsFollowUp(rollout: Rollout): boolean {
   return rollout.needsFollowUp ?? rollout.state === RolloutState.STOPPED;

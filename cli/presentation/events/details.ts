@@ -18,6 +18,7 @@ import { printable } from '../../../shared/telemetry/printable.js';
 import { count } from '../../../shared/text.js';
 import { credentialName, updateResult } from '../describe/installation.js';
 import { outcomeName } from '../describe/outcomes.js';
+import { shortCommit } from '../describe/revisions.js';
 import { stateName } from '../describe/states.js';
 import { enumName } from '../text/enum-name.js';
 import { joinLines } from '../text/multiline.js';
@@ -106,7 +107,7 @@ export function describeEvent({ details }: Event, view: View): string {
     }
     case 'profilesPublished': {
       const { revision, commit, by } = details.value;
-      return printable(`revision ${revision}${commit && ` (commit ${commit})`} by ${by}`);
+      return printable(`revision ${revision}${commit && ` (commit ${shortCommit(commit)})`} by ${by}`);
     }
     case 'tokenIssued':
     case 'tokenRevoked':

@@ -53,8 +53,18 @@ const restoreCaution =
 export function planLines(plan: PlanNodesResponse, layout: PlanLayout, view: View): string[] {
   if (plan.profilesProblem !== '') return invalidProfilesLines(plan.profilesProblem, view);
   if (plan.nodes.length === 0) return ['No confirmed node matches, so nothing would change.'];
+  const mustWait = layout.isPaused && plan.nodes.some(({ selected }) => selected);
+  return [
+    ...changeLines(plan, layout.full, view),
+    nextStep(plan, layout),
+    ...(mustWait ? [`${pausedAdvice}.`] : []),
+  ];
+}
+
+/** Returns the groups of nodes and the summary, without advice on how to apply them. */
+export function changeLines(plan: PlanNodesResponse, isFull: boolean, view: View): string[] {
   const shorten = <T>(items: readonly T[], kind: keyof typeof limits, format: (item: T) => string[]) => {
-    const shown = layout.full ? items : items.slice(0, limits[kind]);
+    const shown = isFull ? items : items.slice(0, limits[kind]);
     const hidden = items.length - shown.length;
     const more = `… and ${count(hidden, `more ${kind.slice(0, -1)}`)} (--full lists all)`;
     return [...shown.flatMap(format), ...(hidden > 0 ? [more] : [])];
@@ -98,8 +108,7 @@ export function planLines(plan: PlanNodesResponse, layout: PlanLayout, view: Vie
   });
   const revision = plan.revision && ` at revision ${printable(plan.revision)}`;
   const summary = `Planned ${count(plan.nodes.length, 'node')}${revision}: ${totals.join(', ')}.`;
-  const mustWait = layout.isPaused && plan.nodes.some(({ selected }) => selected);
-  return [...body, ...findings, summary, nextStep(plan, layout), ...(mustWait ? [`${pausedAdvice}.`] : [])];
+  return [...body, ...findings, summary];
 }
 
 /** Omits the plan, because it was made from the previous profiles and ignores the edit. */

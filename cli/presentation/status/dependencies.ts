@@ -8,6 +8,7 @@ import type {
   LogStatus,
   ProfilesStatus,
 } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
+import { noRevisionMessage } from '../../../shared/grpc/obstacle.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { count } from '../../../shared/text.js';
 import { summariseLines } from '../text/multiline.js';
@@ -30,9 +31,12 @@ export function siteProblemLine(problem: SiteProblem): StyledText {
 
 export function profilesLines(status: ProfilesStatus | undefined, view: View): StyledText[] {
   if (status === undefined) return [];
-  const { profiles, dataRows, revision, loadedAt, problem } = status;
+  const { profiles, dataRows, revision, loadedAt, problem, publication } = status;
+  if (publication?.whyNone)
+    return [{ text: printable(noRevisionMessage(publication.whyNone)), style: 'bad' }];
+  const by = publication ? ` published by ${printable(publication.publishedBy)}` : '';
   const counts = `${count(profiles, 'profile')}, ${count(dataRows, 'data row')}`;
-  const inUse = `${counts}; revision ${printable(revision)}, in use ${formatSince(loadedAt, view)}`;
+  const inUse = `${counts}; revision ${printable(revision)}${by}, in use ${formatSince(loadedAt, view)}`;
   if (problem === '') return [inUse];
   return [inUse, { text: `the changed files are invalid and are not in use${colon(problem)}`, style: 'bad' }];
 }

@@ -157,10 +157,10 @@ function readyLine({ ready, notReadyBecause }: GetStatusResponse): StyledText {
   return { text: `no: ${printable(notReadyBecause)}`, style: 'bad' };
 }
 
-function nodeKeysLine({ nodeKeys }: GetStatusResponse): StyledText {
+function nodeKeysLine({ nodeKeys, profiles }: GetStatusResponse): StyledText {
   if (!nodeKeys?.enrolmentClosed) return printable(nodeKeys?.mode ?? '');
-  const text =
-    'enrolment is closed after a restore or a failover; check the bindings, then run "slipway identity open"';
+  const apply = profiles?.publication?.isRestored ? '"slipway apply" and ' : '';
+  const text = `enrolment is closed after a restore or a failover; check the bindings, then run ${apply}"slipway identity open"`;
   return { text, style: 'bad' };
 }
 

@@ -11,6 +11,7 @@ import { CommandError } from '../../command-error.js';
 import {
   examples,
   failedProfile,
+  failedProfileAdvice,
   needsFollowUp,
   waitingMachines,
 } from '../../presentation/describe/attention.js';
@@ -65,10 +66,11 @@ function failedProfiles(newestFirst: readonly Rollout[]): Banner[] {
   return newestFirst
     .filter((each) => each.servesFailedProfile)
     .slice(0, shownRollouts)
-    .map(({ id }) => ({
-      ...failedProfile,
+    .map((rollout) => ({
+      title: failedProfile.title,
+      text: failedProfileAdvice(rollout),
       tone: 'bad',
-      link: { label: 'View rollout', page: 'rollout', query: { id } },
+      link: { label: 'View rollout', page: 'rollout', query: { id: rollout.id } },
     }));
 }
 

@@ -31,6 +31,7 @@ const titles: Readonly<Record<string, string>> = {
   SIGNER_UNAVAILABLE: 'A credential is unusable.',
   FILE_INVALID: 'A credential file is invalid.',
   PROFILES_INVALID: 'The profiles are invalid.',
+  NO_REVISION: 'No profiles are in use.',
   HELPER_FAILING: "The helper's circuit breaker is open.",
   DISCOVERY_UNREACHABLE: 'Discovery is unreachable.',
 };

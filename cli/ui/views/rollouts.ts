@@ -8,7 +8,7 @@ import {
 } from '../../../shared/gen/slipway/provisioner/v1/rollouts.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { counted } from '../../../shared/text.js';
-import { failedProfile } from '../../presentation/describe/attention.js';
+import { failedProfile, failedProfileAdvice } from '../../presentation/describe/attention.js';
 import {
   describeWaiting,
   operationOf,
@@ -89,7 +89,7 @@ export function rolloutDetails(rollout: Rollout, shown: ShownResults, view: View
     ...rolloutRow(rollout, view),
     stopped: stopCause(rollout),
     next: nextStep(rollout),
-    warning: rollout.servesFailedProfile ? `${failedProfile.title} ${failedProfile.text}` : '',
+    warning: rollout.servesFailedProfile ? `${failedProfile.title} ${failedProfileAdvice(rollout)}` : '',
     absent: shown.absent.slice(0, shownAbsent).map(resultRow),
     moreAbsent: Math.max(absent - shownAbsent, 0),
     absentNote: catchUpUntil

@@ -3,6 +3,7 @@
 import { status } from '@grpc/grpc-js';
 import type { Caller } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { invalidField, RpcError } from '../../../shared/grpc/errors.js';
+import { noRevisionMessage } from '../../../shared/grpc/obstacle.js';
 import type { Authenticator } from '../../../shared/grpc/server/access.js';
 import type { CallContext } from '../../../shared/grpc/server/handler.js';
 import { roles } from '../../../shared/tls/roles.js';
@@ -29,6 +30,12 @@ export async function withRpcErrors<T>(work: () => T | Promise<T>): Promise<T> {
     if (kind === 'BAD_ADDRESS') throw invalidField('address', message);
     throw new RpcError(codes[kind], message, { reason, retryAfterMs, cause });
   }
+}
+
+/** @param action completes "cannot" @param why as in PublicationStatus */
+export function noRevisionError(action: string, why: string): RpcError {
+  const message = `cannot ${action}: ${noRevisionMessage(why)}; run "slipway apply"`;
+  return new RpcError(status.FAILED_PRECONDITION, message, { reason: 'NO_REVISION' });
 }
 
 /** Returns the name in the caller's certificate or, if there is none, the caller's address. */

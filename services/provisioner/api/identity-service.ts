@@ -21,9 +21,11 @@ import { matchesGlob } from '../../../shared/model/name-pattern.js';
 import { toWireRefusal } from '../../../shared/refusals/refusal-service.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
 import { fingerprintFormat, parseFingerprint } from '../../../shared/trust/node-key.js';
+import type { ProfileSource } from '../configuration/profiles/profile-source.js';
 import { storableText } from '../history/records/storable-text.js';
 import { listBindings } from '../identity/bindings/bindings.js';
 import type { BindingCommands } from '../identity/bindings/commands.js';
+import type { EnrolmentSwitch } from '../identity/bindings/enrolment-switch.js';
 import { type KeyRefusals, maxPendingMachines } from '../identity/bindings/key-refusals.js';
 import { type Binding, rebindableForMs } from '../model/binding.js';
 import type { KeyedStore } from '../store/keyed-store.js';
@@ -41,6 +43,8 @@ export interface IdentityServiceOptions {
   readonly commands: BindingCommands;
   readonly keyRefusals: Pick<KeyRefusals, 'pending'>;
   readonly store: KeyedStore;
+  readonly enrolmentSwitch: Pick<EnrolmentSwitch, 'allows'>;
+  readonly profiles?: Pick<ProfileSource, 'awaitReload' | 'status'> | undefined;
   readonly clock: Clock;
   readonly log: Logger;
 }
@@ -50,6 +54,7 @@ const hourMs = 3_600_000;
 const scanSize = 1_000;
 
 const nameSchema = z.object({ identity: identityArgument });
+const openSchema = z.object({ keepRevision: z.boolean().optional() });
 const approveSchema = nameSchema.extend({
   nodeKey: z
     .string()
@@ -75,13 +80,8 @@ const listSchema = z.object({
 });
 
 /** Creates the identity service. */
-export function identityService({
-  commands,
-  keyRefusals,
-  store,
-  clock,
-  log,
-}: IdentityServiceOptions): ServedService {
+export function identityService(options: IdentityServiceOptions): ServedService {
+  const { commands, keyRefusals, store, clock, log } = options;
   const wire = (identity: string, binding: Binding | undefined) =>
     binding && toWireBinding(identity, binding, clock.now());
   const handler = <Arguments, Response extends object>(
@@ -112,9 +112,24 @@ export function identityService({
     allowRebind: handler(rebindSchema, async ({ identity, duration }, by) => ({
       binding: wire(identity, (await commands.allowRebind(identity, duration, by)).after),
     })),
-    openEnrolment: handler(z.unknown(), async (_, by) => ({ wasClosed: await commands.openEnrolment(by) })),
+    openEnrolment: handler(openSchema, async ({ keepRevision }, by) => {
+      if (!keepRevision) await checkPublishedSinceRestore(options);
+      return { wasClosed: await commands.openEnrolment(by) };
+    }),
   };
   return served(IdentityServiceService, implementation);
+}
+
+/** Once the site is open, new machines and renewals would get the restored revision, which may lack later changes. */
+async function checkPublishedSinceRestore({
+  profiles,
+  enrolmentSwitch,
+}: IdentityServiceOptions): Promise<void> {
+  await profiles?.awaitReload();
+  if (!profiles?.status.publication?.isRestored || (await enrolmentSwitch.allows())) return;
+  const message =
+    'cannot open enrolment: the store was restored, and may have lost later revisions of the profiles; run "slipway apply" with the latest files first, or pass --keep-revision if the restored one is right';
+  throw new RpcError(status.FAILED_PRECONDITION, message, { reason: 'APPLY_REQUIRED' });
 }
 
 async function listIdentities(

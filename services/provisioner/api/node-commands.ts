@@ -27,7 +27,7 @@ import type { OperatorControl } from '../operator/operator-control.js';
 import type { StopResult } from '../operator/stop-node.js';
 import { defaultUpdateWaitMs, type Updater } from '../updates/updater.js';
 import { fingerprintArgument, identityArgument, parseRequest } from './arguments.js';
-import { callerOf, withRpcErrors } from './control-status.js';
+import { callerOf, noRevisionError, withRpcErrors } from './control-status.js';
 import { toHost } from './convert-host.js';
 
 const identitySchema = z.object({ identity: identityArgument });
@@ -82,7 +82,7 @@ export async function stopNode(
 
 export interface UpdateNodeOptions {
   readonly updater: Pick<Updater, 'request' | 'cancel'>;
-  readonly profiles: Pick<ProfileSource, 'awaitReload'> | undefined;
+  readonly profiles: Pick<ProfileSource, 'awaitReload' | 'current'> | undefined;
   readonly clock: Clock;
 }
 
@@ -96,6 +96,7 @@ export async function updateNode(
   const { identity, wait, ...options } = parseRequest(updateSchema, { ...request, wait: waitMs });
   // An update often follows an edit within a second, and each member reloads the profiles at its own moment.
   await profiles?.awaitReload();
+  if (profiles?.current.whyNone) throw noRevisionError(`update ${identity}`, profiles.current.whyNone);
   const update = { by: callerOf(context), ...options, deadline: Math.round(clock.now() + wait) };
   return { runId: await withRpcErrors(() => updater.request(identity, update)) };
 }

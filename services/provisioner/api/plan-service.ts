@@ -3,26 +3,21 @@
 import { status } from '@grpc/grpc-js';
 import { z } from 'zod';
 import {
-  NodePlan,
   type PlanNodesRequest,
   type PlanNodesResponse,
-  PlanResult,
   type PlanServiceServer,
   PlanServiceService,
 } from '../../../shared/gen/slipway/provisioner/v1/plan.js';
 import { RpcError } from '../../../shared/grpc/errors.js';
-import { encodePageToken } from '../../../shared/grpc/pages.js';
 import { unary } from '../../../shared/grpc/server/handler.js';
 import type { ServedService } from '../../../shared/grpc/server/server.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
 import type { PeerSettings } from '../cluster/peer-settings.js';
 import { maxReloadWaitMs } from '../configuration/profiles/profile-source.js';
-import { formatFingerprint } from '../model/fingerprint.js';
-import { ownerFiltersOf } from '../model/node-selection.js';
 import type { Planner } from '../updates/plan/planner.js';
 import { identityPageToken, pageSizeArgument, parseRequest } from './arguments.js';
-import { toWireFinding } from './convert-findings.js';
-import { toWireClone } from './convert-installation.js';
+import { noRevisionError } from './control-status.js';
+import { planTimeoutMs, toWirePlan } from './convert-plan.js';
 import { nodeFilterArgument, selectionFailure } from './node-filter-argument.js';
 import { served } from './rpcs.js';
 
@@ -31,9 +26,6 @@ const schema = z.object({
   pageSize: pageSizeArgument,
   pageToken: identityPageToken('PlanNodes'),
 });
-
-/** Applies to a call without a deadline, too. */
-const maxTimeoutMs = 600_000;
 
 /** Creates the plan service. */
 export function planService(
@@ -44,40 +36,21 @@ export function planService(
   const planNodes: PlanServiceServer['planNodes'] = (call, callback) =>
     unary(log, async (request: PlanNodesRequest, { signal }): Promise<PlanNodesResponse> => {
       const { filter, pageSize: limit, pageToken: after } = parseRequest(schema, request);
-      const leftMs = () => Math.min(Number(call.getDeadline()) - Date.now(), maxTimeoutMs);
       const { allowRemoval, force } = request;
-      const timeoutMs = leftMs();
-      const { nodes, isLast, ...page } = await planner
+      const timeoutMs = planTimeoutMs(call);
+      const page = await planner
         .page({ filter, after, limit, timeoutMs, allowRemoval, force }, signal)
         .catch((cause: unknown) => {
           signal.throwIfAborted();
           throw selectionFailure('compute the plan', cause);
         });
+      if (page.whyNoRevision !== undefined) throw noRevisionError('plan', page.whyNoRevision);
       // This member has now reloaded a recent edit, and the others get the same time for that.
       if (after === '')
-        refuseIfAny(await peers.differingMembers('profiles', Math.min(maxReloadWaitMs, leftMs() / 2)));
-      return {
-        ...page,
-        nodes: nodes.map(({ added = [], changed = [], removed = [], result, profile = '', ...rest }) =>
-          NodePlan.create({
-            ...rest,
-            result: PlanResult[result],
-            added: [...added],
-            changed: [...changed],
-            removed: [...removed],
-            profile,
-            modifiedPaths: [...(rest.modifiedPaths ?? [])],
-            modifiedCount: rest.modifiedCount || undefined,
-            clone: toWireClone(rest.clone),
-            fingerprint: rest.fingerprint && formatFingerprint(rest.fingerprint),
-            selected: rest.leftOutReason === undefined,
-            leftOutReason: rest.leftOutReason ?? '',
-            findings: rest.findings.map(toWireFinding),
-          }),
-        ),
-        appliedFilters: ownerFiltersOf(filter),
-        nextPageToken: isLast ? '' : encodePageToken(nodes.at(-1)?.identity ?? ''),
-      };
+        refuseIfAny(
+          await peers.differingMembers('profiles', Math.min(maxReloadWaitMs, planTimeoutMs(call) / 2)),
+        );
+      return toWirePlan(page, filter);
     })(call, callback);
   return served(PlanServiceService, { planNodes });
 }

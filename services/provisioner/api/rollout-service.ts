@@ -129,7 +129,11 @@ export function rolloutService(
       const servesFailedProfile =
         rollout.endedAt === undefined ? undefined : await attention.servesFailedProfile(rollout);
       const canResume = await attention.canResume(rollout);
-      return { rollout: { ...(await withWait(rollout)), servesFailedProfile, canResume }, entries };
+      const undoRevision = attention.undoRevision(rollout);
+      return {
+        rollout: { ...(await withWait(rollout)), servesFailedProfile, canResume, undoRevision },
+        entries,
+      };
     }),
     listRollouts: handler(z.unknown(), async () => ({
       rollouts: await Promise.all((await attention.list()).map(withWait)),

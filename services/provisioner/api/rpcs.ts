@@ -12,6 +12,7 @@ import { InspectionServiceService } from '../../../shared/gen/slipway/provisione
 import { OperatorServiceService } from '../../../shared/gen/slipway/provisioner/v1/operators.js';
 import { PlanServiceService } from '../../../shared/gen/slipway/provisioner/v1/plan.js';
 import { ProvisionerServiceService } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
+import { RevisionServiceService } from '../../../shared/gen/slipway/provisioner/v1/revisions.js';
 import { RolloutServiceService } from '../../../shared/gen/slipway/provisioner/v1/rollouts.js';
 import { TokenServiceService } from '../../../shared/gen/slipway/provisioner/v1/tokens.js';
 import { WebhookServiceService } from '../../../shared/gen/slipway/provisioner/v1/webhooks.js';
@@ -119,6 +120,13 @@ export const rpcs: ReadonlyMap<string, Rpc> = new Map([
     exportStore: { access: operators, limits: { maxCalls: 4 }, route: any },
   }),
   ...declare(PlanServiceService, { planNodes: { access: operators, limits: { maxCalls: 16 }, route: any } }),
+  ...declare(RevisionServiceService, {
+    listRevisions: { access: readers, limits: paged, route: any },
+    getRevisionFiles: { access: operators, limits: { maxCalls: 8 }, route: any },
+    proposeRevision: { access: admins, limits: { maxCalls: 8, maxRequestBytes: 65 << 20 }, route: any },
+    planCandidate: { access: admins, limits: { maxCalls: 16 }, route: any },
+    publishRevision: { access: admins, limits: { maxCalls: 16, maxRequestBytes: 64 << 10 }, route: any },
+  }),
   ...declare(AuthorityServiceService, {
     getAuthorities: { access: readers, limits: paged, route: any },
     approveAuthorities: { access: operators, limits: dialling, route: any },

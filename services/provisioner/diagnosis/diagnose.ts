@@ -81,7 +81,9 @@ function obstacleTo(
   site: SiteState,
 ): string | undefined {
   const updates = advice.includes('"slipway update ');
-  if (site.isPaused && (updates || advice.includes('"slipway provision '))) return pausedAdvice;
+  const needsRun = updates || advice.includes('"slipway provision ');
+  if (site.isPaused && needsRun) return pausedAdvice;
+  if (site.lacksRevision && needsRun) return 'No profiles are in use, so run "slipway apply" first';
   if (!updates) return undefined;
   if (site.areProfilesInvalid)
     return 'Correct the invalid profiles first; "slipway profiles check" shows the error';

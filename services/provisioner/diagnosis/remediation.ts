@@ -145,6 +145,7 @@ export const planAdvice: ReadonlyMap<string, string> = new Map([
     'INSPECTION_PENDING',
     "Wait for the node's next check-in, after which the provisioner fetches its changed facts",
   ],
+  ['NO_REVISION', 'Publish the profiles with "slipway apply"'],
   ['PLAN_TIMEOUT', 'Pass a longer --timeout'],
 ]);
 

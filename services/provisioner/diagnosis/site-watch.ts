@@ -13,6 +13,7 @@ export interface SiteWatchOptions {
   /** @throws the store's error */
   readonly loadRollouts: () => Promise<RolloutState>;
   readonly areProfilesInvalid: () => boolean;
+  readonly lacksRevision?: () => boolean;
   readonly isEnrolmentClosed: () => boolean;
   readonly isPaused: () => boolean;
   readonly clock: Clock;
@@ -38,11 +39,12 @@ export class SiteWatch {
 
   /** Returns a function that diagnoses with the cached state. */
   cached(): Diagnose {
-    const { areProfilesInvalid, isEnrolmentClosed, isPaused, clock } = this.#options;
+    const { areProfilesInvalid, lacksRevision, isEnrolmentClosed, isPaused, clock } = this.#options;
     const site = {
       ...this.#rollouts,
       ...this.#refused,
       areProfilesInvalid: areProfilesInvalid(),
+      lacksRevision: lacksRevision?.() ?? false,
       isEnrolmentClosed: isEnrolmentClosed(),
       isPaused: isPaused(),
     };

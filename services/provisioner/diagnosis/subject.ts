@@ -28,6 +28,8 @@ export interface SiteState {
   /** Returns the ID of a running update that has yet to reach the node. */
   queuedIn(identity: string): string | undefined;
   readonly areProfilesInvalid: boolean;
+  /** True if the site publishes its profiles, and has no revision in use. */
+  readonly lacksRevision?: boolean;
   readonly isEnrolmentClosed: boolean;
   readonly isPaused: boolean;
 }

@@ -1,5 +1,12 @@
 // Lets commands load and evaluate profiles without a running provisioner.
 
+export {
+  type Bundle,
+  bundleProblem,
+  loadBundle,
+  PublishableFiles,
+} from '../configuration/profiles/bundle.js';
+export { columnName, columnProblem } from '../configuration/profiles/data-table.js';
 export { ProfileFiles, readBounded } from '../configuration/profiles/files.js';
 export { type LoadedProfiles, type LoadOptions, loadProfiles } from '../configuration/profiles/load.js';
 export {
@@ -11,3 +18,4 @@ export {
   readJson,
 } from '../configuration/profiles/profile-set.js';
 export { ProfileError } from '../model/profile.js';
+export { rowMatcherOf } from '../selection/row-matcher.js';

@@ -10,6 +10,7 @@ import { approvalsSchema, laterApprovals } from '../model/ca-approvals.js';
 import { noLogId } from '../model/restored.js';
 import { announcedSchema } from '../monitoring/problems/announcer.js';
 import { revocationSchema } from '../operator/revocations.js';
+import { chunkSchema, historySchema } from '../publishing/revision-store.js';
 import type { KeyedRow } from '../store/keyed-rows.js';
 import { type SiteKey, type SpaceName, siteSpace } from '../store/keyed-store.js';
 import { deliveryEntrySchema } from '../updates/deliveries/delivery-entry.js';
@@ -30,6 +31,7 @@ const spaceRules: Readonly<Record<Exclude<SpaceName, typeof siteSpace>, SpaceRul
   'revoked-tokens': merged(revocationSchema, (backup) => backup),
   // A token that was issued after the backup is still valid, so an admin must be able to find it.
   'issued-tokens': merged(issuedTokenSchema, (backup) => backup),
+  'revision-chunks': fromBackup(chunkSchema),
   // A rollout names the old log, which stops it.
   rollouts: fromBackup(rolloutSchema),
   'rollout-pages': fromBackup(z.union([selectionPageSchema, entriesSchema])),
@@ -46,6 +48,8 @@ export const siteRules: Readonly<Record<SiteKey, SpaceRule>> = {
   problems: fromBackup(announcedSchema),
   'pruned-tokens': fromBackup(tokenTimesSchema),
   restore: reset(z.string(), (restoreId) => restoreId),
+  // The history names the old log, so the site asks for another publication.
+  revisions: fromBackup(historySchema),
   'write-probe': fromBackup(z.string()),
 };
 

@@ -2,9 +2,8 @@
 
 import { setImmediate } from 'node:timers/promises';
 import type { Clock } from '../../../shared/async/clock.js';
-import type { Identity } from '../../../shared/model/identity.js';
-import { matchesGlob, matchesNamePattern } from '../../../shared/model/name-pattern.js';
-import { columnName, type DataTable } from '../configuration/profiles/data-table.js';
+import { matchesGlob } from '../../../shared/model/name-pattern.js';
+import type { DataTable } from '../configuration/profiles/data-table.js';
 import type { ProfileSource } from '../configuration/profiles/profile-source.js';
 import type { Diagnose } from '../diagnosis/diagnose.js';
 import type { SiteWatch } from '../diagnosis/site-watch.js';
@@ -14,6 +13,7 @@ import type { NodeRecord } from '../model/node-record.js';
 import type { NodeSelection } from '../model/node-selection.js';
 import { matcherOf } from '../store/local/record-filter.js';
 import { firstInOrder } from '../store/local/record-order.js';
+import { rowMatcherOf } from './row-matcher.js';
 import { mergeSummaries, type Summary, summarise } from './summary.js';
 
 export interface Page {
@@ -111,20 +111,4 @@ function selectorOf(
     if (health?.includes(diagnosis.health) === false) return false;
     return findings === undefined || diagnosis.findings.some(({ code }) => findings.includes(code));
   };
-}
-
-/** A node without a row matches no condition. */
-function rowMatcherOf(
-  conditions: NonNullable<NodeSelection['data']>,
-  table: DataTable | undefined,
-): (identity: Identity) => boolean {
-  const indexed = conditions.map(({ column, pattern }) => ({
-    index: table?.columns.indexOf(columnName(column)) ?? -1,
-    pattern,
-  }));
-  return (identity) =>
-    indexed.every(({ index, pattern }) => {
-      const cells = index < 0 ? undefined : table?.rows.get(identity)?.cells;
-      return cells !== undefined && matchesNamePattern(pattern, cells[index] ?? '');
-    });
 }

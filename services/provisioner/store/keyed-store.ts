@@ -10,6 +10,7 @@ export type SpaceName =
   | 'deliveries'
   | 'forgotten'
   | 'issued-tokens'
+  | 'revision-chunks'
   | 'revoked-operators'
   | 'revoked-tokens'
   | 'rollout-claims'
@@ -24,6 +25,7 @@ export type SiteKey =
   | 'problems'
   | 'pruned-tokens'
   | 'restore'
+  | 'revisions'
   | 'write-probe';
 
 type KeyIn<Space> = Space extends typeof siteSpace ? SiteKey : string;

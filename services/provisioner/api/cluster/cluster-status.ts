@@ -100,7 +100,7 @@ function addStatus(total: GetStatusResponse, other: GetStatusResponse): GetStatu
     outcomes: addOutcomes([...total.outcomes, ...other.outcomes]),
     confirmations: add(total.confirmations, other.confirmations, ['pending', 'confirmed', 'missed']),
     breaker: other.breaker?.open && !total.breaker?.open ? other.breaker : total.breaker,
-    ...(other.profiles?.problem && !total.profiles?.problem && { profiles: other.profiles }),
+    ...(hasProfilesProblem(other) && !hasProfilesProblem(total) && { profiles: other.profiles }),
     log: add(total.log, other.log, ['uncommittedBytes', 'lost', 'subscribers']),
   };
 }
@@ -123,4 +123,8 @@ function addOutcomes(counts: readonly OutcomeCount[]): OutcomeCount[] {
     byKind.set(kind, { ...each, count: each.count + (byKind.get(kind)?.count ?? 0n) });
   }
   return [...byKind.values()];
+}
+
+function hasProfilesProblem({ profiles }: GetStatusResponse): boolean {
+  return Boolean(profiles?.problem || profiles?.publication?.whyNone);
 }

@@ -19,6 +19,7 @@ const maxBytes = {
   data: 64 * 2 ** 20,
   secret: maxSecretBytes,
 };
+export type FileKind = keyof typeof maxBytes;
 const maxTotalBytes = 256 * 2 ** 20;
 
 const readProblems: Readonly<Record<string, string>> = {
@@ -35,6 +36,8 @@ export class ProfileFiles {
   readonly path: string;
   /** The absolute path of secrets_dir, once it is known. */
   secretsDirectory: string | undefined;
+  /** False if the provisioner's own settings name the directory of the secrets. */
+  readonly needsSecretsDir: boolean = true;
   /** The version of each file just before it was read, including files that could not be read. */
   readonly #versions = new Map<string, string>();
   readonly #contents = new Map<string, Buffer>();
@@ -62,16 +65,16 @@ export class ProfileFiles {
   }
 
   /** @param name relative to the profiles file @throws ProfileError */
-  async read(name: string, kind: keyof typeof maxBytes): Promise<Buffer> {
+  async read(name: string, kind: FileKind): Promise<Buffer> {
     const path = this.pathOf(name);
     const known = this.#contents.get(`${kind} ${path}`);
     if (known !== undefined) return known;
     // Its content would be neither masked nor kept out of the revision.
-    if (kind !== 'secret' && (await this.#isAmongSecrets(path)))
+    if (kind !== 'secret' && (await this.isAmongSecrets(path)))
       throw new ProfileError(
         `${name} is in secrets_dir; list it under secrets and write {{ secrets.NAME }}, or move it`,
       );
-    if (!this.#versions.has(path)) this.#versions.set(path, await versionOf(path));
+    if (!this.#versions.has(path)) this.#versions.set(path, await this.versionOf(path));
     const content = await this.#reader(path, maxBytes[kind]).catch((cause: unknown) => {
       // The name may be content that was put under the wrong key.
       if ((kind === 'template' || kind === 'source') && /[\n=]|: |^.{256}/.test(name))
@@ -92,7 +95,7 @@ export class ProfileFiles {
   }
 
   /** Reads UTF-8 or UTF-16, and converts line endings to LF. @throws ProfileError */
-  async readText(name: string, kind: keyof typeof maxBytes): Promise<string> {
+  async readText(name: string, kind: FileKind): Promise<string> {
     const bytes = await this.read(name, kind);
     const text = this.#texts.get(bytes) ?? decodeProfileText(name, bytes, kind);
     this.#texts.set(bytes, text);
@@ -107,11 +110,15 @@ export class ProfileFiles {
 
   /** Follows symbolic links, so it also detects a link that points elsewhere. */
   async hasChanged(): Promise<boolean> {
-    for (const [path, version] of this.#versions) if ((await versionOf(path)) !== version) return true;
+    for (const [path, version] of this.#versions) if ((await this.versionOf(path)) !== version) return true;
     return false;
   }
 
-  async #isAmongSecrets(path: string): Promise<boolean> {
+  protected versionOf(path: string): Promise<string> {
+    return versionOf(path);
+  }
+
+  protected async isAmongSecrets(path: string): Promise<boolean> {
     const directory = this.secretsDirectory;
     const real = (each: string) => realpath(each).catch(() => each);
     return (
@@ -148,7 +155,7 @@ export function describeReadError(error: unknown): string {
 }
 
 /** Decodes UTF-8 or UTF-16, and converts line endings to LF. @throws ProfileError */
-export function decodeProfileText(name: string, bytes: Buffer, kind: keyof typeof maxBytes): string {
+export function decodeProfileText(name: string, bytes: Buffer, kind: FileKind): string {
   try {
     return decodeText(bytes, { strictEncoding: true }).replaceAll(/(?<!\r)\r+\n/g, '\n');
   } catch (cause) {

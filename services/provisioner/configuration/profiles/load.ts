@@ -140,9 +140,10 @@ class Loader {
         secrets.set(name, undefined);
         await this.#attempt(
           async () => {
-            if (directory === undefined)
+            if (directory === undefined && this.#files.needsSecretsDir)
               throw new ProfileError('set secrets_dir to the directory that holds the secrets');
-            if (reads) secrets.set(name, await readSecret(this.#files, join(directory, name), this.#warn));
+            if (directory !== undefined && reads)
+              secrets.set(name, await readSecret(this.#files, join(directory, name), this.#warn));
           },
           `${locate(['secrets', index])}: `,
         );

@@ -3,6 +3,7 @@
 import type { Clock } from '../../../../shared/async/clock.js';
 import { TimeSlicer } from '../../../../shared/async/time-slicer.js';
 import { isMap } from '../../../../shared/config/freeze.js';
+import { noRevisionMessage } from '../../../../shared/grpc/obstacle.js';
 import { type Identity, parseIdentity } from '../../../../shared/model/identity.js';
 import type { AskOptions, Helper, HelperInput, HelperReply } from '../../model/helper.js';
 import { ProfileError } from '../../model/profile.js';
@@ -36,6 +37,11 @@ export class ProfileHelper implements Helper, HelperDryRunner {
   constructor(options: ProfileHelperOptions) {
     this.#options = options;
     this.#slicer = new TimeSlicer(options.clock);
+  }
+
+  /** Returns a helper that answers from another set. */
+  withSet(set: ProfileSet): ProfileHelper {
+    return new ProfileHelper({ ...this.#options, profiles: { current: set } });
   }
 
   /** @throws ProfileError, in addition to the errors of the helper */
@@ -86,12 +92,18 @@ export class ProfileHelper implements Helper, HelperDryRunner {
     const withheld = input && (await profiles?.awaitOwnSecrets?.(input.identity));
     return await this.#slicer.run(() => {
       signal.throwIfAborted();
+      // The helper would configure the nodes that the profiles are meant to configure or refuse.
+      if (profiles?.current.whyNone) return this.#deferral(noRevisionMessage(profiles.current.whyNone));
       return profiles && input && evaluate(withholding(profiles.current, withheld), input);
     });
   }
 
   #unmatched(): Evaluation {
-    const text = JSON.stringify({ defer: true, msg: 'no profile matches this node, and no helper is set' });
+    return this.#deferral('no profile matches this node, and no helper is set');
+  }
+
+  #deferral(msg: string): Evaluation {
+    const text = JSON.stringify({ defer: true, msg });
     const profile = { name: '', revision: this.#options.profiles?.current.revision ?? '' };
     return { reply: { ...parseReply(text), profile }, text };
   }

@@ -2,7 +2,17 @@
 
 import type { LoadedProfiles } from './load.js';
 
+export interface PublicationStatus {
+  readonly publishedBy: string;
+  /** True if the store was restored since the revision was published. */
+  readonly isRestored: boolean;
+  /** The revision that this one replaced, unless this one is itself an undo. */
+  readonly undoRevision: string | undefined;
+}
+
 export interface ProfileOrigin {
+  /** Set if the profiles are published. */
+  readonly publication?: PublicationStatus;
   /** The last valid set, loaded without the values of its secrets. It is the same object until another is loaded. */
   readonly current: LoadedProfiles;
   /** Why the origin's latest profiles are not in use, or undefined if they are. */

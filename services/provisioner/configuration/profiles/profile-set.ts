@@ -22,6 +22,8 @@ export interface ProfileSet {
   readonly data: DataTable | undefined;
   /** Every secret that a profile lists. */
   readonly secrets: ReadonlyMap<string, ListedSecret>;
+  /** Set for the empty set of a site that has no published revision in use. It completes "no revision is in use, because". */
+  readonly whyNone?: string;
 }
 
 export interface Profile {

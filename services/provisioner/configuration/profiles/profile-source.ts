@@ -7,7 +7,7 @@ import type { Logger } from '../../../../shared/telemetry/logger.js';
 import type { Secret } from '../../../../shared/trust/secret.js';
 import { describeLoadError, FileOrigin } from './file-origin.js';
 import type { LoadedProfiles } from './load.js';
-import type { ProfileOrigin } from './profile-origin.js';
+import type { ProfileOrigin, PublicationStatus } from './profile-origin.js';
 import type { ProfileSet } from './profile-set.js';
 import { comparableDigests } from './secrets/digests.js';
 import { SecretFiles, type SecretProblem } from './secrets/secret-files.js';
@@ -28,6 +28,8 @@ export interface ProfilesStatus {
   readonly loadedAt: number;
   /** Why the origin's latest profiles are not in use. Empty if they are. */
   readonly problem: string;
+  /** Set if the profiles are published. `whyNone` is empty if a revision is in use. */
+  readonly publication?: PublicationStatus & { readonly whyNone: string };
 }
 
 const pollIntervalMs = 1_000;
@@ -83,9 +85,16 @@ export class ProfileSource extends FilePoller {
   }
 
   get status(): ProfilesStatus {
-    const { revision, profiles, data } = this.#set;
+    const { revision, profiles, data, whyNone = '' } = this.#set;
+    const { publication } = this.#origin;
     const counts = { profiles: profiles.length, dataRows: data?.rows.size ?? 0 };
-    return { revision, ...counts, loadedAt: this.#loadedAt, problem: this.problem ?? '' };
+    return {
+      revision,
+      ...counts,
+      loadedAt: this.#loadedAt,
+      problem: this.problem ?? '',
+      ...(publication && { publication: { ...publication, whyNone } }),
+    };
   }
 
   /** The secrets of the current set that are missing or unusable. */
@@ -164,7 +173,7 @@ export class ProfileSource extends FilePoller {
     this.#set = this.#secrets.addTo(loaded.set, this.#key);
     this.#reportSecrets();
     const { revision } = this.#set;
-    if (revision === previous) return;
+    if (revision === previous || revision === '') return;
     this.#loadedAt = clock.now();
     log.info(
       { event: 'profiles_reloaded', revision },

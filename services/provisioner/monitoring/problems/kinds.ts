@@ -19,6 +19,7 @@ export const problemKinds = {
     'WARNING',
     'Provide the file. The provisioner reads it without a restart. `slipway plan` lists the configured nodes that need it.',
   ],
+  NO_REVISION: ['CRITICAL', 'Publish the profiles with `slipway apply`.'],
   HELPER_FAILING: [
     'CRITICAL',
     'Fix the helper, and check it with `slipway helper test`. Runs resume after the next successful probe.',

@@ -1,5 +1,6 @@
 // Derives the list of the site's problems from the state of the components, and readiness from that list.
 
+import { noRevisionMessage } from '../../../../shared/grpc/obstacle.js';
 import type { Readiness } from '../../../../shared/telemetry/monitor.js';
 import { count } from '../../../../shared/text.js';
 import { expiryWarnings, tlsValidities, type Validity } from '../../../../shared/tls/expiry.js';
@@ -56,6 +57,10 @@ const blocking = { blocksReadiness: true } as const;
 
 /** A missing directory must not cause an event for each of its secrets. */
 const maxSecretProblems = 10;
+const applyBeforeOpening = {
+  advice:
+    'Check the bindings, publish the latest profiles with `slipway apply`, then run `slipway identity open`.',
+};
 
 /** A webhook's retries cover a shorter outage. */
 const maxWebhookLagMs = 5 * 60_000;
@@ -170,6 +175,7 @@ function nodeProblems({ nodes: { EXPIRED, EXPIRING }, membership }: ProblemSourc
 function provisioningProblems(sources: ProblemSources): FoundProblem[] {
   const { open, reason } = sources.breaker.status;
   const invalid = sources.profiles?.status.problem;
+  const { whyNone, isRestored } = sources.profiles?.status.publication ?? {};
   const closed = sources.isEnrolmentClosed && 'enrolment is closed after a restore or a failover';
   return [
     // The error can quote a secret in a template, and problems reach chat, the store and /readyz.
@@ -178,8 +184,9 @@ function provisioningProblems(sources: ProblemSources): FoundProblem[] {
       'profiles',
       invalid && 'the previous profiles stay in use: the changed files are invalid',
     ),
+    ...problem('NO_REVISION', 'profiles', whyNone && `new machines wait: ${noRevisionMessage(whyNone)}`),
     ...problem('HELPER_FAILING', 'helper', open && `the helper fails for every node: ${reason}`),
-    ...problem('ENROLMENT_CLOSED', 'enrolment', closed),
+    ...problem('ENROLMENT_CLOSED', 'enrolment', closed, isRestored ? applyBeforeOpening : {}),
     ...(sources.rollouts ?? []).flatMap(({ id, needsFollowUp, servesFailedProfile, advice }) => {
       const message = servesFailedProfile
         ? `new machines still receive the profile with which rollout ${id} failed`

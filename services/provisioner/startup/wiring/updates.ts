@@ -1,8 +1,10 @@
 // Builds the updater, the planner, the tracking of installations and rollouts, and the delivery of CA statements.
 
 import type { Identity } from '../../../../shared/model/identity.js';
+import type { ProfileSet } from '../../configuration/profiles/profile-set.js';
 import { SiteWatch } from '../../diagnosis/site-watch.js';
 import type { RenewalSite } from '../../model/renewal-cause.js';
+import { CandidatePacer } from '../../publishing/candidate-pacer.js';
 import type { UpdateChecks } from '../../run/run-context.js';
 import { createUpdateRunner } from '../../run/runner.js';
 import type { NodeSelector } from '../../selection/selector.js';
@@ -13,7 +15,7 @@ import { Assessor } from '../../updates/installations/assessor.js';
 import { Inspector } from '../../updates/installations/inspector.js';
 import { InstallationTracker } from '../../updates/installations/tracker.js';
 import { recheckHelper } from '../../updates/plan/helper-change.js';
-import { Planner } from '../../updates/plan/planner.js';
+import { Planner, type PlannerOptions } from '../../updates/plan/planner.js';
 import type { RolloutSite } from '../../updates/rollouts/context.js';
 import { LateFailures } from '../../updates/rollouts/late-failures.js';
 import { PendingUpdates } from '../../updates/rollouts/pending-updates.js';
@@ -88,6 +90,7 @@ export function createRolloutSite(
     presence: new PresenceProbe({ ...timeouts, dial, tunnels, clock }),
     planner,
     revision: () => profiles?.current.revision ?? '',
+    undoRevision: () => profiles?.status.publication?.undoRevision,
     storeId: () => logIdOf(base),
     catchUpMs: config.update_catch_up,
     events: base.events,
@@ -141,6 +144,7 @@ export function createSiteWatch(
     listRefusals: (query) => refusals.list(query),
     loadRollouts: () => pending.load(),
     isEnrolmentClosed: () => nodeKeys.enrolmentSwitch.isClosed,
+    lacksRevision: () => profiles?.current.whyNone !== undefined,
     areProfilesInvalid: () => Boolean(profiles?.status.problem),
     isPaused,
     clock,
@@ -148,8 +152,12 @@ export function createSiteWatch(
 }
 
 export function createPlanner(
-  base: Base,
-  { deliveries, helper, siteHelper }: Runs,
+  base: Omit<Base, 'profiles'> & Pick<PlannerOptions, 'profiles'>,
+  {
+    deliveries,
+    helper,
+    siteHelper,
+  }: Pick<Runs, 'deliveries' | 'siteHelper'> & Pick<PlannerOptions, 'helper'>,
   nodes: NodeSelector,
   site: SiteWatch,
 ): Planner {
@@ -166,6 +174,22 @@ export function createPlanner(
     siteHelper,
     clock,
   });
+}
+
+/** Returns a function that builds the planner of a candidate revision. */
+export function createCandidatePlanners(
+  base: Base,
+  runs: Runs,
+  nodes: NodeSelector,
+  site: SiteWatch,
+): (set: ProfileSet) => Planner {
+  const { clock } = base;
+  const pacer = new CandidatePacer(clock);
+  return (set) => {
+    const profiles = { status: { revision: set.revision, problem: '' }, awaitReload: async () => {} };
+    const helper = pacer.pace(runs.helper.withSet(set));
+    return createPlanner({ ...base, profiles }, { ...runs, helper }, nodes, site);
+  };
 }
 
 export function createCaApproval({ config, keyedStore: store, trust, overrides, clock }: Base): CaApproval {

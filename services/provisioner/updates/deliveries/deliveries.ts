@@ -21,6 +21,7 @@ export interface StoredDeliveriesOptions {
   readonly config: {
     readonly node_keys: NodeKeysMode;
     readonly profiles?: string | undefined;
+    readonly publish?: boolean | undefined;
     readonly helper_dry_run?: boolean;
     /** The content of `digest_key_file`. */
     readonly digestKey?: Secret | undefined;
@@ -48,8 +49,9 @@ export class StoredDeliveries implements Deliveries {
   #sweeping = Promise.resolve();
 
   constructor(options: StoredDeliveriesOptions) {
-    const { node_keys, profiles, helper_dry_run, digestKey } = options.config;
-    this.isEnabled = node_keys !== 'off' || profiles !== undefined || helper_dry_run === true;
+    const { node_keys, profiles, publish, helper_dry_run, digestKey } = options.config;
+    this.isEnabled =
+      node_keys !== 'off' || profiles !== undefined || publish === true || helper_dry_run === true;
     this.#options = options;
     this.#key = digestKey;
   }

@@ -7,7 +7,11 @@ import type { HelperDryRunner } from '../../configuration/helper/dry-run.js';
 import { encodeInput } from '../../configuration/helper/input.js';
 import type { ProfileHelper } from '../../configuration/profiles/profile-helper.js';
 import { RenderError } from '../../configuration/profiles/profile-set.js';
-import { maxReloadWaitMs, type ProfileSource } from '../../configuration/profiles/profile-source.js';
+import {
+  maxReloadWaitMs,
+  type ProfileSource,
+  type ProfilesStatus,
+} from '../../configuration/profiles/profile-source.js';
 import type { SiteWatch } from '../../diagnosis/site-watch.js';
 import { readBinding } from '../../identity/bindings/bindings.js';
 import type { NodeKeysMode } from '../../model/binding.js';
@@ -70,7 +74,11 @@ export interface PlannerOptions {
   readonly nodes: Pick<NodeSelector, 'list'>;
   readonly site: Pick<SiteWatch, 'current'>;
   readonly deliveries: Pick<StoredDeliveries, 'list' | 'digest' | 'isEnabled'>;
-  readonly profiles?: Pick<ProfileSource, 'status' | 'awaitReload'> | undefined;
+  readonly profiles?:
+    | (Pick<ProfileSource, 'awaitReload'> & {
+        readonly status: Pick<ProfilesStatus, 'revision' | 'problem' | 'publication'>;
+      })
+    | undefined;
   readonly helper: Pick<ProfileHelper, 'askProfiles'>;
   /** Its dry runs share one helper slot, and bypass the breaker and the metrics. */
   readonly siteHelper: HelperDryRunner | undefined;
@@ -110,6 +118,8 @@ export interface PlanPage {
   readonly isLast: boolean;
   readonly revision: string;
   readonly profilesProblem: string;
+  /** Set if the site publishes its profiles, and has no revision in use. */
+  readonly whyNoRevision?: string | undefined;
   readonly updatesEnabled: boolean;
 }
 
@@ -176,6 +186,7 @@ export class Planner {
         isLast: nodes.length === found.length,
         revision: status?.revision ?? '',
         profilesProblem: status?.problem ?? '',
+        whyNoRevision: status?.publication?.whyNone || undefined,
         updatesEnabled,
       };
     } finally {
@@ -214,12 +225,18 @@ export class Planner {
     return (await this.#plan(record, { purpose, authorities: {}, allowRemoval: true, signal })).fingerprint;
   }
 
+  /** Plans one node, as a page does. @throws the store's error; the signal's reason if it is aborted */
+  verdict(record: NodeRecord, allowRemoval: boolean | undefined, signal: AbortSignal): Promise<Verdict> {
+    return this.#plan(record, { purpose: 'PLAN', authorities: {}, allowRemoval, signal });
+  }
+
   async #plan(record: NodeRecord, evaluation: Evaluation): Promise<Verdict> {
-    const { trust, deliveries, keyedStore } = this.#options;
+    const { trust, deliveries, keyedStore, profiles } = this.#options;
     // The embedded store answers without yielding to the event loop.
     await setImmediate();
     evaluation.signal.throwIfAborted();
     if (!deliveries.isEnabled) return unknown('HELPER_NOT_CALLED');
+    if (profiles?.status.publication?.whyNone) return unknown('NO_REVISION');
     const all = await deliveries.list(record.identity);
     const match = matchRecord(all, record);
     if (match === undefined) return unknown('NO_DELIVERY');
@@ -278,6 +295,7 @@ export class Planner {
     return {
       ...verdict,
       ...move,
+      ...(obstacle && { hiddenFailure: actionFailure(reply) }),
       fingerprint: fingerprintOf(reply, next.digests, changes, withOtherCa),
       digests: next.digests,
     };
@@ -360,6 +378,13 @@ export class Planner {
     // The helper signs nothing in a dry run, so these are at best placeholders.
     return { ...verdict.reply, certificate: '', key: undefined };
   }
+}
+
+/** Returns the reason with which a plan reports a reply that configures nothing. */
+function actionFailure({ refuse, defer, shutdown }: HelperReply): string | undefined {
+  if (refuse) return 'NODE_REFUSED';
+  if (defer) return 'DEFERRED';
+  return shutdown ? 'NOT_UPDATABLE' : undefined;
 }
 
 function whyIncomparable({ installed }: DeliveryMatch, { installation }: NodeRecord): Verdict | undefined {

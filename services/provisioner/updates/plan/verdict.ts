@@ -42,6 +42,8 @@ export type Verdict = Partial<PathChanges> & {
   readonly effects?: Effects;
   readonly refusedPaths?: string[];
   readonly previousProfile?: string | undefined;
+  /** For a node that cannot be compared: the reason with which its update would fail all the same. */
+  readonly hiddenFailure?: string | undefined;
   /** As in an assessment. */
   readonly supersedes?: RunId | undefined;
 };
@@ -68,6 +70,7 @@ const unknownMessages = {
   UPDATE_UNCONFIRMED: uncertainFilesMessage,
   UPDATE_UNANSWERED: uncertainFilesMessage,
   REPLACEMENT_PENDING: 'another machine may have replaced the node',
+  NO_REVISION: 'no revision of the profiles is in use',
   PLAN_TIMEOUT: "the node's evaluation did not finish before the call's deadline",
 } as const;
 

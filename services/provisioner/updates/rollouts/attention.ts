@@ -2,6 +2,7 @@
 // the same answer, also after a restart.
 
 import { LRUCache } from 'lru-cache';
+import { withoutSecrets } from '../../../../shared/model/profiles-revision.js';
 import { parseFingerprint } from '../../model/fingerprint.js';
 import { lastDeliveredRun, type NodeRecord } from '../../model/node-record.js';
 import type { RolloutSite } from './context.js';
@@ -15,6 +16,7 @@ export interface ListedRollout extends Rollout {
   readonly servesFailedProfile: boolean;
   /** Undefined unless it needs a follow-up. */
   readonly canResume: boolean | undefined;
+  readonly undoRevision: string | undefined;
   /** Undefined unless it needs an operator. */
   readonly advice: string | undefined;
 }
@@ -42,7 +44,8 @@ export class RolloutAttention {
       const needsFollowUp = await this.#needsFollowUp(rollout, listed);
       const servesFailedProfile = await this.servesFailedProfile(rollout);
       const canResume = needsFollowUp ? await this.canResume(rollout) : undefined;
-      const found = { ...rollout, needsFollowUp, servesFailedProfile, canResume };
+      const undoRevision = this.undoRevision(rollout);
+      const found = { ...rollout, needsFollowUp, servesFailedProfile, canResume, undoRevision };
       listed.push({ ...found, advice: adviceFor(found) });
     }
     this.lastListed = listed;
@@ -66,6 +69,13 @@ export class RolloutAttention {
       if ((await checkProfiles(this.#site, rollout, fingerprint, record)) === 'PLANNED') return true;
     }
     return false;
+  }
+
+  /** Returns the revision to go back to, if an update with the current published revision has failed on a node. */
+  undoRevision({ operation, counts, revision }: Rollout): string | undefined {
+    if (operation !== 'UPDATE' || counts.FAILED === 0) return undefined;
+    const isCurrent = withoutSecrets(revision) === withoutSecrets(this.#site.revision());
+    return isCurrent ? this.#site.undoRevision?.() : undefined;
   }
 
   /** Returns undefined unless the rollout is stopped. */
@@ -126,10 +136,11 @@ export class RolloutAttention {
 }
 
 function adviceFor(rollout: Omit<ListedRollout, 'advice'>): string | undefined {
-  const { id, counts, needsFollowUp, servesFailedProfile, canResume } = rollout;
+  const { id, counts, needsFollowUp, servesFailedProfile, canResume, undoRevision } = rollout;
   const failures = `"slipway rollout show ${id}" lists the failures`;
+  const undo = undoRevision === undefined ? '' : ` with "slipway apply --revision ${undoRevision}"`;
   if (servesFailedProfile)
-    return `Fix or revert the profile, or repair the failed nodes and update them. ${failures}`;
+    return `Fix or revert the profile${undo}, or repair the failed nodes and update them. ${failures}`;
   if (!needsFollowUp) return undefined;
   if (!canResume)
     return 'The profiles have changed since. Run "slipway plan", which shows what is left to do';

@@ -9,7 +9,14 @@ import { CatchUp } from './catch-up.js';
 import type { RolloutContext } from './context.js';
 import { Driver } from './driver.js';
 import { hasEditedNextNode, isEdited } from './planned.js';
-import { catchUpDeadline, isActive, isRestored, profilesChanged, type Rollout } from './rollout.js';
+import {
+  catchUpDeadline,
+  isActive,
+  isRestored,
+  profilesChanged,
+  type Rollout,
+  type Stop,
+} from './rollout.js';
 import { stopping } from './transitions.js';
 
 export interface RolloutRequest
@@ -79,11 +86,14 @@ export class Rollouts {
     return rollout;
   }
 
-  async stop(id: string, by: string): Promise<Rollout | undefined> {
+  async stop(
+    id: string,
+    by: string,
+    stop: Stop = { reason: 'OPERATOR', message: `requested by ${by}` },
+  ): Promise<Rollout | undefined> {
     const { store } = this.#context;
     const found = await store.get(id);
     if (found === undefined || (found.state !== 'RUNNING' && !this.#isWaiting(found))) return found;
-    const stop = { reason: 'OPERATOR', message: `requested by ${by}` };
     const rollout = await store.change(id, (it) =>
       it.state === 'FINISHED' ? { ...it, catchUpUntil: undefined } : stopping(it, stop),
     );

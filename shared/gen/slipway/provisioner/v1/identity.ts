@@ -200,6 +200,11 @@ export interface AllowRebindResponse {
 
 /** The request for OpenEnrolment. */
 export interface OpenEnrolmentRequest {
+  /**
+   * Without this, a site that publishes its profiles fails with FAILED_PRECONDITION and the reason APPLY_REQUIRED until
+   * an admin has published after the restore.
+   */
+  keepRevision?: boolean | undefined;
 }
 
 /** The result of OpenEnrolment. */
@@ -1297,11 +1302,14 @@ export const AllowRebindResponse: MessageFns<AllowRebindResponse> = {
 };
 
 function createBaseOpenEnrolmentRequest(): OpenEnrolmentRequest {
-  return {};
+  return { keepRevision: undefined };
 }
 
 export const OpenEnrolmentRequest: MessageFns<OpenEnrolmentRequest> = {
-  encode(_: OpenEnrolmentRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: OpenEnrolmentRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.keepRevision !== undefined) {
+      writer.uint32(8).bool(message.keepRevision);
+    }
     return writer;
   },
 
@@ -1318,6 +1326,14 @@ export const OpenEnrolmentRequest: MessageFns<OpenEnrolmentRequest> = {
       while (reader.pos < end) {
         const tag = reader.uint32();
         switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.keepRevision = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1333,8 +1349,9 @@ export const OpenEnrolmentRequest: MessageFns<OpenEnrolmentRequest> = {
   create(base?: DeepPartial<OpenEnrolmentRequest>): OpenEnrolmentRequest {
     return OpenEnrolmentRequest.fromPartial(base ?? {});
   },
-  fromPartial(_: DeepPartial<OpenEnrolmentRequest>): OpenEnrolmentRequest {
+  fromPartial(object: DeepPartial<OpenEnrolmentRequest>): OpenEnrolmentRequest {
     const message = createBaseOpenEnrolmentRequest();
+    message.keepRevision = object.keepRevision ?? undefined;
     return message;
   },
 };

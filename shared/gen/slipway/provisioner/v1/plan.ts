@@ -907,7 +907,8 @@ export const PlanServiceService = {
    * Evaluates the last input of each confirmed node that matches a filter against the current profiles or helper.
    *
    * Fails with UNAVAILABLE if the store cannot be read, and with FAILED_PRECONDITION and the reason PROFILES_DIFFER if
-   * the members of a cluster have different profiles, or different values of a secret.
+   * the members of a cluster have different profiles, or different values of a secret. The reason is NO_REVISION if the
+   * site publishes its profiles, and has no revision in use.
    */
   planNodes: {
     path: "/slipway.provisioner.v1.PlanService/PlanNodes" as const,
@@ -925,7 +926,8 @@ export interface PlanServiceServer extends UntypedServiceImplementation {
    * Evaluates the last input of each confirmed node that matches a filter against the current profiles or helper.
    *
    * Fails with UNAVAILABLE if the store cannot be read, and with FAILED_PRECONDITION and the reason PROFILES_DIFFER if
-   * the members of a cluster have different profiles, or different values of a secret.
+   * the members of a cluster have different profiles, or different values of a secret. The reason is NO_REVISION if the
+   * site publishes its profiles, and has no revision in use.
    */
   planNodes: handleUnaryCall<PlanNodesRequest, PlanNodesResponse>;
 }
@@ -935,7 +937,8 @@ export interface PlanServiceClient extends Client {
    * Evaluates the last input of each confirmed node that matches a filter against the current profiles or helper.
    *
    * Fails with UNAVAILABLE if the store cannot be read, and with FAILED_PRECONDITION and the reason PROFILES_DIFFER if
-   * the members of a cluster have different profiles, or different values of a secret.
+   * the members of a cluster have different profiles, or different values of a secret. The reason is NO_REVISION if the
+   * site publishes its profiles, and has no revision in use.
    */
   planNodes(
     request: PlanNodesRequest,

@@ -219,6 +219,18 @@ export interface ProfilesStatus {
   problem: string;
   /** True if a node that matches no profile goes to a helper. Otherwise it is deferred. */
   hasHelper: boolean;
+  /** Set if the provisioner has `publish: true`. */
+  publication?: PublicationStatus | undefined;
+}
+
+/** The state of the published profiles. */
+export interface PublicationStatus {
+  /** The name of the admin who published the revision in use. Empty if none is in use. */
+  publishedBy: string;
+  /** Why no revision is in use, as human-readable text that continues "because". Empty if one is. */
+  whyNone: string;
+  /** True if the store was restored since the revision was published, so that a later one may be lost. */
+  isRestored: boolean;
 }
 
 /** A caller, as the provisioner sees it. */
@@ -1238,7 +1250,15 @@ export const GetStatusResponse: MessageFns<GetStatusResponse> = {
 };
 
 function createBaseProfilesStatus(): ProfilesStatus {
-  return { revision: "", profiles: 0, dataRows: 0, loadedAt: undefined, problem: "", hasHelper: false };
+  return {
+    revision: "",
+    profiles: 0,
+    dataRows: 0,
+    loadedAt: undefined,
+    problem: "",
+    hasHelper: false,
+    publication: undefined,
+  };
 }
 
 export const ProfilesStatus: MessageFns<ProfilesStatus> = {
@@ -1260,6 +1280,9 @@ export const ProfilesStatus: MessageFns<ProfilesStatus> = {
     }
     if (message.hasHelper !== undefined && message.hasHelper !== false) {
       writer.uint32(48).bool(message.hasHelper);
+    }
+    if (message.publication !== undefined) {
+      PublicationStatus.encode(message.publication, writer.uint32(58).fork()).join();
     }
     return writer;
   },
@@ -1325,6 +1348,14 @@ export const ProfilesStatus: MessageFns<ProfilesStatus> = {
             message.hasHelper = reader.bool();
             continue;
           }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.publication = PublicationStatus.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1348,6 +1379,88 @@ export const ProfilesStatus: MessageFns<ProfilesStatus> = {
     message.loadedAt = object.loadedAt ?? undefined;
     message.problem = object.problem ?? "";
     message.hasHelper = object.hasHelper ?? false;
+    message.publication = (object.publication !== undefined && object.publication !== null)
+      ? PublicationStatus.fromPartial(object.publication)
+      : undefined;
+    return message;
+  },
+};
+
+function createBasePublicationStatus(): PublicationStatus {
+  return { publishedBy: "", whyNone: "", isRestored: false };
+}
+
+export const PublicationStatus: MessageFns<PublicationStatus> = {
+  encode(message: PublicationStatus, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.publishedBy !== undefined && message.publishedBy !== "") {
+      writer.uint32(10).string(message.publishedBy);
+    }
+    if (message.whyNone !== undefined && message.whyNone !== "") {
+      writer.uint32(18).string(message.whyNone);
+    }
+    if (message.isRestored !== undefined && message.isRestored !== false) {
+      writer.uint32(24).bool(message.isRestored);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): PublicationStatus {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBasePublicationStatus();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.publishedBy = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.whyNone = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.isRestored = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<PublicationStatus>): PublicationStatus {
+    return PublicationStatus.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<PublicationStatus>): PublicationStatus {
+    const message = createBasePublicationStatus();
+    message.publishedBy = object.publishedBy ?? "";
+    message.whyNone = object.whyNone ?? "";
+    message.isRestored = object.isRestored ?? false;
     return message;
   },
 };

@@ -207,7 +207,14 @@ export interface Rollout {
    * True if ResumeRollout would continue the rollout. Set by GetRollout if it is stopped, and by ListRollouts if
    * `needs_follow_up` is true.
    */
-  canResume?: boolean | undefined;
+  canResume?:
+    | boolean
+    | undefined;
+  /**
+   * Set by ListRollouts and GetRollout if an update has failed with the current published revision: the ID of the
+   * revision that it replaced.
+   */
+  undoRevision?: string | undefined;
 }
 
 /** A step of a rollout. Exactly one field is set. Entries never change. */
@@ -385,6 +392,7 @@ function createBaseRollout(): Rollout {
     waitingFor: undefined,
     advice: undefined,
     canResume: undefined,
+    undoRevision: undefined,
   };
 }
 
@@ -479,6 +487,9 @@ export const Rollout: MessageFns<Rollout> = {
     }
     if (message.canResume !== undefined) {
       writer.uint32(240).bool(message.canResume);
+    }
+    if (message.undoRevision !== undefined) {
+      writer.uint32(250).string(message.undoRevision);
     }
     return writer;
   },
@@ -736,6 +747,14 @@ export const Rollout: MessageFns<Rollout> = {
             message.canResume = reader.bool();
             continue;
           }
+          case 31: {
+            if (tag !== 250) {
+              break;
+            }
+
+            message.undoRevision = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -783,6 +802,7 @@ export const Rollout: MessageFns<Rollout> = {
     message.waitingFor = object.waitingFor ?? undefined;
     message.advice = object.advice ?? undefined;
     message.canResume = object.canResume ?? undefined;
+    message.undoRevision = object.undoRevision ?? undefined;
     return message;
   },
 };

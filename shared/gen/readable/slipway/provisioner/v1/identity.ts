@@ -182,6 +182,11 @@ export interface AllowRebindResponse {
 
 /** The request for OpenEnrolment. */
 export interface OpenEnrolmentRequest {
+  /**
+   * Without this, a site that publishes its profiles fails with FAILED_PRECONDITION and the reason APPLY_REQUIRED until
+   * an admin has published after the restore.
+   */
+  keepRevision?: boolean | undefined;
 }
 
 /** The result of OpenEnrolment. */

@@ -201,6 +201,18 @@ export interface ProfilesStatus {
   problem: string;
   /** True if a node that matches no profile goes to a helper. Otherwise it is deferred. */
   hasHelper: boolean;
+  /** Set if the provisioner has `publish: true`. */
+  publication?: PublicationStatus | undefined;
+}
+
+/** The state of the published profiles. */
+export interface PublicationStatus {
+  /** The name of the admin who published the revision in use. Empty if none is in use. */
+  publishedBy: string;
+  /** Why no revision is in use, as human-readable text that continues "because". Empty if one is. */
+  whyNone: string;
+  /** True if the store was restored since the revision was published, so that a later one may be lost. */
+  isRestored: boolean;
 }
 
 /** A caller, as the provisioner sees it. */

@@ -189,7 +189,14 @@ export interface Rollout {
    * True if ResumeRollout would continue the rollout. Set by GetRollout if it is stopped, and by ListRollouts if
    * `needs_follow_up` is true.
    */
-  canResume?: boolean | undefined;
+  canResume?:
+    | boolean
+    | undefined;
+  /**
+   * Set by ListRollouts and GetRollout if an update has failed with the current published revision: the ID of the
+   * revision that it replaced.
+   */
+  undoRevision?: string | undefined;
 }
 
 /** A step of a rollout. Exactly one field is set. Entries never change. */

@@ -1,4 +1,4 @@
-// Groups the nodes that have the same change, and formats the result of `slipway profiles diff`.
+// Groups the nodes that have the same change, and formats the text diff of two profile sets.
 
 import { hash } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
@@ -23,10 +23,27 @@ export interface DiffReport {
   readonly skipped: readonly { readonly reason: string; readonly nodes: readonly string[] }[];
 }
 
-const defaultLimits = { ms: 600_000, mebibytes: 32 };
+export interface DiffLimits {
+  readonly ms: number;
+  readonly mebibytes: number;
+  /** The nodes of further groups are only counted. */
+  readonly groups?: number | undefined;
+}
+
+export const defaultLimits: DiffLimits = { ms: 600_000, mebibytes: 32 };
 const maxListedNames = 10;
 
-/** Keeps one diff for each group, and no inputs. @throws CommandError if a limit is exceeded */
+export class DiffLimitError extends CommandError {
+  override readonly name = 'DiffLimitError';
+  readonly limit: string;
+
+  constructor(limit: string) {
+    super(`the diff exceeds its limit of ${limit}; select fewer nodes with --match`);
+    this.limit = limit;
+  }
+}
+
+/** Keeps one diff for each group, and no inputs. @throws DiffLimitError */
 export async function compareNodes(
   oldSet: ProfileSet,
   newSet: ProfileSet,
@@ -37,11 +54,9 @@ export async function compareNodes(
   const groups = new Map<string, Group>();
   const skipped = new Map<string, string[]>();
   const endsAt = performance.now() + limits.ms;
-  const exceeded = (limit: string) =>
-    new CommandError(`the diff exceeds its limit of ${limit}; select fewer nodes with --match`);
   let bytes = 0;
   for await (const input of inputs) {
-    if (performance.now() >= endsAt) throw exceeded(formatDuration(limits.ms));
+    if (performance.now() >= endsAt) throw new DiffLimitError(formatDuration(limits.ms));
     if ('missingReason' in input) {
       if (!skipped.has(input.missingReason)) skipped.set(input.missingReason, []);
       skipped.get(input.missingReason)?.push(input.identity);
@@ -56,9 +71,9 @@ export async function compareNodes(
     totals[change.new.result === 'FAILED' ? 'failed' : 'changed']++;
     // The key omits line numbers and context lines, including a context line's note about a missing newline.
     const key = hash('sha256', text.replaceAll(/\n[ @][^\n]*(?:\n\\[^\n]*)?/g, ''));
-    if (!groups.has(key)) {
+    if (!groups.has(key) && groups.size !== limits.groups) {
       bytes += Buffer.byteLength(JSON.stringify(change));
-      if (bytes > limits.mebibytes * 2 ** 20) throw exceeded(`${limits.mebibytes} MiB`);
+      if (bytes > limits.mebibytes * 2 ** 20) throw new DiffLimitError(`${limits.mebibytes} MiB`);
       groups.set(key, { nodes: [], ...change });
     }
     groups.get(key)?.nodes.push(input.identity);

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
+import type { Identity } from '../../../shared/model/identity.js';
 import { loaded, oneProfile } from '../../../test/support/profiles.js';
-import { compareNodes, reportText } from './diff-report.js';
-import { identityOf } from './node-options.js';
+import { compareNodes, reportText } from './report.js';
 
-const node = (name: string) => ({ identity: identityOf(name), inventory: { factsJson: '' }, labels: {} });
+const node = (name: string) => ({ identity: name as Identity, inventory: { factsJson: '' }, labels: {} });
 const files = (...list: object[]) => oneProfile(`files: ${JSON.stringify(list)}`);
 const file = (content: string) => files({ path: 'f', content });
 const sources = { binary: Buffer.from([0, 255]), large: 'a\n'.repeat(2 ** 19 + 1) };

@@ -1,0 +1,96 @@
+// Reads the files that the profiles name from a directory, and refuses those that must not be published.
+
+import { realpath, stat } from 'node:fs/promises';
+import { basename, dirname, join, relative, resolve } from 'node:path';
+import {
+  type Bundle,
+  bundleProblem,
+  loadProfiles,
+  type ProfileSet,
+  PublishableFiles,
+  readBounded,
+} from '../../../services/provisioner/offline/profiles.js';
+import { isWithin } from '../../../shared/model/file-rules.js';
+import { printable } from '../../../shared/telemetry/printable.js';
+import { UsageError } from '../../command-error.js';
+import { parseAccessFile } from '../../connection/access-file.js';
+import { sitePaths } from '../../site/file-table.js';
+import { enclosingSite, hostPathOf, isSite, siteFile } from '../../site/layout.js';
+import { PrivateFiles } from '../../site/private-files.js';
+
+export interface Checkout {
+  /** The real path of the directory of the profiles file. */
+  readonly directory: string;
+  readonly bundle: Bundle;
+  /** Its secrets are masked. */
+  readonly set: ProfileSet;
+}
+
+const maxAccessFileBytes = 2 ** 20;
+
+/**
+ * @param path a profiles file, or a directory or a site that has profiles.yaml
+ * @throws ConfigError, UsageError
+ */
+export async function readCheckout(path: string): Promise<Checkout> {
+  const file = await profilesFileAt(resolve(path));
+  const directory = await realpath(dirname(file)).catch(() => dirname(file));
+  const guard = new FileGuard(directory);
+  const contents = new Map<string, Buffer>();
+  const read = async (each: string, limit: number) => {
+    const name = relative(directory, each);
+    const content = contents.get(name) ?? (await guard.read(each, limit));
+    contents.set(name, content);
+    return content;
+  };
+  const site = enclosingSite(directory);
+  const onHost = (each: string) => (site === undefined ? each : hostPathOf(site, each));
+  const files = new PublishableFiles(join(directory, basename(file)), read, onHost);
+  const { set } = await loadProfiles(files, undefined, { secrets: 'MASK' });
+  // Half of an edit can be valid.
+  if (await files.hasChanged())
+    throw new UsageError('the files changed while they were read; run the command again');
+  const bundle = {
+    profilesFile: basename(file),
+    files: [...contents].map(([name, content]) => ({ path: name, content })),
+  };
+  const problem = bundleProblem(bundle);
+  if (problem !== undefined) throw new UsageError(`cannot publish ${printable(`${file}: ${problem}`)}`);
+  return { directory, bundle, set };
+}
+
+async function profilesFileAt(path: string): Promise<string> {
+  if ((await stat(path).catch(() => undefined))?.isDirectory() !== true) return path;
+  return isSite(path) ? siteFile(path, sitePaths.profiles) : join(path, sitePaths.profiles);
+}
+
+/** The loader itself refuses the files in the profiles' secrets_dir. */
+class FileGuard {
+  readonly #directory: string;
+  /** By the site's directory. */
+  readonly #privateFiles = new Map<string, PrivateFiles>();
+
+  constructor(directory: string) {
+    this.#directory = directory;
+  }
+
+  async read(path: string, limit: number): Promise<Buffer> {
+    const real = await realpath(path);
+    if (!isWithin(real, this.#directory))
+      throw new Error(`it leads to ${real}, which is outside the directory of the profiles file`);
+    const content = await readBounded(real, limit);
+    if (this.#isPrivateToSite(real, content))
+      throw new Error('it is a key or a secret of the site, which operators could then read');
+    if (content.length < maxAccessFileBytes && parseAccessFile(content.toString()) !== undefined)
+      throw new Error('it is an access file, which operators could then read');
+    return content;
+  }
+
+  #isPrivateToSite(real: string, content: Buffer): boolean {
+    const site = enclosingSite(dirname(real));
+    if (site === undefined) return false;
+    const privateFiles = this.#privateFiles.get(site) ?? new PrivateFiles(site);
+    this.#privateFiles.set(site, privateFiles);
+    return privateFiles.has(real, content);
+  }
+}

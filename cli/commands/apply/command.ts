@@ -1,0 +1,215 @@
+// The `slipway apply` command: reviews a revision of the profiles, publishes it, and updates the nodes.
+
+import type { Command } from 'commander';
+import {
+  type Bundle,
+  columnName,
+  columnProblem,
+  loadBundle,
+  type ProfileSet,
+  rowMatcherOf,
+} from '../../../services/provisioner/offline/profiles.js';
+import { expandHome } from '../../../shared/files/home.js';
+import { NodeFilter, type NodeRecord } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
+import type { Identity } from '../../../shared/model/identity.js';
+import { withoutSecrets } from '../../../shared/model/profiles-revision.js';
+import { printable } from '../../../shared/telemetry/printable.js';
+import { count, quote } from '../../../shared/text.js';
+import { CommandError, UsageError } from '../../command-error.js';
+import { confirm } from '../../confirm.js';
+import { warnAboutObstacle } from '../../connection/obstacle.js';
+import { addConnectionOptions } from '../../connection/options.js';
+import { fetchBundle, findRevision, revisionTimeout, withRevisions } from '../../connection/revisions.js';
+import { filterOf, hasFilter } from '../../options/node-filter.js';
+import { jsonDocument } from '../../presentation/json/print.js';
+import { textOutput } from '../../rollout/follow.js';
+import { selectUpdates } from '../../rollout/select-updates.js';
+import {
+  addRolloutOptions,
+  addUpdateOptions,
+  findNodes,
+  type Provisioner,
+  paceOf,
+  type RolloutFlags,
+  roll,
+} from '../../rollout/start.js';
+import { defaultProfilesFile } from '../../site/profiles.js';
+import type { Terminal } from '../../terminal.js';
+import { compareWithCurrent } from './changes.js';
+import { readCheckout } from './checkout.js';
+import { commitOf } from './git-commit.js';
+import { Proposal } from './proposal.js';
+import { type Review, reviewText } from './review.js';
+
+interface Flags extends RolloutFlags {
+  readonly revision?: string;
+  readonly allowBreaking?: true;
+  readonly full?: true;
+}
+
+interface Candidate {
+  readonly bundle: Bundle;
+  readonly set: ProfileSet;
+  readonly commit: string;
+}
+
+interface Context {
+  readonly flags: Flags;
+  readonly args: readonly string[];
+  readonly provisioner: Provisioner;
+  readonly terminal: Terminal;
+}
+
+const notes = `
+PATH is a profiles file or its directory (default: profiles.yaml, or that of the site in this directory). The command
+shows the text diff and the plan, asks, publishes the revision, and updates the nodes that would change. Filters limit
+only that update. It needs the admin role, and a provisioner with "publish: true".`;
+
+export function defineApply(command: Command, terminal: Terminal, args: readonly string[]): void {
+  command
+    .option(
+      '--revision <ID>',
+      'go back to a revision from "slipway profiles history", instead of sending PATH',
+    )
+    .option(
+      '--allow-breaking',
+      'publish even if configured nodes would be refused, fail or lose their profile',
+    )
+    .option('--full', 'list every file, group, node and path')
+    .addHelpText('after', notes);
+  addConnectionOptions(addRolloutOptions(addUpdateOptions(command)), 'provisioner', revisionTimeout).action(
+    async (path: string | undefined, flags: Flags) => {
+      if (path !== undefined && flags.revision !== undefined)
+        throw new UsageError('pass either PATH or --revision, not both');
+      if (path === '') throw new UsageError('PATH is empty. Pass "." for the current directory.');
+      const local = flags.revision === undefined ? await readLocal(path, terminal) : undefined;
+      await withRevisions(flags, terminal, async (provisioner) => {
+        const candidate = local ?? (await readStored(provisioner, flags.revision));
+        await apply(candidate, { flags, args, provisioner, terminal });
+      });
+    },
+  );
+}
+
+async function readLocal(path: string | undefined, terminal: Terminal): Promise<Candidate> {
+  const checkout = await readCheckout(expandHome(path ?? (await defaultProfilesFile()), terminal.env));
+  return { ...checkout, commit: commitOf(checkout, terminal) };
+}
+
+async function readStored(provisioner: Provisioner, typed: string | undefined): Promise<Candidate> {
+  const { id, commit } = await findRevision(provisioner, typed);
+  const bundle = await fetchBundle(provisioner, id);
+  return { bundle, set: (await loadBundle(bundle)).set, commit };
+}
+
+async function apply(candidate: Candidate, context: Context): Promise<void> {
+  const { flags, provisioner, terminal } = context;
+  const { write, view } = textOutput(terminal, (flags.json ?? flags.detach) === true);
+  const proposal = await Proposal.open(provisioner.call, candidate.bundle);
+  const { id, currentId, needsPublishing, warnings } = proposal.response;
+  for (const warning of warnings) terminal.err(`warning: ${printable(warning)}\n`);
+  const matching = await findMatching(candidate.set, context);
+  if (id === currentId && !needsPublishing) {
+    write(`Revision ${id} is already current.\n`);
+    return await update(matching, { revision: id, previousRevision: id, published: false }, context);
+  }
+
+  const { site, profiles } = await provisioner.call(provisioner.client.getStatus, {});
+  const planned = await proposal.plan(flags);
+  const names = new Set(matching.map(({ identity }) => identity));
+  const updates = planned.plan.nodes.filter(({ identity, selected }) => selected && names.has(identity));
+  const review: Review = {
+    ...planned,
+    ...(await compareWithCurrent(provisioner, currentId, candidate, terminal)),
+    proposal: proposal.response,
+    commit: candidate.commit,
+    publication: profiles?.publication,
+    selected: planned.plan.updatesEnabled ? updates.map(({ identity }) => identity) : [],
+  };
+  write(reviewText(review, flags.full === true, view));
+  const action = describeAction(review, site, flags);
+  if (review.selected.length > 0 && !profiles?.publication?.whyNone)
+    await warnAboutObstacle(provisioner, terminal, true);
+  if (review.broken.length > 0 && !flags.allowBreaking) {
+    if (flags.json) printWithoutRollout(review, context);
+    throw new CommandError(
+      `nothing was published, because the revision breaks ${count(review.broken.length, 'configured node')}; correct it, or pass --allow-breaking`,
+    );
+  }
+  if (flags.dryRun) {
+    write(`Dry run: the command would ${action}.\n`);
+    return flags.json && printWithoutRollout(review, context);
+  }
+  if (!flags.yes) await confirm(action, terminal);
+
+  const { lateMembers } = await proposal.publish({
+    commit: candidate.commit,
+    isUndo: flags.revision !== undefined,
+  });
+  write(`Published revision ${id}.\n`);
+  if (lateMembers.length > 0)
+    throw new CommandError(
+      `no rollout was started, because these members have not loaded the revision, or have other values of its secrets: ${printable(lateMembers.join(', '))}; check "slipway status", and run the command again`,
+    );
+  if (!review.plan.updatesEnabled) return flags.json && printWithoutRollout(review, context, true);
+  // Nodes may have been provisioned or updated with the previous revision since the plan.
+  const current = await findNodes(provisioner, filterOf({}), flags, { err: () => {} });
+  const nodes = hasFilter(flags) ? current.filter(({ identity }) => names.has(identity)) : current;
+  await update(
+    nodes,
+    { ...summaryOf(review), published: true },
+    { ...context, flags: { ...flags, yes: true } },
+  );
+}
+
+/** Returns the nodes that the filters select. Those on the data file apply to the candidate's. */
+async function findMatching(
+  { data }: ProfileSet,
+  { flags, provisioner, terminal }: Context,
+): Promise<NodeRecord[]> {
+  const filter = filterOf(flags);
+  for (const { column } of filter.data) {
+    const problem = columnProblem(columnName(column), data?.columns);
+    if (problem !== undefined)
+      throw new UsageError(`cannot filter by the column ${quote(column)}: ${problem}`);
+  }
+  const matchesRow = rowMatcherOf(filter.data, data);
+  const found = await findNodes(provisioner, { ...filter, data: [] }, flags, terminal);
+  const matching = found.filter(({ identity }) => matchesRow(identity as Identity));
+  if (matching.length === 0 && hasFilter(flags)) terminal.err('warning: no node matches the filters\n');
+  return matching;
+}
+
+/** Updates the nodes with the current revision, as `slipway update` does. @param extra is added to the JSON document */
+async function update(
+  matching: readonly NodeRecord[],
+  extra: { readonly revision: string; readonly previousRevision: string; readonly published: boolean },
+  { flags, args, provisioner, terminal }: Context,
+): Promise<void> {
+  const { force = false, allowRemoval, match = '' } = flags;
+  // Publishing changes the result of the other filters.
+  const filter = NodeFilter.create({ match });
+  const options = { filter, matching, isOneUpdate: false, isPartial: hasFilter(flags), force, allowRemoval };
+  const selection = await selectUpdates(provisioner, options, terminal);
+  if (withoutSecrets(selection.revision) !== extra.revision)
+    throw new CommandError('no rollout was started, because someone else has published another revision');
+  await roll({ name: 'update', identity: undefined, flags, args, extra }, selection, provisioner, terminal);
+}
+
+/** Names the site, because the current context may not be the intended one. */
+function describeAction({ proposal, selected: { length } }: Review, site: string, flags: Flags): string {
+  const rollout = length > 0 ? ` and update ${count(length, 'node')}${paceOf(flags, length)}` : '';
+  return `publish revision ${proposal.id} at site ${printable(site)}${rollout}`;
+}
+
+function summaryOf({ proposal, files, diff, broken }: Review) {
+  const { id: revision, currentId: previousRevision, outdatedRollouts } = proposal;
+  return { revision, previousRevision, files, diff, broken, outdatedRollouts };
+}
+
+/** Prints the JSON document of a command that starts no rollout. */
+function printWithoutRollout(review: Review, { flags, terminal }: Context, published = false): undefined {
+  const rollout = { results: [], untouched: review.selected, stopped: '', continueCommand: '' };
+  const dryRun = flags.dryRun ?? false;
+  terminal.out(jsonDocument({ operation: 'update', dryRun, ...rollout, ...summaryOf(review), published }));
+}

@@ -1,0 +1,34 @@
+// Reads the stored inputs with which a command evaluates profiles for the fleet.
+
+import { ignoredFields } from '../../client/ignored-filter.js';
+import { pageSize, pagesOf } from '../../client/pages.js';
+import type { NodeFilter } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
+import {
+  InspectionServiceService as inspection,
+  type NodeProfileInput,
+} from '../../shared/gen/slipway/provisioner/v1/inspection.js';
+import { parseIdentity } from '../../shared/model/identity.js';
+import type { DiffInput } from '../presentation/diff/report.js';
+import type { Connection } from './connect.js';
+import { checked } from './records.js';
+
+/** @throws CommandError */
+export async function* profileInputPages(
+  { call }: Pick<Connection<unknown>, 'call'>,
+  filter: NodeFilter,
+): AsyncGenerator<DiffInput[]> {
+  const pages = pagesOf((pageToken) => call(inspection.listProfileInputs, { filter, pageSize, pageToken }));
+  for await (const page of pages) yield checked(filter, page, ignoredFields).nodes.map(toInput);
+}
+
+function toInput(node: NodeProfileInput): DiffInput {
+  const identity = parseIdentity(node.identity);
+  if (identity === undefined || node.missingReason !== '') return node;
+  return {
+    identity,
+    inventory: { factsJson: node.factsJson },
+    labels: node.labels,
+    claimsJson: `{"extensions":${node.extensionsJson}}`,
+    tpm: node.tpmEkSha256 === '' ? null : { ekSha256: node.tpmEkSha256, certified: node.tpmCertified },
+  };
+}

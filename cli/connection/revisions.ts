@@ -1,0 +1,68 @@
+// Connects to a site that publishes its profiles, and reads its stored revisions.
+
+import type { Bundle } from '../../services/provisioner/offline/profiles.js';
+import type { ProvisionerServiceService } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
+import {
+  type Revision,
+  RevisionFiles,
+  RevisionServiceService as revisions,
+} from '../../shared/gen/slipway/provisioner/v1/revisions.js';
+import { withoutSecrets } from '../../shared/model/profiles-revision.js';
+import { quote } from '../../shared/text.js';
+import { CommandError, exitCodes, UsageError } from '../command-error.js';
+import type { Terminal } from '../terminal.js';
+import { type Connection, withProvisioner } from './connect.js';
+import { isUnimplemented } from './extra.js';
+import type { ConnectionOptions } from './options.js';
+
+type Caller = Pick<Connection<unknown>, 'call'>;
+
+/** The default of --timeout. A call can carry all the files of a revision. */
+export const revisionTimeout = '5m';
+
+const minPrefixLength = 4;
+
+/** Like withProvisioner, but names the remedy if the provisioner is too old. */
+export function withRevisions(
+  options: ConnectionOptions,
+  terminal: Terminal,
+  use: (connection: Connection<ProvisionerServiceService>) => Promise<void>,
+): Promise<void> {
+  return withProvisioner(options, terminal, async (connection) => {
+    await use(connection).catch((error: unknown) => {
+      if (!(error instanceof CommandError) || !isUnimplemented(error)) throw error;
+      const addresses = connection.target.addresses.join(', ');
+      throw new CommandError(`the provisioner at ${addresses} is too old to publish profiles; upgrade it`);
+    });
+  });
+}
+
+/**
+ * Returns the latest publication of a revision.
+ *
+ * @param typed an ID or its beginning, also in the form that `slipway status` shows; undefined for the current revision
+ * @throws CommandError
+ */
+export async function findRevision({ call }: Caller, typed: string | undefined): Promise<Revision> {
+  const prefix = withoutSecrets((typed ?? '').trim().toLowerCase());
+  const advice = '"slipway profiles history" lists the stored ones';
+  if (typed !== undefined && prefix.length < minPrefixLength)
+    throw new UsageError(`--revision needs at least ${minPrefixLength} characters of an ID; ${advice}`);
+  const all = (await call(revisions.listRevisions, {})).revisions;
+  const [first, ...others] = all.filter(({ id }) => id.startsWith(prefix));
+  if (first === undefined) {
+    const message =
+      typed === undefined
+        ? 'no revision has been published'
+        : `there is no revision ${quote(typed)}; ${advice}`;
+    throw new CommandError(message, { exitCode: exitCodes.notFound });
+  }
+  if (typed !== undefined && others.some(({ id }) => id !== first.id))
+    throw new UsageError(`several revisions start with ${quote(prefix)}; ${advice}`);
+  return first;
+}
+
+/** @throws CommandError */
+export async function fetchBundle({ call }: Caller, id: string): Promise<Bundle> {
+  return (await call(revisions.getRevisionFiles, { id })).files ?? RevisionFiles.create();
+}

@@ -1,0 +1,39 @@
+// Recognises the files of a site that must never be published with its profiles.
+
+import { readFileSync, realpathSync, statSync } from 'node:fs';
+import { ignoreErrors } from '../../shared/errors.js';
+import { isWithin } from '../../shared/model/file-rules.js';
+import { services, siteDirectories, siteFiles } from './file-table.js';
+import { hostPathOf, siteFile } from './layout.js';
+import { readSettingPaths } from './settings.js';
+
+/** The settings that name a key, a credential, or a directory with secrets or the store. */
+const privateSetting =
+  /(?:key|key_file|token|token_file|secret_file|password_file|url_file|secrets_dir|data_dir)$/;
+
+export class PrivateFiles {
+  readonly #paths: readonly string[];
+
+  /** @param site an absolute path */
+  constructor(site: string) {
+    const standard = siteFiles.filter(({ isSecret }) => isSecret).map(({ path }) => siteFile(site, path));
+    const copies = [siteDirectories.rotations, siteDirectories.replaced].map((name) => siteFile(site, name));
+    const configured = services
+      .flatMap((service) => readSettingPaths(site, service, site))
+      .filter(({ setting }) => privateSetting.test(setting))
+      .map(({ path }) => hostPathOf(site, path));
+    this.#paths = [...standard, ...copies, ...configured].flatMap(
+      (path) => ignoreErrors(() => realpathSync(path)) ?? [],
+    );
+  }
+
+  /** Returns true if the file is one of them, is in one of the directories, or is a hard link or a copy of a key. */
+  has(realPath: string, content: Buffer): boolean {
+    return this.#paths.some((path) => isWithin(realPath, path) || hasContent(path, content));
+  }
+}
+
+function hasContent(path: string, content: Buffer): boolean {
+  const isEqual = () => statSync(path).size === content.length && readFileSync(path).equals(content);
+  return content.length > 0 && ignoreErrors(isEqual) === true;
+}

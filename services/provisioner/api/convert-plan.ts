@@ -1,0 +1,47 @@
+// Converts a page of a plan to its wire form, and derives the page's time from its call.
+
+import type { Deadline } from '@grpc/grpc-js';
+import {
+  NodePlan,
+  type PlanNodesResponse,
+  PlanResult,
+} from '../../../shared/gen/slipway/provisioner/v1/plan.js';
+import { encodePageToken } from '../../../shared/grpc/pages.js';
+import { formatFingerprint } from '../model/fingerprint.js';
+import { type NodeSelection, ownerFiltersOf } from '../model/node-selection.js';
+import type { PlanPage } from '../updates/plan/planner.js';
+import { toWireFinding } from './convert-findings.js';
+import { toWireClone } from './convert-installation.js';
+
+/** Applies to a call without a deadline, too. */
+const maxTimeoutMs = 600_000;
+
+/** Returns the time that is left for a page. */
+export function planTimeoutMs(call: { getDeadline(): Deadline }): number {
+  return Math.min(Number(call.getDeadline()) - Date.now(), maxTimeoutMs);
+}
+
+export function toWirePlan({ nodes, isLast, ...page }: PlanPage, filter: NodeSelection): PlanNodesResponse {
+  return {
+    ...page,
+    nodes: nodes.map(({ added = [], changed = [], removed = [], result, profile = '', ...rest }) =>
+      NodePlan.create({
+        ...rest,
+        result: PlanResult[result],
+        added: [...added],
+        changed: [...changed],
+        removed: [...removed],
+        profile,
+        modifiedPaths: [...(rest.modifiedPaths ?? [])],
+        modifiedCount: rest.modifiedCount || undefined,
+        clone: toWireClone(rest.clone),
+        fingerprint: rest.fingerprint && formatFingerprint(rest.fingerprint),
+        selected: rest.leftOutReason === undefined,
+        leftOutReason: rest.leftOutReason ?? '',
+        findings: rest.findings.map(toWireFinding),
+      }),
+    ),
+    appliedFilters: ownerFiltersOf(filter),
+    nextPageToken: isLast ? '' : encodePageToken(nodes.at(-1)?.identity ?? ''),
+  };
+}

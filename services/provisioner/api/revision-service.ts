@@ -1,0 +1,113 @@
+// Implements slipway.provisioner.v1.RevisionService.
+
+import { status } from '@grpc/grpc-js';
+import { z } from 'zod';
+import { ConfigError } from '../../../shared/config-error.js';
+import { messageOf } from '../../../shared/errors.js';
+import {
+  RevisionFiles,
+  type RevisionServiceServer,
+  RevisionServiceService,
+} from '../../../shared/gen/slipway/provisioner/v1/revisions.js';
+import { RpcError } from '../../../shared/grpc/errors.js';
+import type { CallContext } from '../../../shared/grpc/server/handler.js';
+import { unary } from '../../../shared/grpc/server/handler.js';
+import type { ServedService } from '../../../shared/grpc/server/server.js';
+import type { Logger } from '../../../shared/telemetry/logger.js';
+import { describeLoadError } from '../configuration/profiles/file-origin.js';
+import { storableText } from '../history/records/storable-text.js';
+import { DamagedRevisionError } from '../publishing/archive.js';
+import type { Publisher } from '../publishing/publisher.js';
+import type { RevisionStore } from '../publishing/revision-store.js';
+import { choices, identityPageToken, pageSizeArgument, parseRequest } from './arguments.js';
+import { callerOf, withRpcErrors } from './control-status.js';
+import { planTimeoutMs, toWirePlan } from './convert-plan.js';
+import { served } from './rpcs.js';
+
+export interface Publishing {
+  readonly store: Pick<RevisionStore, 'history' | 'read'>;
+  readonly publisher: Publisher;
+}
+
+const idSchema = z.object({ id: z.string().regex(/^[0-9a-f]{16}$/, 'is not the ID of a revision') });
+const proposeSchema = z.object({
+  files: z.custom<RevisionFiles>((files) => files !== undefined, 'is required'),
+});
+const planSchema = idSchema.extend({
+  pageSize: pageSizeArgument,
+  pageToken: identityPageToken('PlanCandidate'),
+  allowRemoval: z.boolean(),
+  force: z.boolean(),
+});
+const publishSchema = idSchema.extend({
+  base: z.string(),
+  commit: z
+    .string()
+    .regex(/^(?:[0-9a-f]{7,64}(?:-dirty)?)?$/, 'expected a hash in hex, with or without -dirty'),
+  isUndo: z.boolean(),
+  stopRollouts: choices(z.guid('is not the ID of a rollout').toLowerCase(), 100),
+});
+
+/** @param publishing undefined if the site reads its profiles from files */
+export function revisionService(publishing: Publishing | undefined, log: Logger): ServedService {
+  const handler = <Args, Response>(
+    schema: z.ZodType<Args>,
+    handle: (site: Publishing, args: Args, context: CallContext) => Promise<Response>,
+  ) =>
+    unary(log, async (request: unknown, context) => {
+      if (publishing === undefined) {
+        const message =
+          'this site does not publish its profiles; set "publish: true" in the settings of each provisioner, and restart them';
+        throw new RpcError(status.FAILED_PRECONDITION, message, { reason: 'PUBLISHING_OFF' });
+      }
+      const args = parseRequest(schema, request);
+      return await withRpcErrors(() => handle(publishing, args, context)).catch((error: unknown) => {
+        context.signal.throwIfAborted();
+        throw toRpcError(error);
+      });
+    });
+  const implementation: RevisionServiceServer = {
+    listRevisions: handler(z.unknown(), async ({ store }) => ({
+      revisions: (await store.history()).publications.map(({ id, by, at, commit }) => ({
+        id,
+        publishedBy: by,
+        publishedAt: new Date(at),
+        commit,
+      })),
+    })),
+    getRevisionFiles: handler(idSchema, async ({ store }, { id }) => {
+      const publication = (await store.history()).publications.find((each) => each.id === id);
+      if (publication === undefined)
+        throw new RpcError(status.NOT_FOUND, `there is no revision ${id}`, { reason: 'REVISION_NOT_FOUND' });
+      const { profilesFile, files } = await store.read(publication);
+      return { files: RevisionFiles.create({ profilesFile, files: [...files] }) };
+    }),
+    proposeRevision: handler(proposeSchema, ({ publisher }, { files }, { signal }) =>
+      publisher.propose(files, signal),
+    ),
+    planCandidate: (call, callback) =>
+      handler(planSchema, async ({ publisher }, { id, pageSize, pageToken, ...options }, { signal }) => {
+        const request = { ...options, after: pageToken, limit: pageSize, timeoutMs: planTimeoutMs(call) };
+        const { broken, ...page } = await publisher.candidate(id).page(request, signal);
+        return { plan: toWirePlan(page, {}), broken: [...broken] };
+      })(call, callback),
+    publishRevision: handler(publishSchema, async ({ publisher }, request, context) => ({
+      lateMembers: await publisher.publish(request, storableText(callerOf(context), 255)),
+    })),
+  };
+  return served(RevisionServiceService, implementation);
+}
+
+function toRpcError(cause: unknown): RpcError {
+  if (cause instanceof RpcError) return cause;
+  if (cause instanceof ConfigError) {
+    const message = `the profiles are invalid: ${describeLoadError(cause)}`;
+    return new RpcError(status.INVALID_ARGUMENT, message, { reason: 'PROFILES_INVALID' });
+  }
+  if (cause instanceof DamagedRevisionError)
+    return new RpcError(status.DATA_LOSS, `cannot read the revision: ${cause.message}`, {
+      reason: cause.reason,
+    });
+  const message = `the store of revisions has failed: ${messageOf(cause)}`;
+  return new RpcError(status.UNAVAILABLE, message, { reason: 'STORE_UNAVAILABLE', cause });
+}

@@ -1,0 +1,105 @@
+// Defines a profile set as a list of files in memory, and loads one without access to the file system.
+
+import { isAbsolute, join, normalize, relative } from 'node:path';
+import { setImmediate } from 'node:timers/promises';
+import { printable } from '../../../../shared/telemetry/printable.js';
+import { quote } from '../../../../shared/text.js';
+import { ProfileError } from '../../model/profile.js';
+import { type FileKind, ProfileFiles } from './files.js';
+import { type LoadedProfiles, type LoadOptions, loadProfiles } from './load.js';
+import { invalid } from './profiles-file.js';
+import type { SiteFeatures } from './warnings.js';
+
+export interface BundleFile {
+  /** Relative to the directory of the profiles file, and normalised. */
+  readonly path: string;
+  readonly content: Buffer;
+}
+
+export interface Bundle {
+  /** The name of the profiles file, which is one of `files`. */
+  readonly profilesFile: string;
+  readonly files: readonly BundleFile[];
+}
+
+/** `bytes` counts the paths and the contents. */
+export const bundleLimits = { files: 10_000, bytes: 64 * 2 ** 20, pathBytes: 1_024 } as const;
+
+/** Nothing is read there. The loader needs a directory from which to resolve names. */
+const root = '/revision';
+
+/** The files of a set that is published. They must all be in the directory of the profiles file. */
+export class PublishableFiles extends ProfileFiles {
+  override readonly needsSecretsDir = false;
+
+  override async read(name: string, kind: FileKind): Promise<Buffer> {
+    if (kind !== 'profiles' && leavesDirectory(name))
+      throw new ProfileError(
+        `${name} cannot be published, because it is not a relative path within the directory of the profiles file`,
+      );
+    return await super.read(name, kind);
+  }
+}
+
+class BundleFiles extends PublishableFiles {
+  protected override async versionOf(): Promise<string> {
+    return '';
+  }
+
+  protected override async isAmongSecrets(): Promise<boolean> {
+    return false;
+  }
+}
+
+/**
+ * Loads a bundle with masked secrets. Its `secrets_dir` is ignored.
+ *
+ * @throws ConfigError, also if it has a file that the profiles do not name
+ */
+export async function loadBundle(
+  bundle: Bundle,
+  features?: SiteFeatures,
+  options: Pick<LoadOptions, 'isLogged'> = {},
+): Promise<LoadedProfiles> {
+  const contents = new Map(bundle.files.map(({ path, content }) => [path, content]));
+  const unread = new Set(contents.keys());
+  const files = new BundleFiles(join(root, bundle.profilesFile), async (path, limit) => {
+    // Parsing many templates in a row would block the event loop.
+    await setImmediate();
+    const name = relative(root, path);
+    const content = contents.get(name);
+    if (content === undefined) throw new Error('it is not among the files of the revision');
+    if (content.length > limit) throw new Error(`it has ${content.length} bytes; the limit is ${limit}`);
+    unread.delete(name);
+    return content;
+  });
+  const problem = bundleProblem(bundle);
+  if (problem !== undefined) throw invalid(files, [problem]);
+  const loaded = await loadProfiles(files, features, { ...options, secrets: 'MASK' });
+  const [extra] = unread;
+  if (extra !== undefined) throw invalid(files, [`the profiles do not name the file ${printable(extra)}`]);
+  return loaded;
+}
+
+/** Returns why the files cannot be published, whatever their content is. */
+export function bundleProblem({ profilesFile, files }: Bundle): string | undefined {
+  if (files.length > bundleLimits.files)
+    return `the revision has ${files.length} files; the limit is ${bundleLimits.files}`;
+  const bytes = files.reduce((sum, { path, content }) => sum + Buffer.byteLength(path) + content.length, 0);
+  if (bytes > bundleLimits.bytes) return `the revision has ${bytes} bytes; the limit is 64 MiB`;
+  const paths = files.map(({ path }) => path);
+  const wrong = [profilesFile, ...paths].find((path) => !isBundlePath(path));
+  if (wrong !== undefined)
+    return `${quote(wrong)} is not a relative path of at most ${bundleLimits.pathBytes} bytes without ".", ".." or control characters`;
+  if (profilesFile.includes('/')) return `the profiles file ${quote(profilesFile)} is in a subdirectory`;
+  return new Set(paths).size < paths.length ? 'two files have the same path' : undefined;
+}
+
+function isBundlePath(path: string): boolean {
+  const hasPlainParts = path.split('/').every((part) => !['', '.', '..'].includes(part));
+  return hasPlainParts && !/\p{Cc}/u.test(path) && Buffer.byteLength(path) <= bundleLimits.pathBytes;
+}
+
+function leavesDirectory(name: string): boolean {
+  return isAbsolute(name) || normalize(name).split('/')[0] === '..';
+}

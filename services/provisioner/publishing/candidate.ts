@@ -1,0 +1,104 @@
+// Predicts the effects of a revision that is not current: its plan, the nodes that it breaks and the rollouts that it outdates.
+
+import type { Identity } from '../../../shared/model/identity.js';
+import type { Bundle } from '../configuration/profiles/bundle.js';
+import type { ProfileSet } from '../configuration/profiles/profile-set.js';
+import type { Planner, PlanPage, PlanRequest } from '../updates/plan/planner.js';
+import type { Verdict } from '../updates/plan/verdict.js';
+import type { RolloutSite } from '../updates/rollouts/context.js';
+import { checkProfiles } from '../updates/rollouts/planned.js';
+import { type Rollout, untouchedCount, untouchedPositions } from '../updates/rollouts/rollout.js';
+
+export interface CandidateSite {
+  /** Plans with the current revision. */
+  readonly planner: Pick<Planner, 'verdict'>;
+  /** Returns a planner that uses another set, and that leaves time for other work if its templates are slow. */
+  readonly plannerFor: (set: ProfileSet) => Planner;
+  readonly rolloutSite: RolloutSite;
+}
+
+export interface BrokenNode {
+  readonly identity: Identity;
+  readonly reason: string;
+}
+
+export interface CandidatePage extends PlanPage {
+  readonly broken: readonly BrokenNode[];
+}
+
+/** The rollouts that are not checked within this time count as outdated. */
+const maxRolloutCheckMs = 20_000;
+const positionsPerRead = 500;
+
+export class Candidate {
+  /** The revision's ID, which does not depend on secrets. */
+  readonly id: string;
+  readonly bundle: Bundle;
+  readonly #revision: string;
+  readonly #site: CandidateSite;
+  readonly #planner: Planner;
+
+  /** @param set with its secrets */
+  constructor(id: string, bundle: Bundle, set: ProfileSet, site: CandidateSite) {
+    this.id = id;
+    this.bundle = bundle;
+    this.#revision = set.revision;
+    this.#site = site;
+    this.#planner = site.plannerFor(set);
+  }
+
+  /** Plans all confirmed nodes, a page at a time. @throws like {@link Planner.page} */
+  async page(request: Omit<PlanRequest, 'filter'>, signal: AbortSignal): Promise<CandidatePage> {
+    const { planner, rolloutSite } = this.#site;
+    const page = await this.#planner.page({ ...request, filter: {} }, signal);
+    const reasons = new Map(page.nodes.map((node) => [node.identity, breakageOf(node)]));
+    const affected = [...reasons.keys()].filter((identity) => reasons.get(identity) !== undefined);
+    const broken: BrokenNode[] = [];
+    for (const record of affected.length > 0 ? await rolloutSite.records(affected) : []) {
+      const reason = reasons.get(record.identity);
+      const current = await planner.verdict(record, request.allowRemoval, signal);
+      if (reason !== undefined && reason !== breakageOf(current))
+        broken.push({ identity: record.identity, reason });
+    }
+    return { ...page, broken };
+  }
+
+  /** Returns the IDs of the running updates that would meet a node with other content than they planned. @throws the store's error */
+  async outdatedRollouts(): Promise<string[]> {
+    const { store, clock } = this.#site.rolloutSite;
+    const endsAt = clock.monotonic() + maxRolloutCheckMs;
+    const outdated: string[] = [];
+    for (const rollout of await store.list()) {
+      const isRunningUpdate = rollout.operation === 'UPDATE' && rollout.state === 'RUNNING';
+      if (isRunningUpdate && (await this.#outdates(rollout, endsAt))) outdated.push(rollout.id);
+    }
+    return outdated;
+  }
+
+  async #outdates(rollout: Rollout, endsAt: number): Promise<boolean> {
+    const site = { ...this.#site.rolloutSite, planner: this.#planner, revision: () => this.#revision };
+    for (let offset = 0; offset < untouchedCount(rollout); offset += positionsPerRead) {
+      const positions = untouchedPositions(rollout, offset, positionsPerRead);
+      const identities = await site.store.identities(rollout.id, positions);
+      const fingerprints = await site.store.fingerprints(rollout, positions);
+      for (const record of await site.records(identities)) {
+        if (site.clock.monotonic() >= endsAt) return true;
+        const fingerprint = fingerprints[identities.indexOf(record.identity)];
+        if ((await checkProfiles(site, rollout, fingerprint, record)) === 'EDITED') return true;
+      }
+    }
+    return false;
+  }
+}
+
+/** Returns why a configured node could not be updated with these profiles, or undefined if nothing shows that. */
+function breakageOf({
+  result,
+  reason,
+  profile,
+  previousProfile,
+  hiddenFailure,
+}: Verdict): string | undefined {
+  if (previousProfile && !profile) return 'PROFILE_LOST';
+  return result === 'FAILED' || result === 'REFUSED' || result === 'DEFERRED' ? reason : hiddenFailure;
+}

@@ -1,0 +1,99 @@
+// Follows the current revision in the store, as the origin of a member's profiles.
+
+import { type Clock, waitAtMost } from '../../../shared/async/clock.js';
+import { ConfigError } from '../../../shared/config-error.js';
+import { messageOf } from '../../../shared/errors.js';
+import type { Logger } from '../../../shared/telemetry/logger.js';
+import { loadBundle } from '../configuration/profiles/bundle.js';
+import { describeLoadError } from '../configuration/profiles/file-origin.js';
+import type { LoadedProfiles } from '../configuration/profiles/load.js';
+import type { ProfileOrigin, PublicationStatus } from '../configuration/profiles/profile-origin.js';
+import type { SiteFeatures } from '../configuration/profiles/warnings.js';
+import { isRestoredSince } from '../model/restored.js';
+import { DamagedRevisionError } from './archive.js';
+import type { History, Publication, RevisionStore } from './revision-store.js';
+
+export interface PublishedOriginOptions {
+  readonly store: Pick<RevisionStore, 'history' | 'read'>;
+  readonly features: SiteFeatures;
+  /** The provisioner's own `secrets_dir`. */
+  readonly secretsDirectory: string | undefined;
+  readonly logId: () => string;
+  readonly clock: Clock;
+  readonly log: Pick<Logger, 'warn'>;
+}
+
+/** Requests that only read the records must not wait for a store that is down. */
+const maxCheckMs = 500;
+
+/** It has no revision until its first poll. */
+export class PublishedOrigin implements ProfileOrigin {
+  /** An invalid revision is never published, and one that no longer loads leaves the site without any. */
+  readonly problem = undefined;
+  readonly #options: PublishedOriginOptions;
+  #current = withoutRevision('the store has not been read yet');
+  #history: History | undefined;
+
+  constructor(options: PublishedOriginOptions) {
+    this.#options = options;
+  }
+
+  get current(): LoadedProfiles {
+    return this.#current;
+  }
+
+  get publication(): PublicationStatus {
+    const [latest, previous] = this.#history?.publications ?? [];
+    return {
+      publishedBy: latest?.by ?? '',
+      isRestored: latest !== undefined && isRestoredSince(this.#history?.logId, this.#options.logId()),
+      undoRevision: latest?.isUndo || previous?.id === latest?.id ? undefined : previous?.id,
+    };
+  }
+
+  async hasChanged(): Promise<boolean> {
+    const { store, clock } = this.#options;
+    let version: string | undefined;
+    const reading = store.history().then((history) => {
+      version = history.version;
+    });
+    await waitAtMost(clock, maxCheckMs, reading);
+    return version !== undefined && version !== this.#history?.version;
+  }
+
+  /** Keeps the revision in use while the store fails. */
+  async poll(): Promise<void> {
+    try {
+      const history = await this.#options.store.history();
+      if (history.version === this.#history?.version) return;
+      const [latest] = history.publications;
+      this.#current = latest ? await this.#load(latest) : withoutRevision('none has been published');
+      this.#history = history;
+    } catch (error) {
+      if (this.#history === undefined)
+        this.#current = withoutRevision(`the store cannot be read: ${messageOf(error)}`);
+    }
+  }
+
+  /** @throws the store's error */
+  async #load(publication: Publication): Promise<LoadedProfiles> {
+    const { store, features, secretsDirectory, log } = this.#options;
+    try {
+      const loaded = await loadBundle(await store.read(publication), features, { isLogged: true });
+      return { ...loaded, secretsDirectory };
+    } catch (error) {
+      if (!(error instanceof ConfigError || error instanceof DamagedRevisionError)) throw error;
+      const why = `revision ${publication.id} does not load`;
+      log.warn(
+        { event: 'revision_unusable', revision: publication.id },
+        `${why}: ${describeLoadError(error)}`,
+      );
+      return withoutRevision(`${why}; the provisioner's log has the cause`);
+    }
+  }
+}
+
+function withoutRevision(whyNone: string): LoadedProfiles {
+  const set = { revision: '', profiles: [], data: undefined, secrets: new Map(), whyNone };
+  return { set, secretsDirectory: undefined, warnings: [] };
+}

@@ -1,0 +1,175 @@
+// Validates candidates, keeps them for their review, and makes one current.
+
+import type { Clock } from '../../../shared/async/clock.js';
+import { Semaphore } from '../../../shared/async/semaphore.js';
+import { TtlCache } from '../../../shared/async/ttl-cache.js';
+import { messageOf } from '../../../shared/errors.js';
+import { withoutSecrets } from '../../../shared/model/profiles-revision.js';
+import type { Logger } from '../../../shared/telemetry/logger.js';
+import type { PeerSettings } from '../cluster/peer-settings.js';
+import { type Bundle, loadBundle } from '../configuration/profiles/bundle.js';
+import type { ProfileSource } from '../configuration/profiles/profile-source.js';
+import type { SiteFeatures } from '../configuration/profiles/warnings.js';
+import type { EventSink } from '../model/event.js';
+import { isRestoredSince } from '../model/restored.js';
+import { ControlError } from '../operator/control-error.js';
+import { profilesChanged } from '../updates/rollouts/rollout.js';
+import type { Rollouts } from '../updates/rollouts/rollouts.js';
+import { Candidate, type CandidateSite } from './candidate.js';
+import type { History, RevisionStore } from './revision-store.js';
+
+export interface PublisherOptions extends CandidateSite {
+  readonly store: RevisionStore;
+  readonly profiles: Pick<ProfileSource, 'current' | 'refresh' | 'withSecrets'>;
+  readonly features: SiteFeatures;
+  readonly secretsDirectory: string | undefined;
+  readonly peers: Pick<PeerSettings, 'describeObstacles' | 'differingMembers'>;
+  readonly rollouts: Pick<Rollouts, 'stop'>;
+  readonly logId: () => string;
+  readonly events: EventSink;
+  readonly clock: Clock;
+  readonly log: Pick<Logger, 'warn'>;
+}
+
+export interface Proposal {
+  readonly id: string;
+  /** Empty if there is none. */
+  readonly currentId: string;
+  /** The version of the history. */
+  readonly base: string;
+  readonly warnings: string[];
+  readonly outdatedRollouts: string[];
+  readonly needsPublishing: boolean;
+}
+
+export interface PublishRequest {
+  readonly id: string;
+  readonly base: string;
+  readonly commit: string;
+  readonly isUndo: boolean;
+  readonly stopRollouts: readonly string[];
+}
+
+/** A candidate with a large data file takes as much memory as the profiles in use. */
+const candidateCache = { maxEntries: 2, ttlMs: 15 * 60_000 };
+const maxMemberWaitMs = 60_000;
+
+/** Methods reject with a ControlError or the store's error. */
+export class Publisher {
+  readonly #options: PublisherOptions;
+  readonly #candidates: TtlCache<string, Candidate>;
+  readonly #loading = new Semaphore(1);
+
+  constructor(options: PublisherOptions) {
+    this.#options = options;
+    this.#candidates = new TtlCache(options.clock, candidateCache);
+  }
+
+  /** Stores nothing. @throws ConfigError if the profiles are invalid */
+  async propose(bundle: Bundle, signal: AbortSignal): Promise<Proposal> {
+    const { store, profiles, features, secretsDirectory } = this.#options;
+    await this.#checkMembers();
+    const loaded = await this.#loading.use(() => loadBundle(bundle, features), signal);
+    const id = loaded.set.revision;
+    const history = await store.history();
+    // The candidate is compared with the revision in use, which must not be older than `history`.
+    await profiles.refresh();
+    const { set, problems } = await profiles.withSecrets({ ...loaded, secretsDirectory });
+    const candidate = new Candidate(id, bundle, set, this.#options);
+    this.#candidates.set(id, candidate);
+    const currentId = history.publications[0]?.id ?? '';
+    const missing = problems.map(
+      ({ name, message }) => `the secret ${name} is missing on the site: ${message}`,
+    );
+    return {
+      id,
+      currentId,
+      base: history.version,
+      warnings: [...loaded.warnings, ...missing],
+      outdatedRollouts: id === currentId ? [] : await candidate.outdatedRollouts(),
+      needsPublishing: !this.#isInUse(history) || this.#isRestored(history),
+    };
+  }
+
+  /** Each use postpones the candidate's expiry. @throws ControlError */
+  candidate(id: string): Candidate {
+    const candidate = this.#candidates.get(id);
+    if (candidate === undefined)
+      throw new ControlError(
+        'NOT_NOW',
+        'CANDIDATE_UNKNOWN',
+        `the candidate ${id} has expired; propose it again`,
+      );
+    this.#candidates.set(id, candidate);
+    return candidate;
+  }
+
+  /** Returns the members that have not loaded the revision in time. */
+  async publish(request: PublishRequest, by: string): Promise<string[]> {
+    const { store, profiles, peers, events } = this.#options;
+    const { id, base, commit } = request;
+    const { bundle } = this.candidate(id);
+    await this.#checkMembers();
+    const history = await store.history();
+    if (history.version !== base) throw revisionChanged(history);
+    const isStored = await this.#store(history, bundle, request, by);
+    if (isStored) {
+      const previousRevision = history.publications[0]?.id ?? '';
+      events.publish({ type: 'PROFILES_PUBLISHED', by, revision: id, previousRevision, commit });
+    }
+    await this.#cleanUp(isStored ? request.stopRollouts : [], by);
+    if (!isStored) throw revisionChanged(await store.history());
+    await profiles.refresh();
+    return await peers.differingMembers('profiles', maxMemberWaitMs);
+  }
+
+  close(): void {
+    this.#candidates.stopPurging();
+  }
+
+  /** Returns false if someone else was first. */
+  #store(
+    history: History,
+    bundle: Bundle,
+    { id, commit, isUndo }: PublishRequest,
+    by: string,
+  ): Promise<boolean> {
+    const { store, logId, clock } = this.#options;
+    if (history.publications[0]?.id === id && this.#isInUse(history)) return store.confirm(history, logId());
+    return store.publish(history, bundle, { id, by, at: clock.now(), commit, isUndo }, logId());
+  }
+
+  /** A failure is harmless: a rollout also stops at its first outdated node, and the next publication deletes the chunks. */
+  async #cleanUp(outdatedRollouts: readonly string[], by: string): Promise<void> {
+    const { store, rollouts, log } = this.#options;
+    try {
+      for (const id of outdatedRollouts) await rollouts.stop(id, by, profilesChanged);
+      await store.deleteUnused();
+    } catch (error) {
+      log.warn(
+        { event: 'revisions_not_pruned', error: messageOf(error) },
+        'cannot clean up after a publication',
+      );
+    }
+  }
+
+  async #checkMembers(): Promise<void> {
+    const obstacles = await this.#options.peers.describeObstacles();
+    if (obstacles.length > 0)
+      throw new ControlError('NOT_NOW', 'MEMBERS_DIFFER', `cannot publish: ${obstacles.join('; ')}`);
+  }
+
+  #isInUse({ publications: [latest] }: History): boolean {
+    return withoutSecrets(this.#options.profiles.current.revision) === latest?.id;
+  }
+
+  #isRestored(history: History): boolean {
+    return isRestoredSince(history.logId, this.#options.logId());
+  }
+}
+
+function revisionChanged({ publications: [latest] }: History): ControlError {
+  const what = latest ? `revision ${latest.id} of ${latest.by} is now current` : 'the store was replaced';
+  const message = `nothing was published, because the site has changed since the comparison: ${what}; merge that change, and apply again`;
+  return new ControlError('CONTENDED', 'REVISION_CHANGED', message);
+}
