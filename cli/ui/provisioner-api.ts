@@ -12,7 +12,7 @@ import { RolloutServiceService } from '../../shared/gen/slipway/provisioner/v1/r
 import { WebhookServiceService } from '../../shared/gen/slipway/provisioner/v1/webhooks.js';
 import { type Connection, withProvisioner } from '../connection/connect.js';
 import { extraTimeoutMs } from '../connection/extra.js';
-import type { ConnectionOptions } from '../connection/options.js';
+import type { ConnectionOptions, Target } from '../connection/options.js';
 import { watch } from '../connection/watch.js';
 import type { Terminal } from '../terminal.js';
 
@@ -26,9 +26,9 @@ const nodeCallTimeoutMs = 60_000;
 export function withApi<T>(
   options: ConnectionOptions,
   terminal: Pick<Terminal, 'env' | 'err'>,
-  use: (api: ProvisionerApi) => Promise<T>,
+  use: (api: ProvisionerApi, target: Target) => Promise<T>,
 ): Promise<T> {
-  return withProvisioner(options, terminal, (connection) => use(apiOf(connection)));
+  return withProvisioner(options, terminal, (connection) => use(apiOf(connection), connection.target));
 }
 
 function apiOf(connection: Connection<ProvisionerServiceService>) {

@@ -6,6 +6,7 @@ import type { Terminal } from '../terminal.js';
 import { type AddressOptions, resolveAddress } from './address.js';
 import { openBrowser } from './open-browser.js';
 import { withApi } from './provisioner-api.js';
+import { refuseAdmin } from './refuse-admin.js';
 import { startDashboard } from './server/dashboard.js';
 
 export interface ServeOptions extends ConnectionOptions, AddressOptions {
@@ -16,7 +17,8 @@ export interface ServeOptions extends ConnectionOptions, AddressOptions {
 /**
  * Prints the dashboard's URL and serves it until the promise from `run` settles.
  *
- * @throws CommandError if an option is invalid, the address cannot be used, or the provisioner refuses the caller
+ * @throws CommandError if an option is invalid, the address cannot be used, the provisioner refuses the caller, or a
+ *   service has an admin's certificate
  */
 export async function serveDashboard(
   options: ServeOptions,
@@ -25,9 +27,12 @@ export async function serveDashboard(
 ): Promise<void> {
   const address = resolveAddress(options);
   const { service } = address;
-  return withApi(options, terminal, async (api) => {
+  return withApi(options, terminal, async (api, { tls }) => {
     const warn = (message: string) => terminal.err(`slipway: ${message}\n`);
-    const dashboard = await startDashboard({ api, address, warn });
+    // Without TLS, there is no certificate, and every caller has every role.
+    const admin = service && tls ? refuseAdmin(api.getStatus) : undefined;
+    const getStatus = admin?.getStatus ?? api.getStatus;
+    const dashboard = await startDashboard({ api: { ...api, getStatus }, address, warn });
     if (service)
       await warnIfWorldReadable('--token-file', service.tokenFile, { warn: (_, text) => warn(text) });
     terminal.out(`${dashboard.url}\n`);
@@ -37,6 +42,7 @@ export async function serveDashboard(
     );
     const removeRedirect =
       options.open && !service ? openBrowser(dashboard.url, terminal.env, warn) : undefined;
-    await run().finally(removeRedirect).finally(dashboard.close);
+    const ended = admin ? Promise.race([run(), admin.refused]) : run();
+    await ended.finally(removeRedirect).finally(dashboard.close);
   });
 }

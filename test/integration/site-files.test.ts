@@ -17,6 +17,7 @@ import {
 import { dirname, join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { parse } from 'yaml';
+import { freePorts } from '../../cli/demo/launch/ports.js';
 import { findReaders, grantAccess } from '../../cli/site/access/grant.js';
 import { createRotation } from '../../cli/site/ca/rotation-files.js';
 import { siteFiles } from '../../cli/site/file-table.js';
@@ -233,6 +234,40 @@ describe('a restored site', () => {
     expect(listFiles(target)).toEqual(expect.arrayContaining(['ops.slipway.json', 'provisioner/db']));
     await ok('config', 'check', 'provisioner', join(target, 'provisioner/provisioner.yaml'));
   });
+
+  test.each([[{}], [{ 'vault/db': 'shared', 'vault/key/web-1': 'own' }]])(
+    'keeps publishing, with its admin and the secrets %j, in containers and out of git',
+    async (secrets) => {
+      const { site, file, target, ok } = await siteToBackUp();
+      write(site, { 'profiles.yaml': 'secrets_dir: vault\nprofiles: []\n' });
+      await ok('init', site, '--host', '127.0.0.1', '--force', '--publish');
+      rmSync(join(site, '.gitignore'));
+      write(site, secrets, 0o600);
+      const { provisioner } = await freePorts(['provisioner']);
+      const settings = readFileSync(join(site, 'provisioner.yaml'), 'utf8');
+      write(site, { 'provisioner.yaml': settings.replace(':7420', `:${provisioner}`) });
+      await ok('backup', file);
+      await ok('restore', file, target, '--compose');
+
+      const mount = join(target, 'provisioner');
+      expect(parse(readFileSync(join(mount, 'provisioner.yaml'), 'utf8'))).toMatchObject({
+        publish: true,
+        secrets_dir: 'vault',
+        node_discovery: '127.0.0.1:7410',
+      });
+      const { uid } = statSync(mount);
+      expect(statSync(join(mount, 'vault'))).toMatchObject({ mode: 0o40700, uid });
+      for (const [name, text] of Object.entries(secrets))
+        expect([readFileSync(join(mount, name), 'utf8'), statSync(join(mount, name)).uid]).toEqual([
+          text,
+          uid,
+        ]);
+      expect(staged(target).filter((name) => name.includes('vault'))).toEqual([]);
+      expect(
+        await ok('operator', 'list', '--site', target, '--provisioner', `127.0.0.1:${provisioner}`),
+      ).toMatch(/^operator +admin /m);
+    },
+  );
 
   test('keeps the relative paths of profiles that cannot be loaded', async () => {
     const { site, file, target, ok } = await siteToBackUp();

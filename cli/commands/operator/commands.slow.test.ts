@@ -1,3 +1,4 @@
+import { X509Certificate } from 'node:crypto';
 import {
   chownSync,
   mkdirSync,
@@ -134,3 +135,31 @@ it.runIf(process.geteuid?.() === 0)(
     expect(statSync(join(site, 'certs/operators')).uid).toBe(4242);
   },
 );
+
+it("issues an admin only on request, and renews the role of a name's latest certificate", async () => {
+  const { home, site, file, run, list } = await newSite();
+  let minutes = 0;
+  const add = async (...flags: string[]) => {
+    const options = { env: { HOME: home }, now: new Date(Date.now() + ++minutes * 60_000) };
+    const { err } = await slipway(['operator', 'add', 'eve', '--output', file, ...flags], options);
+    const { subjectAltName = '' } = new X509Certificate(JSON.parse(readFileSync(file, 'utf8')).cert);
+    return { roles: subjectAltName.replaceAll('URI:slipway:role:', ''), err };
+  };
+  const admin = { roles: 'operator, admin', err: '' };
+  const demoted = { roles: 'operator', err: expect.stringContaining("also has an admin's certificate") };
+  expect(await add()).toEqual({ roles: 'operator', err: '' });
+  expect([await add('--admin'), await add()]).toEqual([admin, admin]);
+  expect([await add('--operator'), await add()]).toEqual([demoted, demoted]);
+  expect((await run('operator', 'add', 'eve', '--admin', '--viewer')).code).toBe(2);
+  await run('operator', 'revoke', 'eve');
+  expect((await list()).filter((line) => line.startsWith('eve admin'))).toEqual(
+    Array(2).fill('eve admin revoked'),
+  );
+
+  const settings = join(site, 'provisioner.yaml');
+  writeFileSync(
+    settings,
+    readFileSync(settings, 'utf8').replace('tls:\n', 'tls:\n  roles: {operator: URI:own}\n'),
+  );
+  expect((await add('--admin')).err).toContain('add "URI:slipway:role:admin" to tls.roles.admin');
+});

@@ -12,6 +12,7 @@ anyone on this machine who has it can act with your certificate.
 
 With --token-file, it runs as a service: the URL stays the same, users sign in with the token, no browser is
 opened, and actions need --allow-actions. An address other than loopback also needs --public-url.
+A service refuses an admin's certificate.
 
 Example, behind a reverse proxy:
   slipway ui --listen 127.0.0.1:7450 --public-url https://ops.example.net/slipway/ --token-file ui.token`;

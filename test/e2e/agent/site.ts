@@ -32,11 +32,13 @@ export function slipway(args: readonly string[], env: Env = {}, wrapper: readonl
 
 export class Service {
   readonly #child: ChildProcess;
+  readonly #startAgain: () => Service;
   /** Resolves to the exit code, or to the signal that ended the process. */
   readonly exited: Promise<number | string>;
   output = '';
 
   constructor(args: readonly string[], env: Env, wrapper: readonly string[] = []) {
+    this.#startAgain = () => new Service(args, env, wrapper);
     this.#child = spawn(...commandOf(args, wrapper), {
       env: { ...process.env, ...env },
     });
@@ -65,6 +67,12 @@ export class Service {
   stop(signal: NodeJS.Signals = 'SIGTERM'): Promise<number | string> {
     this.#child.kill(signal);
     return this.exited;
+  }
+
+  /** Stops the process, and returns a new one with the same command line. */
+  async restart(): Promise<Service> {
+    await this.stop();
+    return this.#startAgain();
   }
 }
 

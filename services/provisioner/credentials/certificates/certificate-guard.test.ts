@@ -19,7 +19,11 @@ const own = await makeCertificate({
 });
 const guard = createCertificateGuard({
   files: { current: { caPem: ca.certificatePem, chainToRootPem: own.certificatePem + ca.certificatePem } },
-  roles: { ...defaultRolePatterns, operator: ['DNS:.*\\.ops\\.example\\.net'] },
+  roles: {
+    ...defaultRolePatterns,
+    admin: ['DNS:admin\\.example\\.net'],
+    operator: ['DNS:.*\\.ops\\.example\\.net'],
+  },
   discoveryHosts: ['discovery.example.net'],
 });
 
@@ -40,6 +44,8 @@ describe("a certificate from the site's CA", () => {
     [{ ...ops, notBefore: new Date('2040-01-01'), notAfter: new Date('2041-01-01') }, 'role operator'],
     [{ uris: ['slipway:role:discovery'] }, 'slipway:role:discovery'],
     [{ uris: ['slipway:role:operator'] }, 'slipway:role:operator'],
+    [{ uris: ['slipway:role:admin'] }, 'slipway:role:admin'],
+    [{ dns: ['admin.example.net'] }, 'role admin'],
     [{ dns: ['discovery.example.net'] }, 'service at discovery.example.net'],
     [{ dns: ['provisioner.example.net'], usages: ['serverAuth'] }, 'service at provisioner.example.net'],
     [{ dns: ['*.example.net'] }, 'service at'],
