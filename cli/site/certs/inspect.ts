@@ -113,12 +113,7 @@ export async function namesOf(directory: string, name: string): Promise<string[]
 /** Returns true if an existing certificate, even an expired one, was issued for an admin. */
 export async function isAdminCertificate(directory: string, name: string): Promise<boolean> {
   const certificate = tryParseCertificate((await readIfExists(pathsOf(directory, name).certificate)) ?? '');
-  return certificate !== undefined && hasAdminUri(certificate);
-}
-
-/** Returns true if the certificate has the URI that `--admin` and `--publish` issue. */
-export function hasAdminUri({ raw }: X509Certificate): boolean {
-  const names = ignoreErrors(() => readCertificate(raw).names) ?? [];
+  const names = ignoreErrors(() => certificate && readCertificate(certificate.raw).names) ?? [];
   return compileRoles(defaultRolePatterns)(names).has('admin');
 }
 

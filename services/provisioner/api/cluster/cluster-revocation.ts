@@ -3,6 +3,7 @@
 
 import { messageOf } from '../../../../shared/errors.js';
 import type { RevocationReach } from '../../transport/sightings/sightings.js';
+import { isUnknownRpc } from './peers.js';
 import { memberTimeoutMs, type RoutedCall } from './routed-call.js';
 
 export async function revokeInCluster(call: RoutedCall<RevocationReach>): Promise<RevocationReach> {
@@ -12,11 +13,8 @@ export async function revokeInCluster(call: RoutedCall<RevocationReach>): Promis
   const others = view.members.filter(({ instance }) => instance !== self.instance);
   const answers = others.map((member) =>
     call.at(member, memberTimeoutMs(call)).catch((error: unknown) => {
-      const why = messageOf(error);
-      // Released members give no reason code for an RPC that they do not know.
-      const isOld = why.includes('is not an RPC that is forwarded');
       const tooOld = `member ${member.name}: it is too old to enforce revocations; upgrade it`;
-      return { enforcedBy: [], unconfirmed: [isOld ? tooOld : why] };
+      return { enforcedBy: [], unconfirmed: [isUnknownRpc(error) ? tooOld : messageOf(error)] };
     }),
   );
   const all: RevocationReach[] = [own, ...(await Promise.all(answers))];

@@ -6,7 +6,7 @@ import { partitionOf } from '../../model/partition.js';
 import { webhookNamePattern } from '../../model/webhook.js';
 import { identityArgument } from '../arguments.js';
 import type { Route } from '../rpcs.js';
-import { PeerError } from './peers.js';
+import { isUnknownRpc, PeerError } from './peers.js';
 import type { Cluster, RoutedCall } from './routed-call.js';
 
 type OwnerRoute = Extract<Route<unknown>, { to: 'OWNER' }>;
@@ -32,7 +32,8 @@ export function isExecutableHere(
 /**
  * Waits for a takeover if the host has no reachable owner.
  *
- * @throws RpcError from the handler; UNAVAILABLE with the reason NO_OWNER or OWNER_LOST
+ * @throws RpcError from the handler; UNAVAILABLE with the reason NO_OWNER or OWNER_LOST; FAILED_PRECONDITION with
+ *   MEMBER_TOO_OLD
  */
 export async function callOwner(call: RoutedCall, route: OwnerRoute): Promise<unknown> {
   const { membership, cluster } = call;
@@ -53,6 +54,10 @@ export async function callOwner(call: RoutedCall, route: OwnerRoute): Promise<un
       return labelled(await call.at(owner), owner.name);
     } catch (error) {
       if (!(error instanceof PeerError)) throw error;
+      if (isUnknownRpc(error)) {
+        const message = `${subject} belongs to member ${owner.name}, whose release lacks this call; upgrade it`;
+        throw new RpcError(status.FAILED_PRECONDITION, message, { reason: 'MEMBER_TOO_OLD' });
+      }
       if (route.changes && !error.notExecuted) {
         const message = `the result for ${subject} is unknown, because its owner did not answer: ${error.message}; run "slipway ${command}" before you retry`;
         throw new RpcError(status.UNAVAILABLE, message, { reason: 'OWNER_LOST' });

@@ -27,6 +27,11 @@ export class PeerError extends Error {
   }
 }
 
+/** Returns true if a member refused a call because its release lacks the RPC. Released members give no reason code for that. */
+export function isUnknownRpc(error: unknown): boolean {
+  return error instanceof Error && error.message.includes('is not an RPC that is forwarded');
+}
+
 export interface PeerCall {
   readonly path: string;
   readonly request: Buffer;

@@ -391,7 +391,7 @@ export const RevokedOperator: MessageFns<RevokedOperator> = {
 export type OperatorServiceService = typeof OperatorServiceService;
 export const OperatorServiceService = {
   /**
-   * Permanently denies the operator and viewer roles to every certificate with one of the keys, on all members and
+   * Permanently denies the admin, operator and viewer roles to every certificate with one of the keys, on all members and
    * discovery instances. It is idempotent, and requires the operator role. Fails with FAILED_PRECONDITION and the
    * reason TLS_OFF or SERVICE_KEY, or with RESOURCE_EXHAUSTED and the reason REVOCATIONS_LIMIT.
    */
@@ -422,7 +422,7 @@ export const OperatorServiceService = {
 
 export interface OperatorServiceServer extends UntypedServiceImplementation {
   /**
-   * Permanently denies the operator and viewer roles to every certificate with one of the keys, on all members and
+   * Permanently denies the admin, operator and viewer roles to every certificate with one of the keys, on all members and
    * discovery instances. It is idempotent, and requires the operator role. Fails with FAILED_PRECONDITION and the
    * reason TLS_OFF or SERVICE_KEY, or with RESOURCE_EXHAUSTED and the reason REVOCATIONS_LIMIT.
    */
@@ -433,7 +433,7 @@ export interface OperatorServiceServer extends UntypedServiceImplementation {
 
 export interface OperatorServiceClient extends Client {
   /**
-   * Permanently denies the operator and viewer roles to every certificate with one of the keys, on all members and
+   * Permanently denies the admin, operator and viewer roles to every certificate with one of the keys, on all members and
    * discovery instances. It is idempotent, and requires the operator role. Fails with FAILED_PRECONDITION and the
    * reason TLS_OFF or SERVICE_KEY, or with RESOURCE_EXHAUSTED and the reason REVOCATIONS_LIMIT.
    */

@@ -237,7 +237,10 @@ export interface PublicationStatus {
 export interface Caller {
   /** The common name in the caller's certificate or, if there is none, the caller's address. */
   name: string;
-  /** The caller's roles: "viewer", "operator" or "provisioner". Without TLS, every caller has all of them. */
+  /**
+   * The caller's roles: "viewer", "operator", "admin" or "provisioner". An admin also has "operator". Without TLS, every
+   * caller has all of them.
+   */
   roles: string[];
 }
 
