@@ -213,7 +213,7 @@ export const commandTable: readonly CommandGroup[] = [
       ),
       entry(
         'hook-output <ID>',
-        "Fetch a failed hook's withheld output from a managed node",
+        "Fetch a managed node's withheld hook output",
         async () => (await import('./commands/hook-output/command.js')).defineHookOutput,
       ),
       entry(

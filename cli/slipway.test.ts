@@ -26,7 +26,7 @@ describe('the slipway command', () => {
     expect(names[0]).toBe(
       'init user-data status fleet why ui identity profiles apply plan update rollout backup',
     );
-    expect(names.at(-1)).toBe('events cluster webhooks helper hosts host release nodes discover');
+    expect(names.at(-1)).toBe('events hook-output cluster webhooks helper hosts host release nodes discover');
   });
 
   test('fits each command of --help on one line of 80 columns', async () => {
