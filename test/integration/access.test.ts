@@ -305,7 +305,9 @@ const served = contracts.filter(({ path }) => typeof table[path] !== 'string');
 
 function expected(requirement: Requirement | undefined, caller: Caller): CallResult['result'] {
   if (unauthenticated.some((name) => name === caller)) return 'UNAUTHENTICATED';
-  return Array.isArray(requirement) && requirement.includes(caller) ? 'PASSED' : 'PERMISSION_DENIED';
+  const held = caller === 'admin' ? ['admin', 'operator'] : [caller];
+  const isAllowed = Array.isArray(requirement) && held.some((role) => requirement.includes(role));
+  return isAllowed ? 'PASSED' : 'PERMISSION_DENIED';
 }
 
 test('each caller gets the access in the table, and each rejection has a reason code', async () => {
