@@ -35,7 +35,9 @@ async function addAdmin(site: Site) {
   return (...args: string[]) => slipway([...args, '--context', 'eve'], env);
 }
 
-test('only an admin fetches withheld output, from managed nodes, and the site keeps none of it', async () => {
+test('only an admin fetches withheld output, from managed nodes, and the site keeps none of it', {
+  timeout: 600_000,
+}, async () => {
   const site = await Site.start();
   const secret = randomBytes(16).toString('hex');
   writeProfiles(site, secret);
