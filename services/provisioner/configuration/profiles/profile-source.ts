@@ -46,6 +46,8 @@ export class ProfileSource extends FilePoller {
   #loadedAt: number;
   /** True while the origin or the secrets may have values that `#set` lacks. */
   #isApplying = false;
+  /** True if a node was denied a secret that the next change may restore without a new revision. */
+  #hasWithheld = false;
   #digestKey: (() => Promise<Secret>) | undefined;
   #key: Secret | undefined;
   #listener: (() => void) | undefined;
@@ -147,6 +149,7 @@ export class ProfileSource extends FilePoller {
       changed = await this.#secrets.changedFor(identity, this.#set);
       return changed.length > 0;
     }, maxReloadWaitMs);
+    this.#hasWithheld ||= changed.length > 0;
     return new Map(changed.map((name) => [name, { problem: `${name}/${identity} is being written` }]));
   }
 
@@ -173,7 +176,8 @@ export class ProfileSource extends FilePoller {
     this.#set = this.#secrets.addTo(loaded.set, this.#key);
     this.#reportSecrets();
     const { revision } = this.#set;
-    if (revision === previous || revision === '') return;
+    if ((revision === previous && !this.#hasWithheld) || revision === '') return;
+    this.#hasWithheld = false;
     this.#loadedAt = clock.now();
     log.info(
       { event: 'profiles_reloaded', revision },

@@ -76,7 +76,9 @@ export interface PlannerOptions {
   readonly deliveries: Pick<StoredDeliveries, 'list' | 'digest' | 'isEnabled'>;
   readonly profiles?:
     | (Pick<ProfileSource, 'awaitReload'> & {
-        readonly status: Pick<ProfilesStatus, 'revision' | 'problem' | 'publication'>;
+        readonly status: Pick<ProfilesStatus, 'revision' | 'problem' | 'publication'> & {
+          readonly loadedAt?: number;
+        };
       })
     | undefined;
   readonly helper: Pick<ProfileHelper, 'askProfiles'>;
@@ -200,6 +202,7 @@ export class Planner {
     return JSON.stringify([
       await trust.enrolment.issuer?.authorities(authorityTtlMs),
       profiles?.status.revision,
+      profiles?.status.loadedAt,
     ]);
   }
 

@@ -2,6 +2,7 @@
 
 import { randomUUID } from 'node:crypto';
 import { describe, expect, onTestFinished, test } from 'vitest';
+import { withoutSecret } from '../../../../services/provisioner/model/fingerprint.js';
 import { isOpen } from '../../../../services/provisioner/model/node-record.js';
 import {
   absentPositions,
@@ -147,6 +148,28 @@ describe('the plan', () => {
       await site.edit({ motd: 'new' });
       await operator().steer('resume');
       expect(await end()).toMatchObject({ end: 'FINISHED', updated: '++++' });
+    },
+  );
+
+  test.each([
+    ['is withdrawn', '', { end: 'FINISHED', updated: '++-+', reasons: { [n3]: 'SECRET_MISSING' } }],
+    ['changes', 'unplanned', { end: 'PROFILES_CHANGED', updated: '++--' }],
+  ])(
+    "the owner sends nothing if a node's secret %s, and the driver lacks it",
+    async (_, password, expected) => {
+      const { site, operator, start, end } = await open();
+      site.overrides[n3] = {
+        secrets: 'password',
+        configuration: { 'plugin.choria.server.provision': 'false', key: '{{ secrets.password }}' },
+      };
+      await site.edit({ password: 'planned' });
+      await start({ batchSize: 1 });
+      const { planner } = operator().provisioner.rolloutSite;
+      const fingerprint = planner.fingerprint.bind(planner);
+      planner.fingerprint = async (record, mayCallHelper) =>
+        record.identity === n3 ? withoutSecret : await fingerprint(record, mayCallHelper);
+      await site.edit({ password });
+      expect(await end()).toMatchObject(expected);
     },
   );
 

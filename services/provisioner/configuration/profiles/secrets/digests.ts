@@ -42,7 +42,10 @@ type Bucket = readonly [names: string, values: string];
 const bucketCount = 256;
 const buckets = new WeakMap<NodeSecrets, readonly Bucket[]>();
 
-/** Groups the usable files by a hash of their names, so that a missing file hides only the values of its own group. */
+/**
+ * Groups the usable files by a hash of their names, so that a missing file hides only the values of its own group.
+ * Members must compute the same groups, in the same order.
+ */
 function bucketsOf(secrets: NodeSecrets): readonly Bucket[] {
   const known = buckets.get(secrets);
   if (known !== undefined) return known;

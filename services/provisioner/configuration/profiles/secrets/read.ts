@@ -7,7 +7,13 @@ import { parseIdentity } from '../../../../../shared/model/identity.js';
 import type { Secret } from '../../../../../shared/trust/secret.js';
 import { ProfileError } from '../../../model/profile.js';
 import { DirectoryError, type ProfileFiles } from '../files.js';
-import { type NodeSecrets, nodeFilesAmong, parseSecret, secretWarning } from './values.js';
+import {
+  maxConcurrentReads,
+  type NodeSecrets,
+  nodeFilesAmong,
+  parseSecret,
+  secretWarning,
+} from './values.js';
 
 type Warn = (warning: string) => void;
 
@@ -61,7 +67,7 @@ async function readNodeSecrets(
   const warnings = entries
     .filter((entry) => (parseIdentity(entry) ?? entry) !== entry)
     .map((entry) => `${join(directory, entry)} is ignored; write its name in lower case`);
-  for (const identity of nodeFilesAmong(directory, entries)) {
+  const read = async (identity: string) => {
     try {
       byIdentity.set(
         identity,
@@ -71,9 +77,12 @@ async function readNodeSecrets(
       if (!(error instanceof ProfileError)) throw error;
       problems.push(error.message);
     }
-  }
-  for (const warning of warnings.slice(0, maxMessages)) warn(warning);
+  };
+  const identities = nodeFilesAmong(directory, entries);
+  for (let start = 0; start < identities.length; start += maxConcurrentReads)
+    await Promise.all(identities.slice(start, start + maxConcurrentReads).map(read));
+  for (const warning of warnings.sort().slice(0, maxMessages)) warn(warning);
   if (problems.length === 0) return { directory, byIdentity };
   const more = problems.length > maxMessages ? `; and ${problems.length - maxMessages} more` : '';
-  throw new ProfileError(problems.slice(0, maxMessages).join('; ') + more);
+  throw new ProfileError(problems.sort().slice(0, maxMessages).join('; ') + more);
 }

@@ -24,6 +24,8 @@ export type ListedSecret = SecretValue | NodeSecrets | undefined;
 export const maxSecretBytes = 2 ** 20;
 /** The limits for one directory of node secrets. */
 export const maxNodeSecrets = { files: 100_000, bytes: 256 * 2 ** 20 };
+/** Leaves file descriptors and I/O threads for other work. */
+export const maxConcurrentReads = 16;
 
 const unusable: readonly (readonly [RegExp, string])[] = [
   [/^\s*$/, 'is empty'],

@@ -8,6 +8,7 @@ import { ProfileError } from '../../../model/profile.js';
 import { describeReadError } from '../files.js';
 import {
   type MissingSecret,
+  maxConcurrentReads,
   maxNodeSecrets,
   maxSecretBytes,
   type NodeSecrets,
@@ -17,8 +18,6 @@ import { WatchedFile } from './watched-file.js';
 
 /** A write to an existing file does not change its directory, so each poll also checks this many files in turn. */
 export const filesPerPoll = 250;
-/** Leaves file descriptors and I/O threads for other work. */
-const concurrency = 16;
 
 export class WatchedDirectory {
   readonly #path: string;
@@ -117,8 +116,10 @@ export class WatchedDirectory {
 
   async #pollFiles(files: readonly WatchedFile[], isImmediate: boolean): Promise<boolean> {
     let hasChanged = false;
-    for (let start = 0; start < files.length; start += concurrency) {
-      const batch = files.slice(start, start + concurrency).map((file) => this.#pollFile(file, isImmediate));
+    for (let start = 0; start < files.length; start += maxConcurrentReads) {
+      const batch = files
+        .slice(start, start + maxConcurrentReads)
+        .map((file) => this.#pollFile(file, isImmediate));
       if ((await Promise.all(batch)).includes(true)) hasChanged = true;
     }
     return hasChanged;
