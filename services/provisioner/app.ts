@@ -1,6 +1,7 @@
 // Starts the provisioner's storage and listeners, and shuts them down in order.
 
 import { randomUUID } from 'node:crypto';
+import { setMaxListeners } from 'node:events';
 import { systemClock } from '../../shared/async/clock.js';
 import { systemRandom } from '../../shared/async/random.js';
 import { type RunningServer, startServer } from '../../shared/grpc/server/server.js';
@@ -146,6 +147,8 @@ export async function createApp(
   );
 
   const stopping = new AbortController();
+  // Each background loop has one listener, so many listeners are not a leak.
+  setMaxListeners(0, stopping.signal);
   const phases = new ShutdownPhases(clock)
     .add('rollouts', () => rollouts?.close())
     .add('runs', (leftMs) => {
