@@ -8,7 +8,6 @@ import { FleetServiceService } from '../../shared/gen/slipway/provisioner/v1/fle
 import { IdentityServiceService } from '../../shared/gen/slipway/provisioner/v1/identity.js';
 import { OperatorServiceService } from '../../shared/gen/slipway/provisioner/v1/operators.js';
 import { ProvisionerServiceService } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { TokenServiceService } from '../../shared/gen/slipway/provisioner/v1/tokens.js';
 import { WebhookServiceService } from '../../shared/gen/slipway/provisioner/v1/webhooks.js';
 import { RpcError } from '../../shared/grpc/errors.js';
 import { printable } from '../../shared/telemetry/printable.js';
@@ -32,7 +31,6 @@ export const withEvents = connector(ProvisioningEventServiceService, 'provisione
 export const withWebhooks = connector(WebhookServiceService, 'provisioner');
 export const withIdentities = connector(IdentityServiceService, 'provisioner');
 export const withOperators = connector(OperatorServiceService, 'provisioner');
-export const withTokens = connector(TokenServiceService, 'provisioner');
 export const withDiscovery = connector(NodeDiscoveryServiceService, 'discovery');
 export const withRefusals = {
   provisioner: connector(RefusalServiceService, 'provisioner'),

@@ -3,22 +3,16 @@
 import type { Command } from 'commander';
 import { pageSize, pagesOf } from '../../../client/pages.js';
 import { formatDuration } from '../../../shared/config/durations.js';
-import {
-  ListTokensResponse,
-  type TokenServiceService,
-  type TokenSummary,
-} from '../../../shared/gen/slipway/provisioner/v1/tokens.js';
+import { ListTokensResponse, type TokenSummary } from '../../../shared/gen/slipway/provisioner/v1/tokens.js';
 import { fromDuration } from '../../../shared/grpc/time.js';
 import { printable } from '../../../shared/telemetry/printable.js';
-import { type Connection, withTokens } from '../../connection/connect.js';
 import { addConnectionOptions, type ConnectionOptions } from '../../connection/options.js';
+import { type TokenConnection, withTokens } from '../../connection/tokens.js';
 import { printJson } from '../../presentation/json/print.js';
 import { type Column, table } from '../../presentation/text/table.js';
 import { formatRoughSpan } from '../../presentation/text/time.js';
 import { type View, viewOf } from '../../presentation/text/view.js';
 import type { Terminal } from '../../terminal.js';
-
-export type TokenConnection = Connection<typeof TokenServiceService>;
 
 /** The length of a fingerprint in the table. */
 export const abbreviationLength = 12;

@@ -2,12 +2,11 @@
 
 import { accessSync, constants } from 'node:fs';
 import { ignoreErrors } from '../../../shared/errors.js';
-import type { TokenServiceService } from '../../../shared/gen/slipway/provisioner/v1/tokens.js';
 import { toDuration } from '../../../shared/grpc/time.js';
 import { type LimitedTokenTerms, mintLimitedToken } from '../../../shared/trust/mint-provisioning-token.js';
 import { UsageError } from '../../command-error.js';
-import { type Connection, withTokens } from '../../connection/connect.js';
 import { type ConnectionOptions, resolveTarget } from '../../connection/options.js';
+import { type TokenConnection, withTokens } from '../../connection/tokens.js';
 import { readAuthorityPin } from '../../options/authority-hash.js';
 import { assertReadable, readSigningKey } from '../../options/token.js';
 import { sitePaths } from '../../site/file-table.js';
@@ -97,7 +96,7 @@ function siteOf(options: SourceOptions, terminal: Terminal): string {
 }
 
 async function remoteSource(
-  { client, call, target, transport }: Connection<typeof TokenServiceService>,
+  { client, call, target, transport }: TokenConnection,
   directory: string | undefined,
 ): Promise<TokenSource> {
   const { discovery } = await call(client.getNodeSettings, {});

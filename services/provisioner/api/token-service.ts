@@ -171,7 +171,7 @@ async function assertRevocable(
   fingerprints: readonly string[],
 ): Promise<void> {
   const refusal = (code: status, reason: string, why: string) =>
-    new RpcError(code, `cannot store the revocation: ${why}; the revoked_tokens file is the alternative`, {
+    new RpcError(code, `cannot store the revocation: ${why} (the revoked_tokens file still works)`, {
       reason,
     });
   if (!revocations.isEnforced)

@@ -57,7 +57,7 @@ export class TokensLimitError extends Error {
 
   constructor() {
     super(
-      `cannot list more than ${maxIssuedTokens} tokens; wait until some have been expired for a day, and give new ones more uses`,
+      `cannot issue a token: the list already has ${maxIssuedTokens}; each leaves it a day after its expiry or, if it has none, its revocation`,
     );
   }
 }
