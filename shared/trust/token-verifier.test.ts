@@ -40,6 +40,16 @@ test('checks the validity period of a cached token', async () => {
   await expect(verifier.verify(valid, now - 1)).rejects.toMatchObject({ fault: 'NOT_YET_VALID' });
 });
 
+test('rejects and withdraws a cached token once its fingerprint is revoked', async () => {
+  const leaked = await token({ jti: 'leaked' });
+  const claims = await verifier.verify(leaked, now);
+  expect(verifier.isWithdrawn(claims, now)).toBe(false);
+  verifier.revokedFingerprints.add(claims.fingerprint);
+  await expect(verifier.verify(leaked, now)).rejects.toMatchObject({ fault: 'REVOKED' });
+  expect(verifier.isWithdrawn(claims, now)).toBe(true);
+  await verifier.verify(await token({ jti: 'other' }), now);
+});
+
 test('clears the cache when the key changes', async () => {
   const valid = await token();
   await verifier.verify(valid, now);

@@ -114,6 +114,14 @@ export function describeBackups(createDatabase: () => Promise<string | undefined
     await put(later, 'bindings', 'b', { changedAt: 3 });
     await put(later, 'bindings', 'c', { changedAt: 3 });
     await put(later, 'revoked-operators', 'key', {});
+    await put(later, 'revoked-tokens', 'leaked', {});
+    await put(later, 'issued-tokens', 'leaked', {
+      by: 'ann',
+      at: 2,
+      uses: 1,
+      identities: [],
+      requiresApproval: false,
+    });
     await later.close();
     writeFileSync(join(site, 'revoked-tokens.txt'), '\ufeff# list\r\njti:leaked # why');
     expect(await ok('restore', file, site, '--force')).toMatch(/replaced\/\d+.*\n.*replaced[-_]\d+/);
@@ -122,7 +130,8 @@ export function describeBackups(createDatabase: () => Promise<string | undefined
       retired(2),
       { changedAt: 3 },
     ]);
-    expect(await keyed.count('revoked-operators')).toBe(1);
+    for (const space of ['revoked-operators', 'revoked-tokens', 'issued-tokens'])
+      expect(await keyed.count(space)).toBe(1);
     expect(readFileSync(join(site, 'revoked-tokens.txt'), 'utf8')).toContain('\njti:leaked # why\n');
   });
 

@@ -61,3 +61,21 @@ test('token verify applies the identity patterns with --identity', async () => {
   expect((await verify(token, '--identity', 'rack7-n1')).code).toBe(0);
   expect((await verify(token, '--identity', 'rack8-n1')).code).toBe(1);
 });
+
+test('takes a whole fingerprint for the file, but no abbreviation', async () => {
+  const token = await newToken();
+  const { fingerprint } = readProvisioningToken(token);
+  expect((await revoke('', fingerprint.slice(0, 12))).code).toBe(2);
+  expect((await revoke('', `sha256:${fingerprint.toUpperCase()}`)).code).toBe(0);
+  expect((await verify(token)).err).toContain('REVOKED');
+});
+
+test.each([
+  [['--id', 'abc'], '--id needs --revoked-tokens'],
+  [['abc123'], '12 to 64 hex digits'],
+])('rejects %j before it connects to the provisioner', async (words, message) => {
+  expect(await slipway(['token', 'revoke', ...words])).toMatchObject({
+    code: 2,
+    err: expect.stringContaining(message),
+  });
+});

@@ -55,6 +55,17 @@ async function startServer() {
 }
 
 describe('slipway user-data', () => {
+  test.each(['cloud-config', 'shell'])(
+    'writes %s whose token can be revoked by that file',
+    async (format) => {
+      const site = await newSite();
+      const { out, err } = await site.run('--format', format);
+      const list = join(site.directory, 'revoked-tokens.txt');
+      await slipway(['token', 'revoke', site.write('user-data', out), '--revoked-tokens', list]);
+      expect(readFileSync(list, 'utf8')).toContain(`sha256:${/fingerprint is (\w{64})/.exec(err)?.[1]}`);
+    },
+  );
+
   test("finds the site by its context, and prints a single-use token with the site's secret", async () => {
     const site = await newSite();
     const { code, out, err } = await site.run();

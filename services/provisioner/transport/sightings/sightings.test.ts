@@ -1,5 +1,7 @@
 import { randomUUID } from 'node:crypto';
+import { status } from '@grpc/grpc-js';
 import { describe, expect, it, onTestFinished } from 'vitest';
+import { RpcError } from '../../../../shared/grpc/errors.js';
 import { loggerTo } from '../../../../shared/telemetry/logger.js';
 import { FakeClock } from '../../../../test/support/fakes/fake-clock.js';
 import { eventMessage, synced } from '../../../../test/support/fakes/fake-discovery.js';
@@ -16,6 +18,10 @@ class Network {
   readonly streams = new Map<() => void, string>();
   readonly events: NodeEvent[] = [];
   readonly lost: string[] = [];
+  /** `KIND HASH` for each revocation that has arrived. */
+  readonly revoked: string[] = [];
+  /** The addresses of the processes that lack stored revocations. */
+  readonly old = new Set<string>();
   answer: readonly string[] | Error = [];
 
   get watched(): string[] {
@@ -71,6 +77,10 @@ class Network {
         message(synced(1n, epoch));
       });
       return end;
+    },
+    addRevocations: async (kind, hashes) => {
+      if (this.old.has(address)) throw new RpcError(status.UNIMPLEMENTED, 'unknown method');
+      this.revoked.push(...hashes.map((hash) => `${kind} ${hash}`));
     },
     discover: async () => {},
     close: () => {},
@@ -164,5 +174,31 @@ describe('the watches of a discovery name', () => {
     network.answer = Array.from({ length: maxAddresses + 1 }, (_, index) => `192.0.2.${index + 1}`);
     for (const ip of network.answer) network.listen(`${ip}:7412`);
     expect((await network.watch('d:7412')).connected).toBe(maxAddresses);
+  });
+});
+
+describe('revocations', () => {
+  it('are sent once on each connection, so a restarted instance receives them again', async () => {
+    const network = new Network();
+    network.listen('192.0.2.1:7412');
+    const sightings = await network.watch('192.0.2.1:7412');
+    await sightings.sendRevocations('operators', ['a']);
+    await sightings.sendRevocations('tokens', ['b']);
+    await sightings.sendRevocations('tokens', ['b', 'c']);
+    expect(network.revoked.splice(0)).toEqual(['operators a', 'tokens b', 'tokens c']);
+    network.close('192.0.2.1:7412');
+    network.listen('192.0.2.1:7412');
+    await network.clock.advance(5_000);
+    await sightings.sendRevocations('tokens', ['b', 'c']);
+    expect(network.revoked).toEqual(['tokens b', 'tokens c']);
+  });
+
+  it('have an obstacle in an older instance, but not in one that is down', async () => {
+    const network = new Network();
+    network.listen('192.0.2.1:7412');
+    network.listen('192.0.2.2:7412');
+    network.old.add('192.0.2.2:7412');
+    const sightings = await network.watch('192.0.2.1:7412', '192.0.2.2:7412', '192.0.2.3:7412');
+    expect(await sightings.describeObstacles('tokens')).toEqual([expect.stringContaining('192.0.2.2:7412')]);
   });
 });

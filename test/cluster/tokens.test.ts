@@ -1,0 +1,41 @@
+// Tests stored revocations of tokens in a cluster.
+
+import { expect, it } from 'vitest';
+import { startDiscovery } from '../integration/provisioner-support.js';
+import { sharedPostgres } from '../support/postgres/fixture.js';
+import { startMember, type TestMember } from '../support/postgres/members.js';
+import { SiteKeys } from '../support/site-keys.js';
+
+const postgres = sharedPostgres();
+const { publicKey } = new SiteKeys();
+const first = 'a'.repeat(64);
+const second = 'b'.repeat(64);
+
+async function revokedAt(member: TestMember): Promise<string[]> {
+  const { tokens } = JSON.parse((await member.run('token', 'list', '--json')).out);
+  return tokens.map(({ fingerprint }: { fingerprint: string }) => fingerprint);
+}
+
+it('passes a revocation to current and later members, and refuses one while their settings differ', async () => {
+  const { url } = await postgres().createDatabase();
+  const { address } = await startDiscovery();
+  const shared = {
+    discovery: address,
+    helper: '/bin/cat',
+    features: { jwt: true },
+    jwt_verify_cert: publicKey,
+  };
+  const a = await startMember(url, 'a', shared);
+  const b = await startMember(url, 'b', shared);
+  const { out } = await b.run('token', 'revoke', first, '--json');
+  expect(JSON.parse(out).enforcedBy).toEqual(expect.arrayContaining(['member a', 'member b']));
+  expect(await revokedAt(a)).toEqual([first]);
+
+  const c = await startMember(url, 'c', { ...shared, hold: '7m' });
+  expect(await revokedAt(c)).toEqual([first]);
+  expect(await c.run('token', 'revoke', second)).toMatchObject({
+    code: 1,
+    err: expect.stringMatching(/members c and a differ in hold.*--revoked-tokens/s),
+  });
+  expect(await revokedAt(c)).toEqual([first]);
+});
