@@ -4,7 +4,7 @@ import { accessSync, constants } from 'node:fs';
 import { ignoreErrors } from '../../../shared/errors.js';
 import { toDuration } from '../../../shared/grpc/time.js';
 import { type LimitedTokenTerms, mintLimitedToken } from '../../../shared/trust/mint-provisioning-token.js';
-import { UsageError } from '../../command-error.js';
+import { CommandError, UsageError } from '../../command-error.js';
 import { type ConnectionOptions, resolveTarget } from '../../connection/options.js';
 import { type TokenConnection, withTokens } from '../../connection/tokens.js';
 import { readAuthorityPin } from '../../options/authority-hash.js';
@@ -99,7 +99,13 @@ async function remoteSource(
   { client, call, target, transport }: TokenConnection,
   directory: string | undefined,
 ): Promise<TokenSource> {
-  const { discovery } = await call(client.getNodeSettings, {});
+  const { discovery } = await call(client.getNodeSettings, {}).catch((cause: unknown) => {
+    // The caller may have expected the site's files to be used.
+    const keyFile = directory && siteFile(directory, sitePaths.signingKey);
+    if (!(cause instanceof CommandError) || keyFile === undefined || isReadable(keyFile)) throw cause;
+    const message = `${cause.message}\nThe token must come from the provisioner, because ${keyFile} is not readable; see --signing-key.`;
+    throw new CommandError(message, { cause, exitCode: cause.exitCode });
+  });
   return {
     name: `the site at ${transport.address}`,
     directory,

@@ -43,6 +43,7 @@ test('an admin creates user data, lists its token and revokes it with only a con
 
   for (const command of [['user-data'], ['token', 'list'], ['token', 'revoke', 'a'.repeat(64)]])
     expect(await operator.run(...command)).toMatchObject({ code: 5, out: '' });
+  expect((await operator.run('user-data')).err).toContain('site.seed is not readable');
   expect((await admin.run('user-data', '--output', 'missing/user-data.yaml')).code).toBe(1);
   expect((await admin.run('user-data', '--agent-config', 'missing.yaml')).code).toBe(2);
   expect(await listed()).toEqual([]);
