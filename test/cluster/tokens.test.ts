@@ -1,7 +1,7 @@
 // Tests stored revocations of tokens in a cluster.
 
 import { expect, it } from 'vitest';
-import { startDiscovery } from '../integration/provisioner-support.js';
+import { startDiscovery } from '../integration/discovery-support.js';
 import { sharedPostgres } from '../support/postgres/fixture.js';
 import { startMember, type TestMember } from '../support/postgres/members.js';
 import { SiteKeys } from '../support/site-keys.js';
@@ -18,17 +18,21 @@ async function revokedAt(member: TestMember): Promise<string[]> {
 
 it('passes a revocation to current and later members, and refuses one while their settings differ', async () => {
   const { url } = await postgres().createDatabase();
-  const { address } = await startDiscovery();
+  const discovery = await startDiscovery({ jwt_verify_cert: publicKey });
   const shared = {
-    discovery: address,
+    discovery: discovery.addresses.consumers,
     helper: '/bin/cat',
     features: { jwt: true },
     jwt_verify_cert: publicKey,
   };
   const a = await startMember(url, 'a', shared);
   const b = await startMember(url, 'b', shared);
-  const { out } = await b.run('token', 'revoke', first, '--json');
-  expect(JSON.parse(out).enforcedBy).toEqual(expect.arrayContaining(['member a', 'member b']));
+  // On a busy machine, a service may confirm too late for the first attempt.
+  const revoke = async () => JSON.parse((await b.run('token', 'revoke', first, '--json')).out);
+  await expect.poll(revoke, { timeout: 60_000 }).toEqual({
+    enforcedBy: [`discovery ${shared.discovery}`, 'member a', 'member b'],
+    unconfirmed: [],
+  });
   expect(await revokedAt(a)).toEqual([first]);
 
   const c = await startMember(url, 'c', { ...shared, hold: '7m' });

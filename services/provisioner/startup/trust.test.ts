@@ -48,6 +48,15 @@ async function problemsOf(settings: Readonly<Record<string, unknown>>): Promise<
 const keys = { jwt_verify_cert: site.publicKey, jwt_signing_key: 'signing.seed' };
 
 describe('openTrust', () => {
+  it('applies stored revocations to enrolment without the revoked_tokens setting', async () => {
+    const now = Date.now() / 1000;
+    const token = await site.token(now);
+    const trust = await open({ features: { jwt: true }, jwt_verify_cert: site.publicKey }).trust;
+    onTestFinished(trust.close);
+    trust.revokedFingerprints?.add(readProvisioningToken(token).fingerprint);
+    await expect(trust.enrolment.tokens?.verify(token, now)).rejects.toMatchObject({ fault: 'REVOKED' });
+  });
+
   it('applies revoked_tokens, cert_allowed_names and tls.roles to enrolment', async () => {
     const validity = { notBefore: new Date('2020-01-01'), notAfter: new Date('2099-01-01') };
     const issuer = await makeAuthority(validity);
