@@ -1,8 +1,9 @@
 // Reads the hashes of the CA certificate that a provisioning token pins.
 
 import type { X509Certificate } from 'node:crypto';
+import { authorityToPin } from '../../shared/tls/authority-to-pin.js';
 import { pemCertificates, tryParseCertificate } from '../../shared/tls/certificate-chain.js';
-import { authorityToPin, pinOf } from '../../shared/trust/ca-pin.js';
+import { pinOf } from '../../shared/trust/ca-pin.js';
 import { UsageError } from '../command-error.js';
 import { readText } from '../files/read.js';
 import type { Terminal } from '../terminal.js';

@@ -236,7 +236,8 @@ export async function createApp(
         webhookService(webhooks, provisioner.events, log),
         operatorService(provisioner.revocations.operators, trust.tls, config.member?.name, log),
         tokenService({
-          config,
+          nodeDiscovery: config.node_discovery ?? [],
+          member: config.member?.name,
           issued: provisioner.issuedTokens,
           revocations: provisioner.revocations.tokens,
           peerSettings: cluster.peerSettings,

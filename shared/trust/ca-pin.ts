@@ -2,7 +2,6 @@
 
 import { createHash, type X509Certificate } from 'node:crypto';
 import { ignoreErrors } from '../errors.js';
-import { hasKeyOf, latestFirst, servicePath } from '../tls/certificate-chain.js';
 import { certificateSha256 } from './report-envelope.js';
 
 /** Both hashes are in lower-case hex. */
@@ -16,29 +15,6 @@ export interface CaPin {
 /** Returns both hashes of a CA certificate. */
 export function pinOf(authority: X509Certificate): { caSha256: string; caKeySha256: string } {
   return { caSha256: certificateSha256(authority.raw), caKeySha256: keySha256(authority) };
-}
-
-/**
- * Selects the CA that a new token pins. While a CA is being replaced, that is the one which issued the service's
- * certificate.
- *
- * @param chain the service's certificate and its issuers. It may be empty.
- * @param now Unix milliseconds
- * @returns undefined if the choice is ambiguous
- */
-export function authorityToPin(
-  trusted: readonly X509Certificate[],
-  chain: readonly X509Certificate[],
-  now: number,
-): X509Certificate | undefined {
-  if (trusted.length === 1) return trusted[0];
-  const root = servicePath(chain, trusted, now).slice(1).at(-1);
-  if (root !== undefined) return root;
-  // A renewed CA has several certificates with one key.
-  const distinct = latestFirst(trusted);
-  const [newest] = distinct;
-  const isOneCa = newest?.ca && distinct.filter((each) => hasKeyOf(each, [newest])).length === trusted.length;
-  return isOneCa ? newest : undefined;
 }
 
 /** Returns whether the token pins a CA at all. */

@@ -51,7 +51,8 @@ function setUp() {
     clock,
   });
   const { implementation } = tokenService({
-    config: {},
+    nodeDiscovery: [],
+    member: undefined,
     issued,
     revocations,
     peerSettings: { describeObstacles: async () => obstacles.members },

@@ -27,7 +27,6 @@ import {
 import { maxRevocations, sha256Pattern } from '../../../shared/trust/stored-revocations.js';
 import { TrustError } from '../../../shared/trust/trust-error.js';
 import type { PeerSettings } from '../cluster/peer-settings.js';
-import type { ProvisionerConfig } from '../config.js';
 import { CannotSignError } from '../credentials/tokens/limited-token-signer.js';
 import { storableText } from '../history/records/storable-text.js';
 import { type IssuedTokens, type ListedToken, TokensLimitError } from '../identity/tokens/issued-tokens.js';
@@ -38,7 +37,10 @@ import { callerOf } from './control-status.js';
 import { served } from './rpcs.js';
 
 export interface TokenServiceOptions {
-  readonly config: Pick<ProvisionerConfig, 'node_discovery' | 'member'>;
+  /** The addresses in node_discovery. */
+  readonly nodeDiscovery: readonly string[];
+  /** This provisioner's name in its cluster, if it has one. */
+  readonly member: string | undefined;
   readonly issued: IssuedTokens;
   readonly revocations: Revocations;
   readonly peerSettings: Pick<PeerSettings, 'describeObstacles'>;
@@ -97,9 +99,9 @@ const revokeSchema = z.object({
 });
 
 export function tokenService(options: TokenServiceOptions): ServedService {
-  const { config, issued, log } = options;
+  const { nodeDiscovery, issued, log } = options;
   const implementation: TokenServiceServer = {
-    getNodeSettings: unary(log, () => ({ discovery: [...(config.node_discovery ?? [])] })),
+    getNodeSettings: unary(log, () => ({ discovery: [...nodeDiscovery] })),
     issueToken: unary(log, (request: unknown, context) => issueToken(issued, request, context)),
     listTokens: unary(log, (request: unknown) => listTokens(issued, request)),
     revokeTokens: (call, callback) => {
@@ -158,11 +160,11 @@ async function revokeTokens(
   context: CallContext,
   isForwarded: boolean,
 ): Promise<RevokeTokensResponse> {
-  const { config, revocations } = options;
+  const { member, revocations } = options;
   const { fingerprints } = parseRequest(revokeSchema, request);
   if (!isForwarded) await assertRevocable(options, fingerprints);
   const reach = await revocations.revoke(fingerprints, '', storableText(callerOf(context), 255));
-  const self = config.member ? `member ${config.member.name}` : 'the provisioner';
+  const self = member ? `member ${member}` : 'the provisioner';
   return { ...reach, enforcedBy: [self, ...reach.enforcedBy] };
 }
 

@@ -3,9 +3,10 @@
 import { createPublicKey } from 'node:crypto';
 import { messageOf } from '../../../../shared/errors.js';
 import { maxFileBytes, readTextFileAsync } from '../../../../shared/files/text-file.js';
+import { authorityToPin } from '../../../../shared/tls/authority-to-pin.js';
 import { parseCertificates } from '../../../../shared/tls/certificate-chain.js';
 import type { TlsMaterial } from '../../../../shared/tls/tls-material.js';
-import { authorityToPin, pinOf } from '../../../../shared/trust/ca-pin.js';
+import { pinOf } from '../../../../shared/trust/ca-pin.js';
 import {
   type LimitedTokenTerms,
   mintLimitedToken,
