@@ -60,7 +60,7 @@ export function secretWarning(name: string, secret: Secret): string | undefined 
 }
 
 /** Returns true if a node can have a file of this name. Identities are in lower case, and never start with a dot. */
-export function isNodeFile(name: string): boolean {
+function isNodeFile(name: string): boolean {
   return parseIdentity(name) === name && !copySuffix.test(name);
 }
 
