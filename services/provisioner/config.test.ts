@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { availableParallelism, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
@@ -219,5 +219,33 @@ describe("the provisioner's settings", () => {
     expect(warnings.join('\n')).toMatch(/jwt_signing_token has no effect/);
     expect(warnings.join('\n')).toMatch(/upgrades_repository has no effect/);
     expect(warnings.join('\n')).toMatch(/choria_insecure is a Choria Provisioner setting/);
+  });
+});
+
+describe('the setting publish', () => {
+  const publishing = 'tls: {cert: c, key: keys/tls.pem, ca: a}\ndiscovery: d:7412\npublish: true\n';
+
+  it('needs no helper, and overrides profiles with a warning', () => {
+    const { config, warnings } = load(`${publishing}profiles: profiles.yaml\nsecrets_dir: secrets`);
+    expect(config).toMatchObject({ profiles: undefined, secrets_dir: join(folder, 'secrets') });
+    expect(warnings).toContainEqual(expect.stringContaining('profiles has no effect'));
+  });
+
+  it('needs TLS', () => {
+    expect(loadError(`${minimal}publish: true`)).toContain('any caller could otherwise publish');
+  });
+
+  it.each([
+    ['secrets_dir: .', 'the settings file'],
+    ['secrets_dir: link', 'the settings file'],
+    ['secrets_dir: keys', 'tls.key'],
+    ['secrets_dir: s\ndata_dir: s/data', 'data_dir'],
+    [
+      'secrets_dir: s\nwebhooks: [{ name: a, url: "https://a.example.net", secret_file: s/a }]',
+      "a webhook's secret",
+    ],
+  ])("refuses %j, which would expose the site's own files", (settings, exposed) => {
+    symlinkSync('.', join(folder, 'link'));
+    expect(loadError(publishing + settings)).toContain(`secrets_dir: contains ${exposed}`);
   });
 });

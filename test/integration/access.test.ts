@@ -52,6 +52,7 @@ const identities = 'slipway.provisioner.v1.IdentityService';
 const operatorService = 'slipway.provisioner.v1.OperatorService';
 const inspection = 'slipway.provisioner.v1.InspectionService';
 const peers = 'slipway.provisioner.v1.PeerService';
+const revisions = 'slipway.provisioner.v1.RevisionService';
 const plans = 'slipway.provisioner.v1.PlanService';
 const provisioner = 'slipway.provisioner.v1.ProvisionerService';
 const rollouts = 'slipway.provisioner.v1.RolloutService';
@@ -91,6 +92,11 @@ const table: Readonly<Record<string, Requirement>> = {
   [`${inspection}/ListProfileInputs`]: operators,
   'slipway.provisioner.v1.BackupService/ExportStore': operators,
   [`${plans}/PlanNodes`]: operators,
+  [`${revisions}/ListRevisions`]: readers,
+  [`${revisions}/GetRevisionFiles`]: operators,
+  [`${revisions}/ProposeRevision`]: ['admin'],
+  [`${revisions}/PlanCandidate`]: ['admin'],
+  [`${revisions}/PublishRevision`]: ['admin'],
   'slipway.provisioner.v1.AuthorityService/GetAuthorities': readers,
   'slipway.provisioner.v1.AuthorityService/ApproveAuthorities': operators,
   [`${fleet}/ListNodeRecords`]: readers,

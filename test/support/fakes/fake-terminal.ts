@@ -16,8 +16,8 @@ export interface SlipwayResult {
 export interface SlipwayOptions {
   /** The content of standard input. */
   readonly input?: string;
-  /** The answer to any question. If omitted, standard input is not a terminal. */
-  readonly answer?: string;
+  /** The answer to any question, or a function that returns it. If omitted, standard input is not a terminal. */
+  readonly answer?: string | (() => Promise<string>);
   readonly now?: Date;
   readonly env?: Readonly<Record<string, string>>;
   /** The terminal width. If omitted, standard output is not a terminal. */
@@ -37,6 +37,7 @@ export interface SlipwayOptions {
 export async function slipway(argv: readonly string[], options: SlipwayOptions = {}): Promise<SlipwayResult> {
   let out = '';
   let err = '';
+  const { answer } = options;
   const code = await runSlipway(argv, {
     out: (text) => {
       out += text;
@@ -48,7 +49,7 @@ export async function slipway(argv: readonly string[], options: SlipwayOptions =
       options.onErr?.(err);
     },
     readInput: async () => options.input ?? '',
-    ask: options.answer === undefined ? undefined : async () => options.answer ?? '',
+    ask: typeof answer === 'string' ? async () => answer : answer,
     now: () => options.now ?? new Date(),
     env: options.env ?? {},
     columns: options.columns,

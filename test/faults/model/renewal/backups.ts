@@ -44,7 +44,8 @@ export async function restoreBackup(scene: Scene, backup: Backup, kind: RestoreK
   const retired = monitors.filter(({ node }) => scene.isRetired(node.identity));
   simulation.crashProvisioner();
   Object.assign(simulation, await restoredStores(scene, backup, kind));
-  if (kind === 'forced' || kind === 'new store') await site.edit(backup.version);
+  if (await site.restore(kind === 'forced' || kind === 'new store' ? backup.version : undefined))
+    reached.add('a restore brings back an earlier published revision');
   site.isClosed = kind !== 'undetected' || backup.isClosed;
   for (const [monitor, known] of backup.deliveries) monitor.onRestore(known);
 

@@ -41,26 +41,28 @@ afterAll(() => {
 async function play(seed: number): Promise<Scene> {
   const random = seededRandom(seed);
   const theme = themes[seed % themes.length] ?? expect.fail();
-  const scene = await openRandomScene(theme, seededRandom(random() * 2 ** 32));
+  // Each theme alternates between files and published revisions.
+  const isPublished = Math.floor(seed / themes.length) % 2 === 1;
+  const scene = await openRandomScene(theme, isPublished, seededRandom(random() * 2 ** 32));
   await playHistory(scene, theme, random);
   await expectRecovery(scene);
   if (theme.hasSlowCalls) await expectPlannedRollout(scene);
   return scene;
 }
 
-async function openRandomScene(theme: Theme, random: Random): Promise<Scene> {
+async function openRandomScene(theme: Theme, isPublished: boolean, random: Random): Promise<Scene> {
   const [first, second, third] = identities;
   const hasProfiles = random() < 0.75;
   const released = random() < 0.3 ? first : undefined;
   const ephemeral = random() < 0.4 ? [second, third] : [];
-  const site = await SiteConfiguration.open(hasProfiles, released, theme.nodes, [second, third]);
+  const site = await SiteConfiguration.open(hasProfiles, released, theme.nodes, [second, third], isPublished);
   const scene = await openScene(site, {
     ephemeral,
     isCluster: theme.isCluster,
     settings: { update_catch_up: 3 * hourMs, reconnect_timeout: 2 * minuteMs },
     delayMs: theme.hasSlowCalls ? () => oneOf(random, [0, 10_000, 45_000]) : undefined,
   });
-  scene.note(JSON.stringify({ theme: theme.name, hasProfiles, released, ephemeral }));
+  scene.note(JSON.stringify({ theme: theme.name, hasProfiles, isPublished, released, ephemeral }));
   return scene;
 }
 

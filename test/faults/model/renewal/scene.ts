@@ -119,6 +119,7 @@ export async function openScene(site: SiteConfiguration, options: SceneOptions =
       if (space === 'rollouts') rollouts.onStored(rolloutSchema.parse(value));
     },
   });
+  await simulation.track(site.connect(simulation));
   const dateRun = simulateRunDates(simulation);
   simulation.history.onEvent = (event) => {
     dateRun(event);

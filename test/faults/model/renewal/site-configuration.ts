@@ -11,8 +11,10 @@ import { writeProfiles } from '../../../support/profiles.js';
 import { DirectoryDisk, memoryDirectory } from '../../simulation/directory-disk.js';
 import { type Authorities, newAuthority } from '../../simulation/issuer.js';
 import { defaultSettings } from '../../simulation/provisioner.js';
+import type { Simulation } from '../../simulation/simulation.js';
 import { CaFiles, type CaKind } from './ca-files.js';
 import { paths, tlsDirectories } from './paths.js';
+import { PublishedProfiles } from './published-profiles.js';
 
 export const minuteMs = 60_000;
 export const hourMs = 60 * minuteMs;
@@ -62,6 +64,7 @@ export class SiteConfiguration {
   /** True from a restore that the provisioner can detect until the operator opens enrolment. */
   isClosed = false;
   #hasSecrets = false;
+  #published: PublishedProfiles<Version> | undefined;
   readonly #folder = memoryDirectory();
   readonly #disks = memoryDirectory();
 
@@ -76,6 +79,7 @@ export class SiteConfiguration {
     released: string | undefined,
     nodes: number = identities.length,
     proxies: readonly string[] = [],
+    isPublished = false,
   ): Promise<SiteConfiguration> {
     const clock = new FakeClock();
     const tls = { current: await newAuthority(clock.now()) };
@@ -88,11 +92,9 @@ export class SiteConfiguration {
     site.#hasSecrets = hasProfiles;
     if (!hasProfiles) return site;
     const log = loggerTo({ write: () => {} }, { service: 'provisioner', site: 'default', level: 'error' });
-    site.profiles = await ProfileSource.open(site.#write(), {
-      features: { ...defaultSettings.features, nodeCa: true, sshCa: true },
-      clock,
-      log,
-    });
+    const options = { features: { ...defaultSettings.features, nodeCa: true, sshCa: true }, clock, log };
+    if (isPublished) site.#published = await PublishedProfiles.open(join(site.#folder, 'secrets'), options);
+    site.profiles = site.#published?.source ?? (await ProfileSource.open(site.#write(), options));
     await site.profiles.useDigestKey(async () => new Secret('k'.repeat(32)));
     // A source has one listener, but the members of a cluster share this one.
     const changes = new EventEmitter().setMaxListeners(0);
@@ -125,14 +127,46 @@ export class SiteConfiguration {
     this.rotatedAt.delete(kind);
   }
 
+  /** Publishes the first revision, if the site publishes its profiles. */
+  async connect(simulation: Simulation): Promise<void> {
+    this.#published?.connect(simulation);
+    if (this.#published) await this.#save();
+  }
+
   async edit(change: Partial<Version>): Promise<void> {
     this.versions.push({ ...this.latest, ...change });
-    if (this.profiles) {
-      this.#write();
-      // A change takes effect at the second poll.
-      await this.profiles.refresh();
-      await this.profiles.refresh();
+    await this.#save();
+  }
+
+  /**
+   * Follows a restore of the store, which has the profiles if they are published.
+   *
+   * @param files the version of the site's directory, if that was restored too
+   * @returns true if the store has brought back other profiles
+   */
+  async restore(files: Version | undefined): Promise<boolean> {
+    if (this.#published === undefined) {
+      if (files !== undefined) await this.edit(files);
+      return false;
     }
+    const before = this.#published.inUse;
+    await this.#published.source.refresh();
+    this.versions.push({ ...this.#published.inUse, password: (files ?? this.latest).password });
+    this.#write();
+    await this.#reload();
+    return this.#published.inUse !== before;
+  }
+
+  async #save(): Promise<void> {
+    const path = this.profiles && this.#write();
+    if (path !== undefined) await this.#published?.publish(path, this.latest);
+    await this.#reload();
+  }
+
+  async #reload(): Promise<void> {
+    // A change of a file takes effect at the second poll.
+    await this.profiles?.refresh();
+    await this.profiles?.refresh();
     this.loaded = this.versions.length - 1;
   }
 

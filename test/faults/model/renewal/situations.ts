@@ -13,6 +13,7 @@ const situations = [
   'a renewal is refused',
   'an ephemeral node returns after it was forgotten',
   'a restore keeps a later retirement',
+  'a restore brings back an earlier published revision',
   'a restore follows a rotation that a node has missed',
   'a closed site has other names for a due certificate',
   'a member takes over a node during its update',

@@ -40,9 +40,9 @@ export class KeySite {
   processEnv: NodeJS.ProcessEnv = {};
 
   /** Creates the site's files, and starts nothing. */
-  static async prepare(provisioner: Settings): Promise<KeySite> {
+  static async prepare(provisioner: Settings, initFlags: readonly string[] = []): Promise<KeySite> {
     const site = new KeySite();
-    await succeeds(slipway(['init', site.directory, '--host', '127.0.0.1', '--no-context']));
+    await succeeds(slipway(['init', site.directory, '--host', '127.0.0.1', '--no-context', ...initFlags]));
     fs.mkdirSync(site.path('helper'));
     fs.writeFileSync(site.path('helper.sh'), helperScript);
     const ports = await freePorts(['nodes', 'watch', 'api', 'monitor']);

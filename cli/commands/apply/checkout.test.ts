@@ -1,0 +1,101 @@
+import { copyFileSync, linkSync, symlinkSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { describe, expect, it } from 'vitest';
+import { oneProfile, writeProfiles } from '../../../test/support/profiles.js';
+import { temporaryDirectory } from '../../../test/support/temporary-directory.js';
+import { readCheckout } from './checkout.js';
+
+const sending = (source: string) => oneProfile(`files: [{ path: out, source: "${source}" }]`);
+
+function checkoutOf(yaml: string, others: Readonly<Record<string, string>> = {}): string {
+  return dirname(writeProfiles(yaml, others));
+}
+
+describe('a checkout', () => {
+  it('has only the files that the profiles name, each once, and no secret', async () => {
+    const files =
+      '[{ path: a, template: ./t/a }, { path: b, source: t/a }, { path: c, content: "{{ secrets.pw }}" }]';
+    const yaml = `data: nodes.csv\nsecrets_dir: secrets\n${oneProfile('secrets: pw', `files: ${files}`)}`;
+    const others = { 'nodes.csv': 'identity\nn1\n', 't/a': 'a', 't/unused': 'b', 'secrets/pw': 'private' };
+    const directory = checkoutOf(yaml, others);
+    const { bundle, set } = await readCheckout(directory);
+    expect(bundle.files.map(({ path }) => path)).toEqual(['profiles.yaml', 'nodes.csv', 't/a']);
+
+    writeFileSync(join(directory, 'secrets/pw'), 'another');
+    expect((await readCheckout(join(directory, 'profiles.yaml'))).set.revision).toBe(set.revision);
+  });
+
+  it('follows links that stay in its directory, also if that is reached through one', async () => {
+    const directory = checkoutOf(sending('link'), { 'data/file': 'content' });
+    symlinkSync('data/file', join(directory, 'link'));
+    const alias = join(temporaryDirectory(), 'alias');
+    symlinkSync(directory, alias);
+    expect((await readCheckout(alias)).bundle.files[1]).toEqual({
+      path: 'link',
+      content: Buffer.from('content'),
+    });
+  });
+
+  it.each(['OUTSIDE/file', '../file', 'link', 'folder/file'])(
+    'refuses %s, which is outside',
+    async (source) => {
+      const outside = checkoutOf('', { file: 'private' });
+      const directory = dirname(
+        writeProfiles(sending(source.replace('OUTSIDE', outside)), {}, join(outside, 'repo')),
+      );
+      symlinkSync('../file', join(directory, 'link'));
+      symlinkSync(outside, join(directory, 'folder'));
+      await expect(readCheckout(directory)).rejects.toThrow(/directory of the profiles file/);
+    },
+  );
+
+  it.each(['secrets/pw', 'link'])('refuses %s, which is in secrets_dir', async (source) => {
+    const directory = checkoutOf(`secrets_dir: secrets\n${sending(source)}`, { 'secrets/pw': 'private' });
+    symlinkSync('secrets/pw', join(directory, 'link'));
+    await expect(readCheckout(directory)).rejects.toThrow('is in secrets_dir');
+  });
+
+  it.each([
+    'site.seed',
+    'certs/ca-key.pem',
+    'own.key',
+    'vault/pw',
+    'data/keyed.journal',
+    'link',
+    'hard',
+    'copy',
+  ])("refuses %s in a site's directory", async (source) => {
+    const site = checkoutOf(sending(source), {
+      'provisioner.yaml': 'tls: { key: own.key }\nsecrets_dir: vault\ndata_dir: data\n',
+      ...{
+        'site.seed': 'a',
+        'certs/ca-key.pem': 'b',
+        'own.key': 'c',
+        'vault/pw': 'd',
+        'data/keyed.journal': 'e',
+      },
+    });
+    symlinkSync('site.seed', join(site, 'link'));
+    linkSync(join(site, 'site.seed'), join(site, 'hard'));
+    copyFileSync(join(site, 'own.key'), join(site, 'copy'));
+    await expect(readCheckout(site)).rejects.toThrow('a key or a secret of the site');
+  });
+
+  it("accepts a site's public files", async () => {
+    const site = checkoutOf(sending('node-ca.pem'), {
+      'provisioner.yaml': 'certificates: { ca_cert: node-ca.pem }',
+      'node-ca.pem': 'public',
+    });
+    expect((await readCheckout(site)).bundle.files).toHaveLength(2);
+  });
+
+  it('refuses an access file', async () => {
+    const access = { format: 1, name: 'eve', provisioner: 'a', discovery: 'b', ca: 'c', cert: 'd', key: 'e' };
+    const directory = checkoutOf(sending('eve.json'), { 'eve.json': JSON.stringify(access) });
+    await expect(readCheckout(directory)).rejects.toThrow('an access file');
+  });
+
+  it('names the missing file of an empty directory', async () => {
+    await expect(readCheckout(temporaryDirectory())).rejects.toThrow('profiles.yaml does not exist');
+  });
+});

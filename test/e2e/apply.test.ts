@@ -1,0 +1,291 @@
+// Tests `slipway apply` with one provisioner and real agents.
+
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { Machine } from '../support/e2e/node-keys/machine.js';
+import { eventually } from '../support/e2e/node-keys/program.js';
+import { collect, KeySite, type Settings } from '../support/e2e/node-keys/site.js';
+import { Admin } from '../support/e2e/publishing.js';
+import { slipway } from '../support/fakes/fake-terminal.js';
+
+const timeout = 600_000;
+const profiles = `data: nodes.csv
+profiles:
+  - name: web
+    match: { data: { role: web } }
+    certificate: { directory: tls }
+    files: [{ path: motd, template: templates/motd }]
+  - { name: retired, match: { data: { role: retired } }, refuse: no longer in use }
+`;
+const rows = (...roles: readonly string[]) =>
+  `identity,role\n${roles.map((role, index) => `n${index + 1}.test,${role}\n`).join('')}`;
+const files = { 'profiles.yaml': profiles, 'nodes.csv': rows('web', 'web'), 'templates/motd': 'first' };
+
+async function startSite(flags = ['--publish'], settings: Settings = {}) {
+  const site = await KeySite.prepare({ node_keys: 'required', ...settings }, flags);
+  onTestFinished(({ task }) => site.close(task.result?.state === 'fail'));
+  await site.startDiscovery();
+  await site.startProvisioner();
+  const admin = await Admin.add(site, 'eve');
+  admin.write(files);
+  return { site, admin };
+}
+
+/** A node's hook waits while its disk has the file `hold`, and fails if its motd says so. */
+async function startNodes(site: KeySite, count: number): Promise<Machine[]> {
+  const activate = `cd $SLIPWAY_CONFIG_DIR; while [ -e ../hold ]; do touch ../held; sleep 0.1; done; ! grep bad motd`;
+  const settings = { hooks: { activate, rollback: 'true', timeout: '10m' } };
+  const names = Array.from({ length: count }, (_, index) => `n${index + 1}.test`);
+  const machines: Machine[] = [];
+  for (const name of names) machines.push(await (await Machine.prepare(site, name, settings)).start());
+  return machines;
+}
+
+const motds = (machines: readonly Machine[]) =>
+  machines.map((each) => readFileSync(each.path('node/motd'), 'utf8'));
+const problemsOf = async (site: KeySite) => (await site.client.status()).problems.map(({ kind }) => kind);
+
+async function becomeWell(site: KeySite): Promise<void> {
+  await eventually('well nodes', async () =>
+    (await collect(site.client.nodes())).every(({ health }) => health === 'WELL'),
+  );
+}
+
+async function renews(site: KeySite, machine: Machine): Promise<void> {
+  rmSync(machine.path('node/tls/cert.pem'));
+  await machine.stop();
+  await machine.start();
+  await eventually('a renewal', () => existsSync(machine.path('node/tls/cert.pem')));
+}
+
+test('an admin publishes, limits a rollout, is warned of broken nodes, and undoes a change', {
+  timeout,
+}, async () => {
+  const { site, admin } = await startSite();
+  const machines = await startNodes(site, 2);
+  await eventually('a deferral', async () => (await site.record('n2.test'))?.state === 'DEFERRED');
+  expect(await problemsOf(site)).toEqual(['NO_REVISION']);
+  expect(await site.run('why', 'n2.test')).toContain('"slipway apply"');
+  for (const flags of [[], ['--viewer']]) {
+    const other = await Admin.add(site, `ops-${flags.length}`, undefined, flags);
+    other.write(files);
+    expect(await other.apply('--dry-run')).toMatchObject({ code: 5 });
+  }
+  expect(await admin.apply('--dry-run')).toMatchObject({ code: 0, published: false });
+  expect(await admin.cli(['apply', admin.checkout], { answer: 'n' })).toMatchObject({ code: 1 });
+  expect(await admin.history()).toEqual([]);
+
+  const { revision: first } = await admin.apply();
+  for (const { identity } of machines) await site.confirmed(identity);
+  await becomeWell(site);
+  expect([motds(machines), site.helperCalls('n1.test'), await problemsOf(site)]).toEqual([
+    ['first', 'first'],
+    [],
+    [],
+  ]);
+
+  // The filter applies to the candidate's data file.
+  admin.write({
+    'templates/motd': 'second',
+    'nodes.csv': 'identity,role,wave\nn1.test,web,2\nn2.test,web,1\n',
+  });
+  const second = await admin.apply('--data', 'wave=1');
+  expect(second).toMatchObject({ code: 0, published: true, previousRevision: first });
+  expect(second.text).toMatch(/-first.*\+second.*2 would change.*at once.*leave out 1 node/s);
+  expect(motds(machines)).toEqual(['first', 'second']);
+  expect(await admin.apply()).toMatchObject({
+    code: 0,
+    published: false,
+    results: [{ identity: 'n1.test' }],
+  });
+  expect(await admin.history()).toEqual([second.revision, first]);
+
+  // A node counts although the filter leaves it out, and although it may go to the helper.
+  const breaking = [
+    [{ 'nodes.csv': rows('web', 'retired') }, 'NODE_REFUSED'],
+    [{ 'nodes.csv': rows('web') }, 'PROFILE_LOST'],
+    [
+      {
+        'nodes.csv': rows('web', 'web'),
+        'templates/motd': '{% if identity == "n2.test" %}{{ facts.x }}{% endif %}',
+      },
+      'PROFILE_FAILED',
+    ],
+  ] as const;
+  for (const [change, reason] of breaking) {
+    admin.write(change);
+    expect(await admin.apply('--match', 'n1.*', '--allow-removal', '--force')).toMatchObject({
+      code: 1,
+      published: false,
+      broken: [{ identity: 'n2.test', reason }],
+    });
+  }
+  admin.write({ 'nodes.csv': rows('web', 'retired'), 'templates/motd': 'second' });
+  const { revision: third } = await admin.apply('--allow-breaking');
+
+  // The node was already refused, so the next revision needs no flag.
+  admin.write({ 'templates/motd': 'bad' });
+  const failed = await admin.apply();
+  expect(failed).toMatchObject({ code: 1, published: true, broken: [], undoRevision: third });
+  expect(failed.text).toContain(`slipway apply --revision ${third}\n`);
+  expect(await site.run('status')).toContain(`slipway apply --revision ${third}`);
+  expect(await admin.apply('--revision', first.slice(0, 8))).toMatchObject({ code: 0, revision: first });
+  expect(motds(machines)).toEqual(['first', 'first']);
+  await becomeWell(site);
+  expect(
+    (await site.events('PROFILES_PUBLISHED')).map(({ profilesPublished }) => profilesPublished),
+  ).toMatchObject(
+    [first, second.revision, third, failed.revision, first].map((revision) => ({ by: 'eve', revision })),
+  );
+
+  const exported = join(admin.checkout, 'exported');
+  await site.run('profiles', 'export', exported, '--revision', first);
+  expect(await site.run('profiles', 'check', join(exported, 'profiles.yaml'))).toContain(first);
+});
+
+test('an undo stops the rollout of the bad revision, and a stale review publishes nothing', {
+  timeout,
+}, async () => {
+  const { site, admin } = await startSite();
+  admin.write({ 'nodes.csv': rows('web', 'web', 'web') });
+  const { revision: first } = await admin.apply();
+  const machines = await startNodes(site, 3);
+  for (const { identity } of machines) await site.confirmed(identity);
+  await becomeWell(site);
+  const [, slow = expect.fail()] = machines;
+  writeFileSync(slow.path('hold'), '');
+  admin.write({ 'templates/motd': 'unwanted' });
+  const { id: rollout } = await admin.apply('--batch', '1', '--detach');
+  await eventually('the second node', () => existsSync(slow.path('held')));
+
+  // A new row changes no node, so the rollout goes on.
+  admin.write({ 'nodes.csv': rows('web', 'web', 'web', 'web') });
+  expect(await admin.apply('--dry-run')).toMatchObject({ code: 0, outdatedRollouts: [] });
+
+  const undo = admin.apply('--revision', first);
+  await eventually('the stop', async () => (await site.client.rollout(rollout)).rollout?.state === 'STOPPED');
+  rmSync(slow.path('hold'));
+  expect(await undo).toMatchObject({
+    code: 0,
+    text: expect.stringContaining(`Rollout ${rollout} will stop`),
+  });
+  expect(motds(machines)).toEqual(['first', 'first', 'first']);
+  await becomeWell(site);
+
+  const other = await Admin.add(site, 'ops-2');
+  other.write({ ...files, 'nodes.csv': rows('web', 'web', 'web', 'retired') });
+  const before = await admin.history();
+  const stale = await admin.cli(['apply', admin.checkout], {
+    answer: async () => {
+      expect(await other.apply()).toMatchObject({ code: 0, published: true });
+      return 'y';
+    },
+  });
+  expect(stale).toMatchObject({ code: 1, err: expect.stringContaining('of ops-2 is now current') });
+  expect((await admin.history()).slice(1)).toEqual(before);
+  expect(motds(machines)).toEqual(['first', 'first', 'first']);
+});
+
+test('the switch changes no node in either direction, and nodes renew without a revision', {
+  timeout,
+}, async () => {
+  const { site, admin } = await startSite([]);
+  mkdirSync(site.path('templates'));
+  for (const [name, content] of Object.entries(files)) writeFileSync(site.path(name), content);
+  await site.run('plan');
+  const [machine = expect.fail()] = await startNodes(site, 1);
+  await site.confirmed('n1.test');
+  await becomeWell(site);
+  expect(await admin.apply()).toMatchObject({ code: 1, text: expect.stringContaining('publish: true') });
+  expect(readFileSync(site.path('data/keyed.journal'), 'utf8')).not.toContain('revision-chunks');
+
+  await site.restartProvisioner({ publish: true, profiles: undefined });
+  await renews(site, machine);
+  await expect(site.client.update('n1.test')).rejects.toMatchObject({ reason: 'NO_REVISION' });
+  expect(await site.cli('reprovision', '--all', '--yes')).toMatchObject({ code: 1 });
+  await eventually(
+    'a settled node',
+    async () => (await site.record('n1.test'))?.renewal?.state === 'CONFIRMED',
+  );
+  await eventually(
+    'a plan without changes',
+    async () => (await admin.apply('--dry-run')).untouched.length === 0,
+  );
+  expect(await admin.apply()).toMatchObject({ code: 0, published: true, results: [] });
+  await becomeWell(site);
+
+  await site.run('profiles', 'export', site.path('exported'));
+  await site.restartProvisioner({ publish: false, profiles: 'exported/profiles.yaml' });
+  expect(await collect(site.client.plan())).toMatchObject([{ result: 'UNCHANGED' }]);
+  expect((await site.events('UPDATE_STARTED')).every(({ updateStarted }) => updateStarted.renewal)).toBe(
+    true,
+  );
+  expect([site.helperCalls('n1.test'), (await site.events('NODE_CONFIRMED')).length]).toEqual([[], 1]);
+});
+
+test('a restore brings the history back, and asks for apply before the site opens', { timeout }, async () => {
+  const { site, admin } = await startSite();
+  const { revision: first } = await admin.apply();
+  const machines = await startNodes(site, 1);
+  await site.confirmed('n1.test');
+  await becomeWell(site);
+  const backup = join(admin.checkout, 'backup.tar.gz');
+  await site.run('backup', backup, '--site', site.directory);
+  admin.write({ 'templates/motd': 'second' });
+  const { revision: second } = await admin.apply();
+
+  const restore = async () => {
+    await site.provisioner.end('SIGTERM');
+    await site.discovery.end('SIGTERM');
+    const restored = await slipway(['restore', backup, site.directory, '--force']);
+    expect(restored).toMatchObject({ code: 0, out: expect.stringContaining('"slipway apply"') });
+    await site.startDiscovery();
+    await site.startProvisioner();
+  };
+  await restore();
+  expect(await admin.history()).toEqual([first]);
+  expect(await site.run('status')).toContain('slipway apply');
+  await expect(site.client.openEnrolment()).rejects.toMatchObject({ reason: 'APPLY_REQUIRED' });
+  await eventually(
+    'a check-in',
+    async () => (await site.record('n1.test'))?.installation?.condition === 'UNKNOWN',
+  );
+  expect(await admin.apply()).toMatchObject({ code: 0, revision: second, published: true });
+  expect(await site.client.openEnrolment()).toEqual({ wasClosed: true });
+  expect(motds(machines)).toEqual(['second']);
+  await becomeWell(site);
+
+  await restore();
+  expect(await admin.apply('--revision', first, '--match', 'none')).toMatchObject({
+    code: 0,
+    published: true,
+  });
+  expect(await admin.history()).toEqual([first]);
+  expect(await site.client.openEnrolment()).toEqual({ wasClosed: true });
+  expect(readdirSync(site.directory)).not.toContain('pending-restore');
+});
+
+test('a large revision publishes, and a slow candidate stops no renewal', {
+  timeout,
+  tags: 'extended',
+}, async () => {
+  const { site, admin } = await startSite(undefined, { identify_timeout: '2s', rpc_timeout: '10s' });
+  const many = rows(...Array.from({ length: 100_000 }, () => 'web'));
+  admin.write({ 'nodes.csv': many });
+  expect(await admin.apply()).toMatchObject({ code: 0, published: true });
+  expect((await site.client.status()).profiles?.dataRows).toBe(100_000);
+  const machines = await startNodes(site, 6);
+  for (const { identity } of machines) await site.confirmed(identity);
+
+  admin.write({ 'templates/motd': '{% for a in rows %}{% for b in rows %}{% endfor %}{% endfor %}' });
+  let isRenewed = false;
+  const planning = (async () => {
+    for (let left = 50; !isRenewed && left > 0; left--) expect((await admin.apply()).broken).toHaveLength(6);
+  })();
+  await renews(site, machines[0] ?? expect.fail()).finally(() => {
+    isRenewed = true;
+  });
+  await planning;
+  expect(await site.events('UPDATE_FAILED')).toEqual([]);
+});
