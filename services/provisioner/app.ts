@@ -198,6 +198,7 @@ export async function createApp(
           refusals: provisioner.refusals,
           nodeKeys: provisioner.nodeKeys,
           site: provisioner.site,
+          profiles,
           loadHistory: createHistoryLoader(eventLog, clock, log),
           authenticator: trust.tls?.authenticator,
           log,

@@ -44,7 +44,8 @@ async function startNodes(site: KeySite, count: number): Promise<Machine[]> {
 
 const motds = (machines: readonly Machine[]) =>
   machines.map((each) => readFileSync(each.path('node/motd'), 'utf8'));
-const problemsOf = async (site: KeySite) => (await site.client.status()).problems.map(({ kind }) => kind);
+const problemsOf = async (site: KeySite) =>
+  (await site.client.status()).siteProblems?.problems.map(({ kind }) => kind);
 
 async function becomeWell(site: KeySite): Promise<void> {
   await eventually('well nodes', async () =>
@@ -52,7 +53,7 @@ async function becomeWell(site: KeySite): Promise<void> {
   );
 }
 
-async function renews(site: KeySite, machine: Machine): Promise<void> {
+async function renews(machine: Machine): Promise<void> {
   rmSync(machine.path('node/tls/cert.pem'));
   await machine.stop();
   await machine.start();
@@ -201,8 +202,9 @@ test('the switch changes no node in either direction, and nodes renew without a 
   expect(readFileSync(site.path('data/keyed.journal'), 'utf8')).not.toContain('revision-chunks');
 
   await site.restartProvisioner({ publish: true, profiles: undefined });
-  await renews(site, machine);
+  await renews(machine);
   await expect(site.client.update('n1.test')).rejects.toMatchObject({ reason: 'NO_REVISION' });
+  await expect(site.client.reprovision('n1.test')).rejects.toMatchObject({ reason: 'NO_REVISION' });
   expect(await site.cli('reprovision', '--all', '--yes')).toMatchObject({ code: 1 });
   await eventually(
     'a settled node',
@@ -283,7 +285,7 @@ test('a large revision publishes, and a slow candidate stops no renewal', {
   const planning = (async () => {
     for (let left = 50; !isRenewed && left > 0; left--) expect((await admin.apply()).broken).toHaveLength(6);
   })();
-  await renews(site, machines[0] ?? expect.fail()).finally(() => {
+  await renews(machines[0] ?? expect.fail()).finally(() => {
     isRenewed = true;
   });
   await planning;

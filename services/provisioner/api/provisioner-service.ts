@@ -24,6 +24,7 @@ import { toDuration } from '../../../shared/grpc/time.js';
 import type { Identity } from '../../../shared/model/identity.js';
 import type { RefusalReader } from '../../../shared/refusals/refusal-service.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
+import type { ProfileSource } from '../configuration/profiles/profile-source.js';
 import type { SiteWatch } from '../diagnosis/site-watch.js';
 import { type OperatorPause, PauseNotKeptError, PauseNotSharedError } from '../fleet/pause.js';
 import type { HistoryLoader } from '../history/records/history.js';
@@ -31,7 +32,7 @@ import type { NodeKeys } from '../identity/bindings/node-keys.js';
 import type { Overview } from '../monitoring/status/overview.js';
 import type { OperatorControl } from '../operator/operator-control.js';
 import { parseRequest } from './arguments.js';
-import { callerOf, describeCaller } from './control-status.js';
+import { callerOf, describeCaller, noRevisionError } from './control-status.js';
 import { toPauseStatus } from './convert-pause.js';
 import { toStatus } from './convert-status.js';
 import { getHost } from './get-host.js';
@@ -62,6 +63,7 @@ export interface ProvisionerServiceOptions {
   readonly authenticator?: Authenticator | undefined;
   readonly refusals?: RefusalReader;
   readonly nodeKeys?: Pick<NodeKeys, 'bindings' | 'status'>;
+  readonly profiles?: Pick<ProfileSource, 'current'> | undefined;
   readonly log: Logger;
   readonly clock?: Clock;
 }
@@ -103,6 +105,9 @@ export function provisionerService(options: ProvisionerServiceOptions): ServedSe
       provisionHost(control, request, context),
     ),
     reprovisionHost: unary(log, async (request: ReprovisionHostRequest, context) => {
+      // The node would stay in provisioning mode.
+      const whyNone = options.profiles?.current.whyNone;
+      if (whyNone !== undefined) throw noRevisionError('reprovision a node', whyNone);
       const { runId, message, restartingInMs: ms } = await stopNode(control, 'REPROVISION', request, context);
       return { runId, message, restartingIn: ms === undefined ? undefined : toDuration(ms) };
     }),

@@ -92,7 +92,7 @@ export function revisionService(publishing: Publishing | undefined, log: Logger)
         return { plan: toWirePlan(page, {}), broken: [...broken] };
       })(call, callback),
     publishRevision: handler(publishSchema, async ({ publisher }, request, context) => ({
-      lateMembers: await publisher.publish(request, storableText(callerOf(context), 255)),
+      lateMembers: await publisher.publish(request, storableText(callerOf(context), 255), context.signal),
     })),
   };
   return served(RevisionServiceService, implementation);

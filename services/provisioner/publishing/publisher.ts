@@ -105,14 +105,14 @@ export class Publisher {
   }
 
   /** Returns the members that have not loaded the revision in time. */
-  async publish(request: PublishRequest, by: string): Promise<string[]> {
+  async publish(request: PublishRequest, by: string, signal: AbortSignal): Promise<string[]> {
     const { store, profiles, peers, events } = this.#options;
     const { id, base, commit } = request;
     const { bundle } = this.candidate(id);
     await this.#checkMembers();
     const history = await store.history();
     if (history.version !== base) throw revisionChanged(history);
-    const isStored = await this.#store(history, bundle, request, by);
+    const isStored = await this.#store(history, bundle, request, by, signal);
     if (isStored) {
       const previousRevision = history.publications[0]?.id ?? '';
       events.publish({ type: 'PROFILES_PUBLISHED', by, revision: id, previousRevision, commit });
@@ -133,10 +133,11 @@ export class Publisher {
     bundle: Bundle,
     { id, commit, isUndo }: PublishRequest,
     by: string,
+    signal: AbortSignal,
   ): Promise<boolean> {
     const { store, logId, clock } = this.#options;
     if (history.publications[0]?.id === id && this.#isInUse(history)) return store.confirm(history, logId());
-    return store.publish(history, bundle, { id, by, at: clock.now(), commit, isUndo }, logId());
+    return store.publish(history, bundle, { id, by, at: clock.now(), commit, isUndo }, logId(), signal);
   }
 
   /** A failure is harmless: a rollout also stops at its first outdated node, and the next publication deletes the chunks. */

@@ -65,6 +65,16 @@ describe('the revision store', () => {
     },
   );
 
+  it('publishes nothing for a caller that has gone', async () => {
+    const { store, ids } = open();
+    const details = { id: 'a', by: 'eve', at: 1, commit: '', isUndo: false };
+    const gone = AbortSignal.abort(new Error('cancelled'));
+    await expect(store.publish(await store.history(), bundleOf('a'), details, 'log', gone)).rejects.toThrow(
+      'cancelled',
+    );
+    expect(await ids()).toEqual([]);
+  });
+
   it('lets one of two concurrent publications win, and deletes the chunks of the other', async () => {
     const { store, publish, ids, current, chunks } = open();
     const base = await store.history();

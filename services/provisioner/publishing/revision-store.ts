@@ -76,12 +76,17 @@ export class RevisionStore {
     return await unpackBundle(Buffer.concat(chunks));
   }
 
-  /** Makes a revision current. Returns false, and changes nothing, if `base` is no longer the stored history. */
+  /**
+   * Makes a revision current. Returns false, and changes nothing, if `base` is no longer the stored history.
+   *
+   * @throws the signal's reason if it is aborted while the chunks are written
+   */
   async publish(
     base: History,
     bundle: Bundle,
     details: Pick<Publication, 'id' | 'by' | 'at' | 'commit' | 'isUndo'>,
     logId: string,
+    signal?: AbortSignal,
   ): Promise<boolean> {
     const archive = await packBundle(bundle);
     const sequence = (base.publications[0]?.sequence ?? 0) + 1;
@@ -89,6 +94,7 @@ export class RevisionStore {
     for (let index = 0; index * chunkBytes < archive.length; index++) {
       const text = archive.toString('base64', index * chunkBytes, (index + 1) * chunkBytes);
       await this.#store.put(chunkSpace, `${prefix}/${index}`, text, { ifVersion: null });
+      signal?.throwIfAborted();
     }
     const added = { ...details, sequence, prefix, bytes: archive.length };
     return await this.#write(base, retained([added, ...base.publications]), logId);

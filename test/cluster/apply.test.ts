@@ -1,0 +1,248 @@
+// Tests `slipway apply` in a cluster of two members, with an admin who has only an access file and a git checkout.
+
+import { execFileSync, spawn, spawnSync } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { userInfo } from 'node:os';
+import { join } from 'node:path';
+import { setTimeout } from 'node:timers/promises';
+import { expect, onTestFinished, test } from 'vitest';
+import { parse, stringify } from 'yaml';
+import { freePorts } from '../../cli/demo/launch/ports.js';
+import { builtFile } from '../../cli/demo/launch/programs.js';
+import { shareOf } from '../../services/provisioner/cluster/placement.js';
+import { example, PATH } from '../e2e/agent/example-site.js';
+import { eventually } from '../support/e2e/node-keys/program.js';
+import { collect, KeySite, type Settings } from '../support/e2e/node-keys/site.js';
+import { Admin } from '../support/e2e/publishing.js';
+import { sharedPostgres } from '../support/postgres/fixture.js';
+
+const postgres = sharedPostgres();
+const timeout = 900_000;
+const names = ['a', 'b'] as const;
+type Name = (typeof names)[number];
+
+async function startCluster() {
+  const database = await postgres().createDatabase();
+  const site = await KeySite.prepare({ node_keys: 'required' }, ['--publish']);
+  onTestFinished(({ task }) => site.close(task.result?.state === 'fail'));
+  site.configure('provisioner', { node_discovery: `127.0.0.1:${site.ports.nodes}`, monitor_port: 0 });
+  const ports = await freePorts(names);
+  const admin = await Admin.add(site, 'eve', [ports.a, ports.b]);
+  const at = (name: Name) => ['--provisioner', `127.0.0.1:${ports[name]}`];
+  const statusAt = async (name: Name) => JSON.parse(await admin.run('status', '--json', ...at(name)));
+  const start = async (name: Name, settings: Settings = {}) => {
+    const cluster = { name, url: database.url, lease: '5s' };
+    site.configure(
+      'provisioner',
+      { listen: `127.0.0.1:${ports[name]}`, data_dir: name, cluster, ...settings },
+      name,
+    );
+    const program = site.service('provisioner', name);
+    await program.logged(/watching a discovery service/);
+    return program;
+  };
+  const balanced = () =>
+    eventually('two owners', async () => {
+      const views = await Promise.all(names.map(statusAt));
+      return views.every(
+        ({ ready, cluster }) => ready && cluster.members.map(partitionsOf).join() === shares,
+      );
+    });
+  await site.startDiscovery();
+  const members = { a: await start('a'), b: await start('b') };
+  const shares = names.map((name) => shareOf(name, names).size).join();
+  await balanced();
+  site.connectTo(ports.b);
+  const revisionAt = async (name: Name) => (await statusAt(name)).profiles.revision;
+  return { site, admin, members, at, start, balanced, revisionAt };
+}
+
+const partitionsOf = ({ partitions }: { partitions: number }) => partitions;
+
+/** Moves the example's paths below the site's test directory, and its accounts to this user. */
+function adapted(site: KeySite, name: string, identity = '{{ identity }}'): string {
+  return readFileSync(join(example, name), 'utf8')
+    .replaceAll(/(?<=: )\/etc\/[^\s,]+/g, (path) => (name === 'profiles.yaml' ? `"${path}"` : path))
+    .replaceAll('/etc/', `${site.path(identity)}/etc/`)
+    .replaceAll(/owner: [\w-]+/g, `owner: ${userInfo().username}`)
+    .replace('user haproxy', '')
+    .replaceAll('systemctl', 'true');
+}
+
+/** Starts an agent from user data that the admin creates, as cloud-init would. */
+async function addMachine(site: KeySite, admin: Admin, identity: string): Promise<void> {
+  const disk = (path: string) => site.path(identity, path);
+  mkdirSync(disk('etc/ssh'), { recursive: true });
+  execFileSync('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', disk('etc/ssh/ssh_host_ed25519_key')]);
+  const own = { identity, jwt_file: disk('token'), state_dir: disk('state'), config_dir: disk('config') };
+  const settings = join(admin.env.XDG_CONFIG_HOME, 'agent.yaml');
+  writeFileSync(settings, adapted(site, 'services.yaml', identity) + stringify(own));
+  const userData = await admin.run(
+    'user-data',
+    '--identity',
+    identity,
+    '--managed',
+    '--agent-config',
+    settings,
+  );
+  for (const { path, content } of parse(userData).write_files)
+    writeFileSync(path.endsWith('agent.yaml') ? disk('agent.yaml') : path, content, { mode: 0o600 });
+  site.spawn(identity, ['agent', '--config', disk('agent.yaml')]);
+  await site.confirmed(identity);
+}
+
+test("an admin publishes the example, adds a machine, reads a failed hook's output and undoes the change", {
+  timeout,
+}, async ({ skip }) => {
+  skip(
+    spawnSync('sh', ['-c', 'command -v haproxy'], { env: { PATH } }).status !== 0,
+    'haproxy is not on the PATH',
+  );
+  const { site, admin, at, revisionAt } = await startCluster();
+  site.processEnv = { PATH };
+  for (const name of ['db_password', 'stats_password'])
+    writeFileSync(site.path('secrets', name), randomBytes(16).toString('hex'), { mode: 0o600 });
+  const templates = readdirSync(join(example, 'templates')).map((name) => `templates/${name}`);
+  for (const name of [...templates, 'nodes.csv', 'profiles.yaml'])
+    admin.write({ [name]: adapted(site, name) });
+  const git = (...args: string[]) =>
+    execFileSync('git', ['-c', 'user.name=test', '-c', 'user.email=test@example.net', ...args], {
+      cwd: admin.checkout,
+      encoding: 'utf8',
+    }).trim();
+  git('init', '-q');
+  const commit = (change: Readonly<Record<string, string>>) => {
+    admin.write(change);
+    git('add', '.');
+    git('commit', '-qm', 'change');
+    return git('rev-parse', 'HEAD');
+  };
+  const commits = [commit({})];
+  expect(await admin.apply(...at('a'))).toMatchObject({ code: 0, published: true });
+  await addMachine(site, admin, 'lb-1.example.net');
+
+  commits.push(
+    commit({ 'nodes.csv': `${adapted(site, 'nodes.csv')}web-3.example.net,web,192.0.2.13,2,FALSE\n` }),
+  );
+  await eventually(
+    'a plan of the balancer',
+    async () => (await collect(site.client.plan()))[0]?.result === 'UNCHANGED',
+  );
+  const good = await admin.apply(...at('b'));
+  expect(good).toMatchObject({ code: 0, results: [{ identity: 'lb-1.example.net', result: 'SUCCEEDED' }] });
+  expect(good.text).toMatch(/^\+ +server web-3/m);
+  await addMachine(site, admin, 'web-3.example.net');
+  const installed = () => readFileSync(site.path('lb-1.example.net/etc/haproxy/haproxy.cfg'), 'utf8');
+  const before = installed();
+
+  const typo = adapted(site, 'templates/haproxy.cfg').replace('roundrobin', 'roundrobbin');
+  commits.push(commit({ 'templates/haproxy.cfg': typo }));
+  const bad = await admin.apply(...at('a'));
+  expect(bad).toMatchObject({ code: 1, undoRevision: good.revision });
+  expect(await admin.run('why', 'lb-1.example.net')).toMatch(/slipway\s+hook-output/);
+  expect(await admin.run('hook-output', 'lb-1.example.net')).toMatch(/ALERT.*balance/);
+
+  expect(await admin.apply('--revision', good.revision, ...at('b'))).toMatchObject({
+    code: 0,
+    published: true,
+  });
+  expect(installed()).toBe(before);
+  for (const name of names) expect(await revisionAt(name)).toMatch(good.revision);
+  expect((await site.client.revisions()).revisions).toMatchObject(
+    [1, 2, 1, 0].map((index) => ({ publishedBy: 'eve', commit: commits[index] })),
+  );
+  await eventually('a site that is well', async () => (await admin.run('status')).includes('is well'));
+});
+
+/** Returns files whose revision is whole only if all of them have the same mark. */
+function marked(mark: string, kibibytes = 1): Record<string, string> {
+  const sources = ['one', 'two'];
+  const files = sources.map((name) => ({ path: name, source: name }));
+  return {
+    'profiles.yaml': stringify({ profiles: [{ name: mark, match: { identity: '*' }, files }] }),
+    ...Object.fromEntries(
+      sources.map((name) => [name, `${mark} ${randomBytes(kibibytes * 512).toString('hex')}`]),
+    ),
+  };
+}
+
+test('one of two concurrent applies wins, and none while the members differ', { timeout }, async () => {
+  const { site, admin, members, at, start, balanced, revisionAt } = await startCluster();
+  const other = await Admin.add(site, 'ops-2');
+  admin.write(marked('first'));
+  other.write(marked('second'));
+  const reviewed = new Set<Admin>();
+  const apply = (who: Admin, name: Name) =>
+    who.cli(['apply', who.checkout, ...at(name)], {
+      answer: async () => {
+        reviewed.add(who);
+        await eventually('both reviews', () => reviewed.size === 2);
+        return 'y';
+      },
+    });
+  const results = await Promise.all([apply(admin, 'a'), apply(other, 'b')]);
+  expect(results.map(({ code }) => code).sort()).toEqual([0, 1]);
+  const history = await admin.history();
+  expect(history).toHaveLength(1);
+  expect(results.find(({ code }) => code === 0)?.out).toContain(`Published revision ${history[0]}`);
+  expect(await Promise.all(names.map(revisionAt))).toEqual([history[0], history[0]]);
+
+  await members.b.end('SIGTERM');
+  await start('b', { keep_originals: false });
+  await balanced();
+  admin.write(marked('third'));
+  expect(await admin.apply(...at('a'))).toMatchObject({
+    code: 1,
+    text: expect.stringContaining('members a and b differ in keep_originals'),
+  });
+  expect(await admin.history()).toEqual(history);
+});
+
+test('killing the command or its member leaves the old revision or the new one, whole', {
+  timeout,
+  tags: 'extended',
+}, async () => {
+  const { admin, members, at, start, balanced, revisionAt } = await startCluster();
+  const marks: string[] = [];
+  /** Resolves when the command has printed its review, which it does just before it publishes. */
+  const startApply = async (mark: string) => {
+    marks.push(mark);
+    admin.write(marked(mark, 4_096));
+    const args = [builtFile('cli/main.js'), 'apply', admin.checkout, '--yes', ...at('a')];
+    const command = spawn(process.execPath, args, { env: admin.env, stdio: ['ignore', 'pipe', 'ignore'] });
+    const exited = once(command, 'exit');
+    await Promise.race([once(command.stdout, 'data'), exited]);
+    return { command, exited };
+  };
+  const { exited: firstExit } = await startApply('start');
+  const startedAt = performance.now();
+  expect(await firstExit).toEqual([0, null]);
+  const durationMs = performance.now() - startedAt;
+  for (let round = 0; round < 9; round++) {
+    const { command, exited } = await startApply(`round-${round}`);
+    await setTimeout((durationMs * round) / 8);
+    if (round % 3 === 1) command.kill('SIGKILL');
+    else {
+      await members.a.end();
+      members.a = await start('a');
+    }
+    await exited;
+    await balanced();
+    const current = await eventually('agreement', async () => {
+      const [id] = await admin.history();
+      return (await Promise.all(names.map(revisionAt))).every((each) => each === id) && id;
+    });
+    const exported = join(admin.env.XDG_CONFIG_HOME, String(round));
+    await admin.run('profiles', 'export', exported, '--revision', current);
+    const read = (name: string) => readFileSync(join(exported, name), 'utf8');
+    const found = parse(read('profiles.yaml')).profiles[0].name;
+    // A killed command's last request can still be in progress, so only the marks before this one are ruled out.
+    expect(marks).toContain(found);
+    marks.splice(0, marks.indexOf(found));
+    expect([read('one'), read('two')].map((text) => text.split(' ')[0])).toEqual([found, found]);
+    expect(await admin.run('profiles', 'check', join(exported, 'profiles.yaml'))).toContain(current);
+    process.stderr.write(`ROUND ${round} ${found}\n`);
+  }
+});
