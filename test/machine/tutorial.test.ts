@@ -26,6 +26,10 @@ function block(start: string): string {
   return found?.[1] ?? expect.fail(`the tutorial has no block that starts with ${start}`);
 }
 
+const checkout = '/root/checkout';
+const profilesFile = `${checkout}/profiles.yaml`;
+const apply = `cd ${checkout} && ${block('slipway apply\n').trim()} --yes`;
+
 const network = `slipway-tutorial-${process.pid}`;
 const shared = mkdtempSync(join(tmpdir(), 'slipway-tutorial-'));
 const [seed, release] = [join(shared, 'seed'), join(shared, 'release')];
@@ -60,7 +64,9 @@ beforeAll(async () => {
 
   await site.run(`umask 077; ${block('slipway init')}`);
   await site.waitFor(`curl --noproxy '*' -fs http://127.0.0.1:7421/readyz`);
-  await site.writeFile('/etc/slipway/profiles.yaml', block('profiles:'));
+  await site.run(`mkdir ${checkout}`);
+  await site.writeFile(profilesFile, block('profiles:'));
+  await site.run(apply);
   await site.run(block('slipway user-data'));
   mkdirSync(seed);
   writeFileSync(join(seed, 'user-data'), `${await site.run('cat user-data.yaml')}\n`);
@@ -121,15 +127,8 @@ test('another name is refused', async () => {
   expect(await other.run('find /etc -path "/etc/slipway/node/*"')).toBe('');
 });
 
-/** Applies a sed script to the profiles, and waits until the provisioner uses them. */
-async function editProfiles(script: string): Promise<void> {
-  const revision = `slipway status | grep -o 'revision [0-9a-f]*, in use'`;
-  await site.run(`${revision} >/run/revision; sed -i '${script}' /etc/slipway/profiles.yaml`);
-  await site.waitFor(`${revision} | grep -qvFf /run/revision`);
-}
-
+const editProfiles = (script: string) => site.run(`sed -i '${script}' ${profilesFile}`);
 const page = () => site.run(`${block('curl').split('\n')[0]} --noproxy '*'`);
-const updateAll = `${block('slipway plan').split('\n')[1]} --yes`;
 
 /** Verifies the certificate on a new connection ten times a second, and prints its key with the page, or the error. */
 const verifier = `const ca = require("fs").readFileSync(process.argv[1]);
@@ -146,11 +145,12 @@ test('nginx serves through three renewals, and an edit arrives only with an upda
   timeout: 600_000,
 }, async () => {
   await editProfiles('s|directory: /etc/nginx/tls|&, lifetime: 2m|');
-  expect(await site.run(updateAll)).toContain('1 updated');
+  expect(await site.run(apply)).toContain('1 updated');
   await site.run(
     `systemd-run --unit verifier -p StandardOutput=file:/run/seen node -e '${verifier}' $PWD/site-root.pem`,
   );
   await editProfiles('s/This is/Here is/');
+  await site.run(`${apply} --match none`);
 
   for (const keys of [2, 3, 4])
     await site.waitFor(`test "$(cut -d' ' -f1 /run/seen | sort -u | wc -l)" -ge ${keys}`);
@@ -160,22 +160,20 @@ test('nginx serves through three renewals, and an edit arrives only with an upda
   );
 
   expect(await site.run('slipway plan')).toContain('/etc/nginx/conf.d/site.conf');
-  await site.run(updateAll);
+  await site.run(apply);
   await expect.poll(page).toBe('Here is web-1.slipway.test.');
 });
 
 test('with no command run on it, the web machine gains a service, follows the site and upgrades its agent', {
   timeout: 900_000,
 }, async () => {
-  const profiles = parse(await site.run('cat /etc/slipway/profiles.yaml'));
+  const profiles = parse(await site.run(`cat ${profilesFile}`));
   const [profile] = profiles.profiles;
   /** Applies the changes to the web profile, and keeps them if the rollout succeeds. */
   const update = async (changes: object) => {
     profiles.profiles[0] = { ...profile, ...changes };
-    await site.writeFile('/run/profiles.yaml', stringify(profiles, { lineWidth: 0 }));
-    await site.run('cat /run/profiles.yaml >/etc/slipway/profiles.yaml');
-    await site.waitFor(`slipway plan --json | grep -q PLAN_RESULT_CHANGED`);
-    const output = await site.run(`${updateAll} 2>&1 || echo "exit code $?"`);
+    await site.writeFile(profilesFile, stringify(profiles, { lineWidth: 0 }));
+    const output = await site.run(`${apply} 2>&1 || echo "exit code $?"`);
     if (!output.includes('exit code')) Object.assign(profile, changes);
     return output.replaceAll(/\s+/g, ' ');
   };
@@ -225,19 +223,23 @@ test('with no command run on it, the web machine gains a service, follows the si
   );
 });
 
-test('a broken profile is rolled back, and slipway why names the service', async () => {
+test('a broken profile is rolled back, slipway why names the service, and the printed command undoes it', async () => {
   await editProfiles('s/return/retrun/');
-  expect(await site.run(`${updateAll} 2>&1 || echo "exit code $?"`)).toMatch(
-    /ACTIVATION_FAILED.*exit code 1$/s,
-  );
+  const output = await site.run(`${apply} 2>&1 || echo "exit code $?"`);
+  expect(output).toMatch(/ACTIVATION_FAILED.*exit code 1$/s);
   expect(await site.run('slipway why web-1.slipway.test')).toMatch(/services\.nginx\.activate.*retrun/s);
   expect(await page()).toMatch(/is web-1/);
+  const undo = new RegExp(block('slipway apply --revision').trim().replace('ID', '\\w+')).exec(output)?.[0];
+  expect(await site.run(`${undo} --yes`)).toContain('Published revision');
+  await site.waitFor('slipway why web-1.slipway.test | grep -q "is well"');
+  await editProfiles('s/retrun/return/');
 });
 
 test('a wiped host is restored under systemd, and renews its node', async () => {
   await site.run(`cd /; umask 077
-    mkdir /etc/slipway/secrets; echo password >/etc/slipway/secrets/db
-    sed -i -e '1i secrets_dir: secrets' -e 's/^  - name: db$/&\\n    secrets: [db]/' /etc/slipway/profiles.yaml
+    echo password >/etc/slipway/secrets/db; chown slipway-provisioner /etc/slipway/secrets/db
+    sed -i 's/^  - name: db$/&\\n    secrets: [db]/' ${profilesFile}
+    (${apply})
     install -d -g slipway-provisioner -m 750 /etc/slipway/cmdb
     install -g slipway-provisioner -m 640 /etc/hostname /etc/slipway/cmdb/for-helper
     slipway backup /root/site.tar.gz
@@ -247,6 +249,7 @@ test('a wiped host is restored under systemd, and renews its node', async () => 
     slipway restore /root/site.tar.gz /etc/slipway --systemd`);
   await site.waitFor(`curl --noproxy '*' -fs http://127.0.0.1:7421/readyz | grep -q 'enrolment is closed'`);
   expect(await site.run('slipway status --json')).toMatch(/"revision": ?"\w{16}-\w{8}"/);
+  expect(await site.run('slipway status')).not.toContain('secret db');
   const reads = (user: string) => site.succeeds(`runuser -u ${user} cat /etc/slipway/cmdb/for-helper`);
   expect([await reads('slipway-provisioner'), await reads('slipway-discovery')]).toEqual([true, false]);
   await web.run('rm /etc/nginx/tls/cert.pem; systemctl restart slipway-agent');
