@@ -19,7 +19,7 @@ import type { NewerCas } from '../../site/restore/newer-cas.js';
 import { type RestoredSite, type RestoreOptions, restoreSite } from '../../site/restore/restore-site.js';
 import { installSite } from '../../site/runtime/runtime.js';
 import { assertSystemdSite } from '../../site/runtime/systemd.js';
-import { readSettings } from '../../site/settings.js';
+import { isPublishing, readSettings } from '../../site/settings.js';
 import type { Terminal } from '../../terminal.js';
 
 export function defineRestore(restore: Command, terminal: Terminal): void {
@@ -88,7 +88,6 @@ function nextSteps(
   const usesNodeKeys = !['off', 'false'].includes(
     readSettings(site, 'provisioner').get('node_keys') ?? 'off',
   );
-  const isPublishing = readSettings(site, 'provisioner').get('publish') === 'true';
   return `Restored the backup of ${created} to ${site}.
 ${store === undefined ? 'The provisioner loads the store when it first starts.' : `The store is in ${store}.`}
 ${context.kind === 'saved' ? `The operator's context is ${context.name}.` : `No context was saved: ${context.why}.`}
@@ -102,7 +101,7 @@ Enrolment is closed and rollouts are stopped, while enrolled nodes keep renewing
   approvals and retirements   slipway identity approve, retire and forget
   token revocations           slipway token revoke, also for limited tokens that were used since then
   operator revocations        slipway operator revoke
-  profile edits               and edits of secrets, the settings and the helper; then ${isPublishing ? 'run "slipway apply", even without edits' : 'check "slipway plan"'}
+  profile edits               and edits of secrets, the settings and the helper; then ${isPublishing(site) ? 'run "slipway apply", even without edits' : 'check "slipway plan"'}
   certificate names           in the profiles; once the site is open, renewals deliver the restored names
 
 ${usesNodeKeys ? 'Then' : 'Closed enrolment has no effect while node_keys is off. After you turn node_keys on,'} let new nodes enrol:
