@@ -170,7 +170,7 @@ export const commandTable: readonly CommandGroup[] = [
       ),
       entry(
         'token',
-        'Create, view and verify tokens',
+        'Create, view, verify, list and revoke tokens',
         async () => (await import('./commands/token/commands.js')).defineToken,
       ),
     ],
