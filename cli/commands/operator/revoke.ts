@@ -6,8 +6,8 @@ import { ignoreErrors, messageOf } from '../../../shared/errors.js';
 import { RpcError } from '../../../shared/grpc/errors.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { parseCertificates } from '../../../shared/tls/certificate-chain.js';
-import { keyHashPattern } from '../../../shared/tls/revoked-keys.js';
 import { readRevocationList } from '../../../shared/trust/revoked-tokens.js';
+import { sha256Pattern } from '../../../shared/trust/stored-revocations.js';
 import { CommandError, exitCodes, UsageError } from '../../command-error.js';
 import { confirm } from '../../confirm.js';
 import { parseAccessFile } from '../../connection/access-file.js';
@@ -90,7 +90,7 @@ async function select(who: string, site: OperatorSite | undefined, terminal: Ter
   const known = site ? holdersOf(site, terminal.err) : [];
   const hash = who.toLowerCase().replace(/^sha256:/, '');
   let holders = known.filter(({ name, keyHash }) => (name !== '' && name === who) || keyHash === hash);
-  if (holders.length === 0 && keyHashPattern.test(hash)) {
+  if (holders.length === 0 && sha256Pattern.test(hash)) {
     terminal.err(
       'warning: no certificate here has this key hash; check that it is the hash of the public key\n',
     );

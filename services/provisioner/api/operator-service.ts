@@ -12,16 +12,15 @@ import { unary } from '../../../shared/grpc/server/handler.js';
 import type { Tls } from '../../../shared/grpc/server/load-tls.js';
 import type { ServedService } from '../../../shared/grpc/server/server.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
-import { keyHashPattern } from '../../../shared/tls/revoked-keys.js';
 import { keySha256 } from '../../../shared/trust/ca-pin.js';
-import { maxRevocations } from '../../../shared/trust/stored-revocations.js';
+import { maxRevocations, sha256Pattern } from '../../../shared/trust/stored-revocations.js';
 import { storableText } from '../history/records/storable-text.js';
 import type { Revocations } from '../operator/revocations.js';
 import { choices, parseRequest } from './arguments.js';
 import { callerOf } from './control-status.js';
 import { served } from './rpcs.js';
 
-const keyHashArgument = z.string().toLowerCase().regex(keyHashPattern, 'expected 64 hex digits');
+const keyHashArgument = z.string().toLowerCase().regex(sha256Pattern, 'expected 64 hex digits');
 const revokeSchema = z.object({
   keyHashes: choices(keyHashArgument, 500).refine((list) => list.length > 0, 'is empty'),
   name: z.string().transform((name) => storableText(name, 255)),

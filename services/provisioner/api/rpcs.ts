@@ -27,7 +27,7 @@ export type Route<Request, Response = unknown> =
   /** Every member takes part, and `merge` names the function that coordinates them. */
   | {
       readonly to: 'ALL';
-      readonly merge: 'STATUS' | 'HOSTS' | 'PAUSE' | 'WEBHOOKS' | 'PENDING' | 'PROBLEMS' | 'REVOKE';
+      readonly merge: 'STATUS' | 'HOSTS' | 'PAUSE' | 'WEBHOOKS' | 'PENDING' | 'PROBLEMS' | 'REVOKE' | 'PLAN';
     }
   /**
    * The host's owner executes the call. A call that `changes` something needs the owner's lease, and is not repeated
@@ -119,7 +119,9 @@ export const rpcs: ReadonlyMap<string, Rpc> = new Map([
   ...declare(BackupServiceService, {
     exportStore: { access: operators, limits: { maxCalls: 4 }, route: any },
   }),
-  ...declare(PlanServiceService, { planNodes: { access: operators, limits: { maxCalls: 16 }, route: any } }),
+  ...declare(PlanServiceService, {
+    planNodes: { access: operators, limits: { maxCalls: 16 }, route: { to: 'ALL', merge: 'PLAN' } },
+  }),
   ...declare(RevisionServiceService, {
     listRevisions: { access: readers, limits: paged, route: any },
     getRevisionFiles: { access: operators, limits: { maxCalls: 8 }, route: any },

@@ -1,7 +1,6 @@
 // Makes this member's services answer for the whole cluster, according to the table in ../rpcs.ts.
 
 import type { handleUnaryCall } from '@grpc/grpc-js';
-import { PlanServiceService } from '../../../../shared/gen/slipway/provisioner/v1/plan.js';
 import { unary } from '../../../../shared/grpc/server/handler.js';
 import type { ServedService } from '../../../../shared/grpc/server/server.js';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
@@ -28,6 +27,7 @@ const mergers = {
   WEBHOOKS: listClusterWebhooks,
   PENDING: listClusterPending,
   PROBLEMS: listClusterProblems,
+  PLAN: planInCluster,
 } as const;
 
 /** The components that other members call directly. */
@@ -48,8 +48,7 @@ export function clusterApi(
     const implementation = { ...service.implementation };
     for (const [name, definition] of Object.entries(service.definition)) {
       const route = rpcs.get(definition.path)?.route as Route<unknown> | undefined;
-      if (route === undefined) continue;
-      if (route.to === 'ANY' && definition.path !== PlanServiceService.planNodes.path) continue;
+      if (route === undefined || route.to === 'ANY') continue;
       const method = { definition, route, handler: implementation[name] as LocalMethod['handler'] };
       const isPause = route.to === 'ALL' && route.merge === 'PAUSE';
       methods.set(definition.path, isPause ? { ...method, handler: pauseFollower(pause, log) } : method);
@@ -69,7 +68,6 @@ function routingHandler(
   return (call, callback) =>
     unary<unknown, unknown>(log, (_request, context) => {
       const routed = new RoutedCall<never>(cluster, method, call, context);
-      if (route.to === 'ANY') return planInCluster(routed);
       return route.to === 'OWNER' ? callOwner(routed, route) : mergers[route.merge](routed);
     })(call, callback);
 }

@@ -16,7 +16,7 @@ import type { Route } from '../rpcs.js';
 export interface LocalMethod {
   readonly definition: MethodDefinition<unknown, unknown>;
   readonly handler: handleUnaryCall<unknown, unknown>;
-  readonly route: Route<unknown>;
+  readonly route: Exclude<Route<unknown>, { to: 'ANY' }>;
 }
 
 export type Carrier = ServedCall & Pick<ServerUnaryCall<unknown, unknown>, 'getDeadline'>;

@@ -9,7 +9,7 @@ import { decodeText, TextFileError } from '../../../../shared/files/text-file.js
 import { isWithin } from '../../../../shared/model/file-rules.js';
 import { maxFilesBytes } from '../../../../shared/model/node-files.js';
 import { ProfileError } from '../../model/profile.js';
-import { maxSecretBytes } from './secrets/values.js';
+import { maxSecretBytes } from './secret-values.js';
 
 /** In bytes. The YAML parser and Liquid block the event loop, so their inputs are small. */
 const maxBytes = {

@@ -10,8 +10,8 @@ import { mergeParts } from './parts.js';
 import type { Profile, ProfileSet } from './profile-set.js';
 import { invalid, type ParsedProfiles, readProfilesFile } from './profiles-file.js';
 import { hasAction } from './schema.js';
+import type { ListedSecret } from './secret-values.js';
 import { hasSecretFiles, readSecret } from './secrets/read.js';
-import type { ListedSecret } from './secrets/values.js';
 import { TemplateLoader } from './template-loader.js';
 import { profileWarnings, type SiteFeatures, unusedParts } from './warnings.js';
 

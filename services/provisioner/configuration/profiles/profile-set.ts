@@ -12,7 +12,7 @@ import { parseReply } from '../helper/reply.js';
 import { columnName, type DataTable, rowOf } from './data-table.js';
 import { RenderBudget } from './liquid/render-budget.js';
 import type { Match, ProfileSettings } from './schema.js';
-import { type ListedSecret, valueFor } from './secrets/values.js';
+import { type ListedSecret, valueFor } from './secret-values.js';
 import { Template, type Variables } from './template.js';
 
 export interface ProfileSet {

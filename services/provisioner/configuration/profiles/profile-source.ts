@@ -9,9 +9,9 @@ import { describeLoadError, FileOrigin } from './file-origin.js';
 import type { LoadedProfiles } from './load.js';
 import type { ProfileOrigin, PublicationStatus } from './profile-origin.js';
 import type { ProfileSet } from './profile-set.js';
+import type { MissingSecret } from './secret-values.js';
 import { comparableDigests } from './secrets/digests.js';
 import { SecretFiles, type SecretProblem } from './secrets/secret-files.js';
-import type { MissingSecret } from './secrets/values.js';
 import type { SiteFeatures } from './warnings.js';
 
 export interface ProfileSourceOptions {

@@ -13,7 +13,7 @@ import { type ParsedTemplate, renderTemplate } from './liquid/engine.js';
 import { describeError, type Finding } from './liquid/errors.js';
 import type { RenderBudget } from './liquid/render-budget.js';
 import { controlCharacter, EmptyNumber, MaskedSecret, rules, trusted, type Use } from './liquid/values.js';
-import type { SecretValue } from './secrets/values.js';
+import type { SecretValue } from './secret-values.js';
 
 /** The variables of one node. */
 export interface Variables {

@@ -3,7 +3,7 @@
 import { createHash, createHmac } from 'node:crypto';
 import { Secret } from '../../../../../shared/trust/secret.js';
 import type { ProfileSet } from '../profile-set.js';
-import { isPerNode, type ListedSecret, type NodeSecrets } from './values.js';
+import { isPerNode, type ListedSecret, type NodeSecrets } from '../secret-values.js';
 
 /** Appends a digest of the secrets to the revision. It also changes when a secret goes missing or appears. */
 export function withKeyedRevision(set: ProfileSet, key: Secret): ProfileSet {

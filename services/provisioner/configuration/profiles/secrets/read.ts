@@ -13,7 +13,7 @@ import {
   nodeFilesAmong,
   parseSecret,
   secretWarning,
-} from './values.js';
+} from '../secret-values.js';
 
 type Warn = (warning: string) => void;
 

@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { count } from '../../../../../shared/text.js';
 import { Secret } from '../../../../../shared/trust/secret.js';
 import type { ProfileSet } from '../profile-set.js';
+import { isPerNode, type ListedSecret, problemOf, secretWarning } from '../secret-values.js';
 import { withKeyedRevision } from './digests.js';
-import { isPerNode, type ListedSecret, problemOf, secretWarning } from './values.js';
 import { WatchedSecret } from './watched-secret.js';
 
 export interface SecretProblem {

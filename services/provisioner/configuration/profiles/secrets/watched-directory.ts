@@ -13,7 +13,7 @@ import {
   maxSecretBytes,
   type NodeSecrets,
   nodeFilesAmong,
-} from './values.js';
+} from '../secret-values.js';
 import { WatchedFile } from './watched-file.js';
 
 /** A write to an existing file does not change its directory, so each poll also checks this many files in turn. */

@@ -3,7 +3,7 @@
 import { versionOf } from '../../../../../shared/files/file-version.js';
 import { ProfileError } from '../../../model/profile.js';
 import { decodeProfileText, describeReadError, readBounded } from '../files.js';
-import { maxSecretBytes, parseSecret, problemOf, type SecretValue } from './values.js';
+import { maxSecretBytes, parseSecret, problemOf, type SecretValue } from '../secret-values.js';
 
 export class WatchedFile {
   readonly path: string;

@@ -2,7 +2,7 @@
 
 import { stat } from 'node:fs/promises';
 import type { Secret } from '../../../../../shared/trust/secret.js';
-import { isPerNode, type ListedSecret } from './values.js';
+import { isPerNode, type ListedSecret } from '../secret-values.js';
 import { WatchedDirectory } from './watched-directory.js';
 import { WatchedFile } from './watched-file.js';
 

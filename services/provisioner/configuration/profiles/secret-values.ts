@@ -1,8 +1,8 @@
 // Defines the values that a listed secret can have, and validates the content of a secret's file.
 
-import { parseIdentity } from '../../../../../shared/model/identity.js';
-import { Secret } from '../../../../../shared/trust/secret.js';
-import { ProfileError } from '../../../model/profile.js';
+import { parseIdentity } from '../../../../shared/model/identity.js';
+import { Secret } from '../../../../shared/trust/secret.js';
+import { ProfileError } from '../../model/profile.js';
 
 /** A secret whose file is missing or unusable. */
 export interface MissingSecret {
