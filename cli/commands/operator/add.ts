@@ -12,6 +12,7 @@ import { expandHome } from '../../../shared/files/home.js';
 import { maxFileBytes, readTextFile } from '../../../shared/files/text-file.js';
 import { formatHostPort, parseHostPort } from '../../../shared/net/addresses.js';
 import { quoteWord } from '../../../shared/process/shell-words.js';
+import { printable } from '../../../shared/telemetry/printable.js';
 import { roleUris } from '../../../shared/tls/roles.js';
 import {
   type IssuedCertificate,
@@ -39,6 +40,7 @@ import {
   openSite,
   type PersonRole,
   personRoles,
+  revokedInFiles,
 } from '../../site/operators.js';
 import { readReportAddress } from '../../site/settings.js';
 import type { Terminal } from '../../terminal.js';
@@ -57,7 +59,10 @@ export async function addOperator(name: string, options: AddOptions, terminal: T
     throw new UsageError(`${name} would be mistaken for a service or a key hash; choose another name`);
   const site = openSite(findSite(options, terminal));
   const earlier = holdersOf(site, terminal.err).filter((each) => each.name === name);
-  const role = personRoles.find((each) => options[each]) ?? roleToKeep(earlier);
+  const revoked = await revokedInFiles(site, (error) =>
+    terminal.err(`warning: ${printable(messageOf(error))}\n`),
+  );
+  const role = personRoles.find((each) => options[each]) ?? roleToKeep(earlier, revoked);
   const uris = roleUris(role);
   if (!site.rolesOf(uris.map((value) => ({ kind: 'URI', value }))).has(role))
     throw new CommandError(
@@ -97,19 +102,23 @@ export async function addOperator(name: string, options: AddOptions, terminal: T
       `Wrote ${output}. It contains a private key, so send it over a private channel.\n` +
       `Its holder runs: slipway context import ${quoteWord(basename(output))}\n`,
   );
-  if (role !== 'admin' && earlier.some((each) => each.role === 'admin'))
+  if (role !== 'admin' && earlier.some((each) => isAdmin(each, revoked)))
     terminal.err(
       `warning: ${name} also has an admin's certificate, which works until it expires or is revoked; see "slipway operator list"\n`,
     );
 }
 
-/** Adding a name again renews it, and must not widen its access. It stays an admin if its latest certificate is one. */
-function roleToKeep(earlier: readonly Holder[]): PersonRole {
+/** Adding a name again renews it, and must not widen its access. It stays an admin if its latest certificate is a working admin's. */
+function roleToKeep(earlier: readonly Holder[], revoked: ReadonlySet<string>): PersonRole {
   const issuedAt = ({ certificate }: Holder) => periodOf(certificate).from;
   const newest = Math.max(...earlier.map(issuedAt));
   const latest = earlier.filter((each) => issuedAt(each) === newest);
-  if (latest.length > 0 && latest.every(({ role }) => role === 'admin')) return 'admin';
+  if (latest.length > 0 && latest.every((each) => isAdmin(each, revoked))) return 'admin';
   return earlier.some(({ role }) => role === 'viewer') ? 'viewer' : 'operator';
+}
+
+function isAdmin({ role, keyHash }: Holder, revoked: ReadonlySet<string>): boolean {
+  return role === 'admin' && !revoked.has(`sha256:${keyHash}`);
 }
 
 /** Defaults to the host that nodes use, because the site's own context has a loopback address. */

@@ -151,10 +151,12 @@ it("issues an admin only on request, and renews the role of a name's latest cert
   expect([await add('--admin'), await add()]).toEqual([admin, admin]);
   expect([await add('--operator'), await add()]).toEqual([demoted, demoted]);
   expect((await run('operator', 'add', 'eve', '--admin', '--viewer')).code).toBe(2);
+  await add('--admin');
   await run('operator', 'revoke', 'eve');
   expect((await list()).filter((line) => line.startsWith('eve admin'))).toEqual(
-    Array(2).fill('eve admin revoked'),
+    Array(3).fill('eve admin revoked'),
   );
+  expect(await add()).toEqual({ roles: 'operator', err: '' });
 
   const settings = join(site, 'provisioner.yaml');
   writeFileSync(

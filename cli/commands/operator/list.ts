@@ -3,14 +3,19 @@
 import { messageOf } from '../../../shared/errors.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { buildCertificatePath, containsAuthority } from '../../../shared/tls/certificate-chain.js';
-import { readRevocationList } from '../../../shared/trust/revoked-tokens.js';
 import { withOperators } from '../../connection/connect.js';
 import type { ConnectionOptions } from '../../connection/options.js';
 import { jsonDocument } from '../../presentation/json/print.js';
 import { table } from '../../presentation/text/table.js';
 import { viewOf } from '../../presentation/text/view.js';
 import type { SiteChoice } from '../../site/find.js';
-import { certificatesIn, connectedSite, type Holder, holdersOf } from '../../site/operators.js';
+import {
+  certificatesIn,
+  connectedSite,
+  type Holder,
+  holdersOf,
+  revokedInFiles,
+} from '../../site/operators.js';
 import type { Terminal } from '../../terminal.js';
 
 export type ListOptions = ConnectionOptions & SiteChoice & { readonly json?: true };
@@ -27,10 +32,7 @@ export async function listOperators(options: ListOptions, terminal: Terminal): P
     call(client.listRevokedOperators, {}),
   ).then(({ revoked }) => revoked, warn);
   const revoked = new Map(stored.map((each) => [each.keyHash, each]));
-  const files = await Promise.all(
-    site?.revocationFiles.map((path) => readRevocationList(path).catch(warn)) ?? [],
-  );
-  const inFiles = new Set(files.flatMap((entries) => [...entries]));
+  const inFiles = site ? await revokedInFiles(site, warn) : new Set<string>();
   const trusted = site ? certificatesIn(site.caFile) : [];
   const stateOf = ({ keyHash, certificate, intermediates }: Holder) => {
     if (revoked.has(keyHash) || inFiles.has(`sha256:${keyHash}`)) return 'revoked';
