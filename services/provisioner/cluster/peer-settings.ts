@@ -19,6 +19,8 @@ export const profileParts = 'profiles/';
 
 export interface PeerSettingsOptions {
   readonly membership: Pick<Membership, 'view' | 'self' | 'onChange'>;
+  /** True if the profiles come from the store. */
+  readonly isPublishing: boolean;
   /** Returns this member's digests under a member's peer token. */
   readonly digest: (peerToken: string) => Promise<SettingDigests>;
   /** Returns another member's digests under its own peer token. */
@@ -136,7 +138,7 @@ export class PeerSettings {
     peer.dueAt = Number.POSITIVE_INFINITY;
     try {
       peer.digests = await fetch(member);
-      peer.differences = differingSettings(await digest(member.peerToken), peer.digests);
+      peer.differences = this.#lastingDifferences(await digest(member.peerToken), peer.digests);
     } catch {
       // GetStatus reports a member that cannot be reached.
       peer.dueAt = clock.monotonic() + retryMs;
@@ -149,6 +151,13 @@ export class PeerSettings {
       { event: 'member_settings_differ', member: member.name, settings: peer.differences },
       `the settings of member ${member.name} differ from this member's: ${names}; give all members the same values`,
     );
+  }
+
+  /** Members load a published revision at different times. One that cannot load it reports that itself. */
+  #lastingDifferences(ours: SettingDigests, theirs: SettingDigests): string[] {
+    const doBothPublish = this.#options.isPublishing && ours.publish === theirs.publish;
+    const isLoading = doBothPublish && ours[profileParts] !== theirs[profileParts];
+    return differingSettings(ours, theirs).filter((name) => !(isLoading && name === 'profiles'));
   }
 }
 

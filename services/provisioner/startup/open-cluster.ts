@@ -65,6 +65,7 @@ export function openCluster(config: ProvisionerConfig, context: ClusterContext):
   };
   const peerSettings = new PeerSettings({
     membership,
+    isPublishing: config.publish,
     digest,
     fetch: (member) => peers.settingsOf(member),
     clock,

@@ -1,0 +1,32 @@
+import { expect, it, vi } from 'vitest';
+import { systemClock } from '../../../shared/async/clock.js';
+import { PeerSettings, type SettingDigests } from './peer-settings.js';
+
+const ours = { publish: 'on', profiles: 'a-1', 'profiles/': 'a', 'profiles/db': '1' };
+const otherFiles = { ...ours, profiles: 'b-1', 'profiles/': 'b' };
+
+async function differences(isPublishing: boolean, theirs: SettingDigests) {
+  const member = { name: 'b', instance: 'b', state: 'ACTIVE', peerToken: '' };
+  const onChange = vi.fn();
+  const settings = new PeerSettings({
+    membership: { view: { members: [member] }, self: { instance: 'a' }, onChange } as never,
+    isPublishing,
+    digest: async () => ours,
+    fetch: async () => theirs,
+    clock: systemClock,
+    log: { warn: () => {} } as never,
+  });
+  onChange.mock.calls[0]?.[0]();
+  await new Promise(setImmediate);
+  return settings.differences(member as never);
+}
+
+it('does not report a member that is still loading a published revision', async () => {
+  expect(await differences(true, otherFiles)).toEqual([]);
+});
+
+it('reports other files, other values of a secret, and a member that does not publish', async () => {
+  expect(await differences(false, otherFiles)).toEqual(['profiles']);
+  expect(await differences(true, { ...ours, profiles: 'a-2', 'profiles/db': '2' })).toEqual(['profiles']);
+  expect(await differences(true, { ...otherFiles, publish: 'off' })).toEqual(['profiles', 'publish']);
+});
