@@ -9,6 +9,8 @@ import { printable } from '../../shared/telemetry/printable.js';
 import { CommandError, type ExitCode, exitCodes } from '../command-error.js';
 import type { Peer, Target } from './options.js';
 
+const adminHint = `. Select an admin's --context; "slipway operator add NAME --admin" creates its access file`;
+
 export function toCommandError(error: RpcError, target: Target): CommandError {
   return new CommandError(describeError(error, target), { exitCode: exitCodeOf(error.code), cause: error });
 }
@@ -27,7 +29,7 @@ function describeError(error: RpcError, { peer, addresses, timeoutMs }: Target):
       return `no response from ${service} within ${formatDuration(timeoutMs)} (--timeout)`;
     case status.UNAUTHENTICATED:
     case status.PERMISSION_DENIED:
-      return `${service} denied the request: ${detail}`;
+      return `${service} denied the request: ${detail}${detail.includes('needs the role admin') ? adminHint : ''}`;
     case status.UNIMPLEMENTED:
       return `${service}: ${detail}`;
     case status.INTERNAL:

@@ -103,7 +103,7 @@ export class RolloutReport {
       ...(servesFailedProfile ? [`${failedProfile.title} ${failedProfile.text}`] : []),
       ...this.#notes(),
       ...(failed + unfinished > 0 ? ['To see the state of a node, run: slipway why ID'] : []),
-      ...(undo ? ['To go back to the previous revision, run:', `  ${undo}`] : []),
+      ...(undo ? ['To undo the change, run:', `  ${undo}`] : []),
       ...commands.flatMap((command, index) => [
         index === 0 ? `${advice} with the untouched nodes, run:` : 'Or resume this rollout:',
         `  ${command}`,

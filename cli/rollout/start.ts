@@ -103,7 +103,7 @@ export function addRolloutOptions(command: Command): Command {
       parseTimeout,
     )
     .option('-y, --yes', 'do not ask for confirmation')
-    .option('--dry-run', 'list the selected nodes and change nothing')
+    .option('--dry-run', 'show what would happen, and change nothing')
     .option('--detach', "print the rollout's ID and return at once")
     .optionsGroup('Options:');
 }

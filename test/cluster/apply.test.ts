@@ -12,7 +12,9 @@ import { parse, stringify } from 'yaml';
 import { freePorts } from '../../cli/demo/launch/ports.js';
 import { builtFile } from '../../cli/demo/launch/programs.js';
 import { shareOf } from '../../services/provisioner/cluster/placement.js';
+import { partitionOf } from '../../services/provisioner/model/partition.js';
 import { example, PATH } from '../e2e/agent/example-site.js';
+import { Machine } from '../support/e2e/node-keys/machine.js';
 import { eventually } from '../support/e2e/node-keys/program.js';
 import { collect, KeySite, type Settings } from '../support/e2e/node-keys/site.js';
 import { Admin } from '../support/e2e/publishing.js';
@@ -198,6 +200,35 @@ test('one of two concurrent applies wins, and none while the members differ', { 
     text: expect.stringContaining('members a and b differ in keep_originals'),
   });
   expect(await admin.history()).toEqual(history);
+});
+
+test("asks again before it updates a node whose secret only the node's owner has", { timeout }, async () => {
+  const { site, admin, members, at, start, balanced } = await startCluster();
+  writeFileSync(site.path('secrets/db'), 'value', { mode: 0o600 });
+  await members.b.end('SIGTERM');
+  await start('b', { secrets_dir: 'other-secrets' });
+  await balanced();
+  const candidates = Array.from({ length: 50 }, (_, index) => `db-${index}.test`);
+  const identity = candidates.find((each) => shareOf('a', names).has(partitionOf(each))) ?? expect.fail();
+  const edit = (version: string) => {
+    const files = [{ path: 'conf', content: `${version} {{ secrets.db }}` }];
+    const profiles = [{ name: 'db', match: { identity }, secrets: ['db'], files }];
+    admin.write({ 'profiles.yaml': stringify({ profiles }) });
+  };
+  edit('first');
+  await admin.apply(...at('a'));
+  const machine = await (await Machine.prepare(site, identity, {})).start();
+  await site.confirmed(identity);
+
+  edit('second');
+  const answers = ['y', 'n'];
+  const declined = await admin.cli(['apply', admin.checkout, ...at('b')], {
+    answer: async () => answers.shift() ?? '',
+  });
+  expect(declined).toMatchObject({ code: 1, err: expect.stringContaining('db is missing on member b') });
+  expect([answers, readFileSync(machine.path('node/conf'), 'utf8')]).toEqual([[], 'first value']);
+  expect(await admin.apply(...at('b'))).toMatchObject({ code: 0, published: false });
+  expect(readFileSync(machine.path('node/conf'), 'utf8')).toBe('second value');
 });
 
 test('killing the command or its member leaves the old revision or the new one, whole', {

@@ -67,11 +67,16 @@ test('an admin publishes, limits a rollout, is warned of broken nodes, and undoe
   const machines = await startNodes(site, 2);
   await eventually('a deferral', async () => (await site.record('n2.test'))?.state === 'DEFERRED');
   expect(await problemsOf(site)).toEqual(['NO_REVISION']);
-  expect(await site.run('why', 'n2.test')).toContain('"slipway apply"');
+  const why = await site.run('why', 'n2.test');
+  expect(why).toContain('"slipway apply"');
+  expect(why).not.toMatch(/by the helper|helper defer/);
   for (const flags of [[], ['--viewer']]) {
     const other = await Admin.add(site, `ops-${flags.length}`, undefined, flags);
     other.write(files);
-    expect(await other.apply('--dry-run')).toMatchObject({ code: 5 });
+    expect(await other.apply('--dry-run')).toMatchObject({
+      code: 5,
+      text: expect.stringContaining('--admin'),
+    });
   }
   expect(await admin.apply('--dry-run')).toMatchObject({ code: 0, published: false });
   expect(await admin.cli(['apply', admin.checkout], { answer: 'n' })).toMatchObject({ code: 1 });
@@ -131,18 +136,51 @@ test('an admin publishes, limits a rollout, is warned of broken nodes, and undoe
   expect(failed).toMatchObject({ code: 1, published: true, broken: [], undoRevision: third });
   expect(failed.text).toContain(`slipway apply --revision ${third}\n`);
   expect(await site.run('status')).toContain(`slipway apply --revision ${third}`);
+  admin.write({ 'templates/motd': 'still bad' });
+  const failedFix = await admin.apply();
+  expect(failedFix).toMatchObject({ code: 1, published: true, undoRevision: third });
   expect(await admin.apply('--revision', first.slice(0, 8))).toMatchObject({ code: 0, revision: first });
   expect(motds(machines)).toEqual(['first', 'first']);
   await becomeWell(site);
   expect(
     (await site.events('PROFILES_PUBLISHED')).map(({ profilesPublished }) => profilesPublished),
   ).toMatchObject(
-    [first, second.revision, third, failed.revision, first].map((revision) => ({ by: 'eve', revision })),
+    [first, second.revision, third, failed.revision, failedFix.revision, first].map((revision) => ({
+      by: 'eve',
+      revision,
+    })),
   );
 
   const exported = join(admin.checkout, 'exported');
   await site.run('profiles', 'export', exported, '--revision', first);
   expect(await site.run('profiles', 'check', join(exported, 'profiles.yaml'))).toContain(first);
+});
+
+test('a secret neither hides a broken template nor makes a good revision look bad', { timeout }, async () => {
+  const { site, admin } = await startSite();
+  const secret = site.path('secrets/motd');
+  writeFileSync(secret, 'good', { mode: 0o600 });
+  await admin.apply();
+  await startNodes(site, 1);
+  await site.confirmed('n1.test');
+  await becomeWell(site);
+  admin.write({
+    'profiles.yaml': profiles.replace('    files:', '    secrets: [motd]\n    files:'),
+    'templates/motd': '{{ secrets.motd }}',
+  });
+  expect(await admin.apply()).toMatchObject({ code: 0, results: [{ result: 'SUCCEEDED' }] });
+
+  writeFileSync(secret, 'bad');
+  const failed = await admin.apply();
+  expect(failed).toMatchObject({ code: 1, results: [{ result: 'FAILED' }] });
+  expect(failed.text + (await site.run('status'))).not.toContain('--revision');
+
+  rmSync(secret);
+  await eventually('the problem', async () => (await problemsOf(site))?.includes('SECRET_MISSING'));
+  admin.write({ 'templates/motd': '{{ secrets.motd }} again' });
+  expect(await admin.apply('--dry-run')).toMatchObject({ code: 0, broken: [] });
+  admin.write({ 'templates/motd': '{{ secrets.motd }} {{ facts.x }}' });
+  expect(await admin.apply()).toMatchObject({ code: 1, broken: [{ reason: 'PROFILE_FAILED' }] });
 });
 
 test('an undo stops the rollout of the bad revision, and a stale review publishes nothing', {
@@ -260,8 +298,9 @@ test('a restore brings the history back, and asks for apply before the site open
 
   await restore();
   expect(await admin.apply('--revision', first, '--match', 'none')).toMatchObject({
-    code: 0,
+    code: 3,
     published: true,
+    text: expect.stringContaining('no node matches the filters'),
   });
   expect(await admin.history()).toEqual([first]);
   expect(await site.client.openEnrolment()).toEqual({ wasClosed: true });

@@ -15,7 +15,7 @@ import type { Identity } from '../../../shared/model/identity.js';
 import { withoutSecrets } from '../../../shared/model/profiles-revision.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { count, quote } from '../../../shared/text.js';
-import { CommandError, UsageError } from '../../command-error.js';
+import { CommandError, exitCodes, UsageError } from '../../command-error.js';
 import { confirm } from '../../confirm.js';
 import { warnAboutObstacle } from '../../connection/obstacle.js';
 import { addConnectionOptions } from '../../connection/options.js';
@@ -33,10 +33,10 @@ import {
   type RolloutFlags,
   roll,
 } from '../../rollout/start.js';
+import { readCheckout } from '../../site/checkout.js';
 import { defaultProfilesFile } from '../../site/profiles.js';
 import type { Terminal } from '../../terminal.js';
 import { compareWithCurrent } from './changes.js';
-import { readCheckout } from './checkout.js';
 import { commitOf } from './git-commit.js';
 import { Proposal } from './proposal.js';
 import { type Review, reviewText } from './review.js';
@@ -63,7 +63,8 @@ interface Context {
 const notes = `
 PATH is a profiles file or its directory (default: profiles.yaml, or that of the site in this directory). The command
 shows the text diff and the plan, asks, publishes the revision, and updates the nodes that would change. Filters limit
-only that update. It needs the admin role, and a provisioner with "publish: true".`;
+only that update, and --dry-run stops before the question. It needs the admin role, and a provisioner with
+"publish: true".`;
 
 export function defineApply(command: Command, terminal: Terminal, args: readonly string[]): void {
   command
@@ -85,7 +86,11 @@ export function defineApply(command: Command, terminal: Terminal, args: readonly
       const local = flags.revision === undefined ? await readLocal(path, terminal) : undefined;
       await withRevisions(flags, terminal, async (provisioner) => {
         const candidate = local ?? (await readStored(provisioner, flags.revision));
-        await apply(candidate, { flags, args, provisioner, terminal });
+        const context = { flags, args, provisioner, terminal };
+        const matching = await findMatching(candidate.set, context);
+        await apply(candidate, matching, context);
+        if (matching.length === 0 && hasFilter(flags))
+          throw new CommandError('no node matches the filters', { exitCode: exitCodes.notFound });
       });
     },
   );
@@ -102,13 +107,13 @@ async function readStored(provisioner: Provisioner, typed: string | undefined): 
   return { bundle, set: (await loadBundle(bundle)).set, commit };
 }
 
-async function apply(candidate: Candidate, context: Context): Promise<void> {
+/** @param matching the nodes that the filters select */
+async function apply(candidate: Candidate, matching: readonly NodeRecord[], context: Context): Promise<void> {
   const { flags, provisioner, terminal } = context;
   const { write, view } = textOutput(terminal, (flags.json ?? flags.detach) === true);
   const proposal = await Proposal.open(provisioner.call, candidate.bundle);
   const { id, currentId, needsPublishing, warnings } = proposal.response;
   for (const warning of warnings) terminal.err(`warning: ${printable(warning)}\n`);
-  const matching = await findMatching(candidate.set, context);
   if (id === currentId && !needsPublishing) {
     write(`Revision ${id} is already current.\n`);
     return await update(matching, { revision: id, previousRevision: id, published: false }, context);
@@ -155,10 +160,14 @@ async function apply(candidate: Candidate, context: Context): Promise<void> {
   // Nodes may have been provisioned or updated with the previous revision since the plan.
   const current = await findNodes(provisioner, filterOf({}), flags, { err: () => {} });
   const nodes = hasFilter(flags) ? current.filter(({ identity }) => names.has(identity)) : current;
+  // Only the answering member's secrets were reviewed, and a node's owner can have one that it lacks.
+  const waiting = review.plan.nodes.filter(({ leftOutReason }) => leftOutReason === 'SECRET_MISSING');
+  const unreviewed = new Set(waiting.map(({ identity }) => identity));
   await update(
     nodes,
     { ...summaryOf(review), published: true },
-    { ...context, flags: { ...flags, yes: true } },
+    context,
+    ({ identity }) => !unreviewed.has(identity),
   );
 }
 
@@ -175,16 +184,20 @@ async function findMatching(
   }
   const matchesRow = rowMatcherOf(filter.data, data);
   const found = await findNodes(provisioner, { ...filter, data: [] }, flags, terminal);
-  const matching = found.filter(({ identity }) => matchesRow(identity as Identity));
-  if (matching.length === 0 && hasFilter(flags)) terminal.err('warning: no node matches the filters\n');
-  return matching;
+  return found.filter(({ identity }) => matchesRow(identity as Identity));
 }
 
-/** Updates the nodes with the current revision, as `slipway update` does. @param extra is added to the JSON document */
+/**
+ * Updates the nodes with the current revision, as `slipway update` does.
+ *
+ * @param extra is added to the JSON document
+ * @param isApproved returns true if the admin has already agreed to update the node
+ */
 async function update(
   matching: readonly NodeRecord[],
   extra: { readonly revision: string; readonly previousRevision: string; readonly published: boolean },
   { flags, args, provisioner, terminal }: Context,
+  isApproved: (node: NodeRecord) => boolean = () => false,
 ): Promise<void> {
   const { force = false, allowRemoval, match = '' } = flags;
   // Publishing changes the result of the other filters.
@@ -193,7 +206,13 @@ async function update(
   const selection = await selectUpdates(provisioner, options, terminal);
   if (withoutSecrets(selection.revision) !== extra.revision)
     throw new CommandError('no rollout was started, because someone else has published another revision');
-  await roll({ name: 'update', identity: undefined, flags, args, extra }, selection, provisioner, terminal);
+  const rollFlags: Flags = selection.selected.every(isApproved) ? { ...flags, yes: true } : flags;
+  await roll(
+    { name: 'update', identity: undefined, flags: rollFlags, args, extra },
+    selection,
+    provisioner,
+    terminal,
+  );
 }
 
 /** Names the site, because the current context may not be the intended one. */

@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path';
 import { expect, it } from 'vitest';
 import { oneProfile, writeProfiles } from '../../../test/support/profiles.js';
 import { temporaryDirectory } from '../../../test/support/temporary-directory.js';
-import { readCheckout } from './checkout.js';
+import { readCheckout } from '../../site/checkout.js';
 import { commitOf } from './git-commit.js';
 
 it("a checkout's commit is dirty only if a published file differs or is not tracked", async () => {

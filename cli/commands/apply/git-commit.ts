@@ -3,8 +3,8 @@
 import { spawnSync } from 'node:child_process';
 import { realpathSync } from 'node:fs';
 import { join, relative } from 'node:path';
+import type { Checkout } from '../../site/checkout.js';
 import type { Terminal } from '../../terminal.js';
-import type { Checkout } from './checkout.js';
 
 const limits = { timeout: 30_000, maxBuffer: 64 * 2 ** 20 };
 

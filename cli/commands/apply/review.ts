@@ -29,8 +29,11 @@ export function reviewText(review: Review, isFull: boolean, view: View): string 
   const { plan, diff, files } = review;
   const sections = [
     [headline(review), ...fileLines(files, isFull)],
-    diffLines(diff, isFull),
-    plan.nodes.length > 0 ? changeLines(plan, isFull, view) : [],
+    titled('Compared with the current revision:', diffLines(diff, isFull)),
+    titled(
+      'Compared with what the nodes have:',
+      plan.nodes.length > 0 ? changeLines(plan, isFull, view) : [],
+    ),
     brokenLines(review.broken, isFull, view),
     consequences(review),
   ];
@@ -38,6 +41,10 @@ export function reviewText(review: Review, isFull: boolean, view: View): string 
     .filter((lines) => lines.length > 0)
     .map((lines) => `${lines.join('\n')}\n`)
     .join('\n');
+}
+
+function titled(title: string, lines: readonly string[]): string[] {
+  return lines.length > 0 ? [title, ...lines] : [];
 }
 
 function headline({ proposal: { id, currentId }, commit, publication }: Review): string {
@@ -63,7 +70,7 @@ function brokenLines(broken: readonly BrokenNode[], isFull: boolean, view: View)
 function consequences({ proposal, plan, selected }: Review): string[] {
   const filtered = plan.nodes.filter((node) => node.selected).length - selected.length;
   return [
-    'New and reprovisioned machines receive the revision at once, whatever the filters are.',
+    'New, waiting and reprovisioned machines receive the revision at once, whatever the filters are.',
     ...proposal.outdatedRollouts.map(
       (id) => `Rollout ${printable(id)} will stop, because the revision changes its remaining nodes.`,
     ),

@@ -14,6 +14,7 @@ import { printable } from '../../../shared/telemetry/printable.js';
 import { count } from '../../../shared/text.js';
 import { CommandError, exitCodes, SilentExitError } from '../../command-error.js';
 import { jsonDocument } from '../../presentation/json/print.js';
+import { readCheckout } from '../../site/checkout.js';
 import { defaultProfilesFile, findUnreadableProfileFiles, profileFilesAt } from '../../site/profiles.js';
 import type { Terminal } from '../../terminal.js';
 import { defineDiff } from './diff-command.js';
@@ -26,6 +27,7 @@ const fileHelp = 'profiles file (default: profiles.yaml, or that of the site in 
 interface CheckOptions {
   readonly strict?: true;
   readonly secrets: boolean;
+  readonly publish?: true;
   readonly json?: true;
 }
 
@@ -41,6 +43,7 @@ export function defineProfiles(profiles: Command, terminal: Terminal): void {
     .argument('[FILE]', fileHelp)
     .option('--strict', 'also fail if there are warnings')
     .option('--no-secrets', 'do not read the secrets (default if secrets_dir is missing or empty)')
+    .option('--publish', 'also fail if "slipway apply" would refuse a file')
     .option('--json', 'print JSON')
     .addHelpText('after', '\nExit codes: 0 valid, 2 invalid.')
     .action(async (file: string | undefined, options: CheckOptions) =>
@@ -64,10 +67,17 @@ export function defineProfiles(profiles: Command, terminal: Terminal): void {
 
 /** Returns the error instead of throwing it. */
 function load(file: string, { env }: Terminal, options: LoadOptions): Promise<LoadedProfiles | ConfigError> {
-  return loadProfiles(profileFilesAt(expandHome(file, env)), undefined, options).catch((error: unknown) => {
-    if (error instanceof ConfigError) return error;
-    throw error;
-  });
+  return loadProfiles(profileFilesAt(expandHome(file, env)), undefined, options).catch(returnIfInvalid);
+}
+
+/** Returns why `slipway apply` would refuse the files, or undefined. */
+function whyNotPublishable(file: string, { env }: Terminal): Promise<ConfigError | undefined> {
+  return readCheckout(expandHome(file, env)).then(() => undefined, returnIfInvalid);
+}
+
+function returnIfInvalid(error: unknown): ConfigError {
+  if (error instanceof ConfigError) return error;
+  throw error;
 }
 
 function reportInvalid({ message }: ConfigError, terminal: Terminal): SilentExitError {
@@ -76,7 +86,9 @@ function reportInvalid({ message }: ConfigError, terminal: Terminal): SilentExit
 }
 
 async function check(file: string, options: CheckOptions, terminal: Terminal): Promise<void> {
-  const loaded = await load(file, terminal, { secrets: options.secrets ? 'READ_IF_PRESENT' : 'MASK' });
+  const refusal = options.publish && (await whyNotPublishable(file, terminal));
+  const loaded =
+    refusal ?? (await load(file, terminal, { secrets: options.secrets ? 'READ_IF_PRESENT' : 'MASK' }));
   if (loaded instanceof ConfigError) {
     if (!options.json) throw reportInvalid(loaded, terminal);
     terminal.out(jsonDocument({ ok: false, problems: loaded.problems, warnings: [] }));

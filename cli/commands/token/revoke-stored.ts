@@ -35,7 +35,8 @@ export async function revokeStored(
   } else {
     for (const fingerprint of fingerprints) terminal.out(`Revoked the token ${fingerprint}.\n`);
     terminal.out(`Enforced by ${printable(reach.enforcedBy.join(', '))}.\n`);
-    terminal.out('Enrolled nodes keep their names; see "slipway identity list --token FINGERPRINT".\n');
+    const token = fingerprints.length === 1 ? fingerprints.join() : 'FINGERPRINT';
+    terminal.out(`Enrolled nodes keep their names; see "slipway identity list --token ${token}".\n`);
   }
   if (reach.unconfirmed.length === 0) return;
   const lines = reach.unconfirmed.map((each) => `\n  not confirmed by ${printable(each)}`);

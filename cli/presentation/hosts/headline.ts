@@ -8,6 +8,7 @@ import {
   Host,
   type Run,
 } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
+import { isNoRevisionMessage } from '../../../shared/grpc/obstacle.js';
 import { fromDuration } from '../../../shared/grpc/time.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { describeRunMessage, describeRunResult } from '../describe/outcomes.js';
@@ -107,6 +108,7 @@ function describeLastRun(host: Host, run: Run, view: View): string {
       if (run.lastStep === Step.ENROL) return `is not enrolled yet${detail}`;
       if (run.lastStep === Step.ISSUE_CERTIFICATES)
         return `was deferred${when} because the certificate signer is unavailable${detail}`;
+      if (isNoRevisionMessage(run.message)) return `was deferred${when}${detail}`;
       return `was deferred by the ${run.lastStep === Step.HELPER ? 'helper' : 'node'}${when}${detail}`;
     case Outcome.REFUSED:
       return `was refused${when}${detail}`;

@@ -129,7 +129,7 @@ export function rolloutService(
       const servesFailedProfile =
         rollout.endedAt === undefined ? undefined : await attention.servesFailedProfile(rollout);
       const canResume = await attention.canResume(rollout);
-      const undoRevision = attention.undoRevision(rollout);
+      const undoRevision = await attention.undoRevision(rollout);
       return {
         rollout: { ...(await withWait(rollout)), servesFailedProfile, canResume, undoRevision },
         entries,

@@ -1,5 +1,6 @@
 // Describes the outcome of a host's last run, with advice for the operator.
 
+import { isNoRevisionMessage } from '../../../shared/grpc/obstacle.js';
 import { activationReason } from '../../../shared/model/activation-failure.js';
 import { staleAfterIntervals } from '../fleet/staleness.js';
 import { isDownloadDeferral } from '../model/agent-upgrade.js';
@@ -89,6 +90,7 @@ function deferred(run: RecordedRun): RunDescription {
   }
   if (isDownloadDeferral(run.message))
     return { summary: `The run was deferred${why}`, advice: 'Wait for the download' };
+  if (isNoRevisionMessage(run.message ?? '')) return { summary: `The run was deferred${why}` };
   return deferredByHelper(run)
     ? {
         summary: `The helper deferred the run${why}`,

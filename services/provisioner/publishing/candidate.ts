@@ -3,6 +3,7 @@
 import type { Identity } from '../../../shared/model/identity.js';
 import type { Bundle } from '../configuration/profiles/bundle.js';
 import type { ProfileSet } from '../configuration/profiles/profile-set.js';
+import type { NodeRecord } from '../model/node-record.js';
 import type { Planner, PlanPage, PlanRequest } from '../updates/plan/planner.js';
 import type { Verdict } from '../updates/plan/verdict.js';
 import type { RolloutSite } from '../updates/rollouts/context.js';
@@ -12,6 +13,7 @@ import { type Rollout, untouchedCount, untouchedPositions } from '../updates/rol
 export interface CandidateSite {
   /** Plans with the current revision. */
   readonly planner: Pick<Planner, 'verdict'>;
+  readonly profiles: { readonly current: ProfileSet };
   /** Returns a planner that uses another set, and that leaves time for other work if its templates are slow. */
   readonly plannerFor: (set: ProfileSet) => Planner;
   readonly rolloutSite: RolloutSite;
@@ -26,7 +28,14 @@ export interface CandidatePage extends PlanPage {
   readonly broken: readonly BrokenNode[];
 }
 
-/** The rollouts that are not checked within this time count as outdated. */
+/** The IDs of running updates. */
+export interface AffectedRollouts {
+  /** They would meet a node with other content than they planned. */
+  readonly outdated: string[];
+  /** There was no time to check all their remaining nodes. */
+  readonly unchecked: string[];
+}
+
 const maxRolloutCheckMs = 20_000;
 const positionsPerRead = 500;
 
@@ -34,7 +43,7 @@ export class Candidate {
   /** The revision's ID, which does not depend on secrets. */
   readonly id: string;
   readonly bundle: Bundle;
-  readonly #revision: string;
+  readonly #set: ProfileSet;
   readonly #site: CandidateSite;
   readonly #planner: Planner;
 
@@ -42,52 +51,66 @@ export class Candidate {
   constructor(id: string, bundle: Bundle, set: ProfileSet, site: CandidateSite) {
     this.id = id;
     this.bundle = bundle;
-    this.#revision = set.revision;
+    this.#set = set;
     this.#site = site;
     this.#planner = site.plannerFor(set);
   }
 
   /** Plans all confirmed nodes, a page at a time. @throws like {@link Planner.page} */
   async page(request: Omit<PlanRequest, 'filter'>, signal: AbortSignal): Promise<CandidatePage> {
-    const { planner, rolloutSite } = this.#site;
+    const { planner, profiles, rolloutSite } = this.#site;
     const page = await this.#planner.page({ ...request, filter: {} }, signal);
     const reasons = new Map(page.nodes.map((node) => [node.identity, breakageOf(node)]));
     const affected = [...reasons.keys()].filter((identity) => reasons.get(identity) !== undefined);
     const broken: BrokenNode[] = [];
     for (const record of affected.length > 0 ? await rolloutSite.records(affected) : []) {
-      const reason = reasons.get(record.identity);
-      const current = await planner.verdict(record, request.allowRemoval, signal);
-      if (reason !== undefined && reason !== breakageOf(current))
+      const current = breakageOf(await planner.verdict(record, request.allowRemoval, signal));
+      const before = await this.#revealFailure(current, profiles.current, record, signal);
+      const reason = await this.#revealFailure(reasons.get(record.identity), this.#set, record, signal);
+      if (reason !== undefined && reason !== current && reason !== before)
         broken.push({ identity: record.identity, reason });
     }
     return { ...page, broken };
   }
 
-  /** Returns the IDs of the running updates that would meet a node with other content than they planned. @throws the store's error */
-  async outdatedRollouts(): Promise<string[]> {
+  /** @throws the store's error */
+  async affectedRollouts(): Promise<AffectedRollouts> {
     const { store, clock } = this.#site.rolloutSite;
     const endsAt = clock.monotonic() + maxRolloutCheckMs;
-    const outdated: string[] = [];
+    const affected: AffectedRollouts = { outdated: [], unchecked: [] };
     for (const rollout of await store.list()) {
-      const isRunningUpdate = rollout.operation === 'UPDATE' && rollout.state === 'RUNNING';
-      if (isRunningUpdate && (await this.#outdates(rollout, endsAt))) outdated.push(rollout.id);
+      if (rollout.operation !== 'UPDATE' || rollout.state !== 'RUNNING') continue;
+      const result = await this.#check(rollout, endsAt);
+      if (result !== 'unaffected') affected[result].push(rollout.id);
     }
-    return outdated;
+    return affected;
   }
 
-  async #outdates(rollout: Rollout, endsAt: number): Promise<boolean> {
-    const site = { ...this.#site.rolloutSite, planner: this.#planner, revision: () => this.#revision };
+  /** A template stops at a missing secret, so masks are needed to see whether it would fail with the secret too. */
+  async #revealFailure(
+    reason: string | undefined,
+    set: ProfileSet,
+    record: NodeRecord,
+    signal: AbortSignal,
+  ): Promise<string | undefined> {
+    if (reason !== 'SECRET_MISSING') return reason;
+    const masked = await this.#site.plannerFor({ ...set, secrets: new Map() }).verdict(record, true, signal);
+    return masked.reason === 'PROFILE_FAILED' ? masked.reason : reason;
+  }
+
+  async #check(rollout: Rollout, endsAt: number): Promise<keyof AffectedRollouts | 'unaffected'> {
+    const site = { ...this.#site.rolloutSite, planner: this.#planner, revision: () => this.#set.revision };
     for (let offset = 0; offset < untouchedCount(rollout); offset += positionsPerRead) {
       const positions = untouchedPositions(rollout, offset, positionsPerRead);
       const identities = await site.store.identities(rollout.id, positions);
       const fingerprints = await site.store.fingerprints(rollout, positions);
       for (const record of await site.records(identities)) {
-        if (site.clock.monotonic() >= endsAt) return true;
+        if (site.clock.monotonic() >= endsAt) return 'unchecked';
         const fingerprint = fingerprints[identities.indexOf(record.identity)];
-        if ((await checkProfiles(site, rollout, fingerprint, record)) === 'EDITED') return true;
+        if ((await checkProfiles(site, rollout, fingerprint, record)) === 'EDITED') return 'outdated';
       }
     }
-    return false;
+    return 'unaffected';
   }
 }
 

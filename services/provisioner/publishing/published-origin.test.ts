@@ -49,7 +49,7 @@ describe('the published origin', () => {
   });
 
   it('keeps its revision while the store fails, and then catches up', async () => {
-    const { keyed, origin, publish, inUse } = open();
+    const { keyed, origin, log, publish, inUse } = open();
     await publish('a');
     await origin.poll();
     await publish('b');
@@ -60,7 +60,11 @@ describe('the published origin', () => {
         space === 'site' ? get(space, key) : Promise.reject(new Error('down')),
       );
     await origin.poll();
+    await origin.poll();
     expect(inUse()).toBe('a');
+    expect(log.warn.mock.calls).toEqual([
+      [{ event: 'revision_unreadable' }, expect.stringContaining('down')],
+    ]);
     failing.mockRestore();
     await origin.poll();
     expect(inUse()).toBe('b');
@@ -85,12 +89,12 @@ describe('the published origin', () => {
     ]);
   });
 
-  it('offers the previous revision as an undo, except after an undo', async () => {
+  it('offers the earlier revisions as an undo, except after an undo', async () => {
     const { origin, publish } = open();
     const undoAfter = async (id: string, isUndo = false) => {
       await publish(id, undefined, isUndo);
       await origin.poll();
-      return origin.publication.undoRevision;
+      return origin.publication.undoCandidates;
     };
     const undos = [
       await undoAfter('a'),
@@ -98,7 +102,7 @@ describe('the published origin', () => {
       await undoAfter('a', true),
       await undoAfter('b'),
     ];
-    expect(undos).toEqual([undefined, 'a', undefined, 'a']);
+    expect(undos).toEqual([[], ['a'], [], ['a', 'a']]);
   });
 
   it('counts as restored from a new log until the next publication', async () => {

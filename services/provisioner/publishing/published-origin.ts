@@ -33,6 +33,8 @@ export class PublishedOrigin implements ProfileOrigin {
   readonly #options: PublishedOriginOptions;
   #current = withoutRevision('the store has not been read yet');
   #history: History | undefined;
+  /** The last poll's error, which is logged once. */
+  #failure: string | undefined;
 
   constructor(options: PublishedOriginOptions) {
     this.#options = options;
@@ -43,11 +45,11 @@ export class PublishedOrigin implements ProfileOrigin {
   }
 
   get publication(): PublicationStatus {
-    const [latest, previous] = this.#history?.publications ?? [];
+    const [latest, ...earlier] = this.#history?.publications ?? [];
     return {
       publishedBy: latest?.by ?? '',
       isRestored: latest !== undefined && isRestoredSince(this.#history?.logId, this.#options.logId()),
-      undoRevision: latest?.isUndo || previous?.id === latest?.id ? undefined : previous?.id,
+      undoCandidates: latest?.isUndo ? [] : earlier.map(({ id }) => id).filter((id) => id !== latest?.id),
     };
   }
 
@@ -64,15 +66,23 @@ export class PublishedOrigin implements ProfileOrigin {
   /** Keeps the revision in use while the store fails. */
   async poll(): Promise<void> {
     try {
-      const history = await this.#options.store.history();
-      if (history.version === this.#history?.version) return;
-      const [latest] = history.publications;
-      this.#current = latest ? await this.#load(latest) : withoutRevision('none has been published');
-      this.#history = history;
+      await this.#follow();
+      this.#failure = undefined;
     } catch (error) {
-      if (this.#history === undefined)
-        this.#current = withoutRevision(`the store cannot be read: ${messageOf(error)}`);
+      const why = `the current revision cannot be read: ${messageOf(error)}`;
+      if (why !== this.#failure) this.#options.log.warn({ event: 'revision_unreadable' }, why);
+      this.#failure = why;
+      if (this.#history === undefined) this.#current = withoutRevision(why);
     }
+  }
+
+  /** @throws the store's error */
+  async #follow(): Promise<void> {
+    const history = await this.#options.store.history();
+    if (history.version === this.#history?.version) return;
+    const [latest] = history.publications;
+    this.#current = latest ? await this.#load(latest) : withoutRevision('none has been published');
+    this.#history = history;
   }
 
   /** @throws the store's error */

@@ -23,6 +23,8 @@ export interface PublisherOptions extends CandidateSite {
   readonly profiles: Pick<ProfileSource, 'current' | 'refresh' | 'withSecrets'>;
   readonly features: SiteFeatures;
   readonly secretsDirectory: string | undefined;
+  /** Undefined outside a cluster. */
+  readonly memberName: string | undefined;
   readonly peers: Pick<PeerSettings, 'describeObstacles' | 'differingMembers'>;
   readonly rollouts: Pick<Rollouts, 'stop'>;
   readonly logId: () => string;
@@ -67,7 +69,7 @@ export class Publisher {
 
   /** Stores nothing. @throws ConfigError if the profiles are invalid */
   async propose(bundle: Bundle, signal: AbortSignal): Promise<Proposal> {
-    const { store, profiles, features, secretsDirectory } = this.#options;
+    const { store, profiles, features, secretsDirectory, memberName } = this.#options;
     await this.#checkMembers();
     const loaded = await this.#loading.use(() => loadBundle(bundle, features), signal);
     const id = loaded.set.revision;
@@ -78,15 +80,22 @@ export class Publisher {
     const candidate = new Candidate(id, bundle, set, this.#options);
     this.#candidates.set(id, candidate);
     const currentId = history.publications[0]?.id ?? '';
-    const missing = problems.map(
-      ({ name, message }) => `the secret ${name} is missing on the site: ${message}`,
-    );
+    const where = memberName === undefined ? 'the site' : `member ${memberName}, which makes this plan`;
+    const rollouts = id === currentId ? { outdated: [], unchecked: [] } : await candidate.affectedRollouts();
+    const warnings = [
+      ...loaded.warnings,
+      ...problems.map(({ name, message }) => `the secret ${name} is missing on ${where}: ${message}`),
+      ...rollouts.unchecked.map(
+        (each) =>
+          `rollout ${each} is too large to check; it stops at the first node that the revision changes`,
+      ),
+    ];
     return {
       id,
       currentId,
       base: history.version,
-      warnings: [...loaded.warnings, ...missing],
-      outdatedRollouts: id === currentId ? [] : await candidate.outdatedRollouts(),
+      warnings,
+      outdatedRollouts: rollouts.outdated,
       needsPublishing: !this.#isInUse(history) || this.#isRestored(history),
     };
   }

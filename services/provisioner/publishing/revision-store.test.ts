@@ -65,14 +65,15 @@ describe('the revision store', () => {
     },
   );
 
-  it('publishes nothing for a caller that has gone', async () => {
-    const { store, ids } = open();
+  it('publishes nothing for a caller that has gone, and keeps none of its chunks', async () => {
+    const { store, ids, chunks } = open();
     const details = { id: 'a', by: 'eve', at: 1, commit: '', isUndo: false };
     const gone = AbortSignal.abort(new Error('cancelled'));
     await expect(store.publish(await store.history(), bundleOf('a'), details, 'log', gone)).rejects.toThrow(
       'cancelled',
     );
     expect(await ids()).toEqual([]);
+    expect(await chunks()).toBe(0);
   });
 
   it('lets one of two concurrent publications win, and deletes the chunks of the other', async () => {

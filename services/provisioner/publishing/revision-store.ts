@@ -91,10 +91,12 @@ export class RevisionStore {
     const archive = await packBundle(bundle);
     const sequence = (base.publications[0]?.sequence ?? 0) + 1;
     const prefix = `${sequence}/${randomUUID()}`;
-    for (let index = 0; index * chunkBytes < archive.length; index++) {
-      const text = archive.toString('base64', index * chunkBytes, (index + 1) * chunkBytes);
-      await this.#store.put(chunkSpace, `${prefix}/${index}`, text, { ifVersion: null });
-      signal?.throwIfAborted();
+    try {
+      await this.#writeChunks(prefix, archive, signal);
+    } catch (error) {
+      // Repeated attempts must not fill the store. If this fails too, the next publication deletes the chunks.
+      await this.#deleteChunks(prefix).catch(() => {});
+      throw error;
     }
     const added = { ...details, sequence, prefix, bytes: archive.length };
     return await this.#write(base, retained([added, ...base.publications]), logId);
@@ -119,6 +121,14 @@ export class RevisionStore {
       if (isSettled && !publications.some((each) => each.prefix === prefix)) await this.#deleteChunks(prefix);
       const end = `${prefix}/~`;
       after = end > first.key ? end : first.key;
+    }
+  }
+
+  async #writeChunks(prefix: string, archive: Buffer, signal: AbortSignal | undefined): Promise<void> {
+    for (let index = 0; index * chunkBytes < archive.length; index++) {
+      const text = archive.toString('base64', index * chunkBytes, (index + 1) * chunkBytes);
+      await this.#store.put(chunkSpace, `${prefix}/${index}`, text, { ifVersion: null });
+      signal?.throwIfAborted();
     }
   }
 

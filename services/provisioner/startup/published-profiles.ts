@@ -20,7 +20,7 @@ export interface PublishedSite {
 
 type PublisherParts = Omit<
   PublisherOptions,
-  'store' | 'profiles' | 'features' | 'secretsDirectory' | keyof PublishedSite
+  'store' | 'profiles' | 'features' | 'secretsDirectory' | 'memberName' | keyof PublishedSite
 >;
 
 export interface PublishedProfiles {
@@ -37,8 +37,12 @@ export async function openPublishedProfiles(
   const store = new RevisionStore(keyedStore);
   const common = { ...site, store, features: siteFeatures(config), secretsDirectory: config.secrets_dir };
   const profiles = await ProfileSource.from(new PublishedOrigin(common), common);
+  const memberName = config.member?.name;
   return {
     profiles,
-    startPublishing: (parts) => ({ store, publisher: new Publisher({ ...parts, ...common, profiles }) }),
+    startPublishing: (parts) => ({
+      store,
+      publisher: new Publisher({ ...parts, ...common, profiles, memberName }),
+    }),
   };
 }

@@ -86,7 +86,8 @@ export function bundleProblem({ profilesFile, files }: Bundle): string | undefin
   if (files.length > bundleLimits.files)
     return `the revision has ${files.length} files; the limit is ${bundleLimits.files}`;
   const bytes = files.reduce((sum, { path, content }) => sum + Buffer.byteLength(path) + content.length, 0);
-  if (bytes > bundleLimits.bytes) return `the revision has ${bytes} bytes; the limit is 64 MiB`;
+  if (bytes > bundleLimits.bytes)
+    return `the revision has ${Math.ceil(bytes / 2 ** 20)} MiB; the limit is 64 MiB`;
   const paths = files.map(({ path }) => path);
   const wrong = [profilesFile, ...paths].find((path) => !isBundlePath(path));
   if (wrong !== undefined)

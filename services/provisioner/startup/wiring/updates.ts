@@ -90,7 +90,7 @@ export function createRolloutSite(
     presence: new PresenceProbe({ ...timeouts, dial, tunnels, clock }),
     planner,
     revision: () => profiles?.current.revision ?? '',
-    undoRevision: () => profiles?.status.publication?.undoRevision,
+    undoCandidates: () => profiles?.status.publication?.undoCandidates ?? [],
     storeId: () => logIdOf(base),
     catchUpMs: config.update_catch_up,
     events: base.events,

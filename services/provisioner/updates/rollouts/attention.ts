@@ -44,7 +44,7 @@ export class RolloutAttention {
       const needsFollowUp = await this.#needsFollowUp(rollout, listed);
       const servesFailedProfile = await this.servesFailedProfile(rollout);
       const canResume = needsFollowUp ? await this.canResume(rollout) : undefined;
-      const undoRevision = this.undoRevision(rollout);
+      const undoRevision = await this.undoRevision(rollout);
       const found = { ...rollout, needsFollowUp, servesFailedProfile, canResume, undoRevision };
       listed.push({ ...found, advice: adviceFor(found) });
     }
@@ -71,11 +71,21 @@ export class RolloutAttention {
     return false;
   }
 
-  /** Returns the revision to go back to, if an update with the current published revision has failed on a node. */
-  undoRevision({ operation, counts, revision }: Rollout): string | undefined {
-    if (operation !== 'UPDATE' || counts.FAILED === 0) return undefined;
-    const isCurrent = withoutSecrets(revision) === withoutSecrets(this.#site.revision());
-    return isCurrent ? this.#site.undoRevision?.() : undefined;
+  /**
+   * Returns the revision to go back to, if an update to the current published revision has failed. It is the latest one
+   * that has not failed on the same nodes, so that a failed fix does not lead back to the fault.
+   */
+  async undoRevision(rollout: Rollout): Promise<string | undefined> {
+    const candidates = this.#site.undoCandidates?.() ?? [];
+    const current = withoutSecrets(this.#site.revision());
+    if (candidates.length === 0 || !isFailedUpdateTo(current, rollout)) return undefined;
+    const nodes = await this.#confirmed([...(await this.#failuresOf(rollout)).keys()]);
+    // If the nodes have worked with this revision, something else has changed, such as a secret.
+    if (nodes.length > 0 && nodes.every((node) => hasInstalled(node, current))) return undefined;
+    const rollouts = await this.#site.store.list();
+    for (const revision of candidates)
+      if (!(await this.#hasFailedOn(nodes, revision, rollouts))) return revision;
+    return undefined;
   }
 
   /** Returns undefined unless the rollout is stopped. */
@@ -95,6 +105,19 @@ export class RolloutAttention {
     const remaining = await this.#records(await store.identities(id, sample(left)));
     if (operation !== 'UPDATE' || force) return remaining.some(({ retiredAt }) => retiredAt === undefined);
     return remaining.some((record) => record.state === 'CONFIRMED' && !hasCurrentProfile(record));
+  }
+
+  async #hasFailedOn(
+    nodes: readonly NodeRecord[],
+    revision: string,
+    rollouts: readonly Rollout[],
+  ): Promise<boolean> {
+    const without = nodes.filter((node) => !hasInstalled(node, revision));
+    for (const rollout of rollouts.filter((each) => isFailedUpdateTo(revision, each))) {
+      const failures = await this.#failuresOf(rollout);
+      if (without.some(({ identity }) => failures.has(identity))) return true;
+    }
+    return false;
   }
 
   /** Returns a sample of the failed nodes, with their planned fingerprints. */
@@ -147,6 +170,14 @@ function adviceFor(rollout: Omit<ListedRollout, 'advice'>): string | undefined {
   const resume = `run "slipway rollout resume ${id}" while the site is ready and not paused`;
   if (counts.FAILED > 0) return `${failures}. Fix their cause, then ${resume}`;
   return `To continue, ${resume}`;
+}
+
+function isFailedUpdateTo(revisionId: string, { operation, counts, revision }: Rollout): boolean {
+  return operation === 'UPDATE' && counts.FAILED > 0 && withoutSecrets(revision) === revisionId;
+}
+
+function hasInstalled({ revision = '' }: NodeRecord, revisionId: string): boolean {
+  return withoutSecrets(revision) === revisionId;
 }
 
 function sample<T>(items: readonly T[]): T[] {

@@ -25,8 +25,8 @@ export interface RolloutSite {
   readonly planner: Pick<Planner, 'fingerprint'>;
   /** Returns the revision of the profiles, which is empty if there are none. */
   revision(): string;
-  /** Returns the ID of the published revision that the current one replaced, if going back to it is an undo. */
-  undoRevision?(): string | undefined;
+  /** Returns the IDs of the published revisions that an undo can go back to, newest first. */
+  undoCandidates?(): readonly string[];
   /** Returns the event log's ID, which changes if the store is restored. */
   storeId(): string;
   /** The setting `update_catch_up`. */

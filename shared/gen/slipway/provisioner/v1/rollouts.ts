@@ -211,8 +211,8 @@ export interface Rollout {
     | boolean
     | undefined;
   /**
-   * Set by ListRollouts and GetRollout if an update has failed with the current published revision: the ID of the
-   * revision that it replaced.
+   * Set by ListRollouts and GetRollout if an update to the current published revision has failed: the ID of the latest
+   * revision that has not failed on the same nodes. Unset if those nodes have the current one installed.
    */
   undoRevision?: string | undefined;
 }

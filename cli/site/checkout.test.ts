@@ -1,8 +1,9 @@
 import { copyFileSync, linkSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { oneProfile, writeProfiles } from '../../../test/support/profiles.js';
-import { temporaryDirectory } from '../../../test/support/temporary-directory.js';
+import { slipway } from '../../test/support/fakes/fake-terminal.js';
+import { oneProfile, writeProfiles } from '../../test/support/profiles.js';
+import { temporaryDirectory } from '../../test/support/temporary-directory.js';
 import { readCheckout } from './checkout.js';
 
 const sending = (source: string) => oneProfile(`files: [{ path: out, source: "${source}" }]`);
@@ -34,6 +35,16 @@ describe('a checkout', () => {
       path: 'link',
       content: Buffer.from('content'),
     });
+  });
+
+  it('is checked without a connection by profiles check --publish', async () => {
+    const outside = checkoutOf('', { file: 'text' });
+    const check = (source: string, ...flags: string[]) =>
+      slipway(['profiles', 'check', writeProfiles(sending(source), { file: 'text' }), ...flags]);
+    expect(await check('file', '--publish')).toMatchObject({ code: 0 });
+    expect(await check(join(outside, 'file'))).toMatchObject({ code: 0 });
+    const refused = await check(join(outside, 'file'), '--publish', '--json');
+    expect([refused.code, JSON.parse(refused.out).ok]).toEqual([2, false]);
   });
 
   it.each(['OUTSIDE/file', '../file', 'link', 'folder/file'])(

@@ -9,14 +9,14 @@ import {
   type ProfileSet,
   PublishableFiles,
   readBounded,
-} from '../../../services/provisioner/offline/profiles.js';
-import { isWithin } from '../../../shared/model/file-rules.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { UsageError } from '../../command-error.js';
-import { parseAccessFile } from '../../connection/access-file.js';
-import { sitePaths } from '../../site/file-table.js';
-import { enclosingSite, hostPathOf, isSite, siteFile } from '../../site/layout.js';
-import { PrivateFiles } from '../../site/private-files.js';
+} from '../../services/provisioner/offline/profiles.js';
+import { isWithin } from '../../shared/model/file-rules.js';
+import { printable } from '../../shared/telemetry/printable.js';
+import { UsageError } from '../command-error.js';
+import { parseAccessFile } from '../connection/access-file.js';
+import { sitePaths } from './file-table.js';
+import { enclosingSite, hostPathOf, isSite, siteFile } from './layout.js';
+import { PrivateFiles } from './private-files.js';
 
 export interface Checkout {
   /** The real path of the directory of the profiles file. */
