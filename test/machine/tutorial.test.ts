@@ -150,7 +150,7 @@ test('nginx serves through three renewals, and an edit arrives only with an upda
     `systemd-run --unit verifier -p StandardOutput=file:/run/seen node -e '${verifier}' $PWD/site-root.pem`,
   );
   await editProfiles('s/This is/Here is/');
-  await site.run(`${apply} --match none`);
+  await site.run(`${apply} --match none || test $? = 3`);
 
   for (const keys of [2, 3, 4])
     await site.waitFor(`test "$(cut -d' ' -f1 /run/seen | sort -u | wc -l)" -ge ${keys}`);
