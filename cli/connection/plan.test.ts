@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest';
-import { NodeFilter } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
-import { PlanNodesResponse } from '../../shared/gen/slipway/provisioner/v1/plan.js';
-import { fetchPlan } from './plan.js';
+import { ListNodeRecordsResponse, NodeFilter } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
+import { UpdateState } from '../../shared/gen/slipway/provisioner/v1/host.js';
+import { PlanNodesResponse, PlanResult } from '../../shared/gen/slipway/provisioner/v1/plan.js';
+import { failedElsewhere, fetchPlan, type PlanApi } from './plan.js';
 
 test.each([
   ['the files', 'b-1', { revisionChanged: true, revision: 'b-1' }],
@@ -12,4 +13,33 @@ test.each([
       pageToken === '' ? { revision: 'a-1', nextPageToken: 'next' } : { revision: later },
     );
   expect(await fetchPlan({ planNodes }, NodeFilter.create())).toMatchObject(expected);
+});
+
+/** The site's only other node has an update, which is in the next of `states` at each read. */
+function siteWithUpdate(...states: UpdateState[]): Pick<PlanApi, 'listNodeRecords'> {
+  return {
+    async listNodeRecords({ filter }) {
+      const state = states.shift() ?? UpdateState.UNSPECIFIED;
+      const finding = state === UpdateState.SENT ? 'UPDATE_UNCONFIRMED' : 'UPDATE_FAILED';
+      const records = filter?.findings.includes(finding) ? [{ identity: 'other', update: { state } }] : [];
+      return ListNodeRecordsResponse.create({ records, appliedFilters: ['profiles', 'findings'] });
+    },
+  };
+}
+
+const planWith = (result: PlanResult) =>
+  PlanNodesResponse.create({ nodes: [{ identity: 'n1', profile: 'web', result }] });
+
+test.each([
+  ['CHANGED', ['other']],
+  ['UNKNOWN', ['other']],
+  ['UNCHANGED', []],
+] as const)('finds a failed update elsewhere for a node that is %s: %j', async (result, expected) => {
+  const site = siteWithUpdate(UpdateState.FAILED, UpdateState.FAILED);
+  expect(await failedElsewhere(site, planWith(PlanResult[result]))).toEqual(expected);
+});
+
+test('finds an update that fails between the two reads', async () => {
+  const site = siteWithUpdate(UpdateState.SENT, UpdateState.FAILED);
+  expect(await failedElsewhere(site, planWith(PlanResult.CHANGED))).toEqual(['other']);
 });

@@ -44,6 +44,7 @@ export interface PlanApi {
 const maxFailedElsewhere = 100;
 /** The limit of a filter's list. */
 const maxProfiles = 100;
+const changingResults: readonly PlanResult[] = [PlanResult.CHANGED, PlanResult.UNKNOWN];
 
 /** @param connection a connection to any service of the provisioner */
 export function planApiOf({ call }: Pick<Connection<unknown>, 'call'>): PlanApi {
@@ -86,16 +87,18 @@ function withSelection(node: NodePlan, updatesEnabled: boolean, { force }: PlanO
   return { ...node, selected: reason === undefined, leftOutReason: reason ?? '' };
 }
 
-/** Returns some nodes outside the plan whose update has failed or has no result yet, and whose profile the plan changes. */
-export async function failedElsewhere(api: PlanApi, { nodes }: Plan): Promise<string[]> {
-  const changed = nodes.filter(({ result, profile }) => result === PlanResult.CHANGED && profile !== '');
+/** Returns some nodes outside the plan whose update has failed or has no result yet, and whose profile the plan may change. */
+export async function failedElsewhere(
+  api: Pick<PlanApi, 'listNodeRecords'>,
+  { nodes }: Pick<Plan, 'nodes'>,
+): Promise<string[]> {
+  const changed = nodes.filter(({ result, profile }) => changingResults.includes(result) && profile !== '');
   const profiles = [...new Set(changed.map(({ profile }) => profile))].slice(0, maxProfiles);
   if (profiles.length === 0) return [];
-  // The lists are separate, because the second also has renewals, which could fill its page.
-  const [failed, activating] = await Promise.all([
-    someRecords(api, profiles, ['UPDATE_FAILED', 'UPDATE_UNANSWERED', 'AGENT_FELL_BACK']),
-    someRecords(api, profiles, ['UPDATE_UNCONFIRMED']),
-  ]);
+  // The lists are separate, because the first also has renewals, which could fill its page. In this order, they
+  // cannot both miss an update that fails in between.
+  const activating = await someRecords(api, profiles, ['UPDATE_UNCONFIRMED']);
+  const failed = await someRecords(api, profiles, ['UPDATE_FAILED', 'UPDATE_UNANSWERED', 'AGENT_FELL_BACK']);
   const unconfirmed = activating.filter(({ update }) => update?.state === UpdateState.SENT);
   const found = new Set([...failed, ...unconfirmed].map(({ identity }) => identity));
   const planned = new Set(nodes.map(({ identity }) => identity));
@@ -103,7 +106,11 @@ export async function failedElsewhere(api: PlanApi, { nodes }: Plan): Promise<st
 }
 
 /** Returns no records if the provisioner cannot apply the filter. */
-async function someRecords(api: PlanApi, profiles: string[], findings: string[]): Promise<NodeRecord[]> {
+async function someRecords(
+  api: Pick<PlanApi, 'listNodeRecords'>,
+  profiles: string[],
+  findings: string[],
+): Promise<NodeRecord[]> {
   const filter = NodeFilter.create({ profiles, findings });
   const page = await extra(api.listNodeRecords({ filter, pageSize: maxFailedElsewhere, pageToken: '' }));
   if (page === undefined || page instanceof CommandError || ignoredFields(filter, page)) return [];

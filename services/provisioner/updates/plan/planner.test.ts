@@ -63,7 +63,7 @@ async function setUp({
     const delivery = await deliveries.describe(runId, inputFor(name, facts), parse(helperReply));
     await deliveries.store(
       identity(name),
-      { ...delivery, digestKey: digestKey ?? delivery.digestKey },
+      { ...delivery, profile: over.profile ?? delivery.profile, digestKey: digestKey ?? delivery.digestKey },
       undefined,
     );
     const record = nodeRecord(name, { state: 'CONFIRMED', confirmed: { at: 0, runId }, ...over });
@@ -144,6 +144,40 @@ test('gives the reason why a node is unknown, and leaves out nodes that are not 
   );
   expect(await page({ filter: { states: ['FAILED'] } })).toMatchObject({ nodes: [], isLast: true });
 });
+
+const awaitingInspection = {
+  runId,
+  configurationId: runId,
+  source: 'FILES',
+  credentials: [],
+  modifiedPaths: [],
+  modifiedCount: 0,
+  awaitsInspection: true,
+} as const;
+
+test('names the profile of a node that awaits inspection', async () => {
+  const { add, page } = await setUp();
+  await add('n1', { profile: 'p', installation: awaitingInspection });
+  expect((await page()).nodes).toMatchObject([{ reason: 'INSPECTION_PENDING', profile: 'p' }]);
+});
+
+test.each([
+  ['SENT', '', { reason: 'UPDATE_UNCONFIRMED', repeatsFailure: false }],
+  ['FAILED', 'CONFIRMATION_MISSED', { reason: 'UPDATE_UNANSWERED', repeatsFailure: true }],
+  ['FAILED', 'ACTIVATION_FAILED', { repeatsFailure: true }],
+] as const)(
+  'shows the update (%s %s) of a node that is also unknown for another reason',
+  async (state, reason, expected) => {
+    const { add, page } = await setUp({ clock: steppedClock() });
+    const request = { runId: 'next' as RunId, by: '', force: false, revision: '', deadline: 1 };
+    const update = { ...request, state, reason, message: '', since: 1 };
+    await add('a', { update, installation: awaitingInspection });
+    await add('b', { update }, { noise: randomBytes(30_000).toString('hex') });
+    await add('c', { update }, {}, 'other');
+    await add('d', { update, updatedBy: 'other' as RunId });
+    expect((await page()).nodes).toMatchObject(Array(4).fill({ result: 'UNKNOWN', ...expected }));
+  },
+);
 
 test.each([
   [false, { result: 'UNKNOWN', reason: 'HELPER_NOT_CALLED' }, []],

@@ -277,26 +277,23 @@ export class Planner {
     const profile = reply?.profile?.name;
     const hasMoved = previousProfile !== undefined && previousProfile !== (profile ?? '');
     const move = hasMoved ? { previousProfile, profile } : {};
-    // An assessment is stored, so `conditionOf` applies this to it for only as long as it holds.
-    const unanswered = purpose === 'PLAN' ? uncertainVerdict(record) : undefined;
     if (reply === undefined)
-      return {
-        ...(obstacle ?? unanswered ?? withoutReply(match, evaluation)),
-        ...move,
-        fingerprint: unknownHelperContent,
-      };
+      return { ...(obstacle ?? withoutReply(match, evaluation)), ...move, fingerprint: unknownHelperContent };
 
     const next = await deliveries.digest(record.identity, reply);
     const predicted = obstacle ?? this.#predict({ record, match, input, reply, next }, evaluation);
+    // An assessment is stored, so `conditionOf` applies this to it for only as long as it holds.
+    const unanswered = purpose === 'PLAN' ? uncertainVerdict(record) : undefined;
     // A predicted failure holds whichever files the node has.
     const isComparison = predicted.result === 'CHANGED' || predicted.result === 'UNCHANGED';
-    const verdict = unanswered && isComparison ? { ...unanswered, profile } : predicted;
+    const verdict = unanswered && isComparison ? unanswered : predicted;
     const changes = verdict.result === 'UNKNOWN' ? undefined : verdict;
     const withOtherCa = match.credentials
       .filter((each) => hasOtherAuthority(each, evaluation.authorities))
       .map(({ kind }) => kind);
     return {
       ...verdict,
+      profile,
       ...move,
       ...(obstacle && { hiddenFailure: actionFailure(reply) }),
       fingerprint: fingerprintOf(reply, next.digests, changes, withOtherCa),
@@ -335,15 +332,14 @@ export class Planner {
       now: Math.floor(clock.now() / 1_000),
     });
     // The agent cannot refuse an update that is never sent.
-    if (failure && !(failure.refusedPaths && verdict.result === 'UNCHANGED')) return { ...failure, profile };
-    if (verdict.result === 'CHANGED' && purpose === 'PLAN')
-      return { ...verdict, profile, effects: effectsOf(update) };
+    if (failure && !(failure.refusedPaths && verdict.result === 'UNCHANGED')) return failure;
+    if (verdict.result === 'CHANGED' && purpose === 'PLAN') return { ...verdict, effects: effectsOf(update) };
     // The condition of a helper's node rests on its last delivery, which only an update can correct.
     const isReverted =
       profile === undefined &&
       match.configurationId !== match.lastDelivered &&
       (granted === undefined || compare(match, { ...site, next: granted }).result !== 'UNCHANGED');
-    return verdict.result === 'UNCHANGED' && isReverted ? unknown('NODE_REVERTED') : { ...verdict, profile };
+    return verdict.result === 'UNCHANGED' && isReverted ? unknown('NODE_REVERTED') : verdict;
   }
 
   /** Returns the reply, the verdict if there is none, or undefined if the helper would have to reply and may not be called. */

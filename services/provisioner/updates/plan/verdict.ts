@@ -153,11 +153,7 @@ export function nodePlanOf(record: NodeRecord, compared: Verdict, context: PlanC
   const findings = context
     .diagnose({ ...record, assessment })
     .findings.filter(({ code }) => !rules[code].isPlanResult);
-  const isReplaced = findings.some(({ code }) => code === 'REPLACEMENT_PENDING');
-  const verdict =
-    isReplaced && compared.result === 'UNCHANGED'
-      ? { ...compared, ...unknown('REPLACEMENT_PENDING') }
-      : compared;
+  const verdict = { ...compared, ...overridingVerdict(record, compared, findings) };
   const hasFailed = findings.some(({ code }) => failedUpdateCodes.includes(code));
   return {
     identity: record.identity,
@@ -169,6 +165,18 @@ export function nodePlanOf(record: NodeRecord, compared: Verdict, context: PlanC
     findings,
     repeatsFailure: hasFailed && compared.supersedes === undefined && compared.result !== 'UNCHANGED',
   };
+}
+
+/** Returns the verdict that the node's state imposes on its entry in a plan, if any. */
+function overridingVerdict(
+  record: NodeRecord,
+  { result }: Verdict,
+  findings: readonly Finding[],
+): Verdict | undefined {
+  // Clients warn against another update by this reason, so no other reason may hide it.
+  if (result === 'UNKNOWN') return uncertainVerdict(record);
+  const isReplaced = findings.some(({ code }) => code === 'REPLACEMENT_PENDING');
+  return isReplaced && result === 'UNCHANGED' ? unknown('REPLACEMENT_PENDING') : undefined;
 }
 
 function adviceOf({ result, reason = '' }: Verdict, modifiedCount: number): string {
