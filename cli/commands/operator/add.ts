@@ -59,10 +59,17 @@ export async function addOperator(name: string, options: AddOptions, terminal: T
     throw new UsageError(`${name} would be mistaken for a service or a key hash; choose another name`);
   const site = openSite(findSite(options, terminal));
   const earlier = holdersOf(site, terminal.err).filter((each) => each.name === name);
-  const revoked = await revokedInFiles(site, (error) =>
-    terminal.err(`warning: ${printable(messageOf(error))}\n`),
-  );
-  const role = personRoles.find((each) => options[each]) ?? roleToKeep(earlier, revoked);
+  let isListComplete = true;
+  const revoked = await revokedInFiles(site, (error) => {
+    isListComplete = false;
+    terminal.err(`warning: ${printable(messageOf(error))}\n`);
+  });
+  const chosen = personRoles.find((each) => options[each]);
+  const role = chosen ?? roleToKeep(earlier, revoked);
+  if (role === 'admin' && chosen === undefined && !isListComplete)
+    throw new CommandError(
+      `cannot check whether the admin ${name} is revoked; correct revoked_tokens, or pass --admin or --operator`,
+    );
   const uris = roleUris(role);
   if (!site.rolesOf(uris.map((value) => ({ kind: 'URI', value }))).has(role))
     throw new CommandError(
@@ -108,7 +115,7 @@ export async function addOperator(name: string, options: AddOptions, terminal: T
     );
 }
 
-/** Adding a name again renews it, and must not widen its access. It stays an admin if its latest certificate is a working admin's. */
+/** Adding a name again renews it, and must not widen its access. It stays an admin if its latest certificate is an unrevoked admin certificate. */
 function roleToKeep(earlier: readonly Holder[], revoked: ReadonlySet<string>): PersonRole {
   const issuedAt = ({ certificate }: Holder) => periodOf(certificate).from;
   const newest = Math.max(...earlier.map(issuedAt));

@@ -156,6 +156,11 @@ it("issues an admin only on request, and renews the role of a name's latest cert
   expect((await list()).filter((line) => line.startsWith('eve admin'))).toEqual(
     Array(3).fill('eve admin revoked'),
   );
+  const revocations = join(site, 'revoked-tokens.txt');
+  const valid = readFileSync(revocations, 'utf8');
+  writeFileSync(revocations, `${valid}sha256:typo\n`);
+  expect((await add()).err).toContain('cannot check whether the admin eve is revoked');
+  writeFileSync(revocations, valid);
   expect(await add()).toEqual({ roles: 'operator', err: '' });
 
   const settings = join(site, 'provisioner.yaml');
