@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { newRunId } from '../../../../shared/model/identity.js';
 import { RolloutSite } from '../../../../test/support/harnesses/rollout-harness.js';
 import type { RecordedUpdate } from '../../model/node-record.js';
+import { RolloutAttention } from './attention.js';
 import type { RolloutRequest } from './rollouts.js';
 
 /** Runs an update that fails on b. Another member then evaluates it. */
@@ -105,5 +106,20 @@ describe('a stopped rollout needs attention', () => {
     const later = site.clock.now() + 7 * 86_400_000;
     site.clock.now = () => later;
     expect(await isStopped()).toBe(false);
+  });
+});
+
+describe('the undo of a failed update', () => {
+  it('is offered if a node has the revision only because its new agent has fallen back', async () => {
+    const site = new RolloutSite();
+    site.ends.b = { state: 'FAILED', reason: 'ACTIVATION_FAILED' };
+    const { start, context } = site.member();
+    await site.end(await start('UPDATE', { revision: site.revision }));
+    const attention = new RolloutAttention({ ...context, undoCandidates: () => ['r0'] });
+    expect(await attention.list()).toMatchObject([{ undoRevision: 'r0' }]);
+    site.change('b', { revision: site.revision, version: '1.0.0' });
+    expect(await attention.list()).toMatchObject([{ undoRevision: undefined }]);
+    site.change('b', { agentFallback: { runId: newRunId(), since: 0, message: '', version: '1.0.0' } });
+    expect(await attention.list()).toMatchObject([{ undoRevision: 'r0' }]);
   });
 });

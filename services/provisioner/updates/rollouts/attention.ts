@@ -3,6 +3,7 @@
 
 import { LRUCache } from 'lru-cache';
 import { withoutSecrets } from '../../../../shared/model/profiles-revision.js';
+import { currentFallback } from '../../model/agent-upgrade.js';
 import { parseFingerprint } from '../../model/fingerprint.js';
 import { lastDeliveredRun, type NodeRecord } from '../../model/node-record.js';
 import type { RolloutSite } from './context.js';
@@ -81,7 +82,7 @@ export class RolloutAttention {
     if (candidates.length === 0 || !isFailedUpdateTo(current, rollout)) return undefined;
     const nodes = await this.#confirmed([...(await this.#failuresOf(rollout)).keys()]);
     // If the nodes have worked with this revision, something else has changed, such as a secret.
-    if (nodes.length > 0 && nodes.every((node) => hasInstalled(node, current))) return undefined;
+    if (nodes.length > 0 && nodes.every((node) => hasWorkedWith(node, current))) return undefined;
     const rollouts = await this.#site.store.list();
     for (const revision of candidates)
       if (!(await this.#hasFailedOn(nodes, revision, rollouts))) return revision;
@@ -112,7 +113,7 @@ export class RolloutAttention {
     revision: string,
     rollouts: readonly Rollout[],
   ): Promise<boolean> {
-    const without = nodes.filter((node) => !hasInstalled(node, revision));
+    const without = nodes.filter((node) => !hasWorkedWith(node, revision));
     for (const rollout of rollouts.filter((each) => isFailedUpdateTo(revision, each))) {
       const failures = await this.#failuresOf(rollout);
       if (without.some(({ identity }) => failures.has(identity))) return true;
@@ -176,8 +177,9 @@ function isFailedUpdateTo(revisionId: string, { operation, counts, revision }: R
   return operation === 'UPDATE' && counts.FAILED > 0 && withoutSecrets(revision) === revisionId;
 }
 
-function hasInstalled({ revision = '' }: NodeRecord, revisionId: string): boolean {
-  return withoutSecrets(revision) === revisionId;
+/** A node whose new agent has fallen back has the revision's files, although its update has failed. */
+function hasWorkedWith(record: NodeRecord, revisionId: string): boolean {
+  return withoutSecrets(record.revision ?? '') === revisionId && currentFallback(record) === undefined;
 }
 
 function sample<T>(items: readonly T[]): T[] {
