@@ -1,11 +1,12 @@
 import { expect, it, vi } from 'vitest';
-import { systemClock } from '../../../shared/async/clock.js';
+import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
 import { PeerSettings, type SettingDigests } from './peer-settings.js';
 
 const ours = { publish: 'on', profiles: 'a-1', 'profiles/': 'a', 'profiles/db': '1' };
 const otherFiles = { ...ours, profiles: 'b-1', 'profiles/': 'b' };
 
-async function differences(isPublishing: boolean, theirs: SettingDigests) {
+async function differences(isPublishing: boolean, theirs: SettingDigests, afterMs = 0) {
+  const clock = new FakeClock();
   const member = { name: 'b', instance: 'b', state: 'ACTIVE', peerToken: '' };
   const onChange = vi.fn();
   const settings = new PeerSettings({
@@ -13,16 +14,20 @@ async function differences(isPublishing: boolean, theirs: SettingDigests) {
     isPublishing,
     digest: async () => ours,
     fetch: async () => theirs,
-    clock: systemClock,
+    clock,
     log: { warn: () => {} } as never,
   });
+  onChange.mock.calls[0]?.[0]();
+  await new Promise(setImmediate);
+  await clock.advance(afterMs);
   onChange.mock.calls[0]?.[0]();
   await new Promise(setImmediate);
   return settings.differences(member as never);
 }
 
-it('does not report a member that is still loading a published revision', async () => {
-  expect(await differences(true, otherFiles)).toEqual([]);
+it('reports a member that has another published revision only after two minutes', async () => {
+  expect(await differences(true, otherFiles, 119_000)).toEqual([]);
+  expect(await differences(true, otherFiles, 120_000)).toEqual(['profiles']);
 });
 
 it('reports other files, other values of a secret, and a member that does not publish', async () => {

@@ -34,12 +34,15 @@ interface Peer {
   dueAt: number;
   digests?: SettingDigests;
   differences: readonly string[];
+  /** Monotonic milliseconds. Set while the member has another published revision than this one. */
+  loadingSince?: number | undefined;
 }
 
 /** Secrets and keys are reloaded, so a comparison does not last. */
 const refreshMs = 10_000;
 const retryMs = 2_000;
 const agreementPollMs = 250;
+const maxLoadingMs = 120_000;
 
 export class PeerSettings {
   readonly #options: PeerSettingsOptions;
@@ -138,7 +141,7 @@ export class PeerSettings {
     peer.dueAt = Number.POSITIVE_INFINITY;
     try {
       peer.digests = await fetch(member);
-      peer.differences = this.#lastingDifferences(await digest(member.peerToken), peer.digests);
+      peer.differences = this.#lastingDifferences(peer, await digest(member.peerToken), peer.digests);
     } catch {
       // GetStatus reports a member that cannot be reached.
       peer.dueAt = clock.monotonic() + retryMs;
@@ -153,10 +156,13 @@ export class PeerSettings {
     );
   }
 
-  /** Members load a published revision at different times. One that cannot load it reports that itself. */
-  #lastingDifferences(ours: SettingDigests, theirs: SettingDigests): string[] {
+  /** Members load a published revision at different times, so that counts as a difference only if it lasts. */
+  #lastingDifferences(peer: Peer, ours: SettingDigests, theirs: SettingDigests): string[] {
+    const now = this.#options.clock.monotonic();
     const doBothPublish = this.#options.isPublishing && ours.publish === theirs.publish;
-    const isLoading = doBothPublish && ours[profileParts] !== theirs[profileParts];
+    const hasOtherRevision = doBothPublish && ours[profileParts] !== theirs[profileParts];
+    peer.loadingSince = hasOtherRevision ? (peer.loadingSince ?? now) : undefined;
+    const isLoading = peer.loadingSince !== undefined && now - peer.loadingSince < maxLoadingMs;
     return differingSettings(ours, theirs).filter((name) => !(isLoading && name === 'profiles'));
   }
 }
