@@ -36,6 +36,8 @@ export interface AffectedRollouts {
   readonly unchecked: string[];
 }
 
+/** A page ends if its failing nodes take this long to compare with the current revision. */
+const maxComparisonMs = 10_000;
 const maxRolloutCheckMs = 20_000;
 const positionsPerRead = 500;
 
@@ -58,17 +60,23 @@ export class Candidate {
 
   /** Plans all confirmed nodes, a page at a time. @throws like {@link Planner.page} */
   async page(request: Omit<PlanRequest, 'filter'>, signal: AbortSignal): Promise<CandidatePage> {
-    const { planner, profiles, rolloutSite } = this.#site;
+    const { rolloutSite } = this.#site;
     const page = await this.#planner.page({ ...request, filter: {} }, signal);
     const reasons = new Map(page.nodes.map((node) => [node.identity, breakageOf(node)]));
     const affected = [...reasons.keys()].filter((identity) => reasons.get(identity) !== undefined);
     const broken: BrokenNode[] = [];
-    for (const record of affected.length > 0 ? await rolloutSite.records(affected) : []) {
-      const current = breakageOf(await planner.verdict(record, request.allowRemoval, signal));
-      const before = await this.#revealFailure(current, profiles.current, record, signal);
-      const reason = await this.#revealFailure(reasons.get(record.identity), this.#set, record, signal);
-      if (reason !== undefined && reason !== current && reason !== before)
-        broken.push({ identity: record.identity, reason });
+    const endsAt = rolloutSite.clock.monotonic() + maxComparisonMs;
+    const records = affected.length > 0 ? await rolloutSite.records(affected) : [];
+    for (const [index, record] of records.entries()) {
+      const { identity } = record;
+      // The next page begins with this node.
+      if (index > 0 && rolloutSite.clock.monotonic() >= endsAt) {
+        const end = page.nodes.findIndex((node) => node.identity === identity);
+        return { ...page, nodes: page.nodes.slice(0, end), isLast: false, broken };
+      }
+      const reason = await this.#revealFailure(reasons.get(identity), this.#set, record, signal);
+      if (reason !== undefined && !(await this.#failsAlready(record, reason, request.allowRemoval, signal)))
+        broken.push({ identity, reason });
     }
     return { ...page, broken };
   }
@@ -84,6 +92,19 @@ export class Candidate {
       if (result !== 'unaffected') affected[result].push(rollout.id);
     }
     return affected;
+  }
+
+  /** Returns true if the current revision gives the node the same reason. */
+  async #failsAlready(
+    record: NodeRecord,
+    reason: string,
+    allowRemoval: boolean | undefined,
+    signal: AbortSignal,
+  ): Promise<boolean> {
+    const { planner, profiles } = this.#site;
+    const current = breakageOf(await planner.verdict(record, allowRemoval, signal));
+    if (current === reason) return true;
+    return (await this.#revealFailure(current, profiles.current, record, signal)) === reason;
   }
 
   /** A template stops at a missing secret, so masks are needed to see whether it would fail with the secret too. */
