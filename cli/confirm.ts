@@ -5,14 +5,19 @@ import type { Terminal } from './terminal.js';
 
 /**
  * @param plan completes "pass --yes to ..."
+ * @param outcome says what holds if the operator declines
  * @throws CommandError unless the operator agrees
  */
-export async function confirm(plan: string, terminal: Terminal): Promise<void> {
+export async function confirm(
+  plan: string,
+  terminal: Terminal,
+  outcome = 'nothing was changed',
+): Promise<void> {
   if (terminal.ask === undefined) {
     throw new UsageError(
       `cannot ask for confirmation, because standard input is not a terminal; pass --yes to ${plan}`,
     );
   }
   const answer = await terminal.ask(`${plan.charAt(0).toUpperCase()}${plan.slice(1)}? [y/N] `);
-  if (!/^y(es)?$/i.test(answer.trim())) throw new CommandError('cancelled; nothing was changed');
+  if (!/^y(es)?$/i.test(answer.trim())) throw new CommandError(`cancelled; ${outcome}`);
 }

@@ -66,6 +66,8 @@ export interface Invocation {
   readonly args: readonly string[];
   /** Further properties of the JSON document. */
   readonly extra?: object;
+  /** Says what holds if the operator declines, for a command that has already changed something. */
+  readonly outcomeIfDeclined?: string | undefined;
 }
 
 type Selection = Omit<UpdateSelection, 'leftOut'> & Partial<UpdateSelection>;
@@ -235,7 +237,7 @@ export async function roll(
   if (flags.yes === undefined && !isOneUpdate) {
     // Name the site, because the current context may not be the intended one.
     const { site } = await call(client.getStatus, {});
-    await confirm(`${plan} at site ${printable(site)}${pace}`, terminal);
+    await confirm(`${plan} at site ${printable(site)}${pace}`, terminal, invocation.outcomeIfDeclined);
   }
 
   const interrupt = interruptOf(terminal);

@@ -45,6 +45,9 @@ describe('a checkout', () => {
     expect(await check(join(outside, 'file'))).toMatchObject({ code: 0 });
     const refused = await check(join(outside, 'file'), '--publish', '--json');
     expect([refused.code, JSON.parse(refused.out).ok]).toEqual([2, false]);
+    const withTab = writeProfiles(sending('a\\tb'), { 'a\tb': 'text' });
+    const { out } = await slipway(['profiles', 'check', withTab, '--publish', '--json']);
+    expect(JSON.parse(out).problems).toMatchObject([{ message: expect.stringContaining('cannot publish') }]);
   });
 
   it.each(['OUTSIDE/file', '../file', 'link', 'folder/file'])(

@@ -10,6 +10,7 @@ import {
   PublishableFiles,
   readBounded,
 } from '../../services/provisioner/offline/profiles.js';
+import { ConfigError } from '../../shared/config-error.js';
 import { isWithin } from '../../shared/model/file-rules.js';
 import { printable } from '../../shared/telemetry/printable.js';
 import { UsageError } from '../command-error.js';
@@ -55,7 +56,8 @@ export async function readCheckout(path: string): Promise<Checkout> {
     files: [...contents].map(([name, content]) => ({ path: name, content })),
   };
   const problem = bundleProblem(bundle);
-  if (problem !== undefined) throw new UsageError(`cannot publish ${printable(`${file}: ${problem}`)}`);
+  if (problem !== undefined)
+    throw new ConfigError(printable(file), [{ path: '', message: `cannot publish: ${printable(problem)}` }]);
   return { directory, bundle, set };
 }
 

@@ -226,6 +226,7 @@ test("asks again before it updates a node whose secret only the node's owner has
     answer: async () => answers.shift() ?? '',
   });
   expect(declined).toMatchObject({ code: 1, err: expect.stringContaining('db is missing on member b') });
+  expect(declined.err).toContain('cancelled; the revision is current, but no node was updated');
   expect([answers, readFileSync(machine.path('node/conf'), 'utf8')]).toEqual([[], 'first value']);
   expect(await admin.apply(...at('b'))).toMatchObject({ code: 0, published: false });
   expect(readFileSync(machine.path('node/conf'), 'utf8')).toBe('second value');

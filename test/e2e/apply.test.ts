@@ -297,6 +297,10 @@ test('a restore brings the history back, and asks for apply before the site open
   await becomeWell(site);
 
   await restore();
+  const declined = await admin.cli(['apply', '--revision', first, '--match', 'none'], {
+    answer: async () => 'n',
+  });
+  expect(declined.err).toMatch(/no node matches the filters.*cancelled; nothing was changed/s);
   expect(await admin.apply('--revision', first, '--match', 'none')).toMatchObject({
     code: 3,
     published: true,

@@ -15,7 +15,7 @@ import type { Identity } from '../../../shared/model/identity.js';
 import { withoutSecrets } from '../../../shared/model/profiles-revision.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { count, quote } from '../../../shared/text.js';
-import { CommandError, exitCodes, UsageError } from '../../command-error.js';
+import { CommandError, exitCodes, SilentExitError, UsageError } from '../../command-error.js';
 import { confirm } from '../../confirm.js';
 import { warnAboutObstacle } from '../../connection/obstacle.js';
 import { addConnectionOptions } from '../../connection/options.js';
@@ -88,9 +88,10 @@ export function defineApply(command: Command, terminal: Terminal, args: readonly
         const candidate = local ?? (await readStored(provisioner, flags.revision));
         const context = { flags, args, provisioner, terminal };
         const matching = await findMatching(candidate.set, context);
+        const matchesNone = matching.length === 0 && hasFilter(flags);
+        if (matchesNone) terminal.err('warning: no node matches the filters, so none will be updated\n');
         await apply(candidate, matching, context);
-        if (matching.length === 0 && hasFilter(flags))
-          throw new CommandError('no node matches the filters', { exitCode: exitCodes.notFound });
+        if (matchesNone) throw new SilentExitError(exitCodes.notFound);
       });
     },
   );
@@ -207,8 +208,11 @@ async function update(
   if (withoutSecrets(selection.revision) !== extra.revision)
     throw new CommandError('no rollout was started, because someone else has published another revision');
   const rollFlags: Flags = selection.selected.every(isApproved) ? { ...flags, yes: true } : flags;
+  if (extra.published && !rollFlags.yes)
+    terminal.err('The plan left out nodes for a missing secret, but the members that own them have it.\n');
+  const outcomeIfDeclined = extra.published ? 'the revision is current, but no node was updated' : undefined;
   await roll(
-    { name: 'update', identity: undefined, flags: rollFlags, args, extra },
+    { name: 'update', identity: undefined, flags: rollFlags, args, extra, outcomeIfDeclined },
     selection,
     provisioner,
     terminal,
