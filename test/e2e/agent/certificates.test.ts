@@ -38,7 +38,7 @@ test('a node is refused, then gets certificates that clients accept and that a r
   });
   await site.provisioner.logged(/run finished: REFUSED/);
   expect(await output('why', identity)).toMatch(/was refused at .*: not in the inventory/);
-  expect(await output('fleet', '--state', 'refused')).toMatch(/web1\S+ refused .*NODE_REFUSED/);
+  expect(await output('fleet', '--state', 'refused')).toMatch(/web1\S+ inactive refused .*NODE_REFUSED/);
   expect(await output('hosts')).toContain('REFUSED');
   expect(await output('events', '--since', '1h', '--outcome', 'refused')).toContain('not in the inventory');
   expect(await output('helper', 'test', identity)).toContain('would end as REFUSED');
@@ -61,7 +61,7 @@ test('a node is refused, then gets certificates that clients accept and that a r
   await site.confirmed();
   expect(readdirSync(join(site.directory, 'node'))).toContain('server.jwt');
   expect(statSync(join(tls, 'key.pem')).mode & 0o777).toBe(0o640);
-  expect(await output('status')).toContain('certificates.ca_cert: expires');
+  expect(await output('status', '--verbose')).toContain('certificates.ca_cert: expires');
   const expiresAt = /"credentialExpiresAt": ?"([^"]+)"/.exec(await output('fleet', '--json'))?.[1] ?? '';
   expect(Date.parse(expiresAt)).toBeLessThanOrEqual(Date.now() + 3_600_000);
 
