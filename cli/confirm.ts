@@ -5,13 +5,13 @@ import type { Terminal } from './terminal.js';
 
 /**
  * @param plan completes "pass --yes to ..."
- * @param outcome says what holds if the operator declines
+ * @param outcomeIfDeclined completes the error message "cancelled; ..."
  * @throws CommandError unless the operator agrees
  */
 export async function confirm(
   plan: string,
   terminal: Terminal,
-  outcome = 'nothing was changed',
+  outcomeIfDeclined = 'nothing was changed',
 ): Promise<void> {
   if (terminal.ask === undefined) {
     throw new UsageError(
@@ -19,5 +19,5 @@ export async function confirm(
     );
   }
   const answer = await terminal.ask(`${plan.charAt(0).toUpperCase()}${plan.slice(1)}? [y/N] `);
-  if (!/^y(es)?$/i.test(answer.trim())) throw new CommandError(`cancelled; ${outcome}`);
+  if (!/^y(es)?$/i.test(answer.trim())) throw new CommandError(`cancelled; ${outcomeIfDeclined}`);
 }

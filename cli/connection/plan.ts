@@ -95,8 +95,8 @@ export async function failedElsewhere(
   const changed = nodes.filter(({ result, profile }) => changingResults.includes(result) && profile !== '');
   const profiles = [...new Set(changed.map(({ profile }) => profile))].slice(0, maxProfiles);
   if (profiles.length === 0) return [];
-  // The lists are separate, because the first also has renewals, which could fill its page. In this order, they
-  // cannot both miss an update that fails in between.
+  // The lists are separate, because the first also has renewals, which could fill its page. The failures are read
+  // last, so that they include an update that fails between the two reads.
   const activating = await someRecords(api, profiles, ['UPDATE_UNCONFIRMED']);
   const failed = await someRecords(api, profiles, ['UPDATE_FAILED', 'UPDATE_UNANSWERED', 'AGENT_FELL_BACK']);
   const unconfirmed = activating.filter(({ update }) => update?.state === UpdateState.SENT);

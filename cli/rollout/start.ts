@@ -66,7 +66,7 @@ export interface Invocation {
   readonly args: readonly string[];
   /** Further properties of the JSON document. */
   readonly extra?: object;
-  /** Says what holds if the operator declines, for a command that has already changed something. */
+  /** Replaces "nothing was changed" in the cancellation message, if the command has already made a change. */
   readonly outcomeIfDeclined?: string | undefined;
 }
 

@@ -209,7 +209,9 @@ async function update(
     throw new CommandError('no rollout was started, because someone else has published another revision');
   const rollFlags: Flags = selection.selected.every(isApproved) ? { ...flags, yes: true } : flags;
   if (extra.published && !rollFlags.yes)
-    terminal.err('The plan left out nodes for a missing secret, but the members that own them have it.\n');
+    terminal.err(
+      'Some nodes that the plan left out can be updated, because their members have the missing secret.\n',
+    );
   const outcomeIfDeclined = extra.published ? 'the revision is current, but no node was updated' : undefined;
   await roll(
     { name: 'update', identity: undefined, flags: rollFlags, args, extra, outcomeIfDeclined },

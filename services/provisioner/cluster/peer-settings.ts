@@ -34,7 +34,7 @@ interface Peer {
   dueAt: number;
   digests?: SettingDigests;
   differences: readonly string[];
-  /** Monotonic milliseconds. Set while the member has another published revision than this one. */
+  /** Monotonic milliseconds. Set while the two members use different published revisions. */
   loadingSince?: number | undefined;
 }
 
@@ -156,7 +156,7 @@ export class PeerSettings {
     );
   }
 
-  /** Members load a published revision at different times, so that counts as a difference only if it lasts. */
+  /** Members load a published revision at different times, so different revisions are ignored for `maxLoadingMs`. */
   #lastingDifferences(peer: Peer, ours: SettingDigests, theirs: SettingDigests): string[] {
     const now = this.#options.clock.monotonic();
     const doBothPublish = this.#options.isPublishing && ours.publish === theirs.publish;

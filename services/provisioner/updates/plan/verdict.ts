@@ -167,13 +167,13 @@ export function nodePlanOf(record: NodeRecord, compared: Verdict, context: PlanC
   };
 }
 
-/** Returns the verdict that the node's state imposes on its entry in a plan, if any. */
+/** Returns the verdict to show instead of the comparison, if the node has an unconfirmed update or may have been replaced. */
 function overridingVerdict(
   record: NodeRecord,
   { result }: Verdict,
   findings: readonly Finding[],
 ): Verdict | undefined {
-  // Clients warn against another update by this reason, so no other reason may hide it.
+  // Clients check for UPDATE_UNCONFIRMED before they advise another update, so it takes precedence.
   if (result === 'UNKNOWN') return uncertainVerdict(record);
   const isReplaced = findings.some(({ code }) => code === 'REPLACEMENT_PENDING');
   return isReplaced && result === 'UNCHANGED' ? unknown('REPLACEMENT_PENDING') : undefined;

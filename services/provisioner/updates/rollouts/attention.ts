@@ -177,7 +177,7 @@ function isFailedUpdateTo(revisionId: string, { operation, counts, revision }: R
   return operation === 'UPDATE' && counts.FAILED > 0 && withoutSecrets(revision) === revisionId;
 }
 
-/** A node whose new agent has fallen back has the revision's files, although its update has failed. */
+/** Returns true if the node has installed the revision, and has not fallen back to its previous agent. */
 function hasWorkedWith(record: NodeRecord, revisionId: string): boolean {
   return withoutSecrets(record.revision ?? '') === revisionId && currentFallback(record) === undefined;
 }
