@@ -95,6 +95,14 @@ export interface EventsOptions {
   readonly onReconnect?: (() => void) | undefined;
 }
 
+/** The node records, and their place in the event log. */
+export interface Snapshot {
+  /** Pass it to `events`. The records reflect at least the events up to here. */
+  readonly position: Position;
+  /** It can be iterated once, and fetches its pages as they are consumed. */
+  readonly nodes: AsyncGenerator<fleet.NodeRecord, void, undefined>;
+}
+
 export interface NodeCallOptions {
   /** The agent's HOST:PORT. Default: the recorded address. */
   readonly address?: string | undefined;
@@ -125,6 +133,8 @@ export interface Client {
   status(): Promise<provisioner.GetStatusResponse>;
   /** Lists the persistent node records, by default in the order of their identities. */
   nodes(filter?: NodeFilter, options?: NodeListOptions): AsyncGenerator<fleet.NodeRecord, void, undefined>;
+  /** Lists all node records, with the position from which the events keep a copy of them current. */
+  snapshot(): Promise<Snapshot>;
   /** Counts the node records by state and by reason. */
   totals(filter?: NodeFilter): Promise<fleet.GetFleetTotalsResponse>;
   /** Counts the nodes by health, profile, finding and expiry. */

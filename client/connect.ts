@@ -46,6 +46,7 @@ import { readableResponse, wireFilter } from './readable.js';
 import { resolveSettings } from './settings.js';
 import { SettingsError } from './settings-error.js';
 import { SlipwayError, type StatusCode } from './slipway-error.js';
+import { takeSnapshot } from './snapshot.js';
 import { tokenRequest } from './token-request.js';
 import { type Method, Transport } from './transport.js';
 import { inOrder, type Start, watchEvents } from './watch.js';
@@ -185,6 +186,10 @@ export function connect(options: ConnectOptions = {}): Client {
         yield* page.records;
       }
     },
+    snapshot: () =>
+      takeSnapshot((pageToken) =>
+        call(fleet.listNodeRecords, { filter: undefined, pageSize, pageToken, snapshot: true }, slow),
+      ),
     async *plan(filter, options = {}) {
       checkOptions('plan', options);
       const request = { ...options, pageSize, filter: nodeFilter(filter) };

@@ -6,6 +6,7 @@ export type {
   BindingChange,
   EventType,
   GapReason,
+  NodeSummary,
 } from '../shared/gen/readable/slipway/provisioner/v1/events.js';
 export type * from '../shared/gen/readable/slipway/provisioner/v1/fleet.js';
 export type * from '../shared/gen/readable/slipway/provisioner/v1/host.js';
@@ -32,6 +33,7 @@ export type {
   NodeListOptions,
   RolloutOptions,
   SlipwayEvent,
+  Snapshot,
   TokenOptions,
 } from './api.js';
 export { connect } from './connect.js';

@@ -10,6 +10,7 @@ import type { SiteWatch } from './diagnosis/site-watch.js';
 import type { Fleet } from './fleet/fleet.js';
 import type { OperatorPause } from './fleet/pause.js';
 import { logLines } from './history/events/log-lines.js';
+import { Announcer } from './history/records/announcer.js';
 import type { NodeRecords } from './history/records/node-records.js';
 import type { BindingCommands } from './identity/bindings/commands.js';
 import type { NodeKeys } from './identity/bindings/node-keys.js';
@@ -108,6 +109,7 @@ export function createProvisioner(
     profiles: base.profiles,
     awaitAssessments: (): Promise<void> => assessor.settle(),
     surveyPeers: base.surveyPeers,
+    logPosition: () => base.recordedEvents.position(),
     clock,
   });
   const planner = createPlanner(base, runs, nodes, site);
@@ -153,13 +155,14 @@ export function createProvisioner(
   };
   const parts = { fleet, intake, updater, pause, restore };
   const work: FleetWork | undefined = createWork(base, network, runs, parts);
+  const announcer = new Announcer({ records, owns: runs.owns, events, eventLog, clock });
   // The records come first, because the other sinks and the publisher read them.
   for (const sink of [
     records,
     logLines(log),
     meters,
     nodeMetrics,
-    eventLog,
+    announcer,
     overview,
     network.idleStreams,
     assessor,
@@ -205,7 +208,7 @@ export function createProvisioner(
     },
     close: async () => {
       for (const each of [reports, adoption, caDistribution, nodeKeys, runs.confirmations]) each.close();
-      for (const each of [network.refusals, pause, network.tunnels, nodeMetrics]) each.close();
+      for (const each of [network.refusals, pause, network.tunnels, nodeMetrics, announcer]) each.close();
       await Promise.all([network.sightings.stop(), runs.siteHelper?.close()]);
     },
   };

@@ -66,6 +66,9 @@ export function sshFingerprint(key: Buffer): string {
 
 export interface SshCertificate {
   readonly key: SshPublicKey;
+  /** Decimal. */
+  readonly serial: string;
+  readonly principals: readonly string[];
   /** Unix milliseconds. */
   readonly notBefore: number;
   readonly expiresAt: number;
@@ -89,10 +92,18 @@ export function parseSshCertificate(line: string): SshCertificate {
   const time = () => Number(bytes(8).readBigUInt64BE()) * 1_000;
   // The type and a nonce precede the key. The serial number, the kind, the ID and the principals follow it.
   const fields = strings(2 + (keyFields[type] ?? 0)).slice(2);
-  bytes(12);
-  strings(2);
+  const serial = bytes(12).readBigUInt64BE().toString();
+  string();
+  const principals = splitSshStrings(string()).map(String);
   const [notBefore, expiresAt] = [time(), time()];
   // The options, the extensions and a reserved field precede the CA's key, and the signature follows it.
   const [, , , authority = Buffer.of()] = strings(5);
-  return { key: { type, fields }, notBefore, expiresAt, issuer: sshFingerprint(authority) };
+  return {
+    key: { type, fields },
+    serial,
+    principals,
+    notBefore,
+    expiresAt,
+    issuer: sshFingerprint(authority),
+  };
 }

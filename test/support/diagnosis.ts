@@ -37,7 +37,10 @@ export function sourcesOf(
     count: (filter) => store.count(filter),
     all: () => owned.values(),
     partitions: Array.from({ length: partitionCount }, (_, index) => index),
+    flush: async () => {},
+    writeError: undefined,
   };
   const site = watchOf(clock);
-  return { nodes: new NodeSelector({ records, site, clock }), site, clock };
+  const logPosition = () => ({ logId: 'log', sequence: 0 });
+  return { nodes: new NodeSelector({ records, site, clock, logPosition }), site, clock };
 }

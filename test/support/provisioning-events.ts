@@ -69,6 +69,13 @@ export function sampleEvents(
       bootId: boot(5),
       configurationDigest: 'ab'.repeat(32),
     },
+    ADDRESS_CHANGED: {
+      type: 'ADDRESS_CHANGED',
+      ...host,
+      address: '192.0.2.2:7430',
+      previousAddress: location.address,
+    },
+    NODE_CHANGED: { type: 'NODE_CHANGED', ...host },
     CONFIRMATION_MISSED: { type: 'CONFIRMATION_MISSED', ...run, timeoutMs: 120_000 },
     ACTIVATION_FAILED: {
       type: 'ACTIVATION_FAILED',

@@ -4,6 +4,7 @@ import {
   BindingChange,
   type Event,
   type HostQueued,
+  type NodeSummary,
   OperatorAction,
   type OperatorCommand,
   QueueCause,
@@ -26,7 +27,7 @@ import { formatClock, formatWireDuration } from '../text/time.js';
 import type { View } from '../text/view.js';
 
 /** Returns an empty string for an event type unknown to this version. */
-export function describeEvent({ details }: Event, view: View): string {
+export function describeEvent({ details, node }: Event, view: View): string {
   if (details === undefined) return '';
   const { $case } = details;
   switch ($case) {
@@ -63,6 +64,10 @@ export function describeEvent({ details }: Event, view: View): string {
       return details.value.configurationDigest === undefined
         ? `back with its confirmed configuration, at ${printable(details.value.address)}`
         : `the record now follows the run that the node reports, at ${printable(details.value.address)}`;
+    case 'addressChanged':
+      return printable(`now at ${details.value.address}, was at ${details.value.previousAddress}`);
+    case 'nodeChanged':
+      return describeNode(node);
     case 'confirmationMissed':
       return `no confirmation within ${formatWireDuration(details.value.timeout)}`;
     case 'activationFailed': {
@@ -154,6 +159,14 @@ export function describeEvent({ details }: Event, view: View): string {
     case 'breakerClosed':
       return `the helper recovered after ${formatWireDuration(details.value.after)}`;
   }
+}
+
+function describeNode(node: NodeSummary | undefined): string {
+  if (node === undefined) return '';
+  if (node.deleted) return 'the record was deleted';
+  const { state, reason, profile, version } = node;
+  const parts = [state, reason, profile && `profile ${profile}`, version && `version ${version}`];
+  return printable(parts.filter((part) => part !== '').join(', '));
 }
 
 function describeRenewal({ credentials, cause }: UpdateStarted): string {

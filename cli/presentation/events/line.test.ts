@@ -156,6 +156,12 @@ const events: readonly (readonly [keyof typeof EventType, Details, string])[] = 
     'back with its confirmed configuration, at 10.0.0.7:7430',
   ],
   [
+    'ADDRESS_CHANGED',
+    { $case: 'addressChanged', value: { address: '10.0.0.8:0', previousAddress: '10.0.0.7:0' } },
+    'now at 10.0.0.8:0, was at 10.0.0.7:0',
+  ],
+  ['NODE_CHANGED', { $case: 'nodeChanged', value: {} }, ''],
+  [
     'WEBHOOK_SKIPPED',
     { $case: 'webhookSkipped', value: { by: 'eve', webhook: 'cmdb', eventId: 'e1' } },
     'event e1 of webhook cmdb skipped by eve',
@@ -218,6 +224,15 @@ describe('an event line', () => {
     const event = Event.create({ type: EventType[name], identity: 'n1', time: fromNoon(0.25), details });
     const before = `12:00:00.250  ${name.padEnd(19)}  n1                        `;
     expect(eventLine(event, plainView)).toBe(`${before}${expected}`.trimEnd());
+  });
+
+  test.each([
+    [{ state: 'CONFIRMED', profile: 'web', version: '1\u001b' }, 'CONFIRMED, profile web, version 1\\u{1b}'],
+    [{ deleted: true }, 'the record was deleted'],
+  ])('summarises a changed node: %j', (node, expected) => {
+    const details = { $case: 'nodeChanged', value: {} } as const;
+    const event = Event.create({ type: EventType.NODE_CHANGED, identity: 'n1', node, details });
+    expect(eventLine(event, plainView)).toContain(expected);
   });
 
   test('is tested for every event type', () => {

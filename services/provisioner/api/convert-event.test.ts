@@ -57,10 +57,33 @@ describe('an encoded event', () => {
     RESUMED: event('RESUMED', { message: 'done' }),
   });
 
-  it.each(full)('fills every field of its details: $type', (sample) => {
-    const fields = Object.entries(roundTrip(sample).details?.value ?? {});
-    expect(fields).not.toEqual([]);
-    expect(fields.filter(([, value]) => isEmpty(value))).toEqual([]);
+  // The content of NODE_CHANGED is the envelope's node.
+  it.each(full.filter(({ type }) => type !== 'NODE_CHANGED'))(
+    'fills every field of its details: $type',
+    (sample) => {
+      const fields = Object.entries(roundTrip(sample).details?.value ?? {});
+      expect(fields).not.toEqual([]);
+      expect(fields.filter(([, value]) => isEmpty(value))).toEqual([]);
+    },
+  );
+
+  it('carries the summary of its node, or that the record was deleted', () => {
+    const certificate = { kind: 'TLS_CERTIFICATE', name: '/a.pem', serial: '4F', names: ['n1'] } as const;
+    const texts = {
+      state: 'FAILED',
+      reason: 'R',
+      profile: 'web',
+      revision: 'r',
+      address: 'a:1',
+      version: '1',
+    };
+    const node = { ...texts, labels: { rack: 'r1' }, certificates: [{ ...certificate, expiresAt: at }] };
+    expect(roundTrip(event('NODE_CHANGED', { node })).node).toEqual({
+      ...node,
+      deleted: false,
+      certificates: [{ ...certificate, expiresAt: new Date(at) }],
+    });
+    expect(roundTrip(event('NODE_CHANGED', { node: 'DELETED' })).node?.deleted).toBe(true);
   });
 
   it("contains the run's outcome and the end of the host's next state", () => {

@@ -15,6 +15,7 @@ import { optionalTimestamp, toDuration, toTimestamp } from '../../../shared/grpc
 import { activationReason } from '../../../shared/model/activation-failure.js';
 import type { EncodeEvent } from '../history/events/log/event-log.js';
 import type { ProvisioningEvent } from '../model/event.js';
+import { toWireSummary } from './convert-summary.js';
 
 /** Identifies the provisioner that emits the events. */
 export interface EventOrigin {
@@ -42,6 +43,7 @@ export function eventEncoder({ site, provisioner }: EventOrigin): EncodeEvent {
       identity: 'identity' in event ? event.identity : '',
       runId: ('runId' in event && event.runId) || '',
       type: EventType[event.type],
+      node: event.node && toWireSummary(event.node),
       details: detailsOf(event, at),
     };
     try {
@@ -98,6 +100,13 @@ function detailsOf(event: ProvisioningEvent, at: number): Details {
           configurationDigest: event.configurationDigest,
         },
       };
+    case 'ADDRESS_CHANGED':
+      return {
+        $case: 'addressChanged',
+        value: { address: event.address, previousAddress: event.previousAddress },
+      };
+    case 'NODE_CHANGED':
+      return { $case: 'nodeChanged', value: {} };
     case 'CONFIRMATION_MISSED':
       return { $case: 'confirmationMissed', value: { timeout: toDuration(event.timeoutMs) } };
     case 'ACTIVATION_FAILED': {

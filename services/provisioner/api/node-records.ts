@@ -15,6 +15,7 @@ import {
   NodeRecord as WireRecord,
 } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { Outcome, UpdateState } from '../../../shared/gen/slipway/provisioner/v1/host.js';
+import { invalidField } from '../../../shared/grpc/errors.js';
 import { countFitting } from '../../../shared/grpc/pages.js';
 import { optionalTimestamp, toTimestamp } from '../../../shared/grpc/time.js';
 import { adviceFor } from '../diagnosis/remediation.js';
@@ -33,11 +34,12 @@ import type { NodeSelector } from '../selection/selector.js';
 import { pageSizeArgument, parseRequest } from './arguments.js';
 import { toFleetHealth, toWireFinding } from './convert-findings.js';
 import { toInstallationStatus, toWireClone } from './convert-installation.js';
+import { toWireCertificate } from './convert-summary.js';
 import { nodeFilterArgument, selectionFailure } from './node-filter-argument.js';
 import { isDefaultOrder, pageTokenAfter, parseOrder, parsePageToken } from './node-order-argument.js';
 
 export interface RecordSources {
-  readonly nodes: Pick<NodeSelector, 'list' | 'listSorted' | 'count' | 'summarise'>;
+  readonly nodes: Pick<NodeSelector, 'list' | 'listSorted' | 'count' | 'summarise' | 'beginSnapshot'>;
   readonly site: Pick<SiteWatch, 'current'>;
   readonly clock: Clock;
 }
@@ -55,6 +57,9 @@ export async function listNodeRecords(
   const order = parseOrder(request);
   const after = parsePageToken(request.pageToken, order);
   const sorted = !isDefaultOrder(order);
+  if (request.snapshot && sorted) throw invalidField('snapshot', 'needs the default order');
+  const beginsSnapshot = request.snapshot === true && after === undefined;
+  const position = beginsSnapshot ? await nodes.beginSnapshot().catch(throwFailure) : undefined;
   const listing = sorted
     ? nodes.listSorted(filter, order, after, pageSize + 1)
     : nodes.list(filter, after?.identity ?? '', pageSize + 1);
@@ -70,6 +75,7 @@ export async function listNodeRecords(
     nextPageToken: last === undefined ? '' : pageTokenAfter(last, order),
     ...(filter.expiresBy !== undefined && { expiryFiltered: true }),
     ...(sorted && { sorted }),
+    ...(position && { position: { logId: position.logId, sequence: BigInt(position.sequence) } }),
     appliedFilters: ownerFiltersOf(filter),
   };
 }
@@ -149,6 +155,7 @@ export function toWireRecord(record: NodeRecord, diagnosis: Diagnosis, now: numb
     unexpectedReturnAt: optionalTimestamp(record.unexpectedReturnAt),
     profile: record.profile,
     revision: record.revision,
+    certificates: (record.certificates ?? []).map(toWireCertificate),
     lastSeenAt: optionalTimestamp(record.checkIn?.at),
     trustedCas: [...(record.checkIn?.trustedCas ?? [])],
     caStatement: record.checkIn?.caStatement,

@@ -23,6 +23,7 @@ import type { LogItem } from '../model/log-reader.js';
 import type { FailureReason } from '../model/outcome.js';
 import { StoreError } from '../store/log-store.js';
 import { RecordError } from '../store/record.js';
+import { certificatesOfSummary } from './convert-summary.js';
 
 const batchSize = 1_000;
 /** A history has only this many of a node's newest events. A run has about fifteen, or more with retries. */
@@ -97,7 +98,8 @@ function toDomainEvent(wire: Event, at: number, configurationDigest: string): Pr
   const host = { identity: wire.identity as Identity };
   const run = { ...host, runId: wire.runId as RunId };
   const msUntil = (time: Date | undefined) => time && time.getTime() - at;
-  const { details } = wire;
+  const { details, node } = wire;
+  const certificates = certificatesOfSummary(node);
   switch (details?.$case) {
     case 'hostQueued': {
       const { address, bootId } = details.value;
@@ -151,6 +153,7 @@ function toDomainEvent(wire: Event, at: number, configurationDigest: string): Pr
         incomplete: nameOf(IncompleteState, value.incomplete),
         profile: value.profile,
         revision: value.revision,
+        certificates,
       };
     }
     case 'nodeConfirmed': {
@@ -162,6 +165,11 @@ function toDomainEvent(wire: Event, at: number, configurationDigest: string): Pr
         configurationDigest: digest,
         onItsOwnWord,
         afterMs: after && msOf(after),
+        sent: node && {
+          profile: node.profile || undefined,
+          revision: node.revision || undefined,
+          certificates,
+        },
       };
     }
     case 'nodeReconfirmed':
@@ -193,7 +201,7 @@ function toDomainEvent(wire: Event, at: number, configurationDigest: string): Pr
     }
     case 'updateConfirmed': {
       const credentialExpiresAt = details.value.credentialExpiresAt?.getTime();
-      return { type: 'UPDATE_CONFIRMED', ...run, ...details.value, credentialExpiresAt };
+      return { type: 'UPDATE_CONFIRMED', ...run, ...details.value, credentialExpiresAt, certificates };
     }
     case 'updateFailed':
       return { type: 'UPDATE_FAILED', ...run, ...details.value };

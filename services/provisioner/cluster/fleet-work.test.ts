@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { newRunId } from '../../../shared/model/identity.js';
 import { FleetHarness, provisioned } from '../../../test/support/harnesses/fleet-harness.js';
 import { gone, identity, node, provisionedEvent, sighted } from '../../../test/support/node-events.js';
@@ -15,6 +15,7 @@ class Member {
   readonly confirmations: Confirmations;
   readonly work: FleetWork;
   refreshPause = async () => {};
+  readonly eventLog = { hasUnwritten: vi.fn(() => false), appendGap: vi.fn() };
   readonly #assigned = new Set<number>();
   readonly #membership = {
     hasLease: false,
@@ -36,6 +37,7 @@ class Member {
       confirmations: this.confirmations,
       staleness,
       state: { restore: async () => {}, flush: async () => {}, forget: () => {} },
+      eventLog: this.eventLog,
       canWork: () => true,
       refreshPause: () => this.refreshPause(),
       onLeaseChange: () => {},
@@ -128,6 +130,19 @@ describe("a member's fleet", () => {
     expect(harness.ran).toEqual(['left']);
     await member.setLease(true);
     expect(harness.ran).toEqual(['left', 'stays']);
+  });
+
+  it.each([
+    { hasUnwritten: true, resumes: false, gaps: 1 },
+    { hasUnwritten: false, resumes: false, gaps: 0 },
+    { hasUnwritten: true, resumes: true, gaps: 0 },
+  ])('appends a gap only if its late events can follow those of the next owner: %j', async (situation) => {
+    const member = await Member.owning('n1');
+    member.eventLog.hasUnwritten.mockReturnValue(situation.hasUnwritten);
+    await member.setLease(false);
+    if (situation.resumes) await member.setLease(true);
+    for (const partition of [1, 2]) member.work.forget([partition]);
+    expect(member.eventLog.appendGap).toHaveBeenCalledTimes(situation.gaps);
   });
 
   it('starts nothing after a lapse until it has read the pause', async () => {

@@ -24,6 +24,7 @@ export interface FleetWorkOptions {
   readonly staleness: Pick<StalenessPolicy, 'isStale'>;
   /** The state that one owner stores for the next. */
   readonly state: Pick<PartitionHandler, 'restore' | 'flush' | 'forget'>;
+  readonly eventLog: { hasUnwritten(): boolean; appendGap(): void };
   readonly canWork: () => boolean;
   /** Reads the shared pause, which may have changed while this member had no lease. */
   readonly refreshPause: () => Promise<void>;
@@ -44,6 +45,8 @@ export class FleetWork implements MemberWork {
   #purgeTimer: Timer | undefined;
   #hasResumed = false;
   #leaseChanges = 0;
+  /** True if the lease lapsed before this member had written its events, until it resumes its work. */
+  #hasLateEvents = false;
 
   constructor(options: FleetWorkOptions) {
     this.#options = options;
@@ -80,6 +83,7 @@ export class FleetWork implements MemberWork {
     this.#leaseChanges += 1;
     this.#options.onLeaseChange();
     if (!isValid) {
+      this.#hasLateEvents ||= this.#options.eventLog.hasUnwritten();
       fleet.leaseChanged();
       return;
     }
@@ -119,6 +123,9 @@ export class FleetWork implements MemberWork {
 
   forget(partitions: readonly number[]): void {
     this.#options.state.forget(partitions);
+    // Late events can follow those of the nodes' next owner. The gap makes subscribers replace their outdated summaries.
+    if (this.#hasLateEvents) this.#options.eventLog.appendGap();
+    this.#hasLateEvents = false;
   }
 
   #isCurrent(partition: number): boolean {
@@ -138,6 +145,7 @@ export class FleetWork implements MemberWork {
     await this.#slicer.run(() => {
       if (leaseChanges !== this.#leaseChanges) return;
       this.#hasResumed = true;
+      this.#hasLateEvents = false;
       fleet.leaseChanged();
     });
   }

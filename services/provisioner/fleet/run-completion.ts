@@ -103,6 +103,7 @@ export class RunCompletionHandler {
       unsettled: outcome.kind === 'PROVISIONED' && outcome.unsettled,
       failuresInRow: history.failuresInRow,
       credentialExpiresAt: result.credentialExpiresAt,
+      certificates: result.certificates,
       bootId: result.bootId,
       upgradedFrom: outcome.kind === 'UPGRADED' ? outcome.from : undefined,
       incomplete: result.incomplete,

@@ -2,6 +2,7 @@
 
 import { type Credential, type CredentialId, credentialId } from '../../../shared/model/installation.js';
 import type { NodeFile } from '../../../shared/model/node-files.js';
+import type { IssuedCertificate } from './issued-certificate.js';
 
 /** A TLS certificate for a key that the node generates. */
 export interface TlsCertificateRequest {
@@ -56,6 +57,8 @@ export interface IssuedCertificates {
   readonly namedKeys?: readonly NodeFile[];
   /** Each has its path, its expiry and its authority. */
   readonly credentials: readonly Credential[];
+  /** The serial and the names of each. */
+  readonly details: readonly IssuedCertificate[];
 }
 
 export function tlsRequestsOf({ tls, named = [] }: CertificateRequest = {}): TlsCertificateRequest[] {

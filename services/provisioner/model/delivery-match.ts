@@ -10,10 +10,12 @@ import {
 } from '../../../shared/model/installation.js';
 import { withAgentState } from './agent-upgrade.js';
 import { configurationIdOf, credentialIdsOf, type Delivery, hasKnownFiles } from './delivery.js';
+import { describeCredentials, type IssuedCertificate } from './issued-certificate.js';
 import { isRenewable } from './node-condition.js';
 import { installedRun, lastDeliveredRun, type NodeRecord, type RecordedInstallation } from './node-record.js';
 import {
   inferCredentials,
+  isEstimate,
   lastKnownDelivery,
   mayBePrunedRenewal,
   type NodeCredentials,
@@ -82,6 +84,19 @@ export function matchRecord(stored: readonly Delivery[], record: NodeRecord): De
     runId &&
     matchDeliveries(stored, { runId, installation: reportedFiles(record, runId) }, lastDeliveredRun(record))
   );
+}
+
+/**
+ * Returns the certificates that the node has.
+ *
+ * @param recorded those in its record, if that is of the node's run
+ */
+export function installedCertificates(
+  match: DeliveryMatch,
+  recorded: readonly IssuedCertificate[] = [],
+): readonly IssuedCertificate[] {
+  if (isEstimate(match)) return recorded;
+  return describeCredentials(match.credentials, [...(match.installed?.certificates ?? []), ...recorded]);
 }
 
 /** Returns the record's installation if the node read it from its files while it had this run. */

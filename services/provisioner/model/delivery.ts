@@ -11,6 +11,7 @@ import {
 import { tlsPathsOf } from './certificate-files.js';
 import { type CertificateRequest, tlsIdOf, tlsRequestsOf } from './certificate-request.js';
 import type { HelperInput, HelperReply, ServerClaims } from './helper.js';
+import type { IssuedCertificate } from './issued-certificate.js';
 
 /** The keyed store keeps it whole, so property names are a stored format. It contains no file content and no secret. */
 export interface Delivery {
@@ -31,6 +32,8 @@ export interface Delivery {
   readonly credentials: CredentialTerms;
   /** The node's credentials after the run, for an agent that does not report them. Older releases stored none. */
   readonly issued?: readonly Credential[] | undefined;
+  /** The certificates among `issued`. Older releases stored none. */
+  readonly certificates?: readonly IssuedCertificate[] | undefined;
   /** The helper's input, encoded. Undefined if it was too large. */
   readonly input?: string | undefined;
   /** The agent's digest of the facts in `input`. */

@@ -5,6 +5,8 @@ import type { BootId, Identity, RunId } from '../../../shared/model/identity.js'
 import type { CredentialId } from '../../../shared/model/installation.js';
 import type { BindingChange } from './binding.js';
 import type { IncompleteState } from './incomplete-run.js';
+import type { IssuedCertificate } from './issued-certificate.js';
+import type { NodeSummary } from './node-summary.js';
 import type {
   FailureReason,
   HelperFailureReason,
@@ -85,6 +87,13 @@ export interface UpdateRequest {
   readonly cause?: string | undefined;
 }
 
+/** The origin and the certificates of a configuration. `profile` and `revision` are undefined if the helper replied. */
+export interface SentConfiguration {
+  readonly profile: string | undefined;
+  readonly revision: string | undefined;
+  readonly certificates: readonly IssuedCertificate[] | undefined;
+}
+
 interface UpdateEvent<Type> {
   readonly type: Type;
   readonly identity: Identity;
@@ -94,7 +103,12 @@ interface UpdateEvent<Type> {
 }
 
 /** The fleet publishes host events, RUN_STARTED and RUN_FINISHED. The run publishes step events. */
-export type ProvisioningEvent =
+export type ProvisioningEvent = EventDetails & {
+  /** The node after the event. It is added on the way to the event log, so other sinks never see it. */
+  readonly node?: NodeSummary | 'DELETED' | undefined;
+};
+
+type EventDetails =
   | {
       readonly type: 'HOST_QUEUED';
       readonly identity: Identity;
@@ -169,6 +183,8 @@ export type ProvisioningEvent =
       /** Set if a profile produced the configuration. */
       readonly profile?: string | undefined;
       readonly revision?: string | undefined;
+      /** Those in the configuration. */
+      readonly certificates?: readonly IssuedCertificate[] | undefined;
     }
   | {
       readonly type: 'NODE_CONFIRMED';
@@ -180,7 +196,16 @@ export type ProvisioningEvent =
       readonly onItsOwnWord: boolean;
       /** Time since the run ended; 0 if it is still in progress, undefined if unknown. */
       readonly afterMs: number | undefined;
+      /** Set if it is known. The confirmation can precede RUN_FINISHED, which otherwise brings it to the record. */
+      readonly sent?: SentConfiguration | undefined;
     }
+  | {
+      readonly type: 'ADDRESS_CHANGED';
+      readonly identity: Identity;
+      readonly address: string;
+      readonly previousAddress: string;
+    }
+  | { readonly type: 'NODE_CHANGED'; readonly identity: Identity }
   | {
       readonly type: 'NODE_RECONFIRMED';
       readonly identity: Identity;
@@ -273,6 +298,8 @@ export type ProvisioningEvent =
       /** Empty if the helper replied. */
       readonly profile: string;
       readonly revision: string;
+      /** All that the node now has. */
+      readonly certificates?: readonly IssuedCertificate[] | undefined;
     })
   | (UpdateEvent<'UPDATE_FAILED'> & { readonly reason: string; readonly message: string })
   | {

@@ -188,6 +188,7 @@ describe('a node that restarts by itself after an incomplete run', () => {
         configurationDigest,
         onItsOwnWord: false,
         afterMs: 100_000,
+        sent: { certificates: [] },
       },
     ]);
   });

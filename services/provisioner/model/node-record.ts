@@ -6,6 +6,7 @@ import type { BootId, Identity, RunId } from '../../../shared/model/identity.js'
 import type { CredentialId, CredentialKind, Installation } from '../../../shared/model/installation.js';
 import type { ReleaseCause, StepName, StopAction, UpdateRequest } from './event.js';
 import type { IncompleteState } from './incomplete-run.js';
+import type { IssuedCertificate } from './issued-certificate.js';
 import type { NodeSource } from './node-event.js';
 import type { OutcomeKind } from './outcome.js';
 
@@ -231,6 +232,10 @@ export interface NodeRecord {
   /** The profile that produced the node's configuration, and the revision of the profiles at that time. */
   readonly profile?: string | undefined;
   readonly revision?: string | undefined;
+  /** The certificates of that configuration. */
+  readonly certificates?: readonly IssuedCertificate[] | undefined;
+  /** Set while subscribers lack a change of the node's summary. `previousAddress` is set if its address has changed. */
+  readonly unannounced?: { readonly previousAddress?: string | undefined } | undefined;
   /** The last update that an operator requested, and the last renewal, since the node was provisioned. */
   readonly update?: RecordedUpdate | undefined;
   readonly renewal?: RecordedUpdate | undefined;

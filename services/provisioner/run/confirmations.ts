@@ -4,7 +4,7 @@
 import type { Clock, Timer } from '../../../shared/async/clock.js';
 import type { Identity, RunId } from '../../../shared/model/identity.js';
 import { isCallHome } from '../../../shared/model/route.js';
-import type { EventSink } from '../model/event.js';
+import type { EventSink, SentConfiguration } from '../model/event.js';
 import type { IncompleteState } from '../model/incomplete-run.js';
 import type { SightedNode } from '../model/node-event.js';
 import { awaitsResult, type NodeRecord } from '../model/node-record.js';
@@ -15,6 +15,8 @@ export interface PendingConfirmation {
   readonly runId: RunId;
   /** Hex SHA-256 of the configuration sent to the node. Empty if a crash interrupted the run. */
   readonly configurationDigest: string;
+  /** Undefined for the run of another process. */
+  readonly sent?: SentConfiguration | undefined;
 }
 
 /** A node's report that it started with a configuration. */
@@ -100,8 +102,8 @@ export class Confirmations {
   }
 
   /** Registers a run that is about to configure its node. */
-  expect({ node, runId, configurationDigest }: PendingConfirmation): void {
-    this.#pending.set(runId, { node, runId, configurationDigest });
+  expect(pending: PendingConfirmation): void {
+    this.#pending.set(pending.runId, { ...pending });
   }
 
   /** Starts the run's confirmation timeout, and starts polling if the node does not report to discovery. */
@@ -189,12 +191,20 @@ export class Confirmations {
     else pending.timer = clock.setTimer(leaseRetryMs, () => this.#whenOwned(pending, action));
   }
 
-  #confirm({ node: { identity }, runId, configurationDigest, endedAt }: Pending): void {
+  #confirm({ node: { identity }, runId, configurationDigest, sent, endedAt }: Pending): void {
     const { clock, events } = this.#options;
     const onItsOwnWord = configurationDigest === '';
     const afterMs = onItsOwnWord ? undefined : endedAt === undefined ? 0 : clock.monotonic() - endedAt;
     this.cancel(runId);
-    events.publish({ type: 'NODE_CONFIRMED', identity, runId, configurationDigest, onItsOwnWord, afterMs });
+    events.publish({
+      type: 'NODE_CONFIRMED',
+      identity,
+      runId,
+      configurationDigest,
+      onItsOwnWord,
+      afterMs,
+      sent,
+    });
   }
 
   #miss({ runId, node: { identity } }: Pending, provisioned: boolean, timeoutMs: number): void {

@@ -8,6 +8,7 @@ import type { StepName, UpdateRequest } from '../model/event.js';
 import type { HelperInput, HelperReply } from '../model/helper.js';
 import type { IncompleteState } from '../model/incomplete-run.js';
 import type { Inventory } from '../model/inventory.js';
+import type { IssuedCertificate } from '../model/issued-certificate.js';
 import type { NodeKey } from '../model/node-agent.js';
 import type { SightedNode } from '../model/node-event.js';
 import type { NodeRecord, WaitingRenewal } from '../model/node-record.js';
@@ -94,6 +95,8 @@ export interface RunResult<End = Outcome> {
   readonly configurationDigest?: string | undefined;
   /** When the first credential in that configuration expires, in Unix milliseconds. */
   readonly credentialExpiresAt?: number | undefined;
+  /** The certificates in that configuration. */
+  readonly certificates?: readonly IssuedCertificate[] | undefined;
   /** Set if a profile replied. */
   readonly profile?: HelperReply['profile'] | undefined;
   /** What the node of an update or a renewal had installed, if the run got that far. */

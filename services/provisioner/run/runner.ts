@@ -15,7 +15,7 @@ import {
   reportFailedAttempt,
   type StepResult,
 } from './run-context.js';
-import { credentialExpiry } from './sent-credentials.js';
+import { certificatesAfter, credentialExpiry } from './sent-credentials.js';
 import { sequence } from './sequence.js';
 import { Session } from './session.js';
 import { endWithOutcome } from './spans.js';
@@ -164,6 +164,7 @@ async function perform<Verdict extends UpdateVerdict>(
     incomplete,
     configurationDigest,
     credentialExpiresAt,
+    certificates: run?.configurationDigest === undefined ? undefined : certificatesAfter(run),
     profile: run?.reply?.profile?.name ? run.reply.profile : undefined,
     report: run?.report,
     durationMs,

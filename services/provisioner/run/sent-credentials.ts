@@ -5,6 +5,7 @@ import {
   type Credential,
   type CredentialId,
   type CredentialKind,
+  credentialId,
   earliestExpiry,
 } from '../../../shared/model/installation.js';
 import { tryParseCertificate } from '../../../shared/tls/certificate-chain.js';
@@ -14,6 +15,9 @@ import {
   tlsIdOf,
   tlsRequestsOf,
 } from '../model/certificate-request.js';
+import { installedCertificates } from '../model/delivery-match.js';
+import type { SentConfiguration } from '../model/event.js';
+import { describeX509, type IssuedCertificate, inOrder } from '../model/issued-certificate.js';
 import { isUndated, skippedValidityMs } from '../model/older-agents.js';
 import type { RunContext } from './run-context.js';
 
@@ -41,6 +45,29 @@ export function sentCredentials({ credentials, reply, certificates }: RunContext
     ...(certificates?.credentials ?? []),
     ...expiring('HELPER_CERTIFICATE', Date.parse(supplied?.validTo ?? '')),
   ];
+}
+
+/** Returns the certificates that the node has after the run. */
+export function certificatesAfter({
+  reply,
+  certificates,
+  match,
+  selection,
+}: RunContext): IssuedCertificate[] {
+  const supplied = reply?.certificate ? tryParseCertificate(reply.certificate) : undefined;
+  const stayingIds = selection?.staying.map(credentialId) ?? [];
+  const installed = match === undefined ? [] : installedCertificates(match);
+  const all = [
+    ...(certificates?.details ?? []),
+    ...(supplied === undefined ? [] : [describeX509('HELPER_CERTIFICATE', '', supplied)]),
+    ...installed.filter((each) => stayingIds.includes(credentialId(each))),
+  ];
+  return inOrder(all.filter(({ expiresAt }) => Number.isFinite(expiresAt)));
+}
+
+export function sentConfiguration(run: RunContext): SentConfiguration {
+  const profile = run.reply?.profile?.name ? run.reply.profile : undefined;
+  return { profile: profile?.name, revision: profile?.revision, certificates: certificatesAfter(run) };
 }
 
 /** Returns when the first of the node's credentials expires after the run, in Unix milliseconds. */

@@ -1,7 +1,7 @@
 // Lists and counts the nodes that this process owns. It has their records in memory, so no filter needs the store.
 
 import { setImmediate } from 'node:timers/promises';
-import type { Clock } from '../../../shared/async/clock.js';
+import { type Clock, waitAtMost } from '../../../shared/async/clock.js';
 import { matchesGlob } from '../../../shared/model/name-pattern.js';
 import type { DataTable } from '../configuration/profiles/data-table.js';
 import type { ProfileSource } from '../configuration/profiles/profile-source.js';
@@ -27,6 +27,8 @@ export interface Query {
   readonly selection: NodeSelection;
   /** Without it, the survey counts the nodes. */
   readonly page?: Page | undefined;
+  /** Makes the owner write its records to the store, instead of listing or counting them. */
+  readonly flush?: true | undefined;
 }
 
 export interface Survey {
@@ -38,10 +40,12 @@ export interface Survey {
   readonly usedProfiles: readonly string[];
   readonly records: readonly NodeRecord[];
   readonly summary?: Summary | undefined;
+  /** Why a flush failed. */
+  readonly writeError?: string | undefined;
 }
 
 export interface OwnNodesOptions {
-  readonly records: Pick<NodeRecords, 'all' | 'partitions'>;
+  readonly records: Pick<NodeRecords, 'all' | 'partitions' | 'flush' | 'writeError'>;
   readonly site: Pick<SiteWatch, 'current'>;
   readonly profiles?: Pick<ProfileSource, 'current' | 'awaitReload'> | undefined;
   /** Waits briefly until the nodes are assessed with the current profiles. Never rejects. */
@@ -50,10 +54,15 @@ export interface OwnNodesOptions {
 }
 
 const sliceSize = 5_000;
+const maxFlushWaitMs = 5_000;
 
 /** Never rejects. */
-export async function surveyOwnNodes(options: OwnNodesOptions, { selection, page }: Query): Promise<Survey> {
+export async function surveyOwnNodes(
+  options: OwnNodesOptions,
+  { selection, page, flush }: Query,
+): Promise<Survey> {
   const { records, site, profiles, clock } = options;
+  if (flush) return await flushOwnNodes(options);
   // A command often follows an edit within a second.
   const needsDiagnosis = selection.findings !== undefined || selection.health !== undefined;
   if (needsDiagnosis || selection.data !== undefined) await profiles?.awaitReload();
@@ -72,6 +81,18 @@ export async function surveyOwnNodes(options: OwnNodesOptions, { selection, page
     records: [],
     summary: await summariseInSlices([...records.all()], matches, diagnose, clock.now()),
   };
+}
+
+/** The survey covers only the partitions that this process had for the whole write. */
+async function flushOwnNodes({ records, clock }: OwnNodesOptions): Promise<Survey> {
+  const before = new Set(records.partitions);
+  let writeError: string | undefined = 'the store does not answer';
+  const flushed = records.flush().then(() => {
+    writeError = records.writeError;
+  });
+  await waitAtMost(clock, maxFlushWaitMs, flushed);
+  const partitions = records.partitions.filter((partition) => before.has(partition));
+  return { partitions, revision: '', usedProfiles: [], records: [], writeError };
 }
 
 /** Lets other work run between the slices, because 100,000 nodes take half a second. */

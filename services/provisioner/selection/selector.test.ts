@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { watchOf } from '../../../test/support/diagnosis.js';
 import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
 import { nodeRecord } from '../../../test/support/node-records.js';
@@ -22,15 +22,24 @@ function memberWith(...answers: (Survey | PeerFailure)[]) {
   const records = Object.assign(new MemoryRecordStore(), {
     all: () => [nodeRecord('b')].values(),
     partitions: [0],
+    flush: vi.fn(async () => {}),
+    writeError: undefined as string | undefined,
   });
   const surveyPeers = async () => (answers.length > 1 ? answers.splice(0, 1) : answers);
-  const selector = new NodeSelector({ records, site: watchOf(clock), clock, surveyPeers });
+  const log = { logId: 'log', sequence: 7 };
+  const logPosition = () => ({ ...log });
+  const selector = new NodeSelector({ records, site: watchOf(clock), clock, surveyPeers, logPosition });
   const list = async () => {
     const result = Promise.allSettled([selector.list(selection, '', 10)]);
     await clock.advance(10_000);
     return (await result)[0];
   };
-  return { selector, list };
+  const beginSnapshot = async () => {
+    const result = Promise.allSettled([selector.beginSnapshot()]);
+    await clock.advance(10_000);
+    return (await result)[0];
+  };
+  return { selector, records, log, list, beginSnapshot };
 }
 
 it("merges the members' nodes in order", async () => {
@@ -56,4 +65,28 @@ it('counts its own nodes without a filter, and names the member that is missing'
     cells: [{ count: 1 }],
     unavailable: ['member m does not answer'],
   });
+});
+
+it('gives a snapshot the position from before its records are written', async () => {
+  const { records, log, beginSnapshot } = memberWith(peer);
+  records.flush.mockImplementation(async () => {
+    log.sequence += 1;
+  });
+  expect(await beginSnapshot()).toMatchObject({ value: { logId: 'log', sequence: 7 } });
+  expect(records.flush).toHaveBeenCalledOnce();
+});
+
+it.each([
+  ['is too old', { message: 'member m runs an older release', isTooOld: true }, /older release/],
+  ['does not answer', { message: 'member m does not answer', isTooOld: false }, /does not answer/],
+  ['cannot write its records', { ...peer, writeError: 'permission denied' }, /permission denied/],
+])('refuses a snapshot if a member %s', async (_, answer, message) => {
+  const reason = { message: expect.stringMatching(message) };
+  expect(await memberWith(answer).beginSnapshot()).toMatchObject({ reason });
+});
+
+it('refuses a snapshot while its own write hangs', async () => {
+  const { records, beginSnapshot } = memberWith(peer);
+  records.flush.mockImplementation(() => new Promise(() => {}));
+  expect(await beginSnapshot()).toMatchObject({ reason: { name: 'StoreError' } });
 });

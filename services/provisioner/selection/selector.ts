@@ -12,7 +12,8 @@ import type { NodeRecord } from '../model/node-record.js';
 import { type NodeSelection, ownerFiltersOf } from '../model/node-selection.js';
 import { partitionCount } from '../model/partition.js';
 import { firstInOrder } from '../store/local/record-order.js';
-import type { RecordCount } from '../store/node-record-store.js';
+import { StoreError } from '../store/log-store.js';
+import type { LogPosition, RecordCount } from '../store/node-record-store.js';
 import { type OwnNodesOptions, type Page, type Query, type Survey, surveyOwnNodes } from './own-nodes.js';
 import { mergeSummaries, type Summary } from './summary.js';
 
@@ -28,6 +29,8 @@ export type SurveyPeers = (query: Query, timeoutMs: number) => Promise<readonly 
 export interface SelectorOptions extends OwnNodesOptions {
   readonly records: OwnNodesOptions['records'] & Pick<NodeRecords, 'list' | 'listSorted' | 'count'>;
   readonly surveyPeers?: SurveyPeers | undefined;
+  /** Returns the position of the last committed event. */
+  readonly logPosition: () => LogPosition;
 }
 
 /** The selection is invalid, or its result would be wrong or incomplete. */
@@ -101,6 +104,15 @@ export class NodeSelector {
     return { ...summary, unavailable: gaps.map(({ message }) => message) };
   }
 
+  /** Returns a position in the event log, once the records of all owners in the store reflect the events up to it. */
+  async beginSnapshot(): Promise<LogPosition> {
+    const position = this.#options.logPosition();
+    const surveys = await this.#surveyAll({ selection: {}, flush: true });
+    const [writeError] = surveys.flatMap((survey) => survey.writeError ?? []);
+    if (writeError !== undefined) throw new StoreError(`recent changes are not written: ${writeError}`);
+    return position;
+  }
+
   /** Answers another member's query. Never rejects. */
   surveyOwnNodes(query: Query): Promise<Survey> {
     return surveyOwnNodes(this.#options, query);
@@ -117,13 +129,14 @@ export class NodeSelector {
   }
 
   /** Returns surveys that cover each node exactly once. */
-  async #surveyAll({ selection: given, page }: Query): Promise<readonly Survey[]> {
+  async #surveyAll(given: Query): Promise<readonly Survey[]> {
     const { clock } = this.#options;
-    const selection = await this.#resolve(given);
+    const selection = await this.#resolve(given.selection);
+    const query = { ...given, selection };
     const endsAt = clock.monotonic() + retries.withinMs;
     for (;;) {
-      const found = await this.#survey({ selection, page }, peerTimeoutMs.complete);
-      const error = whyUnreliable(found, selection);
+      const found = await this.#survey(query, peerTimeoutMs.complete);
+      const error = whyUnreliable(found, query);
       if (error === undefined) {
         this.#checkProfiles(selection, found.surveys);
         return found.surveys;
@@ -186,8 +199,10 @@ export class NodeSelector {
   }
 }
 
-function whyUnreliable({ surveys, gaps }: Surveys, selection: NodeSelection): SelectionError | undefined {
-  const subject = `cannot filter by ${ownerFiltersOf(selection).join(' and ')}`;
+function whyUnreliable({ surveys, gaps }: Surveys, { selection, flush }: Query): SelectionError | undefined {
+  const subject = flush
+    ? 'cannot take a snapshot'
+    : `cannot filter by ${ownerFiltersOf(selection).join(' and ')}`;
   const gap = gaps.find(({ isTooOld }) => isTooOld) ?? gaps[0];
   if (gap?.isTooOld) return new SelectionError('MEMBER_TOO_OLD', `${subject}: ${gap.message}`);
   if (gap !== undefined)

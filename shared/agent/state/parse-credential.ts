@@ -37,8 +37,8 @@ const parsers: Readonly<Record<CredentialKind, Parser>> = {
     authority: authorityDigest(pemCertificates(text + ca).slice(1)),
   }),
   SSH_HOST_CERTIFICATE: (text, hostKey) => {
-    const { key, ...rest } = parseSshCertificate(text);
-    return { ...rest, authority: rest.issuer, matchesKey: formatSshKey(key) === hostKey };
+    const { key, notBefore, expiresAt, issuer } = parseSshCertificate(text);
+    return { notBefore, expiresAt, issuer, authority: issuer, matchesKey: formatSshKey(key) === hostKey };
   },
   HELPER_CERTIFICATE: parseCertificate,
 };

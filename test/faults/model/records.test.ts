@@ -1,5 +1,6 @@
 // Property test: after any sightings, runs, operator commands, restarts and takeovers, GetHost and ListNodeRecords
-// agree, and the event log rebuilds each record. FC_RUNS and FC_SEED apply as in model.test.ts.
+// agree, the event log rebuilds each record, and the events' summaries mirror them. FC_RUNS and FC_SEED apply as in
+// model.test.ts.
 
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
@@ -8,6 +9,7 @@ import { listNodeRecords } from '../../../services/provisioner/api/node-records.
 import { createHistoryLoader } from '../../../services/provisioner/api/recorded-events.js';
 import { takenOver } from '../../../services/provisioner/history/records/changes.js';
 import { NodeRecords } from '../../../services/provisioner/history/records/node-records.js';
+import { summaryOf } from '../../../services/provisioner/history/records/summary.js';
 import type { NodeRecord } from '../../../services/provisioner/model/node-record.js';
 import { allPartitions } from '../../../services/provisioner/model/partition.js';
 import { ControlError } from '../../../services/provisioner/operator/control-error.js';
@@ -107,6 +109,7 @@ function loggedFields(record: NodeRecord, now: number) {
     installation,
     assessment,
     becameCurrentAt,
+    unannounced,
     ...logged
   } = rest;
   return logged;
@@ -125,6 +128,14 @@ function withReportedExpiry(rebuilt: NodeRecord, { installation }: NodeRecord): 
   // A later run's logged expiry replaces the reported one.
   if (reported <= (rebuilt.credentialExpiresAt ?? 0)) return rebuilt;
   return { ...rebuilt, credentialExpiresAt: reported };
+}
+
+/** A subscriber that keeps each node's last summary has the records, apart from changes that wait for their event. */
+function checkMirror({ records }: SimulatedProvisioner, { history }: Simulation) {
+  for (const record of records.all()) {
+    if (record.unannounced === undefined)
+      expect(history.lastSummaryOf(record.identity)).toEqual(summaryOf(record));
+  }
 }
 
 async function checkReplay(
@@ -173,6 +184,7 @@ test(
             if (!provisioner?.isServing) continue;
             // A listing writes the records, so half of the steps leave them unwritten for a takeover to recover.
             await checkReplay(provisioner, storage, simulation);
+            checkMirror(provisioner, simulation);
             if (storage.last % 2 === 0) await checkViews(provisioner, storage, simulation);
           }
           expect(simulation.errors).toEqual([]);

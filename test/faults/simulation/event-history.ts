@@ -59,6 +59,11 @@ export class EventHistory {
     return known;
   }
 
+  lastSummaryOf(identity: string): ProvisioningEvent['node'] {
+    return this.events.findLast((event) => event.node && 'identity' in event && event.identity === identity)
+      ?.node;
+  }
+
   /** Returns the event sink for a provisioner instance. */
   sink(instance: number): EventSink {
     return {

@@ -31,6 +31,7 @@ const querySchema = z.strictObject({
     exclude: anyValue,
   } satisfies Record<keyof NodeSelection, unknown>),
   page: z.looseObject({ order: z.looseObject({ key: z.enum(Object.keys(sortKeys)) }) }).optional(),
+  flush: z.literal(true).optional(),
 });
 
 /** @throws RpcError UNIMPLEMENTED */

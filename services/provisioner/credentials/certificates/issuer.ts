@@ -10,6 +10,7 @@ import type { Credential } from '../../../../shared/model/installation.js';
 import type { NodeFile } from '../../../../shared/model/node-files.js';
 import { clip } from '../../../../shared/text.js';
 import { expiryOf } from '../../../../shared/tls/certificate-chain.js';
+import { parseSshCertificate } from '../../../../shared/trust/ssh.js';
 import { sshFile, tlsFiles, tlsKeyFile, tlsPathsOf } from '../../model/certificate-files.js';
 import { canonicalName } from '../../model/certificate-name.js';
 import type {
@@ -18,6 +19,7 @@ import type {
   TlsCertificateRequest,
 } from '../../model/certificate-request.js';
 import { tlsRequestsOf } from '../../model/certificate-request.js';
+import { describeX509, type IssuedCertificate } from '../../model/issued-certificate.js';
 import type { CertificateKeys } from '../../model/node-agent.js';
 import type { Authorities } from '../../model/update-changes.js';
 import { checkCsr } from '../csr/csr.js';
@@ -153,6 +155,7 @@ export class CertificateIssuer {
     const { ssh } = request;
     const sshFiles: NodeFile[] = [];
     const sshCredentials: Credential[] = [];
+    const details: IssuedCertificate[] = [];
     if (ssh && sshAuthority) {
       const { sshHostKey } = keys;
       if (sshHostKey === undefined) return failed('REPLY_INVALID', 'the node sent no SSH host key');
@@ -162,6 +165,8 @@ export class CertificateIssuer {
       const line = signHostKey(sshAuthority.current, sshHostKey, identity, { now, expiresAt }, ssh.names);
       const file = sshFile(ssh, sshHostKey.type, line);
       const authority = this.#sshFingerprintOf(sshAuthority.current);
+      const { serial, principals: names } = parseSshCertificate(line);
+      details.push({ kind: 'SSH_HOST_CERTIFICATE', name: '', serial, names, expiresAt });
       sshFiles.push(file);
       sshCredentials.push({
         kind: 'SSH_HOST_CERTIFICATE',
@@ -173,7 +178,7 @@ export class CertificateIssuer {
     }
     let tlsKey: NodeFile | undefined;
     const namedKeys: NodeFile[] = [];
-    if (!signer) return { kind: 'ISSUED', files: sshFiles, tlsKey, credentials: sshCredentials };
+    if (!signer) return { kind: 'ISSUED', files: sshFiles, tlsKey, credentials: sshCredentials, details };
     const files: NodeFile[] = [];
     const credentials: Credential[] = [];
     try {
@@ -183,13 +188,21 @@ export class CertificateIssuer {
         if ('reason' in issued) return issued;
         files.push(...issued.files);
         credentials.push(issued.credential);
+        details.push(issued.details);
         if (tls.paths) namedKeys.push(issued.key);
         else tlsKey = issued.key;
       }
       // Older agents expect the SSH certificate last.
       files.push(...sshFiles);
       credentials.push(...sshCredentials);
-      return { kind: 'ISSUED', files, tlsKey, ...(namedKeys.length > 0 && { namedKeys }), credentials };
+      return {
+        kind: 'ISSUED',
+        files,
+        tlsKey,
+        ...(namedKeys.length > 0 && { namedKeys }),
+        credentials,
+        details,
+      };
     } catch (error) {
       if (error instanceof CsrError) return failed(error.reason, error.message);
       if (!(error instanceof SignerError)) throw error;
@@ -206,7 +219,9 @@ export class CertificateIssuer {
     identity: Identity,
     tls: TlsCertificateRequest,
     csrPem: string,
-  ): Promise<IssueFailure | { files: NodeFile[]; key: NodeFile; credential: Credential }> {
+  ): Promise<
+    IssueFailure | { files: NodeFile[]; key: NodeFile; credential: Credential; details: IssuedCertificate }
+  > {
     const { denyList, guard, trusted, clock } = this.#options;
     // A signer may copy names from the CSR, so it may have none but the identity.
     const { publicKeyPem, publicKey } = checkCsr(csrPem, identity, denyList, []);
@@ -232,7 +247,8 @@ export class CertificateIssuer {
       expiresAt: expiryOf(chain),
       authority: this.#tlsAuthority?.digestOf(chain.slice(1)),
     };
-    return { files, key: tlsKeyFile(tls, publicKeyPem, certificate), credential };
+    const details = describeX509('TLS_CERTIFICATE', credential.name ?? '', chain[0]);
+    return { files, key: tlsKeyFile(tls, publicKeyPem, certificate), credential, details };
   }
 
   #denial(name: string): string | undefined {

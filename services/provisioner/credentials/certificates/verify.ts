@@ -112,7 +112,7 @@ export function verifyIssued(
   trusted: readonly X509Certificate[],
   now: number,
   publicKey: KeyObject = createPublicKey(request.publicKeyPem),
-): X509Certificate[] {
+): [leaf: X509Certificate, ...issuers: X509Certificate[]] {
   const fail = (why: string) => new SignerError('REJECTED', `the signed certificate ${why}`);
   const [leaf] = certificates;
   if (!leaf || !isSameKey(leaf.publicKey, publicKey)) throw fail("is not for the node's key");

@@ -38,6 +38,8 @@ const levels: Readonly<Record<EventType, 'debug' | 'info' | 'warn' | 'error'>> =
   RUN_FINISHED: 'info',
   NODE_CONFIRMED: 'info',
   NODE_RECONFIRMED: 'info',
+  ADDRESS_CHANGED: 'info',
+  NODE_CHANGED: 'debug',
   CONFIRMATION_MISSED: 'warn',
   ACTIVATION_FAILED: 'warn',
   PROVISION_LOOP: 'warn',
@@ -82,6 +84,10 @@ function messageOf(event: LoggedEvent): string {
       return 'node came up with its configuration';
     case 'NODE_RECONFIRMED':
       return 'node is back with its confirmed configuration';
+    case 'ADDRESS_CHANGED':
+      return 'node has another address';
+    case 'NODE_CHANGED':
+      return 'node record changed';
     case 'CONFIRMATION_MISSED':
       return 'node did not say that it came up with its configuration';
     case 'ACTIVATION_FAILED':
@@ -133,11 +139,14 @@ function kindOf({ renewal }: { readonly renewal: boolean }): string {
   return renewal ? 'renewal' : 'update';
 }
 
+/** The log line's name replaces the type, and the others are nested data for the node's record. */
+const unloggedProperties: ReadonlySet<string> = new Set(['type', 'certificates', 'sent']);
+
 /** Returns the lower-case type as `event`, then the event's non-empty properties, with numbers rounded. */
 function fieldsOf(event: ProvisioningEvent, nameOf: (key: string) => string): { event: string } {
   const fields: { event: string; [name: string]: unknown } = { event: event.type.toLowerCase() };
   for (const [key, value] of Object.entries(event)) {
-    if (key === 'type' || value === '' || value === undefined) continue;
+    if (unloggedProperties.has(key) || value === '' || value === undefined) continue;
     fields[nameOf(key)] = logValue(value);
   }
   return fields;

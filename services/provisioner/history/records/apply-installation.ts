@@ -2,16 +2,17 @@
 // crash, because the node's next check-in repeats it.
 
 import { type Credential, credentialId } from '../../../../shared/model/installation.js';
-import type { DeliveryMatch } from '../../model/delivery-match.js';
+import { type DeliveryMatch, installedCertificates } from '../../model/delivery-match.js';
 import { installedRun, type NodeRecord, type RecordedInstallation } from '../../model/node-record.js';
 import { firstExpiry } from '../../model/older-agents.js';
 import type { Change } from './record-change.js';
 
 export function installed(
   record: NodeRecord,
-  { configurationId, credentials, source, runsOtherAgent, installed: delivery }: DeliveryMatch,
+  match: DeliveryMatch,
   details: Omit<RecordedInstallation, keyof DeliveryMatch>,
 ): Change {
+  const { configurationId, credentials, source, runsOtherAgent, installed: delivery } = match;
   const { runId } = details;
   const { installation: before, confirmed } = record;
   // The record's own values are right for its run, even if the store lacks that run's delivery.
@@ -35,6 +36,7 @@ export function installed(
     credentialExpiresAt: firstExpiry({ source, credentials }, recorded?.credentialExpiresAt),
     profile: profile || undefined,
     revision: revision || undefined,
+    certificates: installedCertificates(match, recorded?.certificates),
     renewalFailures: failures?.length ? failures : undefined,
   };
 }

@@ -59,7 +59,11 @@ export function finished(record: NodeRecord, event: EventOf<'RUN_FINISHED'>, at:
       outcome === 'PROVISIONED' && configurationDigest !== ''
         ? event.credentialExpiresAt
         : (event.credentialExpiresAt ?? record.credentialExpiresAt),
-    ...(configurationDigest !== '' && { profile: event.profile, revision: event.revision }),
+    ...(configurationDigest !== '' && {
+      profile: event.profile,
+      revision: event.revision,
+      certificates: event.certificates,
+    }),
   };
   // The node's report can arrive before the run ends, and overrides the run's outcome.
   if (run.confirmation === 'ACTIVATION_FAILED') return { ...change, state: 'FAILED' };
@@ -133,6 +137,7 @@ export function confirmed(record: NodeRecord, event: EventOf<'NODE_CONFIRMED'>, 
   const bootId = findRun(record, runId)?.bootId;
   const change = {
     ...runs,
+    ...(isLatest && event.sent),
     confirmed: { at, runId, bootId, configurationDigest },
     unconfirmedRun: undefined,
     rollbacks: undefined,

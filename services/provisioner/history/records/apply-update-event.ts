@@ -76,6 +76,7 @@ export function updated(
       return {
         ...moved('CONFIRMED'),
         ...source(event),
+        certificates: event.certificates,
         updatedBy: runId,
         ...(!event.renewal && { lastDelivered: runId }),
         ...(run?.force && { forcedBy: runId }),
@@ -158,6 +159,7 @@ export function runReplaced(
     credentialExpiresAt: undefined,
     profile: undefined,
     revision: undefined,
+    certificates: undefined,
   };
 }
 

@@ -20,6 +20,7 @@ import { applyEvent, isForgotten, isRecorded } from './apply-event.js';
 import { takenOver } from './changes.js';
 import type { HistoryEvent } from './history.js';
 import { type Change, newRecord, withChange } from './record-change.js';
+import { noteChange } from './summary.js';
 
 /** The committed events that records are built from. */
 export interface RecordedEventSource {
@@ -65,6 +66,7 @@ export class NodeRecords implements EventSink {
   #isFailing = false;
   #writeError: string | undefined;
   #isClosed = false;
+  #onUnannounced: (identity: Identity) => void = () => {};
 
   constructor(options: NodeRecordsOptions) {
     this.#options = options;
@@ -107,7 +109,19 @@ export class NodeRecords implements EventSink {
     if (!isForgotten(event)) return;
     this.#records.delete(event.identity);
     this.#unwritten.add(event.identity);
+    this.#onUnannounced(event.identity);
     this.#schedule(0);
+  }
+
+  /** Sets the listener for each node whose summary has changed, or whose record was deleted. */
+  onUnannounced(listener: (identity: Identity) => void): void {
+    this.#onUnannounced = listener;
+  }
+
+  /** Notes that an event carries the node's current summary. */
+  markAnnounced(identity: Identity): void {
+    const record = this.#records.get(identity);
+    if (record?.unannounced !== undefined) this.#keep({ ...record, unannounced: undefined });
   }
 
   /** Changes a node's record, if it has one. */
@@ -146,7 +160,8 @@ export class NodeRecords implements EventSink {
         this.#unwritten.add(identity);
         continue;
       }
-      const current = takenOver(record, now);
+      const current = noteChange(stored.get(identity) ?? record, takenOver(record, now));
+      if (current.unannounced !== undefined) this.#onUnannounced(identity);
       this.#records.set(record.identity, current);
       if (replayed.has(record.identity) || current !== record) this.#unwritten.add(record.identity);
       restored.push(current);
@@ -219,6 +234,12 @@ export class NodeRecords implements EventSink {
 
   #store(before: NodeRecord | undefined, record: NodeRecord | undefined): void {
     if (record === undefined || record === before) return;
+    const noted = noteChange(before, record);
+    this.#keep(noted);
+    if (noted.unannounced !== undefined) this.#onUnannounced(noted.identity);
+  }
+
+  #keep(record: NodeRecord): void {
     this.#records.set(record.identity, record);
     this.#unwritten.add(record.identity);
     this.#schedule(lingerMs);
@@ -334,6 +355,7 @@ export class NodeRecords implements EventSink {
         continue;
       this.#records.delete(identity);
       this.#unwritten.delete(identity);
+      this.#onUnannounced(identity);
     }
     log.warn(
       { event: 'node_records_pruned', count: deleted.length, max_count: maxCount },

@@ -48,6 +48,8 @@ export function newRecord(identity: Identity, at: number): NodeRecord {
     credentialExpiresAt: undefined,
     profile: undefined,
     revision: undefined,
+    certificates: undefined,
+    unannounced: undefined,
     update: undefined,
     renewal: undefined,
     earlierFailure: undefined,

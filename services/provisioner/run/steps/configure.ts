@@ -10,7 +10,7 @@ import { reconcileConfigure } from '../retry/reconcile.js';
 import { asCaller, callNode } from '../retry/retry-loop.js';
 import { describe } from '../retry/retry-policy.js';
 import { failStep, type RunContext, required, type StepResult } from '../run-context.js';
-import { expiryForAgent } from '../sent-credentials.js';
+import { expiryForAgent, sentConfiguration } from '../sent-credentials.js';
 import { checkExtends, endUpdate } from './update-verdict.js';
 
 export async function configure(run: RunContext, maxAttempts: number): Promise<StepResult> {
@@ -42,7 +42,12 @@ export async function configure(run: RunContext, maxAttempts: number): Promise<S
   });
   const digest = configurationDigestOf(configuration);
   run.configurationDigest = digest;
-  run.confirmations.expect({ node: run.task.node, runId: run.session.runId, configurationDigest: digest });
+  run.confirmations.expect({
+    node: run.task.node,
+    runId: run.session.runId,
+    configurationDigest: digest,
+    sent: sentConfiguration(run),
+  });
   run.cancellation.passPointOfNoReturn();
 
   const attempt = async (caller: Caller, limits: CallLimits) => {

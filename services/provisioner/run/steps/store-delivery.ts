@@ -8,7 +8,7 @@ import { termsOf } from '../../model/delivery.js';
 import { type DeliveryMatch, matchDeliveries } from '../../model/delivery-match.js';
 import type { RunContext, StepResult } from '../run-context.js';
 import { required } from '../run-context.js';
-import { credentialExpiry, sentCredentials } from '../sent-credentials.js';
+import { certificatesAfter, credentialExpiry, sentCredentials } from '../sent-credentials.js';
 import { inputOf } from './ask-helper.js';
 import { usesNodeKey } from './enrol.js';
 
@@ -37,7 +37,12 @@ export async function storeDelivery(run: RunContext): Promise<Rejection | undefi
     const match = run.match ?? (await matchLastDelivered(run));
     await deliveries.store(
       task.node.identity,
-      { ...delivery, issued, credentialExpiresAt: credentialExpiry(run) },
+      {
+        ...delivery,
+        issued,
+        certificates: certificatesAfter(run),
+        credentialExpiresAt: credentialExpiry(run),
+      },
       [match?.installed?.runId, match?.granted?.runId, match?.lastKnown?.runId],
     );
     run.credentialList = {

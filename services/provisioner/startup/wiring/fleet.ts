@@ -125,7 +125,7 @@ export function createWork(
     readonly restore: (partitions: readonly number[]) => Promise<void>;
   },
 ): FleetWork | undefined {
-  const { membership, records, recordedEvents, staleness, onReadinessChange, clock } = base;
+  const { membership, records, recordedEvents, eventLog, staleness, onReadinessChange, clock } = base;
   const { fleet, intake, updater, pause, restore } = parts;
   if (membership === undefined) return undefined;
   const { tls, signing } = base.trust;
@@ -144,6 +144,10 @@ export function createWork(
         records.forget(partitions);
         nodeKeys.bindings.forget(partitions);
       },
+    },
+    eventLog: {
+      hasUnwritten: () => eventLog.status.uncommittedBytes > 0,
+      appendGap: () => eventLog.appendGap?.(),
     },
     canWork: () => fitness.canWork(),
     refreshPause: () => pause.refresh(),

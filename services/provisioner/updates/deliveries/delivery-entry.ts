@@ -57,6 +57,14 @@ const issued = z.object({
   terms: text.optional(),
 });
 
+const certificate = z.object({
+  kind: z.enum(credentialKinds),
+  name: text,
+  serial: text,
+  names: texts,
+  expiresAt: z.number(),
+});
+
 export const deliveryEntrySchema = z.object({
   inputs: texts,
   // Pairs, because a file can be named __proto__.
@@ -74,6 +82,7 @@ export const deliveryEntrySchema = z.object({
       credentialExpiresAt: z.number().optional(),
       credentials,
       issued: z.array(issued).optional(),
+      certificates: z.array(certificate).optional(),
       input: z.number().optional(),
       factsDigest: text.optional(),
       digestKey: text,
@@ -83,18 +92,28 @@ export const deliveryEntrySchema = z.object({
 });
 
 /**
- * Keeps only the newest input if the entry would exceed the store's limit.
+ * Keeps only the newest input if the entry would exceed the store's limit. If that is not enough, it leaves out the
+ * details of the certificates, which no run needs.
  *
  * @param storedAt Unix milliseconds
  */
 export function encodeEntry(deliveries: readonly Delivery[], storedAt: number): object {
-  const entry = encode(deliveries, storedAt);
-  if (Buffer.byteLength(JSON.stringify(entry)) <= maxValueBytes) return entry;
+  const whole = encode(deliveries, storedAt);
+  if (fits(whole)) return whole;
   const newest = deliveries.at(-1)?.input;
+  const withOneInput = deliveries.map((each) =>
+    each.input === newest ? each : { ...each, input: undefined },
+  );
+  const smaller = encode(withOneInput, storedAt);
+  if (fits(smaller)) return smaller;
   return encode(
-    deliveries.map((each) => (each.input === newest ? each : { ...each, input: undefined })),
+    withOneInput.map((each) => ({ ...each, certificates: undefined })),
     storedAt,
   );
+}
+
+function fits(entry: object): boolean {
+  return Buffer.byteLength(JSON.stringify(entry)) <= maxValueBytes;
 }
 
 function encode(deliveries: readonly Delivery[], storedAt: number): object {

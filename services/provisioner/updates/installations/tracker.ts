@@ -13,6 +13,7 @@ import { withAgentState } from '../../model/agent-upgrade.js';
 import type { Deliveries, Delivery } from '../../model/delivery.js';
 import {
   type DeliveryMatch,
+  installedCertificates,
   matchDeliveries,
   type NodeReport,
   reportedFiles,
@@ -198,6 +199,7 @@ export class InstallationTracker {
         credentialExpiresAt,
         profile,
         revision,
+        certificates: installedCertificates(match),
       });
     } else if (runId !== expected) {
       log.warn(

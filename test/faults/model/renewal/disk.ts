@@ -18,6 +18,8 @@ export interface DiskTruth {
   /** One entry for each credential that is not valid. */
   readonly problems: readonly string[];
   readonly expiresAt: number;
+  /** The sorted serials of the certificates. */
+  readonly serials: readonly string[];
   /** The parts that differ from the site's current configuration, apart from local edits. */
   readonly outdated: readonly string[];
   readonly isOutdated: boolean;
@@ -101,6 +103,10 @@ export function readDisk({ identity }: SimulatedNode, site: SiteConfiguration, n
   return {
     problems,
     expiresAt: Math.min(...Object.values(credentials).flatMap((credential) => credential?.to ?? [])),
+    serials: [tls, proxy?.site, proxy?.client]
+      .flatMap((each) => each?.x509.serialNumber ?? [])
+      .concat(ssh?.serial ?? [])
+      .sort(),
     outdated,
     isOutdated: outdated.length > 0,
     isModified: motd?.includes(localEdit) === true || disk.read(paths.issue) === undefined,
@@ -141,7 +147,8 @@ function readSsh(disk: DirectoryDisk) {
   const time = (at: number) => Number(bytes.readBigUInt64BE(at)) * 1_000;
   const serialAt = skip(skip(skip(0)));
   const validityAt = skip(skip(serialAt + 12));
-  return { from: time(validityAt), to: time(validityAt + 8), hasKey: true, bytes };
+  const serial = String(bytes.readBigUInt64BE(serialAt));
+  return { from: time(validityAt), to: time(validityAt + 8), hasKey: true, serial, bytes };
 }
 
 function publicBytes(key: KeyObject): Buffer {

@@ -83,6 +83,36 @@ test('each certificate has its own key and schedule, and recovers after the node
   expect(await plan()).toMatchObject({ result: 'UNCHANGED' });
 });
 
+test('each confirmation describes the certificates that the node has at that time', async () => {
+  const { simulation, site, node, after, update } = await open();
+  const onDisk = () =>
+    Object.values(files).flatMap(([path]) => {
+      const pem = node.readText(`helper-files${path}`);
+      if (pem === undefined) return [];
+      const { serialNumber: serial, validTo } = new X509Certificate(pem);
+      const name = path === files.plain[0] ? '' : path;
+      return {
+        kind: 'TLS_CERTIFICATE',
+        name,
+        serial,
+        names: [node.identity],
+        expiresAt: Date.parse(validTo),
+      };
+    });
+  const byName = (one: { name: string }, other: { name: string }) => one.name.localeCompare(other.name);
+  const seen = [[simulation.history.events.find(({ type }) => type === 'NODE_CONFIRMED')?.node, onDisk()]];
+  simulation.history.onEvent = (event) =>
+    event.type === 'UPDATE_CONFIRMED' && seen.push([event.node, onDisk()]);
+  await after(7 * hourMs);
+  site.request = { certificates: [long] };
+  expect(await update()).toEqual([]);
+  expect(seen.length).toBeGreaterThan(7);
+  expect(seen.at(-1)?.[1]).toHaveLength(1);
+  for (const [summary, certificates] of seen)
+    expect(summary).toMatchObject({ certificates: Object(certificates).sort(byName) });
+  expect(simulation.history.events.map(({ type }) => type)).not.toContain('NODE_CHANGED');
+});
+
 test('an update replaces only the certificates that its plan lists', async () => {
   const { simulation, site, authorities, node, plan, update } = await open();
   site.request = { tls: plain, certificates: [{ ...long, usage: 'client' }, short] };

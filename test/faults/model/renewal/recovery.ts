@@ -1,6 +1,8 @@
 // Checks that a site recovers once its faults have stopped, by comparing the nodes' disks with the site and its views.
 
+import { isDeepStrictEqual } from 'node:util';
 import { expect } from 'vitest';
+import { summaryOf } from '../../../../services/provisioner/history/records/summary.js';
 import { conditionOf } from '../../../../services/provisioner/model/node-condition.js';
 import { isOpen, type NodeRecord } from '../../../../services/provisioner/model/node-record.js';
 import type { NodePlan } from '../../../../services/provisioner/updates/plan/verdict.js';
@@ -29,6 +31,7 @@ export async function expectRecovery(scene: Scene): Promise<void> {
   await expectUnattendedRecovery(scene);
   await expectRecoveryOnceOpen(scene);
   await expectFinalUpdate(scene);
+  await expectInventory(scene);
   expectSecretKept(scene);
 }
 
@@ -66,6 +69,21 @@ async function expectFinalUpdate(scene: Scene): Promise<void> {
     ...(seen.disk.isOutdated ? [`still outdated: ${seen.disk.outdated}`] : []),
     ...healthProblems(seen),
   ]);
+}
+
+/** The last event about each node has its record's summary, and the serials of the certificates on its disk. */
+async function expectInventory(scene: Scene): Promise<void> {
+  await eventually(scene, 'inventory', hourMs, ({ monitor, disk, record }) => {
+    const summary = scene.simulation.history.lastSummaryOf(monitor.node.identity);
+    if (record === undefined || !isDeepStrictEqual(summary, summaryOf(record)))
+      return [`outdated summary: ${JSON.stringify(summary)}`];
+    const serials = summaryOf(record).certificates.map(({ serial }) => serial);
+    // The site can have lost the delivery of a certificate, and with it the serial.
+    const isWrong = serials.some((serial) => serial !== '' && !disk.serials.includes(serial));
+    return isWrong || serials.length !== disk.serials.length
+      ? [`serials [${serials}], not [${disk.serials}]`]
+      : [];
+  });
 }
 
 /** Rolls out an edit to a healthy site, where the monitor can compare each update with its plan. */

@@ -75,6 +75,10 @@ export class SharedEventLog implements EventStore {
     this.#writer.publish(event);
   }
 
+  appendGap(): void {
+    this.#writer.appendGap();
+  }
+
   flush(): Promise<void> {
     return this.#writer.flush();
   }

@@ -63,6 +63,12 @@ export class SharedWriter {
     this.#wake();
   }
 
+  appendGap(): void {
+    if (this.#closed) return;
+    this.#buffer.add({ kind: 'GAP', at: this.#options.clock.now(), count: 1 });
+    this.#wake();
+  }
+
   async flush(): Promise<void> {
     if (this.#unwritten === 0) return;
     if (this.#closed) throw new StoreError('the event log is closed');

@@ -19,7 +19,7 @@ import {
 } from "@grpc/grpc-js";
 import { Duration } from "../../../google/protobuf/duration.js";
 import { Timestamp } from "../../../google/protobuf/timestamp.js";
-import { HostState, Outcome, Step, UpdateState } from "./host.js";
+import { HostState, IssuedCertificate, Outcome, Step, UpdateState } from "./host.js";
 import { SiteProblem } from "./problems.js";
 
 export const protobufPackage = "slipway.provisioner.v1";
@@ -42,7 +42,8 @@ export const GapReason = {
   RETENTION: 1,
   /**
    * WRITE_FAILED - The provisioner could not write the events, for example because the disk was full. A cluster member that
-   * goes silent causes a gap of one sequence number, which stands for any number of events, or for none.
+   * goes silent causes a gap of one sequence number, which stands for any number of events, or for none. If it returns
+   * and writes events that are out of date by then, another such gap follows them.
    */
   WRITE_FAILED: 2,
   /** LOG_REPLACED - The subscriber's position belongs to a log that no longer exists. */
@@ -139,6 +140,10 @@ export const EventType = {
   TOKEN_REVOKED: 35,
   /** HOOK_OUTPUT_REQUEST - An admin requested a node's withheld hook output. */
   HOOK_OUTPUT_REQUEST: 36,
+  /** ADDRESS_CHANGED - A node has another address. It shares a rate limit with NODE_CHANGED, so it can stand for several changes. */
+  ADDRESS_CHANGED: 37,
+  /** NODE_CHANGED - The event's `node` has changed, and no other event has carried the change. Rate limited. */
+  NODE_CHANGED: 38,
   UNRECOGNIZED: -1,
 } as const;
 
@@ -182,6 +187,8 @@ export namespace EventType {
   export type TOKEN_ISSUED = typeof EventType.TOKEN_ISSUED;
   export type TOKEN_REVOKED = typeof EventType.TOKEN_REVOKED;
   export type HOOK_OUTPUT_REQUEST = typeof EventType.HOOK_OUTPUT_REQUEST;
+  export type ADDRESS_CHANGED = typeof EventType.ADDRESS_CHANGED;
+  export type NODE_CHANGED = typeof EventType.NODE_CHANGED;
   export type UNRECOGNIZED = typeof EventType.UNRECOGNIZED;
 }
 
@@ -500,6 +507,13 @@ export interface Event {
   runId: string;
   /** The event type. `details` holds the message of the same name. */
   type: EventType;
+  /**
+   * The node after the event. Set on each type that can change it, unless the node is moving to another member of a
+   * cluster, which then emits NODE_CHANGED. Events that a release before 0.5.0 wrote lack it.
+   */
+  node?:
+    | NodeSummary
+    | undefined;
   /** The type-specific details. */
   details:
     | //
@@ -610,7 +624,55 @@ export interface Event {
     | //
     /** Set if the type is HOOK_OUTPUT_REQUEST. */
     { $case: "hookOutputRequest"; value: HookOutputRequest }
+    | //
+    /** For ADDRESS_CHANGED. */
+    { $case: "addressChanged"; value: AddressChanged }
+    | //
+    /** For NODE_CHANGED. */
+    { $case: "nodeChanged"; value: NodeChanged }
     | undefined;
+}
+
+/** The part of a node's record that an inventory needs. The fields have the meaning that they have in NodeRecord. */
+export interface NodeSummary {
+  /**
+   * True if the record was deleted, because the name was forgotten or `records.max_count` was reached. The other fields
+   * are then empty.
+   */
+  deleted: boolean;
+  /** The name of a NodeState without its prefix, such as CONFIRMED. */
+  state: string;
+  /** Why the last attempt failed, or NODE_RETIRED. Otherwise empty. */
+  reason: string;
+  /** The profile that produced the node's configuration. Empty if the helper did. */
+  profile: string;
+  /** The revision of the profiles at that time. */
+  revision: string;
+  /** The agent's last known address. Its port is 0 if the node calls home. */
+  address: string;
+  /** The version of the node's release. */
+  version: string;
+  /** The labels that the node last reported. */
+  labels: { [key: string]: string };
+  /** The node's certificates. */
+  certificates: IssuedCertificate[];
+}
+
+export interface NodeSummary_LabelsEntry {
+  key: string;
+  value: string;
+}
+
+/** A node has another address. */
+export interface AddressChanged {
+  /** The node's IP address and port. An IPv6 address is in brackets. */
+  address: string;
+  /** The address before the first of the changes that the event stands for. */
+  previousAddress: string;
+}
+
+/** A node's record has changed. The event's `node` has the result. */
+export interface NodeChanged {
 }
 
 /** A host was added to the queue. */
@@ -1983,6 +2045,7 @@ function createBaseEvent(): Event {
     identity: "",
     runId: "",
     type: 0,
+    node: undefined,
     details: undefined,
   };
 }
@@ -2015,6 +2078,9 @@ export const Event: MessageFns<Event> = {
     }
     if (message.type !== undefined && message.type !== 0) {
       writer.uint32(64).int32(message.type);
+    }
+    if (message.node !== undefined) {
+      NodeSummary.encode(message.node, writer.uint32(74).fork()).join();
     }
     switch (message.details?.$case) {
       case "hostQueued":
@@ -2125,6 +2191,12 @@ export const Event: MessageFns<Event> = {
       case "hookOutputRequest":
         HookOutputRequest.encode(message.details.value, writer.uint32(410).fork()).join();
         break;
+      case "addressChanged":
+        AddressChanged.encode(message.details.value, writer.uint32(418).fork()).join();
+        break;
+      case "nodeChanged":
+        NodeChanged.encode(message.details.value, writer.uint32(426).fork()).join();
+        break;
     }
     return writer;
   },
@@ -2204,6 +2276,14 @@ export const Event: MessageFns<Event> = {
             }
 
             message.type = reader.int32() as any;
+            continue;
+          }
+          case 9: {
+            if (tag !== 74) {
+              break;
+            }
+
+            message.node = NodeSummary.decode(reader, reader.uint32());
             continue;
           }
           case 16: {
@@ -2497,6 +2577,22 @@ export const Event: MessageFns<Event> = {
             message.details = { $case: "hookOutputRequest", value: HookOutputRequest.decode(reader, reader.uint32()) };
             continue;
           }
+          case 52: {
+            if (tag !== 418) {
+              break;
+            }
+
+            message.details = { $case: "addressChanged", value: AddressChanged.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 53: {
+            if (tag !== 426) {
+              break;
+            }
+
+            message.details = { $case: "nodeChanged", value: NodeChanged.decode(reader, reader.uint32()) };
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2522,6 +2618,9 @@ export const Event: MessageFns<Event> = {
     message.identity = object.identity ?? "";
     message.runId = object.runId ?? "";
     message.type = object.type ?? 0;
+    message.node = (object.node !== undefined && object.node !== null)
+      ? NodeSummary.fromPartial(object.node)
+      : undefined;
     switch (object.details?.$case) {
       case "hostQueued": {
         if (object.details?.value !== undefined && object.details?.value !== null) {
@@ -2742,7 +2841,368 @@ export const Event: MessageFns<Event> = {
         }
         break;
       }
+      case "addressChanged": {
+        if (object.details?.value !== undefined && object.details?.value !== null) {
+          message.details = { $case: "addressChanged", value: AddressChanged.fromPartial(object.details.value) };
+        }
+        break;
+      }
+      case "nodeChanged": {
+        if (object.details?.value !== undefined && object.details?.value !== null) {
+          message.details = { $case: "nodeChanged", value: NodeChanged.fromPartial(object.details.value) };
+        }
+        break;
+      }
     }
+    return message;
+  },
+};
+
+function createBaseNodeSummary(): NodeSummary {
+  return {
+    deleted: false,
+    state: "",
+    reason: "",
+    profile: "",
+    revision: "",
+    address: "",
+    version: "",
+    labels: {},
+    certificates: [],
+  };
+}
+
+export const NodeSummary: MessageFns<NodeSummary> = {
+  encode(message: NodeSummary, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.deleted !== undefined && message.deleted !== false) {
+      writer.uint32(8).bool(message.deleted);
+    }
+    if (message.state !== undefined && message.state !== "") {
+      writer.uint32(18).string(message.state);
+    }
+    if (message.reason !== undefined && message.reason !== "") {
+      writer.uint32(26).string(message.reason);
+    }
+    if (message.profile !== undefined && message.profile !== "") {
+      writer.uint32(34).string(message.profile);
+    }
+    if (message.revision !== undefined && message.revision !== "") {
+      writer.uint32(42).string(message.revision);
+    }
+    if (message.address !== undefined && message.address !== "") {
+      writer.uint32(50).string(message.address);
+    }
+    if (message.version !== undefined && message.version !== "") {
+      writer.uint32(58).string(message.version);
+    }
+    globalThis.Object.entries(message.labels ?? {}).forEach(([key, value]: [string, string]) => {
+      NodeSummary_LabelsEntry.encode({ key: key as any, value }, writer.uint32(66).fork()).join();
+    });
+    for (const v of message.certificates ?? []) {
+      IssuedCertificate.encode(v!, writer.uint32(74).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): NodeSummary {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseNodeSummary();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.deleted = reader.bool();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.state = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.reason = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.profile = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.revision = reader.string();
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.address = reader.string();
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.version = reader.string();
+            continue;
+          }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            const entry8 = NodeSummary_LabelsEntry.decode(reader, reader.uint32());
+            if (entry8.value !== undefined) {
+              message.labels[entry8.key] = entry8.value;
+            }
+            continue;
+          }
+          case 9: {
+            if (tag !== 74) {
+              break;
+            }
+
+            message.certificates.push(IssuedCertificate.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<NodeSummary>): NodeSummary {
+    return NodeSummary.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<NodeSummary>): NodeSummary {
+    const message = createBaseNodeSummary();
+    message.deleted = object.deleted ?? false;
+    message.state = object.state ?? "";
+    message.reason = object.reason ?? "";
+    message.profile = object.profile ?? "";
+    message.revision = object.revision ?? "";
+    message.address = object.address ?? "";
+    message.version = object.version ?? "";
+    message.labels = (globalThis.Object.entries(object.labels ?? {}) as [string, string][]).reduce(
+      (acc: { [key: string]: string }, [key, value]: [string, string]) => {
+        if (value !== undefined) {
+          acc[key] = globalThis.String(value);
+        }
+        return acc;
+      },
+      {},
+    );
+    message.certificates = object.certificates?.map((e) => IssuedCertificate.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseNodeSummary_LabelsEntry(): NodeSummary_LabelsEntry {
+  return { key: "", value: "" };
+}
+
+export const NodeSummary_LabelsEntry: MessageFns<NodeSummary_LabelsEntry> = {
+  encode(message: NodeSummary_LabelsEntry, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.key !== undefined && message.key !== "") {
+      writer.uint32(10).string(message.key);
+    }
+    if (message.value !== undefined && message.value !== "") {
+      writer.uint32(18).string(message.value);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): NodeSummary_LabelsEntry {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseNodeSummary_LabelsEntry();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.key = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.value = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<NodeSummary_LabelsEntry>): NodeSummary_LabelsEntry {
+    return NodeSummary_LabelsEntry.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<NodeSummary_LabelsEntry>): NodeSummary_LabelsEntry {
+    const message = createBaseNodeSummary_LabelsEntry();
+    message.key = object.key ?? "";
+    message.value = object.value ?? "";
+    return message;
+  },
+};
+
+function createBaseAddressChanged(): AddressChanged {
+  return { address: "", previousAddress: "" };
+}
+
+export const AddressChanged: MessageFns<AddressChanged> = {
+  encode(message: AddressChanged, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.address !== undefined && message.address !== "") {
+      writer.uint32(10).string(message.address);
+    }
+    if (message.previousAddress !== undefined && message.previousAddress !== "") {
+      writer.uint32(18).string(message.previousAddress);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): AddressChanged {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseAddressChanged();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.address = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.previousAddress = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<AddressChanged>): AddressChanged {
+    return AddressChanged.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<AddressChanged>): AddressChanged {
+    const message = createBaseAddressChanged();
+    message.address = object.address ?? "";
+    message.previousAddress = object.previousAddress ?? "";
+    return message;
+  },
+};
+
+function createBaseNodeChanged(): NodeChanged {
+  return {};
+}
+
+export const NodeChanged: MessageFns<NodeChanged> = {
+  encode(_: NodeChanged, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): NodeChanged {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseNodeChanged();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<NodeChanged>): NodeChanged {
+    return NodeChanged.fromPartial(base ?? {});
+  },
+  fromPartial(_: DeepPartial<NodeChanged>): NodeChanged {
+    const message = createBaseNodeChanged();
     return message;
   },
 };

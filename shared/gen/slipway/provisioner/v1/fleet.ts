@@ -18,8 +18,9 @@ import {
 import { Duration } from "../../../google/protobuf/duration.js";
 import { Timestamp } from "../../../google/protobuf/timestamp.js";
 import { CredentialKind } from "../../node/v1/installation.js";
+import { LogPosition } from "./events.js";
 import { Finding, FindingGroup, HealthCounts, NodeHealth } from "./findings.js";
-import { Outcome, UpdateState } from "./host.js";
+import { IssuedCertificate, Outcome, UpdateState } from "./host.js";
 
 export const protobufPackage = "slipway.provisioner.v1";
 
@@ -304,6 +305,8 @@ export interface NodeRecord {
   health: NodeHealth;
   /** The node's diagnosis, the most urgent finding first. Several can have the same code. */
   findings: Finding[];
+  /** The certificates of the configuration that the node has, or that its last run sent. */
+  certificates: IssuedCertificate[];
 }
 
 export interface NodeRecord_LabelsEntry {
@@ -412,7 +415,16 @@ export interface ListNodeRecordsRequest {
     | NodeOrder
     | undefined;
   /** Reverses the order of the values. Records without a value still come last, and ties are not reversed. */
-  descending?: boolean | undefined;
+  descending?:
+    | boolean
+    | undefined;
+  /**
+   * Makes the listing a snapshot to follow the events from: the first page then has `position`. It needs the default order.
+   *
+   * The call fails with UNAVAILABLE while records cannot be written, or a member of a cluster does not answer. It fails with
+   * FAILED_PRECONDITION and the reason MEMBER_TOO_OLD while a member runs a release before 0.5.0.
+   */
+  snapshot?: boolean | undefined;
 }
 
 /** One page of records. */
@@ -431,6 +443,11 @@ export interface ListNodeRecordsResponse {
     | undefined;
   /** The names of the filter's fields from `profiles` on that were set and applied. */
   appliedFilters: string[];
+  /**
+   * For the first page of a snapshot. All pages reflect at least the events up to here, so watch the events after it. An
+   * older provisioner does not set it.
+   */
+  position?: LogPosition | undefined;
 }
 
 /** The request for GetFleetTotals. */
@@ -1018,6 +1035,7 @@ function createBaseNodeRecord(): NodeRecord {
     rollbackFailedAt: undefined,
     health: 0,
     findings: [],
+    certificates: [],
   };
 }
 
@@ -1118,6 +1136,9 @@ export const NodeRecord: MessageFns<NodeRecord> = {
     }
     for (const v of message.findings ?? []) {
       Finding.encode(v!, writer.uint32(290).fork()).join();
+    }
+    for (const v of message.certificates ?? []) {
+      IssuedCertificate.encode(v!, writer.uint32(298).fork()).join();
     }
     return writer;
   },
@@ -1394,6 +1415,14 @@ export const NodeRecord: MessageFns<NodeRecord> = {
             message.findings.push(Finding.decode(reader, reader.uint32()));
             continue;
           }
+          case 37: {
+            if (tag !== 298) {
+              break;
+            }
+
+            message.certificates.push(IssuedCertificate.decode(reader, reader.uint32()));
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1459,6 +1488,7 @@ export const NodeRecord: MessageFns<NodeRecord> = {
     message.rollbackFailedAt = object.rollbackFailedAt ?? undefined;
     message.health = object.health ?? 0;
     message.findings = object.findings?.map((e) => Finding.fromPartial(e)) || [];
+    message.certificates = object.certificates?.map((e) => IssuedCertificate.fromPartial(e)) || [];
     return message;
   },
 };
@@ -2021,7 +2051,14 @@ export const UpdateStatus: MessageFns<UpdateStatus> = {
 };
 
 function createBaseListNodeRecordsRequest(): ListNodeRecordsRequest {
-  return { filter: undefined, pageSize: 0, pageToken: "", order: undefined, descending: undefined };
+  return {
+    filter: undefined,
+    pageSize: 0,
+    pageToken: "",
+    order: undefined,
+    descending: undefined,
+    snapshot: undefined,
+  };
 }
 
 export const ListNodeRecordsRequest: MessageFns<ListNodeRecordsRequest> = {
@@ -2040,6 +2077,9 @@ export const ListNodeRecordsRequest: MessageFns<ListNodeRecordsRequest> = {
     }
     if (message.descending !== undefined) {
       writer.uint32(40).bool(message.descending);
+    }
+    if (message.snapshot !== undefined) {
+      writer.uint32(48).bool(message.snapshot);
     }
     return writer;
   },
@@ -2097,6 +2137,14 @@ export const ListNodeRecordsRequest: MessageFns<ListNodeRecordsRequest> = {
             message.descending = reader.bool();
             continue;
           }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.snapshot = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2121,12 +2169,20 @@ export const ListNodeRecordsRequest: MessageFns<ListNodeRecordsRequest> = {
     message.pageToken = object.pageToken ?? "";
     message.order = object.order ?? undefined;
     message.descending = object.descending ?? undefined;
+    message.snapshot = object.snapshot ?? undefined;
     return message;
   },
 };
 
 function createBaseListNodeRecordsResponse(): ListNodeRecordsResponse {
-  return { records: [], nextPageToken: "", expiryFiltered: undefined, sorted: undefined, appliedFilters: [] };
+  return {
+    records: [],
+    nextPageToken: "",
+    expiryFiltered: undefined,
+    sorted: undefined,
+    appliedFilters: [],
+    position: undefined,
+  };
 }
 
 export const ListNodeRecordsResponse: MessageFns<ListNodeRecordsResponse> = {
@@ -2145,6 +2201,9 @@ export const ListNodeRecordsResponse: MessageFns<ListNodeRecordsResponse> = {
     }
     for (const v of message.appliedFilters ?? []) {
       writer.uint32(42).string(v!);
+    }
+    if (message.position !== undefined) {
+      LogPosition.encode(message.position, writer.uint32(50).fork()).join();
     }
     return writer;
   },
@@ -2202,6 +2261,14 @@ export const ListNodeRecordsResponse: MessageFns<ListNodeRecordsResponse> = {
             message.appliedFilters.push(reader.string());
             continue;
           }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.position = LogPosition.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2224,6 +2291,9 @@ export const ListNodeRecordsResponse: MessageFns<ListNodeRecordsResponse> = {
     message.expiryFiltered = object.expiryFiltered ?? undefined;
     message.sorted = object.sorted ?? undefined;
     message.appliedFilters = object.appliedFilters?.map((e) => e) || [];
+    message.position = (object.position !== undefined && object.position !== null)
+      ? LogPosition.fromPartial(object.position)
+      : undefined;
     return message;
   },
 };

@@ -246,6 +246,23 @@ export interface HostRefusals {
   refusals: Refusal[];
 }
 
+/** A certificate that the site issued to a node, or that its helper or a profile supplied. */
+export interface IssuedCertificate {
+  /** TLS_CERTIFICATE, SSH_HOST_CERTIFICATE or HELPER_CERTIFICATE. */
+  kind: string;
+  /** For a named TLS certificate: its path as the profile or the helper wrote it. Otherwise empty. */
+  name: string;
+  /**
+   * The serial number: in upper-case hex for X.509, as openssl prints it, and in decimal for SSH. Empty, like
+   * `names`, if the site has no record of issuing the certificate, as after a restore or an upgrade from before 0.5.0.
+   */
+  serial: string;
+  /** The first 100 alternative names or SSH principals. An X.509 certificate without any has its common name. */
+  names: string[];
+  /** The end of its validity. */
+  expiresAt: Date | undefined;
+}
+
 function createBaseRefusal(): Refusal {
   return {
     reason: "",
@@ -635,6 +652,109 @@ export const HostRefusals: MessageFns<HostRefusals> = {
   fromPartial(object: DeepPartial<HostRefusals>): HostRefusals {
     const message = createBaseHostRefusals();
     message.refusals = object.refusals?.map((e) => Refusal.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseIssuedCertificate(): IssuedCertificate {
+  return { kind: "", name: "", serial: "", names: [], expiresAt: undefined };
+}
+
+export const IssuedCertificate: MessageFns<IssuedCertificate> = {
+  encode(message: IssuedCertificate, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.kind !== undefined && message.kind !== "") {
+      writer.uint32(10).string(message.kind);
+    }
+    if (message.name !== undefined && message.name !== "") {
+      writer.uint32(18).string(message.name);
+    }
+    if (message.serial !== undefined && message.serial !== "") {
+      writer.uint32(26).string(message.serial);
+    }
+    for (const v of message.names ?? []) {
+      writer.uint32(34).string(v!);
+    }
+    if (message.expiresAt !== undefined) {
+      Timestamp.encode(toTimestamp(message.expiresAt), writer.uint32(42).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): IssuedCertificate {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseIssuedCertificate();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.kind = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.serial = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.names.push(reader.string());
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.expiresAt = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<IssuedCertificate>): IssuedCertificate {
+    return IssuedCertificate.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<IssuedCertificate>): IssuedCertificate {
+    const message = createBaseIssuedCertificate();
+    message.kind = object.kind ?? "";
+    message.name = object.name ?? "";
+    message.serial = object.serial ?? "";
+    message.names = object.names?.map((e) => e) || [];
+    message.expiresAt = object.expiresAt ?? undefined;
     return message;
   },
 };

@@ -3,7 +3,7 @@
 
 /* eslint-disable */
 import type { Duration } from "../../../../../grpc/duration-ms.js";
-import type { HostState, Outcome, Step, UpdateState } from "./host.js";
+import type { HostState, IssuedCertificate, Outcome, Step, UpdateState } from "./host.js";
 import type { SiteProblem } from "./problems.js";
 
 /**
@@ -22,7 +22,8 @@ export const GapReason = {
   RETENTION: "RETENTION",
   /**
    * WRITE_FAILED - The provisioner could not write the events, for example because the disk was full. A cluster member that
-   * goes silent causes a gap of one sequence number, which stands for any number of events, or for none.
+   * goes silent causes a gap of one sequence number, which stands for any number of events, or for none. If it returns
+   * and writes events that are out of date by then, another such gap follows them.
    */
   WRITE_FAILED: "WRITE_FAILED",
   /** LOG_REPLACED - The subscriber's position belongs to a log that no longer exists. */
@@ -119,6 +120,10 @@ export const EventType = {
   TOKEN_REVOKED: "TOKEN_REVOKED",
   /** HOOK_OUTPUT_REQUEST - An admin requested a node's withheld hook output. */
   HOOK_OUTPUT_REQUEST: "HOOK_OUTPUT_REQUEST",
+  /** ADDRESS_CHANGED - A node has another address. It shares a rate limit with NODE_CHANGED, so it can stand for several changes. */
+  ADDRESS_CHANGED: "ADDRESS_CHANGED",
+  /** NODE_CHANGED - The event's `node` has changed, and no other event has carried the change. Rate limited. */
+  NODE_CHANGED: "NODE_CHANGED",
   UNRECOGNIZED: "UNRECOGNIZED",
 } as const;
 
@@ -162,6 +167,8 @@ export namespace EventType {
   export type TOKEN_ISSUED = typeof EventType.TOKEN_ISSUED;
   export type TOKEN_REVOKED = typeof EventType.TOKEN_REVOKED;
   export type HOOK_OUTPUT_REQUEST = typeof EventType.HOOK_OUTPUT_REQUEST;
+  export type ADDRESS_CHANGED = typeof EventType.ADDRESS_CHANGED;
+  export type NODE_CHANGED = typeof EventType.NODE_CHANGED;
   export type UNRECOGNIZED = typeof EventType.UNRECOGNIZED;
 }
 
@@ -478,6 +485,13 @@ export interface Event {
   runId: string;
   /** The event type. `details` holds the message of the same name. */
   type: EventType;
+  /**
+   * The node after the event. Set on each type that can change it, unless the node is moving to another member of a
+   * cluster, which then emits NODE_CHANGED. Events that a release before 0.5.0 wrote lack it.
+   */
+  node?:
+    | NodeSummary
+    | undefined;
   /** For HOST_QUEUED. */
   hostQueued?:
     | HostQueued
@@ -619,7 +633,57 @@ export interface Event {
     | TokenRevoked
     | undefined;
   /** Set if the type is HOOK_OUTPUT_REQUEST. */
-  hookOutputRequest?: HookOutputRequest | undefined;
+  hookOutputRequest?:
+    | HookOutputRequest
+    | undefined;
+  /** For ADDRESS_CHANGED. */
+  addressChanged?:
+    | AddressChanged
+    | undefined;
+  /** For NODE_CHANGED. */
+  nodeChanged?: NodeChanged | undefined;
+}
+
+/** The part of a node's record that an inventory needs. The fields have the meaning that they have in NodeRecord. */
+export interface NodeSummary {
+  /**
+   * True if the record was deleted, because the name was forgotten or `records.max_count` was reached. The other fields
+   * are then empty.
+   */
+  deleted: boolean;
+  /** The name of a NodeState without its prefix, such as CONFIRMED. */
+  state: string;
+  /** Why the last attempt failed, or NODE_RETIRED. Otherwise empty. */
+  reason: string;
+  /** The profile that produced the node's configuration. Empty if the helper did. */
+  profile: string;
+  /** The revision of the profiles at that time. */
+  revision: string;
+  /** The agent's last known address. Its port is 0 if the node calls home. */
+  address: string;
+  /** The version of the node's release. */
+  version: string;
+  /** The labels that the node last reported. */
+  labels: { [key: string]: string };
+  /** The node's certificates. */
+  certificates: IssuedCertificate[];
+}
+
+export interface NodeSummary_LabelsEntry {
+  key: string;
+  value: string;
+}
+
+/** A node has another address. */
+export interface AddressChanged {
+  /** The node's IP address and port. An IPv6 address is in brackets. */
+  address: string;
+  /** The address before the first of the changes that the event stands for. */
+  previousAddress: string;
+}
+
+/** A node's record has changed. The event's `node` has the result. */
+export interface NodeChanged {
 }
 
 /** A host was added to the queue. */

@@ -4,8 +4,9 @@
 /* eslint-disable */
 import type { Duration } from "../../../../../grpc/duration-ms.js";
 import type { CredentialKind } from "../../node/v1/installation.js";
+import type { LogPosition } from "./events.js";
 import type { Finding, FindingGroup, HealthCounts, NodeHealth } from "./findings.js";
-import type { Outcome, UpdateState } from "./host.js";
+import type { IssuedCertificate, Outcome, UpdateState } from "./host.js";
 
 /** The API for the persistent record of each node, and for restarting and stopping nodes. */
 
@@ -286,6 +287,8 @@ export interface NodeRecord {
   health: NodeHealth;
   /** The node's diagnosis, the most urgent finding first. Several can have the same code. */
   findings: Finding[];
+  /** The certificates of the configuration that the node has, or that its last run sent. */
+  certificates: IssuedCertificate[];
 }
 
 export interface NodeRecord_LabelsEntry {
@@ -394,7 +397,16 @@ export interface ListNodeRecordsRequest {
     | NodeOrder
     | undefined;
   /** Reverses the order of the values. Records without a value still come last, and ties are not reversed. */
-  descending?: boolean | undefined;
+  descending?:
+    | boolean
+    | undefined;
+  /**
+   * Makes the listing a snapshot to follow the events from: the first page then has `position`. It needs the default order.
+   *
+   * The call fails with UNAVAILABLE while records cannot be written, or a member of a cluster does not answer. It fails with
+   * FAILED_PRECONDITION and the reason MEMBER_TOO_OLD while a member runs a release before 0.5.0.
+   */
+  snapshot?: boolean | undefined;
 }
 
 /** One page of records. */
@@ -413,6 +425,11 @@ export interface ListNodeRecordsResponse {
     | undefined;
   /** The names of the filter's fields from `profiles` on that were set and applied. */
   appliedFilters: string[];
+  /**
+   * For the first page of a snapshot. All pages reflect at least the events up to here, so watch the events after it. An
+   * older provisioner does not set it.
+   */
+  position?: LogPosition | undefined;
 }
 
 /** The request for GetFleetTotals. */

@@ -239,3 +239,20 @@ export interface HostRefusals {
   /** Newest first. */
   refusals: Refusal[];
 }
+
+/** A certificate that the site issued to a node, or that its helper or a profile supplied. */
+export interface IssuedCertificate {
+  /** TLS_CERTIFICATE, SSH_HOST_CERTIFICATE or HELPER_CERTIFICATE. */
+  kind: string;
+  /** For a named TLS certificate: its path as the profile or the helper wrote it. Otherwise empty. */
+  name: string;
+  /**
+   * The serial number: in upper-case hex for X.509, as openssl prints it, and in decimal for SSH. Empty, like
+   * `names`, if the site has no record of issuing the certificate, as after a restore or an upgrade from before 0.5.0.
+   */
+  serial: string;
+  /** The first 100 alternative names or SSH principals. An X.509 certificate without any has its common name. */
+  names: string[];
+  /** The end of its validity. */
+  expiresAt?: Date | undefined;
+}

@@ -1,0 +1,21 @@
+// Lists the node records together with their position in the event log.
+
+import type { ListNodeRecordsResponse } from '../shared/gen/readable/slipway/provisioner/v1/fleet.js';
+import type { Snapshot } from './api.js';
+import { pagesOf } from './pages.js';
+import { SlipwayError } from './slipway-error.js';
+
+type FetchPage = (pageToken: string) => Promise<ListNodeRecordsResponse>;
+
+/** Fetches the first page, which has the position. @throws SlipwayError */
+export async function takeSnapshot(fetchPage: FetchPage): Promise<Snapshot> {
+  const first = await fetchPage('');
+  if (first.position === undefined)
+    throw new SlipwayError('UNIMPLEMENTED', 'the provisioner is too old to take a snapshot; upgrade it');
+  const pages = pagesOf(async (pageToken) => (pageToken === '' ? first : await fetchPage(pageToken)));
+  return { position: first.position, nodes: recordsOf(pages) };
+}
+
+async function* recordsOf(pages: AsyncIterable<ListNodeRecordsResponse>): Snapshot['nodes'] {
+  for await (const { records } of pages) yield* records;
+}

@@ -1,0 +1,126 @@
+// Makes every change of a node's summary reach the event log: with the event that caused it, or else as a rate-limited
+// event of its own.
+
+import type { Clock, Timer } from '../../../../shared/async/clock.js';
+import { TtlCache } from '../../../../shared/async/ttl-cache.js';
+import type { Identity } from '../../../../shared/model/identity.js';
+import type { EventSink, ProvisioningEvent } from '../../model/event.js';
+import { latestAddressOf } from '../../model/node-record.js';
+import { isForgotten, isRecorded } from './apply-event.js';
+import type { NodeRecords } from './node-records.js';
+import { formerAddressOf, summaryOf } from './summary.js';
+
+export interface AnnouncerOptions {
+  readonly records: Pick<NodeRecords, 'get' | 'holds' | 'onUnannounced' | 'markAnnounced'>;
+  /** In a cluster, returns false while another member may have a newer record. */
+  readonly owns: (identity: Identity) => boolean;
+  /** All sinks, including this one. */
+  readonly events: EventSink;
+  readonly eventLog: EventSink;
+  readonly clock: Clock;
+}
+
+/** A change waits at least this long, because an event that carries it often follows. */
+const tickMs = 1_000;
+const maxEventsPerTick = 100;
+/** A node behind a NAT pool can have another address at each check-in, so its interval doubles with each event. */
+const backoff = { initialMs: 5_000, maxMs: 30 * 60_000, resetAfterMs: 60 * 60_000 } as const;
+const maxThrottledNodes = 1_000_000;
+
+export class Announcer implements EventSink {
+  readonly #options: AnnouncerOptions;
+  /** The nodes with an unannounced change, oldest first, each with the monotonic time at which it is due. */
+  readonly #waiting = new Map<Identity, number>();
+  readonly #throttled: TtlCache<Identity, { readonly intervalMs: number; readonly until: number }>;
+  #timer: Timer | undefined;
+  #isClosed = false;
+
+  constructor(options: AnnouncerOptions) {
+    this.#options = options;
+    this.#throttled = new TtlCache(options.clock, {
+      maxEntries: maxThrottledNodes,
+      ttlMs: backoff.resetAfterMs,
+    });
+    options.records.onUnannounced((identity) => this.#enqueue(identity));
+  }
+
+  /** Passes an event on to the log. The records must have applied it. */
+  publish(event: ProvisioningEvent): void {
+    this.#options.eventLog.publish(this.#withSummary(event));
+  }
+
+  /** The records keep the changes that still wait, for the next process. */
+  close(): void {
+    this.#isClosed = true;
+    this.#timer?.cancel();
+    this.#throttled.stopPurging();
+  }
+
+  #withSummary(event: ProvisioningEvent): ProvisioningEvent {
+    const { records, owns } = this.#options;
+    const isAnnouncement = event.type === 'ADDRESS_CHANGED' || event.type === 'NODE_CHANGED';
+    if (!isAnnouncement && !isRecorded(event)) return event;
+    const { identity } = event;
+    if (!owns(identity)) return event;
+    const record = records.get(identity);
+    if (record === undefined && !isAnnouncement && !isForgotten(event)) return event;
+    // A change of address needs its own event, so that subscribers can filter by its type.
+    if (isAnnouncement || record === undefined || formerAddressOf(record) === undefined) {
+      this.#waiting.delete(identity);
+      records.markAnnounced(identity);
+    }
+    return { ...event, node: record === undefined ? 'DELETED' : summaryOf(record) };
+  }
+
+  #enqueue(identity: Identity): void {
+    if (this.#waiting.has(identity)) return;
+    const soonest = this.#options.clock.monotonic() + tickMs;
+    this.#waiting.set(identity, Math.max(soonest, this.#throttled.get(identity)?.until ?? 0));
+    this.#schedule();
+  }
+
+  #schedule(): void {
+    if (this.#timer !== undefined || this.#isClosed || this.#waiting.size === 0) return;
+    this.#timer = this.#options.clock.setTimer(tickMs, () => {
+      this.#timer = undefined;
+      this.#announceDue();
+      this.#schedule();
+    });
+  }
+
+  #announceDue(): void {
+    const { records, owns, clock } = this.#options;
+    const now = clock.monotonic();
+    let announced = 0;
+    for (const [identity, dueAt] of this.#waiting) {
+      if (announced === maxEventsPerTick) return;
+      if (dueAt > now) continue;
+      if (!records.holds(identity)) {
+        this.#waiting.delete(identity);
+      } else if (owns(identity)) {
+        this.#announce(identity, now);
+        announced += 1;
+      }
+    }
+  }
+
+  #announce(identity: Identity, now: number): void {
+    const { records, events } = this.#options;
+    const lastIntervalMs = this.#throttled.get(identity)?.intervalMs;
+    const intervalMs =
+      lastIntervalMs === undefined ? backoff.initialMs : Math.min(2 * lastIntervalMs, backoff.maxMs);
+    this.#throttled.set(identity, { intervalMs, until: now + intervalMs });
+
+    const record = records.get(identity);
+    const previousAddress = record && formerAddressOf(record);
+    if (record === undefined || previousAddress === undefined)
+      events.publish({ type: 'NODE_CHANGED', identity });
+    else
+      events.publish({
+        type: 'ADDRESS_CHANGED',
+        identity,
+        address: latestAddressOf(record),
+        previousAddress,
+      });
+  }
+}
