@@ -39,6 +39,7 @@ import { describeCallFailure } from '../shared/grpc/client/describe-failure.js';
 import { RpcError, statusName } from '../shared/grpc/errors.js';
 import { toDuration } from '../shared/grpc/time.js';
 import type { Client, ConnectOptions } from './api.js';
+import { certificateAdvice, isServiceUnverified } from './certificate-failure.js';
 import { readableItem, subscribe, wireEventFilter } from './events.js';
 import { ignoredFields, ignoredFilter, ignoredOrder } from './ignored-filter.js';
 import { pageSize, pagesOf } from './pages.js';
@@ -137,7 +138,8 @@ export function connect(options: ConnectOptions = {}): Client {
       checkOptions('events', given);
       const filter = wireEventFilter(given.filter);
       const signal = AbortSignal.any([closed.signal, ...(given.signal ? [given.signal] : [])]);
-      const { onReconnect, onDisconnect: report = ({ message }) => warn(`${message}; trying again`) } = given;
+      const warnOfRetry = ({ message }: SlipwayError) => warn(`${message}; trying again`);
+      const { onReconnect, onDisconnect: report = warnOfRetry } = given;
       const onDisconnect = (error: RpcError, address: string) => report(toSlipwayError(error, address));
       const opened = await transport();
       const watch = (start: Start) =>
@@ -148,6 +150,7 @@ export function connect(options: ConnectOptions = {}): Client {
           failFast: false,
           signal,
           onDisconnect,
+          onUnverified: (error, address) => warnOfRetry(toSlipwayError(error, address)),
           onReconnect,
         });
       try {
@@ -336,8 +339,10 @@ function toSlipwayError(error: RpcError, address: string): SlipwayError {
   const { reason, retryAfterMs } = error;
   const code = statusName(error.code) as StatusCode;
   const isUnreachable = (code === 'UNAVAILABLE' || code === 'DEADLINE_EXCEEDED') && reason === '';
-  const prefix = isUnreachable ? `cannot reach the provisioner at ${address}: ` : '';
-  return new SlipwayError(code, prefix + describeCallFailure(error.message), {
+  const verb = isServiceUnverified(error) ? 'verify' : 'reach';
+  const prefix = isUnreachable ? `cannot ${verb} the provisioner at ${address}: ` : '';
+  const advice = certificateAdvice(error, 'tlsCa');
+  return new SlipwayError(code, prefix + describeCallFailure(error.message) + advice, {
     reason,
     retryAfterMs,
     cause: error,

@@ -1,5 +1,6 @@
 // Loads the client certificate and the CA that verifies services. Renewed files are picked up automatically.
 
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { ChannelCredentials } from '@grpc/grpc-js';
 import { systemClock } from '../shared/async/clock.js';
 import { ConfigError } from '../shared/config-error.js';
@@ -10,9 +11,16 @@ import { SettingsError } from './settings-error.js';
 
 export interface Identity {
   readonly credentials: ChannelCredentials;
+  /** Calls the listener whenever changed files have been loaded. */
+  onChange(listener: () => void): void;
+  /** Loads changed files now. If they are unusable, waits a few seconds for them, or until the signal is aborted. */
+  reload(signal: AbortSignal): Promise<void>;
   /** Stops watching the files. */
   close(): void;
 }
+
+/** Files that are replaced one by one do not match for a moment. */
+const replacement = { maxWaitMs: 3_000, pollMs: 100 };
 
 const optionOf = { cert: 'tlsCert', key: 'tlsKey', ca: 'tlsCa' } as const;
 
@@ -27,7 +35,12 @@ export async function openIdentity(
   try {
     const log = { warn, error: warn, info: () => {} };
     const files = await TlsFiles.open(paths, { clock: systemClock, log, usages: ['clientAuth'] });
-    return { credentials: serviceCredentials(files, peer), close: () => files.close() };
+    return {
+      credentials: serviceCredentials(files, peer),
+      onChange: (listener) => void files.onChange(listener),
+      reload: (signal) => reload(files, signal),
+      close: () => files.close(),
+    };
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;
     const problems = error.problems
@@ -37,5 +50,14 @@ export async function openIdentity(
         messages.nameOf(optionOf[file]),
       );
     throw new SettingsError(problems, { cause: error });
+  }
+}
+
+async function reload(files: TlsFiles, signal: AbortSignal): Promise<void> {
+  const deadline = performance.now() + replacement.maxWaitMs;
+  await files.refresh();
+  while (!files.isUpToDate && !signal.aborted && performance.now() < deadline) {
+    await sleep(replacement.pollMs);
+    await files.refresh();
   }
 }

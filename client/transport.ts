@@ -1,19 +1,13 @@
 // Holds the channels to one service, and fails over between its addresses. Messages are the generated wire types.
 
 import { setMaxListeners } from 'node:events';
-import {
-  type ChannelOptions,
-  Client,
-  type ClientReadableStream,
-  connectivityState,
-  status,
-} from '@grpc/grpc-js';
+import { type ClientReadableStream, status } from '@grpc/grpc-js';
 import { systemClock } from '../shared/async/clock.js';
 import { callUnary, type UnaryMethod } from '../shared/grpc/client/call.js';
-import { serviceChannelOptions } from '../shared/grpc/client/channel.js';
 import { GuardedCredentials } from '../shared/grpc/client/guarded-credentials.js';
 import { RpcError } from '../shared/grpc/errors.js';
-import { abortableTarget } from './abortable-target.js';
+import { isCertificateRejected, isServiceUnverified } from './certificate-failure.js';
+import { ChannelPool } from './channel-pool.js';
 import type { Identity } from './identity.js';
 import type { Settings, SettingsSources } from './settings.js';
 
@@ -24,25 +18,27 @@ export interface Method<Req, Res> {
   readonly responseDeserialize: (bytes: Buffer) => Res;
 }
 
-/** The largest response has the files of a revision, which are up to 64 MiB. */
-const channelOptions: ChannelOptions = {
-  ...serviceChannelOptions,
-  'grpc.max_receive_message_length': 65 << 20,
-};
-
 /** By the API's naming convention, these methods change nothing and can be repeated. */
 const readOnlyMethod = /\/(?:Get|List)\w+$/;
 
 export class Transport {
   readonly addresses: readonly string[];
-  readonly #identity: Identity;
-  readonly #channels = new Map<string, Client>();
+  /** Undefined for plaintext. */
+  readonly #identity: Identity | undefined;
+  readonly #channels: ChannelPool;
   readonly #closed = new AbortController();
   #preferred = 0;
+  #filesVersion = 0;
 
-  private constructor(addresses: readonly string[], identity: Identity) {
+  private constructor(addresses: readonly string[], identity?: Identity) {
     this.addresses = addresses;
     this.#identity = identity;
+    this.#channels = new ChannelPool(identity?.credentials ?? new GuardedCredentials(systemClock));
+    // A connection keeps the certificates of its handshake, and is closed when one expires or its CA is dropped.
+    identity?.onChange(() => {
+      this.#filesVersion++;
+      this.#channels.drainAll();
+    });
     setMaxListeners(0, this.#closed.signal);
   }
 
@@ -61,7 +57,7 @@ export class Transport {
         addresses,
         await (await import('./identity.js')).openIdentity(tls, peer, messages),
       );
-    return new Transport(addresses, { credentials: new GuardedCredentials(systemClock), close: () => {} });
+    return new Transport(addresses);
   }
 
   /** Aborted by `close`. */
@@ -74,9 +70,14 @@ export class Transport {
     return this.addresses[this.#preferred] ?? '';
   }
 
+  /** Increases whenever changed TLS files are loaded. A call uses the files that are loaded when it starts. */
+  get filesVersion(): number {
+    return this.#filesVersion;
+  }
+
   /**
    * Makes a unary call, and tries each address at most once. A request that changes something moves to the next
-   * address only if it was never sent.
+   * address only if it was never sent. A call that fails because of outdated TLS files is repeated with the new ones.
    *
    * @param timeoutMs applies to each address
    * @throws RpcError
@@ -86,20 +87,28 @@ export class Transport {
     const untried = new Set(this.addresses);
     for (let { address } = this; ; ) {
       untried.delete(address);
+      const { filesVersion } = this;
       const invoke: UnaryMethod<Req, Res> = (message, metadata, options, callback) =>
-        this.#channel(address).makeUnaryRequest(
-          path,
-          requestSerialize,
-          responseDeserialize,
-          message,
-          metadata,
-          options,
-          (error, response) => callback(error, response as Res),
+        this.#channels.start(address, (client) =>
+          client.makeUnaryRequest(
+            path,
+            requestSerialize,
+            responseDeserialize,
+            message,
+            metadata,
+            options,
+            (error, response) => callback(error, response as Res),
+          ),
         );
       try {
         return await callUnary(invoke, request, { timeoutMs, signal: this.closed });
       } catch (error) {
-        if (!(error instanceof RpcError) || !isUnreachable(error)) throw error;
+        if (!(error instanceof RpcError)) throw error;
+        if (isCertificateRejected(error) || (isServiceUnverified(error) && error.neverConnected)) {
+          await this.reloadFiles(this.closed);
+          if (this.filesVersion !== filesVersion) continue;
+        }
+        if (!isUnreachable(error)) throw error;
         this.failOver(address, error);
         const [next] = untried;
         if (next === undefined || !(error.neverConnected || readOnlyMethod.test(path))) throw error;
@@ -111,12 +120,14 @@ export class Transport {
   /** Opens a server stream, which the caller must cancel. */
   stream<Req, Res>(address: string, method: Method<Req, Res>, request: Req): ClientReadableStream<Res> {
     const { path, requestSerialize, responseDeserialize } = method;
-    return this.#channel(address).makeServerStreamRequest(
-      path,
-      requestSerialize,
-      responseDeserialize,
-      request,
+    return this.#channels.start(address, (client) =>
+      client.makeServerStreamRequest(path, requestSerialize, responseDeserialize, request),
     );
+  }
+
+  /** Loads changed TLS files now. If they are unusable, waits a few seconds for them, or until the signal is aborted. */
+  async reloadFiles(signal: AbortSignal): Promise<void> {
+    await this.#identity?.reload(signal);
   }
 
   /** Makes later calls prefer the address after the one that failed. */
@@ -125,26 +136,14 @@ export class Transport {
     if (error.code !== status.DEADLINE_EXCEEDED) return;
     // grpc-js has no handshake timeout, so it would wait forever on a connection whose peer stays silent. A ready
     // connection is left to keepalive, because other calls may be using it.
-    const channel = this.#channels.get(address);
-    if (channel?.getChannel().getConnectivityState(false) !== connectivityState.CONNECTING) return;
-    this.#channels.delete(address);
-    channel.close();
+    this.#channels.abortConnect(address);
   }
 
   /** Cancels the calls in progress and closes the channels. */
   close(): void {
     this.#closed.abort(new RpcError(status.CANCELLED, 'the client is closed'));
-    for (const channel of this.#channels.values()) channel.close();
-    this.#channels.clear();
-    this.#identity.close();
-  }
-
-  #channel(address: string): Client {
-    const channel =
-      this.#channels.get(address) ??
-      new Client(abortableTarget(address), this.#identity.credentials, channelOptions);
-    this.#channels.set(address, channel);
-    return channel;
+    this.#channels.close();
+    this.#identity?.close();
   }
 }
 

@@ -15,6 +15,7 @@ import {
   type WatchEventsResponse,
 } from '../shared/gen/slipway/provisioner/v1/events.js';
 import { fromServiceError, RpcError } from '../shared/grpc/errors.js';
+import { isCertificateRejected, isServiceUnverified } from './certificate-failure.js';
 import type { Transport } from './transport.js';
 
 export type Start = NonNullable<WatchEventsRequest['start']>;
@@ -39,6 +40,8 @@ export interface WatchOptions {
   readonly signal?: AbortSignal | undefined;
   /** Called once per outage. */
   readonly onDisconnect?: ((error: RpcError, address: string) => void) | undefined;
+  /** Called once if an outage that began for another reason continues because the provisioner cannot be verified. */
+  readonly onUnverified?: ((error: RpcError, address: string) => void) | undefined;
   readonly onReconnect?: (() => void) | undefined;
 }
 
@@ -68,13 +71,14 @@ export async function* watchEvents(
   let { start } = options;
   let mustFailFast = options.failFast;
   let failures = 0;
-  let isReported = false;
+  const outage = new OutageReporter(options);
   while (!signal.aborted) {
-    const { address } = transport;
+    const { address, filesVersion } = transport;
     try {
       for await (const response of watchOnce(transport, address, { ...options, start }, signal)) {
-        if (isReported) options.onReconnect?.();
-        [failures, isReported, mustFailFast] = [0, false, false];
+        outage.end();
+        failures = 0;
+        mustFailFast = false;
         const message = messageOf(response);
         if (message === undefined) continue;
         start = { $case: 'after', value: message.position };
@@ -82,20 +86,43 @@ export async function* watchEvents(
       }
     } catch (error) {
       if (!(error instanceof RpcError)) throw error;
+      if (isCertificateRejected(error)) await transport.reloadFiles(signal);
       if (signal.aborted) return;
+      // The stream's connection used earlier TLS files, so its failure says nothing about the current ones.
+      if (transport.filesVersion !== filesVersion) continue;
       if (!retryableCodes.has(error.code)) throw error;
       transport.failOver(address, error);
       const rounds = ++failures / transport.addresses.length;
       if (mustFailFast && rounds >= 1) throw error;
-      if (!mustFailFast && !isReported) {
-        isReported = true;
-        options.onDisconnect?.(error, address);
-      }
+      if (!mustFailFast) outage.report(error, address);
       // The delay grows only between rounds, so that a healthy address is found quickly.
       const attempt = Number.isInteger(rounds) ? rounds : 1;
       const delayMs = Math.max(backoffMs(attempt, backoff, Math.random), error.retryAfterMs ?? 0);
       await sleep(Math.min(delayMs, maxTimerMs), undefined, { signal }).catch(() => {});
     }
+  }
+}
+
+/** Calls the watch's listeners at the start and the end of an outage, and if a certificate prolongs it. */
+class OutageReporter {
+  readonly #listeners: WatchOptions;
+  #state: 'CONNECTED' | 'DISCONNECTED' | 'UNVERIFIED' = 'CONNECTED';
+
+  constructor(listeners: WatchOptions) {
+    this.#listeners = listeners;
+  }
+
+  report(error: RpcError, address: string): void {
+    const before = this.#state;
+    if (before === 'UNVERIFIED') return;
+    this.#state = isServiceUnverified(error) ? 'UNVERIFIED' : 'DISCONNECTED';
+    if (before === 'CONNECTED') this.#listeners.onDisconnect?.(error, address);
+    else if (this.#state === 'UNVERIFIED') this.#listeners.onUnverified?.(error, address);
+  }
+
+  end(): void {
+    if (this.#state !== 'CONNECTED') this.#listeners.onReconnect?.();
+    this.#state = 'CONNECTED';
   }
 }
 

@@ -1,6 +1,7 @@
 // Maps a failed RPC to an error message and an exit code.
 
 import { status } from '@grpc/grpc-js';
+import { certificateAdvice, isServiceUnverified } from '../../client/certificate-failure.js';
 import { addressVariable, defaultAddress } from '../../client/settings.js';
 import { formatDuration } from '../../shared/config/durations.js';
 import { describeCallFailure } from '../../shared/grpc/client/describe-failure.js';
@@ -19,17 +20,17 @@ function describeError(error: RpcError, { peer, addresses, timeoutMs }: Target):
   const address = addresses.join(', ');
   const detail = printable(describeCallFailure(error.message));
   const service = `${peer === 'provisioner' ? 'the provisioner' : 'discovery'} at ${address}`;
+  const advice = certificateAdvice(error, '--tls-ca');
   switch (error.code) {
     case status.UNAVAILABLE:
+      if (isServiceUnverified(error)) return `cannot verify ${service}: ${detail}${advice}`;
       // If a reason is set, the service itself answered and reports that something else is unreachable.
-      return error.reason === ''
-        ? `cannot reach ${service}: ${detail}${certificateHint(detail) ?? addressHint(peer, address)}`
-        : detail;
+      return error.reason === '' ? `cannot reach ${service}: ${detail}${addressHint(peer, address)}` : detail;
     case status.DEADLINE_EXCEEDED:
       return `no response from ${service} within ${formatDuration(timeoutMs)} (--timeout)`;
     case status.UNAUTHENTICATED:
     case status.PERMISSION_DENIED:
-      return `${service} denied the request: ${detail}${detail.includes('needs the role admin') ? adminHint : ''}`;
+      return `${service} denied the request: ${detail}${detail.includes('needs the role admin') ? adminHint : advice}`;
     case status.UNIMPLEMENTED:
       return `${service}: ${detail}`;
     case status.INTERNAL:
@@ -38,15 +39,6 @@ function describeError(error: RpcError, { peer, addresses, timeoutMs }: Target):
     default:
       return detail;
   }
-}
-
-/** Returns advice if this client rejected the service's certificate. */
-function certificateHint(detail: string): string | undefined {
-  if (detail.includes('TLS: certificate has expired'))
-    return `; check this machine's clock, and run "slipway certs renew" on the site's host`;
-  if (/TLS: (?:self-signed|unable to (?:get|verify))/.test(detail))
-    return `; the context or --tls-ca does not include the service's CA. If the site CA was replaced, import a new file from "slipway operator add"`;
-  return undefined;
 }
 
 /** Suggests the address option if the default address was used. */

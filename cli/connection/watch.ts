@@ -41,14 +41,16 @@ export async function printWatch(
     stop.abort();
     wake();
   });
+  const warnOfRetry = (error: RpcError, address: string) => {
+    const { message } = toCommandError(error, { ...connection.target, addresses: [address] });
+    terminal.err(`${message}; reconnecting\n`);
+  };
   const messages = watch(connection, {
     start,
     filter,
     signal: stop.signal,
-    onDisconnect: (error, address) => {
-      const { message } = toCommandError(error, { ...connection.target, addresses: [address] });
-      terminal.err(`${message}; reconnecting\n`);
-    },
+    onDisconnect: warnOfRetry,
+    onUnverified: warnOfRetry,
     onReconnect: () => terminal.err('reconnected to the provisioner\n'),
   });
   let position: LogPosition | undefined;

@@ -4,6 +4,7 @@ import { warnIfWorldReadable } from '../../shared/files/world-readable.js';
 import type { ConnectionOptions } from '../connection/options.js';
 import type { Terminal } from '../terminal.js';
 import { type AddressOptions, resolveAddress } from './address.js';
+import { detectRevocation } from './detect-revocation.js';
 import { openBrowser } from './open-browser.js';
 import { withApi } from './provisioner-api.js';
 import { refuseAdmin } from './refuse-admin.js';
@@ -17,8 +18,8 @@ export interface ServeOptions extends ConnectionOptions, AddressOptions {
 /**
  * Prints the dashboard's URL and serves it until the promise from `run` settles.
  *
- * @throws CommandError if an option is invalid, the address cannot be used, the provisioner refuses the caller, or a
- *   service has an admin's certificate
+ * @throws CommandError if an option is invalid, the address cannot be used, the provisioner refuses the caller, the
+ *   key is revoked, or a service has an admin's certificate
  */
 export async function serveDashboard(
   options: ServeOptions,
@@ -31,7 +32,7 @@ export async function serveDashboard(
     const warn = (message: string) => terminal.err(`slipway: ${message}\n`);
     // Without TLS, there is no certificate, and every caller has every role.
     const admin = service && tls ? refuseAdmin(api.getStatus) : undefined;
-    const getStatus = admin?.getStatus ?? api.getStatus;
+    const { getStatus, revoked } = detectRevocation(admin?.getStatus ?? api.getStatus);
     const dashboard = await startDashboard({ api: { ...api, getStatus }, address, warn });
     if (service)
       await warnIfWorldReadable('--token-file', service.tokenFile, { warn: (_, text) => warn(text) });
@@ -42,7 +43,7 @@ export async function serveDashboard(
     );
     const removeRedirect =
       options.open && !service ? openBrowser(dashboard.url, terminal.env, warn) : undefined;
-    const ended = admin ? Promise.race([run(), admin.refused]) : run();
+    const ended = Promise.race([run(), revoked, ...(admin ? [admin.refused] : [])]);
     await ended.finally(removeRedirect).finally(dashboard.close);
   });
 }

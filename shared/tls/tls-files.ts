@@ -74,6 +74,11 @@ export class TlsFiles extends FilePoller {
     return this.#material;
   }
 
+  /** False if the latest poll found unusable files. Unlike `problem`, this includes half-written ones. */
+  get isUpToDate(): boolean {
+    return this.#lastFailure === '';
+  }
+
   /** Calls the listener after each reload. Returns a function that unsubscribes it. */
   onChange(listener: (material: TlsMaterial) => void): () => void {
     this.#listeners.add(listener);

@@ -2,12 +2,14 @@
 
 import { setTimeout } from 'node:timers/promises';
 import { type Command, Option } from 'commander';
+import { isServiceUnverified } from '../../../client/certificate-failure.js';
 import type { HealthCounts } from '../../../shared/gen/slipway/provisioner/v1/findings.js';
 import {
   GetFleetTotalsResponse,
   NodeOrder,
   NodeRecord,
 } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
+import { RpcError } from '../../../shared/grpc/errors.js';
 import { printable, printableJson } from '../../../shared/telemetry/printable.js';
 import { CommandError, exitCodes, UsageError } from '../../command-error.js';
 import { withFleet } from '../../connection/connect.js';
@@ -195,6 +197,7 @@ async function watch(connection: FleetConnection, options: Options, terminal: Te
   terminal.onStop(() => stop.abort());
   const redraws = terminal.columns !== undefined && options.json === undefined;
   let shown: string | undefined;
+  let wasUnverified = false;
   while (!stop.signal.aborted) {
     try {
       const text = await (redraws ? screenOf : changeLineOf)(connection, options, terminal);
@@ -203,10 +206,15 @@ async function watch(connection: FleetConnection, options: Options, terminal: Te
       if (redraws) terminal.out(`${clearScreen}${time}${text}`);
       else if (text !== shown) terminal.out(`${time}${text}`);
       shown = text;
+      wasUnverified = false;
     } catch (error) {
       if (shown === undefined || !(error instanceof CommandError) || error.exitCode !== exitCodes.unreachable)
         throw error;
-      if (shown !== '') terminal.err(`slipway: ${printable(error.message)}; retrying\n`);
+      // Waiting does not fix a certificate, so this cause is also printed in the middle of an outage.
+      const isUnverified = error.cause instanceof RpcError && isServiceUnverified(error.cause);
+      if (shown !== '' || (isUnverified && !wasUnverified))
+        terminal.err(`slipway: ${printable(error.message)}; retrying\n`);
+      wasUnverified ||= isUnverified;
       shown = '';
     }
     await terminal.drained();
