@@ -29,6 +29,7 @@ const usualNames = [
   '.env',
   '.env.old*',
   '*.slipway.json',
+  'key.pem',
   'user-data*',
   '*.tar.gz',
   '*.tgz',

@@ -97,6 +97,7 @@ test.each([[[]], [['--compose']]])(
       slipway(['operator', 'add', 'ops-2', '--site', site, '--output', join(root, 'access')]);
     await addColleague();
     expect(checklist(site, rotation, 'switch').at(-1)).toMatch(/: ops-2\.$/);
+    expect(checklist(site, rotation, 'switch').join()).toContain('--pem DIR');
     for (const step of ['add', 'switch', 'drop'] as const) {
       for (const left of [3, 2, 1, 0]) {
         const writes = missingWrites(site, { ...rotation, step });

@@ -1,8 +1,8 @@
-// Implements `slipway operator add`, which issues a certificate and writes its access file.
+// Implements `slipway operator add`, which issues a certificate and writes its access file or PEM files.
 
 import { X509Certificate } from 'node:crypto';
-import { existsSync, realpathSync } from 'node:fs';
-import { chmod, rm } from 'node:fs/promises';
+import { existsSync, realpathSync, statSync } from 'node:fs';
+import { chmod, mkdir, rm } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 import { contextNameRule, isContextName } from '../../../client/contexts.js';
 import { type Peer, parseAddresses } from '../../../client/settings.js';
@@ -10,6 +10,7 @@ import { parsePrivateKey } from '../../../services/provisioner/offline/authoriti
 import { ignoreErrors, messageOf } from '../../../shared/errors.js';
 import { expandHome } from '../../../shared/files/home.js';
 import { maxFileBytes, readTextFile } from '../../../shared/files/text-file.js';
+import { isWithin } from '../../../shared/model/file-rules.js';
 import { formatHostPort, parseHostPort } from '../../../shared/net/addresses.js';
 import { quoteWord } from '../../../shared/process/shell-words.js';
 import { printable } from '../../../shared/telemetry/printable.js';
@@ -22,7 +23,7 @@ import {
 import { CommandError, UsageError } from '../../command-error.js';
 import { type AccessFile, parseAccessFile } from '../../connection/access-file.js';
 import { readText } from '../../files/read.js';
-import { writeAtomically } from '../../files/write.js';
+import { assertDistinctPaths, type NewFile, writeAtomically } from '../../files/write.js';
 import { jsonDocument } from '../../presentation/json/print.js';
 import { recordCertificate } from '../../site/certs/development.js';
 import { matchesKey } from '../../site/certs/inspect.js';
@@ -44,8 +45,9 @@ import {
 } from '../../site/operators.js';
 import { readReportAddress } from '../../site/settings.js';
 import type { Terminal } from '../../terminal.js';
+import { checkPemDirectory, connectionLines, pemFiles, pemPaths } from './pem-files.js';
 
-export interface AddOptions extends SiteChoice, Partial<Record<Peer | 'output' | 'key', string>> {
+export interface AddOptions extends SiteChoice, Partial<Record<Peer | 'output' | 'pem' | 'key', string>> {
   readonly viewer?: true;
   readonly operator?: true;
   readonly admin?: true;
@@ -76,8 +78,14 @@ export async function addOperator(name: string, options: AddOptions, terminal: T
       `the site would refuse the certificate: add "URI:slipway:role:${role}" to tls.roles.${role}`,
     );
   const addresses = addressesOf(site, options);
-  const output = resolve(expandHome(options.output ?? `${name}.slipway.json`, terminal.env));
-  const replaces = checkOutput(output, { name, ...addresses }, site);
+  const { output, pem } = destinationsOf(name, options, terminal);
+  const replaced: string[] = [];
+  if (output !== undefined && checkOutput(output, { name, ...addresses }, site)) replaced.push(output);
+  if (pem !== undefined) {
+    checkPemLocation(pem, site);
+    replaced.push(...checkPemDirectory(pem, name, earlier));
+    assertDistinctPaths([output, pem, ...pemPaths(pem)]);
+  }
   const issuer = await readIssuer(site, options.key, terminal);
 
   const { notBefore, notAfter } = validity(
@@ -95,24 +103,53 @@ export async function addOperator(name: string, options: AddOptions, terminal: T
     cert,
     key,
   };
+  const files: NewFile[] = [];
+  if (output !== undefined) files.push({ path: output, text: jsonDocument(access), isPrivate: true });
+  if (pem !== undefined) {
+    await mkdir(pem, { recursive: true, mode: 0o755 });
+    files.push(...pemFiles(pem, access));
+  }
+  if (output !== undefined && replaced.includes(output)) await chmod(output, 0o600);
   // The record comes first, so that no usable certificate escapes a revocation by name.
   const record = await recordCertificate(join(site.directory, siteDirectories.certificates), name, cert);
-  try {
-    if (replaces) await chmod(output, 0o600);
-    await writeAtomically({ path: output, text: jsonDocument(access), isPrivate: true }, replaces);
-  } catch (error) {
-    await rm(record);
-    throw error;
+  for (const file of files) {
+    try {
+      await writeAtomically(file, replaced.includes(file.path));
+    } catch (error) {
+      // The first file has the key, so the record stays once that file exists.
+      if (file === files[0]) await rm(record);
+      throw error;
+    }
   }
   terminal.out(
-    `Added the ${role} ${name} for ${addresses.provisioner}, valid until ${notAfter.toISOString().slice(0, 10)}.\n` +
-      `Wrote ${output}. It contains a private key, so send it over a private channel.\n` +
-      `Its holder runs: slipway context import ${quoteWord(basename(output))}\n`,
+    `Added the ${role} ${name} for ${addresses.provisioner}, valid until ${notAfter.toISOString().slice(0, 10)}.\n`,
   );
+  if (output !== undefined)
+    terminal.out(
+      `Wrote ${output}. It contains a private key, so send it over a private channel.\n` +
+        `Its holder runs: slipway context import ${quoteWord(basename(output))}\n`,
+    );
+  if (pem !== undefined)
+    terminal.out(
+      `Wrote ca.pem, cert.pem and key.pem to ${pem}. Keep key.pem private.\n` +
+        `${connectionLines(site, addresses.provisioner).join('\n')}\n`,
+    );
   if (role !== 'admin' && earlier.some((each) => isAdmin(each, revoked)))
     terminal.err(
       `warning: ${name} also has an admin's certificate, which works until it expires or is revoked; see "slipway operator list"\n`,
     );
+}
+
+/** Returns the absolute paths of the access file and the PEM directory. At least one is set. */
+function destinationsOf(
+  name: string,
+  { output, pem }: AddOptions,
+  { env }: Terminal,
+): Record<'output' | 'pem', string | undefined> {
+  const absolute = (path: string) => resolve(expandHome(path, env));
+  if (pem === undefined) return { output: absolute(output ?? `${name}.slipway.json`), pem };
+  if (pem === '') throw new UsageError('--pem needs a directory');
+  return { output: output === undefined ? undefined : absolute(output), pem: absolute(pem) };
 }
 
 /** Adding a name again renews it, and must not widen its access. It stays an admin if its latest certificate is an unrevoked admin certificate. */
@@ -146,9 +183,8 @@ function checkOutput(
   wanted: Pick<AccessFile, 'name' | 'provisioner'>,
   { directory }: OperatorSite,
 ): boolean {
-  const real = `${realpathSync(existsSync(path) ? path : dirname(path))}/`;
-  const isInside = (mount: string) => real.startsWith(`${realpathSync(join(directory, mount))}/`);
-  if (layoutOf(directory) === 'compose' && mounts.some(isInside))
+  const real = realpathSync(existsSync(path) ? path : dirname(path));
+  if (isMounted(real, directory))
     throw new UsageError(`${path} is in a directory that a container mounts; choose another --output`);
   if (!existsSync(path)) return false;
   const old = parseAccessFile(
@@ -156,6 +192,25 @@ function checkOutput(
   );
   if (old?.name === wanted.name && old.provisioner === wanted.provisioner) return true;
   throw new CommandError(`${path} already exists; choose another --output`);
+}
+
+/** Keeps the holder's key out of the containers, and out of the directory whose files the site lists and renews. */
+function checkPemLocation(path: string, { directory }: OperatorSite): void {
+  let existing = path;
+  while (!existsSync(existing)) existing = dirname(existing);
+  if (!statSync(existing).isDirectory())
+    throw new UsageError(`${existing} is not a directory; choose another --pem`);
+  const real = realpathSync(existing);
+  if (isMounted(real, directory))
+    throw new UsageError(`${path} is in a directory that a container mounts; choose another --pem`);
+  const certificates = join(directory, siteDirectories.certificates);
+  if (existsSync(certificates) && isWithin(real, realpathSync(certificates)))
+    throw new UsageError(`${path} is in the site's own certificate directory; choose another --pem`);
+}
+
+function isMounted(realPath: string, site: string): boolean {
+  if (layoutOf(site) !== 'compose') return false;
+  return mounts.some((mount) => isWithin(realPath, realpathSync(join(site, mount))));
 }
 
 async function readIssuer(

@@ -1,11 +1,14 @@
-import { X509Certificate } from 'node:crypto';
+import { createPrivateKey, X509Certificate } from 'node:crypto';
 import {
   chownSync,
+  copyFileSync,
+  existsSync,
   mkdirSync,
   readdirSync,
   readFileSync,
   renameSync,
   statSync,
+  symlinkSync,
   writeFileSync,
 } from 'node:fs';
 import { join } from 'node:path';
@@ -27,6 +30,14 @@ async function newSite() {
       ({ name, role, state }: Record<string, string>) => `${name} ${role} ${state}`,
     );
   return { home, site, file, run, add, list };
+}
+
+/** Returns the path of each entry below a directory, with the text of each file. */
+function contentsOf(directory: string): string[][] {
+  return readdirSync(directory, { recursive: true, encoding: 'utf8' }).map((name) => {
+    const path = join(directory, name);
+    return statSync(path).isFile() ? [name, readFileSync(path, 'utf8')] : [name];
+  });
 }
 
 it('writes a private file with public addresses, which can be imported again after a renewal', async () => {
@@ -57,6 +68,57 @@ it('writes a private file with public addresses, which can be imported again aft
   }
 });
 
+it('writes PEM files instead of an access file or with one, and replaces them at a renewal', async () => {
+  const { home, site, file, run, add } = await newSite();
+  const pem = join(home, 'new/pem');
+  const read = (name: string) => readFileSync(join(pem, `${name}.pem`), 'utf8');
+  const first = await run('operator', 'add', 'ops-2', '--pem', pem);
+  expect(first.out).toContain('Connect to site.example.invalid:7420; the TLS server name needs no override');
+  expect(existsSync('ops-2.slipway.json')).toBe(false);
+  expect(new X509Certificate(read('cert')).checkPrivateKey(createPrivateKey(read('key')))).toBe(true);
+  expect(read('ca')).toBe(readFileSync(join(site, 'certs/ca.pem'), 'utf8'));
+
+  // The third call finds a key and a certificate that do not match, as after an interrupted call.
+  const firstCertificate = read('cert');
+  for (const addresses of ['192.0.2.7:7420', 'site.example.invalid:1,192.0.2.7:7420']) {
+    writeFileSync(join(pem, 'cert.pem'), firstCertificate);
+    const { out } = await add('--pem', pem, '--provisioner', addresses);
+    expect(out).toContain('Connect to 192.0.2.7:7420 with the TLS server name provisioner');
+    const access = JSON.parse(readFileSync(file, 'utf8'));
+    expect(access).toMatchObject({ ca: read('ca'), cert: read('cert'), key: read('key') });
+    expect(access.cert).not.toBe(firstCertificate);
+    expect(statSync(join(pem, 'key.pem')).mode & 0o777).toBe(0o600);
+    renameSync(file, `${file}.old`);
+  }
+  expect(readdirSync(pem).toSorted()).toEqual(['ca.pem', 'cert.pem', 'key.pem']);
+});
+
+it('writes no PEM file over one that belongs to another holder, site or program', async () => {
+  const { home, site, run } = await newSite();
+  const other = await newSite();
+  const add = (pem: string, ...flags: string[]) => run('operator', 'add', 'ops-2', '--pem', pem, ...flags);
+  const at = (path: string) => join(home, path);
+  for (const directory of ['foreign-ca', 'foreign-key', 'link']) await add(at(directory));
+  await run('operator', 'add', 'ops-3', '--pem', at('colleague'));
+  await other.add('--pem', at('other-site'));
+  copyFileSync(join(other.site, 'certs/ca.pem'), at('foreign-ca/ca.pem'));
+  copyFileSync(join(site, 'certs/ca-key.pem'), at('foreign-key/key.pem'));
+  mkdirSync(at('only-ca'));
+  renameSync(at('link/ca.pem'), at('only-ca/ca.pem'));
+  symlinkSync(join(site, 'certs/ca.pem'), at('link/ca.pem'));
+
+  const before = contentsOf(home);
+  for (const directory of ['colleague', 'other-site', 'foreign-ca', 'foreign-key', 'only-ca', 'link'])
+    expect(await add(at(directory))).toMatchObject({
+      code: 1,
+      err: expect.stringContaining('already exists'),
+    });
+  for (const path of ['', join(site, 'certs'), join(site, 'certs/new'), at('only-ca/ca.pem/below')])
+    expect((await add(path)).code).toBe(2);
+  expect((await add(home, '--output', at('key.pem'))).code).toBe(2);
+  expect(contentsOf(home)).toEqual(before);
+});
+
 it('signs with an offline key, and writes neither over other files nor into a mount', async () => {
   const { home, site, add } = await newSite();
   const key = join(home, 'offline.pem');
@@ -68,6 +130,7 @@ it('signs with an offline key, and writes neither over other files nor into a mo
   for (const name of ['provisioner.yaml', 'certs/ca.pem'])
     renameSync(join(site, name), siteFile(site, name, 'compose'));
   expect((await add('--key', key, '--output', join(site, 'public/a.json'))).code).toBe(2);
+  expect((await add('--key', key, '--pem', join(site, 'public/new/pem'))).code).toBe(2);
   expect((await add('--key', key)).code).toBe(0);
   expect(readdirSync(join(site, 'certs/operators'))).toHaveLength(1);
 });

@@ -12,7 +12,7 @@ import { type RevokeOptions, revokeOperator } from './revoke.js';
 export function defineOperator(operator: Command, terminal: Terminal): void {
   const command = (signature: string, description: string) =>
     operator.command(signature).description(description).addOption(siteOption());
-  command('add <NAME>', 'Issue a certificate, and write one file for "slipway context import"')
+  command('add <NAME>', 'Issue a certificate, and write one file for "slipway context import", or PEM files')
     .addOption(new Option('--context <NAME>', 'use the site that saved this context').conflicts('site'))
     .option('--viewer', 'give read-only access (the default for a name that has been a viewer)')
     .addOption(
@@ -27,7 +27,8 @@ export function defineOperator(operator: Command, terminal: Terminal): void {
         'also allow publishing, tokens and hook output, which give root on managed nodes',
       ).conflicts(['viewer', 'operator']),
     )
-    .option('--output <FILE>', 'the file to write (default: NAME.slipway.json)')
+    .option('--output <FILE>', 'the file to write (default: NAME.slipway.json, or none with --pem)')
+    .option('--pem <DIR>', 'write ca.pem, cert.pem and key.pem into DIR, for any gRPC client')
     .option('--days <N>', "validity, limited by the CA's", wholeNumberParser(1, 3650), 365)
     .option('--key <FILE>', "the site CA's key, if it is not in the site")
     .option(

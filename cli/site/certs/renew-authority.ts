@@ -52,7 +52,7 @@ export async function renewAuthority(
   await writeAtomically({ path, text: renewed + kept.join(''), isPrivate: false }, true);
   const note =
     kind === 'site'
-      ? 'Nodes receive it if both services set ca_statements. Run "slipway operator add" again for each colleague.'
+      ? 'Nodes receive it if both services set ca_statements. Run "slipway operator add" again for each colleague, with --pem for those who use PEM files.'
       : 'Nodes receive it when they renew. Give the output of "slipway ca show" to clients outside the fleet.';
   return { path, state: 'renewed', until: dates.notAfter.getTime(), note };
 }
