@@ -6,6 +6,7 @@ import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { connect, type EventsOptions } from '../../client/index.js';
 import { provisioningEventService } from '../../services/provisioner/api/events-service.js';
 import { systemClock } from '../../shared/async/clock.js';
+import { GetFleetTotalsResponse } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
 import {
   PauseResponse,
   ProvisionerServiceService,
@@ -19,7 +20,7 @@ import { defaultRolePatterns } from '../../shared/tls/roles.js';
 import { keySha256 } from '../../shared/trust/ca-pin.js';
 import { dayMs, type TestCertificate, type TestCertificateOptions } from '../support/certificates.js';
 import { FakeEventLog, plain } from '../support/fakes/fake-event-log.js';
-import { answering } from '../support/fakes/fake-provisioner.js';
+import { answering, startFakeServices } from '../support/fakes/fake-provisioner.js';
 import { slipway } from '../support/fakes/fake-terminal.js';
 import { TlsFolder } from '../support/tls-folder.js';
 import { deferred } from './grpc-support.js';
@@ -124,6 +125,20 @@ async function setUp(holder = person('operator')) {
   return { site, certificate, folder, server, client, clientOf, warnings, deliver, subscribe, ...controls };
 }
 
+/** Runs a command until the test ends. The result always has its output so far. */
+function runCommand(argv: readonly string[], address: string, { paths }: TlsFolder) {
+  const stop = new AbortController();
+  onTestFinished(() => stop.abort());
+  const printed = { out: '', err: '' };
+  const files = ['--tls-cert', paths.cert, '--tls-key', paths.key, '--tls-ca', paths.ca];
+  void slipway([...argv, '--provisioner', address, '--timeout', '30s', ...files], {
+    stop: stop.signal,
+    onOut: (out) => Object.assign(printed, { out }),
+    onErr: (err) => Object.assign(printed, { err }),
+  });
+  return printed;
+}
+
 const shortLived = () =>
   person('operator', {
     notBefore: new Date(Date.now() - 60_000),
@@ -211,16 +226,7 @@ describe('a subscriber without valid files', () => {
     const { folder, server, start, serveAs, subscribe, deliver, warnings } = await setUp();
     const onDisconnect = vi.fn();
     await subscribe({ onDisconnect });
-    const stop = new AbortController();
-    onTestFinished(() => stop.abort());
-    const printed = { out: '', err: '' };
-    const { cert, key, ca } = folder.paths;
-    const flags = ['--provisioner', server.address, '--tls-cert', cert, '--tls-key', key, '--tls-ca', ca];
-    void slipway(['events', '--earliest', '--follow', '--timeout', '30s', ...flags], {
-      stop: stop.signal,
-      onOut: (out) => Object.assign(printed, { out }),
-      onErr: (err) => Object.assign(printed, { err }),
-    });
+    const printed = runCommand(['events', '--earliest', '--follow'], server.address, folder);
     await expect.poll(() => printed.out, patience).not.toBe('');
     await server.stop(0);
     await expect.poll(() => printed.err, patience).toContain('reconnecting');
@@ -237,6 +243,23 @@ describe('a subscriber without valid files', () => {
     await expect.poll(() => printed.err, patience).toContain('reconnected');
     expect(onDisconnect).toHaveBeenCalledOnce();
   });
+});
+
+test('fleet --watch names a missing CA in the middle of an outage', async () => {
+  const fleet = { getFleetTotals: answering(() => GetFleetTotalsResponse.create()).handler };
+  const serve = async (issuer: TestSite, listen: string) => {
+    const { files } = await issuer.hold(ofService('provisioner'));
+    return startFakeServices({ fleet, listen, credentials: mutualServerCredentials(files) });
+  };
+  const site = await TestSite.create();
+  const server = await serve(site, '127.0.0.1:0');
+  const { folder } = await site.hold(person('viewer'));
+  const printed = runCommand(['fleet', '--watch'], server.address, folder);
+  await expect.poll(() => printed.out, patience).not.toBe('');
+  await server.stop(0);
+  await expect.poll(() => printed.err, patience).toContain('retrying');
+  await serve(await TestSite.create(), server.address);
+  await expect.poll(() => printed.err, patience).toContain('cannot verify the provisioner');
 });
 
 describe('calls', () => {
