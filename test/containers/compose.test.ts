@@ -1,20 +1,15 @@
 // Builds the images and tests docker-compose.yml: start-up, file permissions, restarts and teardown.
 
 import { X509Certificate } from 'node:crypto';
-import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { until } from '../../cli/demo/launch/until.js';
-import { ComposeProject, type ComposeService, dashboardPort, findCompose } from './compose.js';
-
-const command = findCompose();
-if (command === undefined) {
-  process.stderr.write('Skipping the container tests: Docker with Compose is not available.\n');
-}
+import { ComposeProject, type ComposeService, dashboardPort, describeWithCompose } from './compose.js';
 
 const nodes = 5;
 const minute = 60_000;
 
-describe.skipIf(command === undefined)('docker-compose.yml', () => {
-  const project = new ComposeProject(command ?? [], `slipway-test-${process.pid}`);
+describeWithCompose('docker-compose.yml', (command) => {
+  const project = new ComposeProject(command, `slipway-test-${process.pid}`);
 
   beforeAll(async () => {
     await project.compose('build');

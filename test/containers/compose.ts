@@ -1,7 +1,8 @@
-// Runs docker-compose.yml as an isolated Compose project on free ports.
+// Finds the installed versions of Compose, and runs docker-compose.yml as an isolated Compose project on free ports.
 
 import { execFile, spawnSync } from 'node:child_process';
 import { promisify } from 'node:util';
+import { describe } from 'vitest';
 import { freePorts as reservePorts } from '../../cli/demo/launch/ports.js';
 import { type Samples, scrape } from '../../cli/demo/launch/scrape.js';
 import { projectRoot } from '../../cli/files/project-root.js';
@@ -30,15 +31,35 @@ const freePorts = {
   NODES_MONITOR_PORT: '0',
 };
 
-/** Returns the Compose command, or undefined if Compose or the Docker engine is unavailable. */
-export function findCompose(): readonly string[] | undefined {
-  if (!succeeds(['docker', 'info'])) return undefined;
-  const commands = [['docker', 'compose'], ['docker-compose']];
-  return commands.find((command) => succeeds([...command, 'version']));
+interface Compose {
+  readonly command: readonly string[];
+  readonly version: string;
 }
 
-function succeeds([program, ...args]: readonly string[]): boolean {
-  return program !== undefined && spawnSync(program, args, { stdio: 'ignore', timeout: 30_000 }).status === 0;
+/** Returns each installed version of Compose, or none if the Docker engine is unavailable. COMPOSE names a further program. */
+function findComposes(): Compose[] {
+  if (outputOf(['docker', 'info']) === undefined) return [];
+  const commands = [['docker', 'compose'], ['docker-compose'], process.env.COMPOSE?.split(' ') ?? []];
+  const byVersion = new Map<string, Compose>();
+  for (const command of commands.filter((each) => each.length > 0)) {
+    const version = outputOf([...command, 'version', '--short']);
+    if (version !== undefined) byVersion.set(version, { command, version });
+  }
+  return [...byVersion.values()];
+}
+
+/** Runs `define` in a suite for each version of Compose, or in a skipped one if there is none. */
+export function describeWithCompose(title: string, define: (command: readonly string[]) => void): void {
+  const composes = findComposes();
+  if (composes.length === 0) describe.skip(`${title}, without Docker and Compose`, () => define([]));
+  for (const { command, version } of composes)
+    describe(`${title}, with Compose ${version}`, () => define(command));
+}
+
+/** Returns undefined if the command fails. */
+function outputOf([program = '', ...args]: readonly string[]): string | undefined {
+  const { status, stdout } = spawnSync(program, args, { encoding: 'utf8', timeout: 30_000 });
+  return status === 0 ? stdout.trim() : undefined;
 }
 
 export class ComposeProject {

@@ -11,12 +11,11 @@ import { expect, onTestFinished, test } from 'vitest';
 import { parse } from 'yaml';
 import { projectRoot } from '../../cli/files/project-root.js';
 import { MovableClock } from '../support/movable-clock.js';
-import { findCompose } from './compose.js';
+import { describeWithCompose } from './compose.js';
 
-const compose = findCompose()?.join(' ');
 const patiently = { timeout: 240_000, interval: 2_000 };
 
-function newHost() {
+function newHost(compose: string) {
   const root = mkdtempSync('/tmp/slipway-site-');
   for (const name of ['bin', 'srv', 'clock']) mkdirSync(join(root, name));
   const env = {
@@ -29,7 +28,7 @@ function newHost() {
       .replaceAll('/srv/', `${root}/srv/`)
       .replace('/usr/local/bin/', `${root}/bin/`)
       .replace('provisioner.example.net', 'localhost')
-      .replaceAll('docker compose', compose ?? '');
+      .replaceAll('docker compose', compose);
     return (await promisify(execFile)('sh', ['-ec', `exec </dev/null\n${local}`], { cwd, env })).stdout;
   };
   const inSite = (script: string) => run(`cd /srv/site\n${script}`);
@@ -74,10 +73,9 @@ function boot(root: string, userData: string, clock: MovableClock): void {
   onTestFinished(async () => void (agent.kill() && (await exited)));
 }
 
-test.skipIf(compose === undefined)(
-  'a site in two containers renews a node before and after its restore',
-  async () => {
-    const { root, run, inSite } = newHost();
+describeWithCompose('a site in two containers', (command) => {
+  test('renews a node before and after its restore', async () => {
+    const { root, run, inSite } = newHost(command.join(' '));
     await run(block('deploy', 'docker build'), projectRoot());
     const clock = new MovableClock(join(root, 'clock'));
     const volumes = [`${root}/clock:${root}/clock:ro`];
@@ -148,5 +146,5 @@ test.skipIf(compose === undefined)(
     expect(JSON.parse(await run('slipway status --json')).siteProblems.problems).toMatchObject([
       { kind: 'ENROLMENT_CLOSED' },
     ]);
-  },
-);
+  });
+});

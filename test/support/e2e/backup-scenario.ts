@@ -1,21 +1,10 @@
 // Backs up a running site with a real agent, destroys it and restores it.
 
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { appendFileSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, onTestFinished } from 'vitest';
-import { builtFile } from '../../../cli/demo/launch/programs.js';
+import { expect } from 'vitest';
 import { siteToBackUp } from '../backup-suite.js';
-
-function start(program: string, site: string, env: Record<string, string> = {}): () => Promise<unknown> {
-  const args = [builtFile('cli/main.js'), program, '--config', join(site, `${program}.yaml`)];
-  const child = spawn(process.execPath, args, { env: { ...process.env, ...env }, stdio: 'ignore' });
-  const exited = once(child, 'exit');
-  const stop = async () => void (child.kill() && (await exited));
-  onTestFinished(stop);
-  return stop;
-}
+import { startService } from './site-processes.js';
 
 /** @param url the database of a cluster */
 export async function backUpAndRestore(url?: string): Promise<void> {
@@ -31,18 +20,18 @@ export async function backUpAndRestore(url?: string): Promise<void> {
   writeFileSync(join(site, 'profiles.yaml'), JSON.stringify({ profiles: [profile] }));
   for (const name of ['agent.yaml', 'provisioning.jwt'])
     appendFileSync(join(root, name), readFileSync(join(site, name)));
-  const stops = [start('provisioner', site), start('discovery', site)];
-  start('agent', root, { SLIPWAY_IDENTITY: 'web.example.net' });
+  const services = [startService('provisioner', site), startService('discovery', site)];
+  startService('agent', root, { SLIPWAY_IDENTITY: 'web.example.net' });
   await shows('web.example.net', 'fleet', '--state', 'confirmed');
   expect(await ok('backup', file)).toMatch(/1 node record, .* from the provisioner/);
   expect((await run('restore', file, site, '--force')).err).toContain('is running');
-  for (const stop of stops) await stop();
+  for (const service of services) await service.stop();
   for (const path of [site, join(root, 'config')]) rmSync(path, { recursive: true });
 
   await ok('restore', file, target, ...(url ? ['--force'] : []));
   // The node asks for a renewal if its certificate is missing.
   rmSync(join(root, 'node/tls/cert.pem'));
-  for (const service of ['discovery', 'provisioner']) start(service, target);
+  for (const service of ['discovery', 'provisioner']) startService(service, target);
   await shows(/STORE_EXPORTED.*UPDATE_CONFIRMED/s, 'events', '--earliest', '--json');
   expect(readFileSync(join(root, 'node/tls/cert.pem'), 'utf8')).toContain('CERTIFICATE');
   expect(await ok('identity', 'open', '--json')).toContain('true');

@@ -1,0 +1,126 @@
+// Tests the inventory service against a Slipway site with mock nodes. The tests build on each other.
+// COMPOSE replaces the command "docker compose".
+
+import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
+import { after, before, test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
+
+const [program, ...baseArgs] = (process.env.COMPOSE ?? 'docker compose').split(' ');
+const cwd = fileURLToPath(new URL('.', import.meta.url));
+// A project of its own and a free port keep test runs apart.
+const env = { ...process.env, COMPOSE_PROJECT_NAME: `inventory-test-${process.pid}`, INVENTORY_PORT: '0' };
+const timeoutMs = 180_000;
+const [web1, web2, web3] = [1, 2, 3].map((number) => `web-0000${number}.example.net`);
+
+async function compose(...args) {
+  const { stdout } = await promisify(execFile)(program, [...baseArgs, ...args], { cwd, env, maxBuffer: 2 ** 26 });
+  return stdout;
+}
+
+function slipway(...args) {
+  return compose('exec', '-T', 'provisioner', 'slipway', ...args);
+}
+
+/** Replaces the mock nodes' faults, and waits until they have loaded the new ones. */
+async function injectFaults(faults) {
+  await compose('exec', '-T', 'nodes', 'sh', '-c', 'echo "$0" > faults', faults);
+  await eventually(async () => assert.ok((await compose('logs', 'nodes')).includes(faults)));
+}
+
+/** Repeats a check until it passes, because nodes and events are asynchronous. */
+async function eventually(check) {
+  const deadline = Date.now() + timeoutMs;
+  for (;;) {
+    try {
+      return await check();
+    } catch (error) {
+      if (Date.now() > deadline) throw error;
+      await sleep(1_000);
+    }
+  }
+}
+
+async function readInventory() {
+  const address = (await compose('port', 'inventory', '8080')).trim();
+  const response = await fetch(`http://${address}/nodes`);
+  assert.equal(response.status, 200);
+  return await response.json();
+}
+
+/** Returns the output of `slipway fleet` in the inventory's format. */
+async function readFleet() {
+  const { records } = JSON.parse(await slipway('fleet', '--json'));
+  return records.map(({ identity, state, reason, profile = '', address, version, labels, certificates }) => ({
+    identity,
+    state: state.replace('NODE_STATE_', ''),
+    reason,
+    profile,
+    address,
+    version,
+    labels,
+    certificates: certificates.map((each) => ({ ...each, expiresAt: new Date(each.expiresAt).toISOString() })),
+  }));
+}
+
+/** Waits until the inventory has exactly these nodes and equals the fleet. Returns its nodes by name. */
+function expectStates(states) {
+  return eventually(async () => {
+    const nodes = await readInventory();
+    assert.deepEqual(Object.fromEntries(nodes.map(({ identity, state }) => [identity, state])), states);
+    assert.deepEqual(nodes, await readFleet());
+    return Object.fromEntries(nodes.map((node) => [node.identity, node]));
+  });
+}
+
+const threeNodes = { [web1]: 'CONFIRMED', [web2]: 'CONFIRMED', [web3]: 'CONFIRMED' };
+const twoNodes = { [web1]: 'CONFIRMED', [web2]: 'CONFIRMED' };
+
+before(async () => {
+  await compose('build');
+  await compose('up', '--detach');
+});
+
+after(() => compose('down', '--volumes', '--remove-orphans'));
+
+test('lists new nodes with their profiles and certificates', async () => {
+  const nodes = await expectStates(threeNodes);
+  assert.equal(nodes[web1].profile, 'web');
+  assert.deepEqual(nodes[web1].certificates[0].names, [web1]);
+});
+
+test('follows an update, and keeps the certificate of a node that rolls one back', async () => {
+  const before = await expectStates(threeNodes);
+  await injectFaults(`${web2}/activate:fail:update`);
+  await slipway('update', web1, '--force', '--yes');
+  await assert.rejects(slipway('update', web2, '--force', '--yes'), ({ stdout, stderr }) =>
+    (stdout + stderr).includes('ACTIVATION_FAILED'),
+  );
+  const nodes = await expectStates(threeNodes);
+  assert.notEqual(nodes[web1].certificates[0].serial, before[web1].certificates[0].serial);
+  assert.deepEqual(nodes[web2].certificates, before[web2].certificates);
+});
+
+test('catches up with a retirement after a crash, and deletes a forgotten node', async () => {
+  await compose('kill', 'inventory');
+  await slipway('shutdown', web3, '--yes');
+  await slipway('identity', 'retire', web3, '--yes');
+  await compose('start', 'inventory');
+  await expectStates({ ...twoNodes, [web3]: 'SHUT_DOWN' });
+  await slipway('identity', 'forget', web3);
+  await expectStates(twoNodes);
+});
+
+test('starts again from a snapshot after a restore of the site', async () => {
+  await slipway('backup', 'backup.tar.gz', '--site', 'site');
+  await compose('run', '--detach', '--no-deps', 'nodes', '--identity=db-1.example.net');
+  await expectStates({ ...twoNodes, 'db-1.example.net': 'CONFIRMED' });
+  await slipway('shutdown', 'db-1.example.net', '--yes');
+
+  await compose('stop', 'provisioner', 'discovery');
+  await compose('run', '--rm', '--no-deps', '-T', 'provisioner', 'restore', 'backup.tar.gz', 'site', '--force');
+  await compose('start', 'provisioner', 'discovery');
+  await expectStates(twoNodes);
+});
