@@ -2,6 +2,7 @@
 
 import { z } from 'zod';
 import { parseProxyUrl } from '../../shared/agent/call-home/connect-proxy.js';
+import { identityField, labelsField } from '../../shared/agent/fields.js';
 import {
   maxServices,
   serviceNamePattern,
@@ -26,40 +27,12 @@ import { type ConfigSource, type Loaded, loadConfig } from '../../shared/config/
 import { rule } from '../../shared/config/rule.js';
 import { rolePatterns } from '../../shared/config/tls-settings.js';
 import { isWithin } from '../../shared/model/file-rules.js';
-import { parseIdentity } from '../../shared/model/identity.js';
 import { AddressError } from '../../shared/net/addresses.js';
 import { proxyVariableFor } from '../../shared/net/proxy-variables.js';
 import { defaultPorts } from '../../shared/net/typed-address.js';
 
 /** Accepts IPv4 and IPv6 connections. */
 export const defaultListen = '[::]:7430';
-
-const maxLabels = 16;
-
-const identity = text('a name').transform((name, context) => {
-  const parsed = parseIdentity(name);
-  if (parsed !== undefined) return parsed;
-  const expected =
-    '1 to 253 letters, digits, ".", "_" or "-", starting with a letter or digit and not ending in "."';
-  context.addIssue({ code: 'custom', message: expectedButGot(expected, name) });
-  return z.NEVER;
-});
-
-// YAML reads 1.10 and 007 as numbers and drops digits, so only text is accepted.
-const labelValue = text(
-  'text of at most 255 characters on one line (put numbers in quotes)',
-  /^\P{Cc}{0,255}$/u,
-);
-
-const labels = z
-  .record(z.string(), labelValue, {
-    error: ({ input }) => expectedButGot('a map of labels (in the environment: rack=a1,role=web)', input),
-  })
-  .refine((map) => Object.keys(map).length <= maxLabels, `expected at most ${maxLabels} labels`)
-  .refine(
-    (map) => Object.keys(map).every((name) => /^\P{Cc}{1,63}$/u.test(name)),
-    'expected label names of 1 to 63 characters on one line',
-  );
 
 const allowedDirectory = path().refine(
   (directory) => !/\*|\/~(?:\/|$)/.test(directory),
@@ -108,7 +81,7 @@ export const agentSchema = z
     /** Patterns for the certificate names that identify a provisioner. */
     provisioner_names: rolePatterns('provisioner'),
     /** The node's name. Default: the machine's FQDN. */
-    identity: identity.optional(),
+    identity: identityField.optional(),
     listen: listenAddress().default(defaultListen),
     /** Hold a stream to discovery instead of listening, so that the node needs only outbound connections. */
     call_home: flag().default(false),
@@ -118,7 +91,7 @@ export const agentSchema = z
     proxy: proxy.optional(),
     /** The host that the provisioner should dial, if discovery has trust_advertised_host set. */
     advertise_host: text('a host name or an IP address', /^[\w.:-]{1,253}$/).optional(),
-    labels: labels.default({}),
+    labels: labelsField.default({}),
     /** Receives server.conf, keys, certificates and policies. */
     config_dir: path().default('/etc/slipway/node'),
     /** Holds the agent's own state, staged files and backups. */

@@ -113,6 +113,7 @@ export async function createApp(
       tls: config.tls,
       authenticator: config.nodeKey && recovery.observe(certificateAuthenticator(defaultRolePatterns, clock)),
       siteCa: siteCaService(ca, log),
+      managed: config.managed,
       credentialsOf: (index) => swarm?.node(index)?.serverCredentials,
       injector,
       // Configured faults come first, so they take precedence over a persona's if both would end the call.
@@ -151,6 +152,7 @@ export async function createApp(
       root,
       personas,
       listeners,
+      faults,
       metrics,
       clock,
       random,

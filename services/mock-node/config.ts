@@ -17,7 +17,9 @@ import { parseFaults } from './faults/parse.js';
 import { readFlags } from './flags.js';
 import { type AssignedPersona, personasOf } from './personas/assignment.js';
 import { parseWeights } from './personas/weights.js';
+import type { Machine } from './platform/agent-facts.js';
 import { identityOf, maxLoopbackNodes } from './swarm/names.js';
+import { maxNodes, readFactsFile, readNodeList } from './swarm/node-list.js';
 
 export interface MockNodeConfig {
   /** host:port. */
@@ -26,6 +28,12 @@ export interface MockNodeConfig {
   readonly discovery: string | undefined;
   /** One for each node. */
   readonly identities: readonly Identity[];
+  /** The nodes of --nodes-file, in the order of `identities`. */
+  readonly machines?: readonly Machine[];
+  /** Set if the nodes accept services, discovery's addresses and agent releases. */
+  readonly managed?: true;
+  /** Merged over the facts of managed nodes. */
+  readonly facts?: Readonly<Record<string, unknown>>;
   /** Each node's persona. If undefined, all nodes are healthy. */
   readonly personas: readonly AssignedPersona[] | undefined;
   readonly addressing: Addressing;
@@ -72,7 +80,6 @@ export class FlagError extends Error {
   override readonly name = 'FlagError';
 }
 
-const maxNodes = 200_000;
 const maxStreamsPerConnection = 100;
 const logLevels = ['debug', 'info', 'warn', 'error'] as const satisfies LogLevel[];
 
@@ -104,13 +111,36 @@ export function parseFlags(args: readonly string[], hostName: string): MockNodeC
     typedDiscovery === undefined
       ? undefined
       : read('discovery', undefined, () => normaliseAddress(typedDiscovery, defaultPorts.reports));
-  const nodes = read('nodes', 1, () => parseCount(values.nodes, maxNodes));
+  const pathOf = (
+    flag: 'dir' | 'jwt-file' | 'secret-file' | 'ca' | 'fault-file' | 'nodes-file' | 'facts-file',
+  ) => {
+    const path = values[flag];
+    if (path === '') refuse(flag, 'needs a path');
+    if (path === undefined) return undefined;
+    const content = misplacedContent(resolve(path));
+    if (content !== undefined) refuse(flag, `needs a path, and got ${content}`);
+    return resolve(expandHome(path));
+  };
+  const readFile = <T>(flag: 'nodes-file' | 'facts-file', parse: (path: string) => T): T | undefined => {
+    const path = pathOf(flag);
+    if (path === undefined || values[flag] === '') return undefined;
+    return read(flag, undefined, () => parse(path));
+  };
+  const machines = readFile('nodes-file', readNodeList);
+  for (const flag of ['nodes', 'identity', 'personas'] as const) {
+    if (values['nodes-file'] !== undefined && values[flag] !== undefined)
+      refuse(flag, 'cannot be combined with --nodes-file, which names each node');
+  }
+  const managed = values.managed === true;
+  const facts = readFile('facts-file', readFactsFile);
+  if (facts !== undefined && !managed) refuse('facts-file', 'needs --managed');
+  const nodes = machines?.length ?? read('nodes', 1, () => parseCount(values.nodes ?? '1', maxNodes));
   const addressing = read('addresses', 'LOOPBACK', () => parseAddressing(values.addresses, nodes));
   const personas = read('personas', undefined, () => parsePersonas(values.personas, values.identity, nodes));
   const identities =
-    values.personas === undefined
+    values.personas === undefined && machines === undefined
       ? read('identity', [], () => parseIdentities(values.identity, nodes, hostName))
-      : (personas ?? []).map(({ identity }) => identity);
+      : (machines ?? personas ?? []).map(({ identity }) => identity);
   const monitorPort = read('monitor-port', 0, () => parsePort(values['monitor-port']));
   const logLevel = read('loglevel', 'info', () => parseLogLevel(values.loglevel));
   const startWithinMs = read('start-within', 0, () => parseDuration(values['start-within']));
@@ -148,14 +178,6 @@ export function parseFlags(args: readonly string[], hostName: string): MockNodeC
   if (nodeKey && !tls) refuse('node-key', 'needs TLS, because the key signs the boot certificate');
   if (nodeKey && discovery === undefined && values.ca === undefined)
     refuse('node-key', "needs --ca or --discovery, to learn the CA of the provisioner's certificate");
-  const pathOf = (flag: 'dir' | 'jwt-file' | 'secret-file' | 'ca' | 'fault-file') => {
-    const path = values[flag];
-    if (path === '') refuse(flag, 'needs a path');
-    if (path === undefined) return undefined;
-    const content = misplacedContent(resolve(path));
-    if (content !== undefined) refuse(flag, `needs a path, and got ${content}`);
-    return resolve(expandHome(path));
-  };
   const directory = pathOf('dir');
   const tokenFile = pathOf('jwt-file');
   const secretFile = pathOf('secret-file');
@@ -173,6 +195,9 @@ export function parseFlags(args: readonly string[], hostName: string): MockNodeC
     listen,
     discovery,
     identities,
+    ...(machines && { machines }),
+    ...(managed && { managed }),
+    ...(facts && { facts }),
     personas,
     addressing,
     advertiseHost,

@@ -12,6 +12,8 @@ Simulate one node that needs provisioning, or a swarm of them. Defaults are in p
   --identity NAME           the node's identity (the host name); for a swarm, the base name:
                             node.swarm.local gives node-00001.swarm.local
   --nodes N                 number of nodes to simulate (1)
+  --nodes-file PATH         JSON list of nodes, each with an identity, and optionally labels and an
+                            architecture; replaces --identity and --nodes
   --addresses loopback      give each node its own loopback address, from 127.1.0.1 (default)
               ports         give each node its own port, from the --listen port
   --advertise-host HOST     host that nodes report; discovery must trust advertised hosts
@@ -27,6 +29,9 @@ Simulate one node that needs provisioning, or a swarm of them. Defaults are in p
   --tls-mode required       use a new certificate for each boot, and sign reports (default)
              insecure       disable encryption
   --node-key                give each node a lasting node key, and require the provisioner's certificate
+  --managed                 accept services, discovery's addresses and agent releases, without running,
+                            downloading or contacting anything; report facts like those of a real agent
+  --facts-file PATH         JSON object to merge over the facts of managed nodes
   --share-certificate       use one certificate for all boots, so that a large swarm starts faster
   --monitor-port PORT       port for /livez, /readyz and /metrics; 0 disables them (0)
   --monitor-host HOST       host for the monitor port (0.0.0.0)
@@ -37,7 +42,7 @@ Simulate one node that needs provisioning, or a swarm of them. Defaults are in p
                no           nodes do not support upgrades
   --upgrade-time DURATION   time that an upgrade takes (100ms)
   --fault LIST              comma-separated faults to inject; repeatable. Each fault is
-                            [IDENTITY/]RPC:KIND[:VALUE][:PROBABILITY][:xTIMES]
+                            [IDENTITY/]RPC:KIND[:VALUE][:PROBABILITY][:xTIMES]; activate:fail fails activations
   --fault-file PATH         file with one or more faults per line; reloaded on change and on SIGHUP
   --personas NAME=WEIGHT,…  assign behaviours by weight and add them to the node names: healthy, slow, dead,
                             flapping, looping, cloned, lying, ageing (all healthy)
@@ -49,7 +54,8 @@ const options = {
   listen: { type: 'string', default: '0.0.0.0:7430' },
   discovery: { type: 'string' },
   identity: { type: 'string' },
-  nodes: { type: 'string', default: '1' },
+  nodes: { type: 'string' },
+  'nodes-file': { type: 'string' },
   addresses: { type: 'string', default: 'loopback' },
   'advertise-host': { type: 'string', default: '' },
   'call-home': { type: 'boolean' },
@@ -61,6 +67,8 @@ const options = {
   ca: { type: 'string' },
   'tls-mode': { type: 'string', default: 'required' },
   'node-key': { type: 'boolean' },
+  managed: { type: 'boolean' },
+  'facts-file': { type: 'string' },
   'share-certificate': { type: 'boolean' },
   'monitor-port': { type: 'string', default: '0' },
   'monitor-host': { type: 'string', default: '0.0.0.0' },

@@ -38,7 +38,7 @@ export function createMetrics(counts: () => Readonly<Record<Phase, number>>): Mo
   });
   const faults = metrics.counter({
     name: 'faults_total',
-    help: 'Configured faults that triggered on a call, by kind.',
+    help: 'Configured faults that triggered on a call or an activation, by kind.',
     labels: { fault: effectKinds },
   });
   return {

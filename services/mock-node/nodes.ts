@@ -16,8 +16,12 @@ import { productVersion } from '../../shared/telemetry/version.js';
 import type { Listeners } from './api/listeners.js';
 import type { MockBootCredentials } from './boot/boot-credentials.js';
 import type { MockNodeConfig } from './config.js';
+import type { ActiveFaults } from './faults/active-faults.js';
 import type { MockNodeMetrics } from './metrics.js';
 import type { SwarmPersonas } from './personas/swarm-personas.js';
+import type { Machine } from './platform/agent-facts.js';
+import { managedFactsOf } from './platform/facts.js';
+import { MockManagement } from './platform/management.js';
 import { MockPlatform } from './platform/mock-platform.js';
 import type { StateRoot } from './state/root.js';
 import { loopbackHost } from './swarm/names.js';
@@ -42,6 +46,7 @@ export interface SwarmParts {
   readonly root: StateRoot;
   readonly personas: SwarmPersonas;
   readonly listeners: Listeners;
+  readonly faults: ActiveFaults;
   readonly metrics: MockNodeMetrics;
   readonly clock: Clock;
   readonly random: Random;
@@ -66,17 +71,26 @@ export function createSwarm(config: MockNodeConfig, parts: SwarmParts): Swarm {
       const behaviour = parts.personas.behaviourOf(index);
       const directory = join(parts.root.directory, parts.personas.personaOf(index)?.machine ?? identity);
       const files = behaviour.wrapFiles(parts.root.files);
+      const machine: Machine = config.machines?.[index] ?? { identity, labels: {}, architecture: 'amd64' };
+      const { labels, architecture } = machine;
+      const packageVersion = behaviour.release ?? version;
       return new Node({
         identity,
+        labels,
         host: addressing === 'LOOPBACK' ? loopbackHost(index) : advertiseHost,
         port: parts.listeners.portOf(index),
-        version: behaviour.release ?? version,
+        version: packageVersion,
         platform: new MockPlatform({
           identity,
           directory,
           files,
           upgradable: behaviour.upgradable ?? config.upgradable,
           upgradeTimeMs: config.upgradeTimeMs,
+          ...(config.managed && {
+            management: new MockManagement({ architecture, packageVersion, directory, files }),
+            facts: () => managedFactsOf(machine, config.facts),
+          }),
+          failsActivation: (run) => parts.faults.failsActivation(identity, run),
           clock,
         }),
         boots,

@@ -16,6 +16,15 @@ export const provingMs = 60_000;
 /** The launcher goes back to the previous agent after this many failed starts in a row. */
 export const maxFailedStarts = 5;
 
+/** Returns true if `a` is a later version than `b`. A pre-release precedes its release. */
+export function isNewer(a: string, b: string): boolean {
+  const [[release = '', pre], [otherRelease = '', otherPre]] = [a.split(/-(.*)/), b.split(/-(.*)/)];
+  const compare = (one: string, other: string) => one.localeCompare(other, 'en', { numeric: true });
+  const byRelease = compare(release, otherRelease);
+  if (byRelease !== 0) return byRelease > 0;
+  return otherPre !== undefined && (pre === undefined || compare(pre, otherPre) > 0);
+}
+
 /** Returns text such as `12.5 of 38.0 MiB`. */
 export function describeProgress({ receivedBytes, totalBytes }: DownloadProgress): string {
   if (totalBytes === 0) return `${mebibytes(receivedBytes)} MiB`;

@@ -1,7 +1,9 @@
 // Serves the node contract. Every call except Identify requires the provisioner's client certificate.
 
 import { type ServerCredentials, status } from '@grpc/grpc-js';
+import { hookOutputService } from '../../../shared/agent/api/hook-output-service.js';
 import { nodeDownError, toRpcError } from '../../../shared/agent/api/refusals.js';
+import { type ReleaseServiceOptions, releaseService } from '../../../shared/agent/api/release-service.js';
 import {
   agentLimits,
   createNodeAgentApi,
@@ -16,8 +18,6 @@ import { siteCaService } from '../../../shared/agent/site-ca/service.js';
 import type { SiteCa } from '../../../shared/agent/site-ca/site-ca.js';
 import type { Clock } from '../../../shared/async/clock.js';
 import { errorCode, messageOf } from '../../../shared/errors.js';
-import { AgentReleaseServiceService } from '../../../shared/gen/slipway/node/v1/agent_release.js';
-import { HookOutputServiceService } from '../../../shared/gen/slipway/node/v1/hook_output.js';
 import { NodeAgentServiceService } from '../../../shared/gen/slipway/node/v1/node.js';
 import { TpmServiceService } from '../../../shared/gen/slipway/node/v1/tpm.js';
 import { RpcError } from '../../../shared/grpc/errors.js';
@@ -28,9 +28,8 @@ import {
   verifyingServerCredentials,
 } from '../../../shared/grpc/server/server-credentials.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
+import { readWithheldOutput } from '../platform/private-output.js';
 import type { Tpm } from '../tpm/tpm.js';
-import { createHookOutputApi } from './hook-output-service.js';
-import { createReleaseApi, type ReleaseApiOptions } from './release-service.js';
 import { createTpmApi } from './tpm-service.js';
 
 /** The boot that serves calls. */
@@ -39,7 +38,7 @@ export interface ServedBoot {
   readonly certificate: BootCertificate;
 }
 
-export interface ListenerOptions extends Pick<ReleaseApiOptions, 'management'> {
+export interface ListenerOptions extends Pick<ReleaseServiceOptions, 'management'> {
   /** Undefined if the node calls home, in which case the server receives only tunnels. */
   readonly listen: string | undefined;
   /** Returns undefined between boots and during activation. */
@@ -93,6 +92,7 @@ export async function startListener(options: ListenerOptions): Promise<RunningSe
     cached = undefined;
   });
 
+  const currentAgent = () => currentBoot()?.agent;
   const server = await startServer({
     listen,
     services: [
@@ -103,19 +103,15 @@ export async function startListener(options: ListenerOptions): Promise<RunningSe
         limits: agentLimits,
       },
       siteCaService(options.ca, log),
-      {
-        definition: AgentReleaseServiceService,
-        implementation: createReleaseApi(options),
-        access: { DownloadRelease: ['provisioner'] },
-      },
-      {
-        definition: HookOutputServiceService,
-        implementation: createHookOutputApi(options),
-        access: { GetHookOutput: ['provisioner'] },
-      },
+      releaseService({ agentFor: currentAgent, management: options.management, log }),
+      hookOutputService({
+        agentFor: currentAgent,
+        readOutput: () => readWithheldOutput(options.stateDir),
+        log,
+      }),
       {
         definition: TpmServiceService,
-        implementation: createTpmApi(options.tpm, () => currentBoot()?.agent, log),
+        implementation: createTpmApi(options.tpm, currentAgent, log),
         access: { GetTpmKeys: ['provisioner'], ActivateCredential: ['provisioner'] },
       },
     ],

@@ -7,11 +7,12 @@ import { type AddressInfo, connect } from 'node:net';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { systemClock } from '../../../shared/async/clock.js';
+import { isNewer } from '../../../shared/model/agent-upgrade.js';
 import { Secret } from '../../../shared/trust/secret.js';
 import { mayMount, SmallDisk } from '../../../test/support/small-disk.js';
 import { temporaryDirectory } from '../../../test/support/temporary-directory.js';
 import { installArchive } from './download.js';
-import { isNewer, versionAt } from './versions.js';
+import { versionAt } from './versions.js';
 
 function archiveOf(version: string, content: Buffer = Buffer.of()): Buffer {
   const tree = temporaryDirectory();

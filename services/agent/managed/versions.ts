@@ -27,18 +27,9 @@ import { replaceFileSync } from '../../../shared/files/replace-file.js';
 import { syncDirectory } from '../../../shared/files/safe-fs.js';
 import { readOrEmpty } from '../../../shared/files/text-file.js';
 import { tryParseJson } from '../../../shared/json.js';
-import { maxFailedStarts } from '../../../shared/model/agent-upgrade.js';
+import { isNewer, maxFailedStarts } from '../../../shared/model/agent-upgrade.js';
 
 const home = 'lib/slipway-agent';
-
-/** Returns true if `a` is a later version than `b`. A pre-release precedes its release. */
-export function isNewer(a: string, b: string): boolean {
-  const [[release = '', pre], [otherRelease = '', otherPre]] = [a.split(/-(.*)/), b.split(/-(.*)/)];
-  const compare = (one: string, other: string) => one.localeCompare(other, 'en', { numeric: true });
-  const byRelease = compare(release, otherRelease);
-  if (byRelease !== 0) return byRelease > 0;
-  return otherPre !== undefined && (pre === undefined || compare(pre, otherPre) > 0);
-}
 
 /** Returns the version of the agent below a prefix, or undefined if there is none. */
 export function versionAt(prefix: string): string | undefined {

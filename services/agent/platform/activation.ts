@@ -5,9 +5,8 @@ import { rmSync } from 'node:fs';
 import { stagingDirectory } from '../../../shared/agent/state/layout.js';
 import {
   type CommittedConfiguration,
-  type NodeState,
+  failActivation,
   type PendingUpdate,
-  withStage,
 } from '../../../shared/agent/state/node-state.js';
 import type { NodeStore } from '../../../shared/agent/state/node-store.js';
 import { completeStart } from '../../../shared/agent/state/start.js';
@@ -458,13 +457,8 @@ export class Activation {
   ): Promise<void> {
     const { clock, log } = this.#options;
     const message = clip(failure, maxMessageBytes);
-    await this.#store.save(
-      (state): NodeState => ({
-        ...withStage(state, runId, 'FAILED', clock.now()),
-        ...(state.pending === undefined ? { configuration: undefined } : { pending: undefined }),
-        activationFailure: { runId, message, ...(isIncomplete && { rollbackFailed: true }) },
-      }),
-    );
+    const recorded = { runId, message, ...(isIncomplete && { rollbackFailed: true }) };
+    await this.#store.save((state) => failActivation(state, recorded, clock.now()));
     log.error(
       { event: 'activation_failed', run_id: runId, why: message },
       isIncomplete ? 'activation failed, and so did its rollback' : 'activation failed and was rolled back',

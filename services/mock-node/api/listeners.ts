@@ -4,6 +4,8 @@
 
 import type { Socket } from 'node:net';
 import type { ServerCredentials } from '@grpc/grpc-js';
+import { hookOutputService } from '../../../shared/agent/api/hook-output-service.js';
+import { releaseService } from '../../../shared/agent/api/release-service.js';
 import {
   agentLimits,
   createNodeAgentApi,
@@ -13,6 +15,7 @@ import {
 import type { ServedAgent } from '../../../shared/agent/core/agent.js';
 import { NodeAgentServiceService } from '../../../shared/gen/slipway/node/v1/node.js';
 import type { Authenticator } from '../../../shared/grpc/server/access.js';
+import type { CallContext } from '../../../shared/grpc/server/handler.js';
 import { type RunningServer, type ServedService, startServer } from '../../../shared/grpc/server/server.js';
 import { formatHostPort, parseHostPort, unmapIp } from '../../../shared/net/addresses.js';
 import type { Quota } from '../../../shared/net/connection-limiter.js';
@@ -44,6 +47,8 @@ export interface ListenersOptions {
   readonly authenticator?: Authenticator | undefined;
   /** SiteCaService, which is served only with an authenticator. */
   readonly siteCa: ServedService;
+  /** If true, the services of a managed node are served too. */
+  readonly managed?: boolean | undefined;
   /** Returns a node's TLS credentials, or undefined if the node is down. */
   readonly credentialsOf: (index: number) => ServerCredentials | undefined;
   readonly injector: FaultInjector;
@@ -175,6 +180,7 @@ async function serve(
         limits: agentLimits,
       },
       ...(authenticator ? [options.siteCa] : []),
+      ...(options.managed ? managedServices(agentAt, options.log) : []),
     ],
     ...(tls && { credentialsFor }),
     ...(authenticator && { authenticator }),
@@ -203,6 +209,16 @@ async function serve(
     const index = nodeAt(host);
     return index === undefined ? undefined : get(index);
   }
+}
+
+/** A mock node has every release at once, and has no hooks whose output it could withhold. */
+function managedServices(agentAt: DispatcherOptions['agentAt'], log: Logger): ServedService[] {
+  const agentFor = ({ authority }: CallContext) => agentAt(authority);
+  const downloads = { download: () => undefined };
+  return [
+    releaseService({ agentFor, management: () => downloads, log }),
+    hookOutputService({ agentFor, readOutput: () => '', log }),
+  ];
 }
 
 /** Allows a few connections for each node of a listener, and up to 64 requests of the largest size. */

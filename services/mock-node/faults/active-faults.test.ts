@@ -106,3 +106,18 @@ test('onHit is called only for the selected faults', () => {
   ]);
   expect(faults.list).toHaveLength(3);
 });
+
+describe('an activation', () => {
+  test('fails by name, kind of run, probability and hit limit', () => {
+    const { faults, hits } = setUp('web-*/activate:fail:update:0.5:x1', [0.9, 0.1]);
+    expect(faults.failsActivation('db-1', 'update')).toBe(false);
+    expect(faults.failsActivation('web-1', 'provision')).toBe(false);
+    expect([1, 2, 3].map(() => faults.failsActivation('web-1', 'update'))).toEqual([false, true, false]);
+    expect(hits).toMatchObject([{ identity: 'web-1', rpc: 'activate' }]);
+  });
+
+  test('shares no faults with calls', () => {
+    expect(setUp('*:hang').faults.failsActivation('web-1', 'provision')).toBe(false);
+    expect(setUp('activate:fail').select('Configure')).toBe('');
+  });
+});

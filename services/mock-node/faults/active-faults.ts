@@ -2,12 +2,21 @@
 // limit.
 
 import type { Random } from '../../../shared/async/random.js';
-import { type Effect, type Fault, type FaultedRpc, rpcOfWord, type Timing, timingOf } from './fault.js';
+import {
+  activationWord,
+  type Effect,
+  type Fault,
+  type FaultedRpc,
+  type RunKind,
+  rpcWordOf,
+  type Timing,
+  timingOf,
+} from './fault.js';
 
 /** One triggering of a fault. */
 export interface FaultHit {
   readonly identity: string;
-  readonly rpc: FaultedRpc;
+  readonly rpc: FaultedRpc | typeof activationWord;
   readonly fault: Fault;
 }
 
@@ -75,33 +84,44 @@ export class ActiveFaults {
   select(identity: string, rpc: FaultedRpc): readonly Effect[] {
     if (this.#armed.length === 0) return [];
     const triggered = this.#choose(identity, rpc);
-    for (const armed of triggered) {
-      const { fault } = armed;
-      if (fault.times !== Number.POSITIVE_INFINITY) {
-        armed.hits.set(identity, (armed.hits.get(identity) ?? 0) + 1);
-      }
-      this.#onHit({ identity, rpc, fault });
-    }
+    for (const armed of triggered) this.#countHit(armed, identity, rpc);
     return triggered.map(({ fault }) => fault.effect);
+  }
+
+  /** Returns true if a fault fails this activation. It counts the hit, so call it exactly once per activation. */
+  failsActivation(identity: string, run: RunKind): boolean {
+    const triggered = this.#armed.find((armed) => {
+      const { effect } = armed.fault;
+      return effect.kind === 'fail' && (effect.run ?? run) === run && this.#triggers(armed, identity);
+    });
+    if (triggered === undefined) return false;
+    this.#countHit(triggered, identity, activationWord);
+    return true;
+  }
+
+  #countHit({ fault, hits }: ArmedFault, identity: string, rpc: FaultHit['rpc']): void {
+    if (fault.times !== Number.POSITIVE_INFINITY) hits.set(identity, (hits.get(identity) ?? 0) + 1);
+    this.#onHit({ identity, rpc, fault });
   }
 
   #choose(identity: string, rpc: FaultedRpc): ArmedFault[] {
     const chosen: ArmedFault[] = [];
     const has = (is: (armed: ArmedFault) => boolean) => chosen.some(is);
+    const word = rpcWordOf(rpc);
     for (const armed of this.#armed) {
+      if (armed.fault.rpc !== '*' && armed.fault.rpc !== word) continue;
       const { kind } = armed.fault.effect;
       const timing = armed.timing(rpc);
       if (timing !== 'DURING' && has((other) => other.timing(rpc) !== 'DURING')) continue;
       if (kind !== 'delay' && has(({ fault }) => fault.effect.kind === kind)) continue;
-      if (this.#triggers(armed, identity, rpc)) chosen.push(armed);
+      if (this.#triggers(armed, identity)) chosen.push(armed);
     }
     // A call that is not executed cannot have its execution altered, so only delays still apply.
     if (!has((armed) => armed.timing(rpc) === 'BEFORE')) return chosen;
     return chosen.filter((armed) => armed.timing(rpc) === 'BEFORE' || armed.fault.effect.kind === 'delay');
   }
 
-  #triggers({ fault, matches, hits }: ArmedFault, identity: string, rpc: FaultedRpc): boolean {
-    if (fault.rpc !== '*' && rpcOfWord[fault.rpc] !== rpc) return false;
+  #triggers({ fault, matches, hits }: ArmedFault, identity: string): boolean {
     if (!matches(identity)) return false;
     if ((hits.get(identity) ?? 0) >= fault.times) return false;
     return fault.probability >= 1 || this.#random() < fault.probability;

@@ -5,7 +5,7 @@ import type { Random } from '../../../shared/async/random.js';
 import type { Identity } from '../../../shared/model/identity.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
 import { ActiveFaults, type FaultHit, matcher } from './active-faults.js';
-import { type EffectKind, type Fault, rpcWordOf } from './fault.js';
+import { activationWord, type EffectKind, type Fault, rpcWordOf } from './fault.js';
 import { FaultFile } from './fault-file.js';
 import { FaultInjector } from './injection.js';
 import { formatEffect, formatFaults } from './parse.js';
@@ -92,7 +92,7 @@ function warnIfUnmatched(list: readonly Fault[], identities: readonly Identity[]
 }
 
 function logHit({ identity, rpc: name, fault }: FaultHit, log: Logger): void {
-  const rpc = rpcWordOf(name);
+  const rpc = name === activationWord ? name : rpcWordOf(name);
   const effect = formatEffect(fault.effect);
   log.info({ event: 'fault_injected', identity, rpc, fault: effect }, `fault: ${rpc}:${effect}`);
 }

@@ -30,6 +30,14 @@ export function rpcWordOf(rpc: FaultedRpc): RpcWord | undefined {
   return rpcWords.find((word) => rpcOfWord[word] === rpc);
 }
 
+/** Takes the place of the RPC in a fault that applies to the activation of a configuration. `*` does not include it. */
+export const activationWord = 'activate';
+
+/** The kinds of run that end in an activation, as in the SLIPWAY_RUN_KIND of a real agent's hooks. */
+export const runKinds = ['provision', 'update', 'renewal'] as const;
+
+export type RunKind = (typeof runKinds)[number];
+
 /** The kinds of effect that take no value. */
 export const plainKinds = [
   /** Resets the connection without executing the call. */
@@ -65,14 +73,17 @@ export type Effect =
   | { readonly kind: 'delay'; readonly delayMs: number }
   /** Fails the call with this status code, without executing it. */
   | { readonly kind: 'error'; readonly code: Exclude<StatusName, 'OK'> }
+  /** Fails an activation, which the node rolls back. Without `run`, it applies to every kind of run. */
+  | { readonly kind: 'fail'; readonly run?: RunKind }
   | { readonly kind: PlainKind };
 
 export type EffectKind = Effect['kind'];
 
-export const effectKinds: readonly EffectKind[] = ['delay', 'error', ...plainKinds];
+export const effectKinds: readonly EffectKind[] = ['delay', 'error', ...plainKinds, 'fail'];
 
 /** The kinds that are valid for only one RPC. */
-export const onlyFor: Readonly<Partial<Record<EffectKind, RpcWord>>> = {
+export const onlyFor: Readonly<Partial<Record<EffectKind, Fault['rpc']>>> = {
+  fail: activationWord,
   'no-effect': 'update',
   'wrong-digest': 'configure',
 };
@@ -80,7 +91,7 @@ export const onlyFor: Readonly<Partial<Record<EffectKind, RpcWord>>> = {
 export interface Fault {
   /** A pattern for the identities of the affected nodes. `*` matches any number of characters. */
   readonly identity: string;
-  readonly rpc: RpcWord | '*';
+  readonly rpc: RpcWord | typeof activationWord | '*';
   readonly effect: Effect;
   /** The probability, from 0 to 1, that the fault triggers on a matching call. */
   readonly probability: number;
@@ -100,6 +111,7 @@ export type Timing = 'BEFORE' | 'DURING' | 'AFTER';
 export function timingOf({ kind }: Effect, rpc: FaultedRpc): Timing {
   switch (kind) {
     case 'error':
+    case 'fail':
     case 'drop-request':
     case 'hang':
     case 'crash-before':

@@ -27,6 +27,11 @@ describe('parses a fault', () => {
     ],
     ['*/update:no-effect', { ...always, rpc: 'update', effect: { kind: 'no-effect' } }],
     ['configure:wrong-digest:1.0', { ...always, rpc: 'configure', effect: { kind: 'wrong-digest' } }],
+    ['activate:fail:x2', { ...always, rpc: 'activate', effect: { kind: 'fail' }, times: 2 }],
+    [
+      'activate:fail:update:0.5',
+      { ...always, rpc: 'activate', effect: { kind: 'fail', run: 'update' }, probability: 0.5 },
+    ],
   ])('%s', (text, fault) => {
     expect(parseFault(text)).toEqual(fault);
   });
@@ -72,6 +77,9 @@ describe('rejects an invalid fault and describes the expected form', () => {
     ['configure:hang:x3:0.5', /expected nothing after x3, got "0.5"$/],
     ['restart:no-effect', /^"restart:no-effect": no-effect is only valid for update$/],
     ['*:wrong-digest', /wrong-digest is only valid for configure$/],
+    ['*:fail', /fail is only valid for activate$/],
+    ['activate:hang', /activate only takes the kind fail$/],
+    ['activate:fail:updates', /expected a run, .*did you mean update\?$/],
     ['/configure:hang', /expected a node's name before "\/"/],
     ['we b/configure:hang', /expected a node's name before "\/"/],
     ['a/b/configure:hang', /expected an RPC, .*got "b\/configure"; did you mean configure\?$/],
@@ -95,6 +103,7 @@ const someFault: fc.Arbitrary<Fault> = fc
       fc
         .constantFrom('UNAVAILABLE', 'ABORTED', 'DATA_LOSS')
         .map((code) => ({ kind: 'error', code }) as const),
+      fc.constantFrom({ kind: 'fail' } as const, { kind: 'fail', run: 'renewal' } as const),
       fc.constantFrom(...plainKinds).map((kind) => ({ kind })),
     ),
     probability: fc.integer({ min: 0, max: 1_000_000_000 }).map((billionths) => billionths / 1e9),

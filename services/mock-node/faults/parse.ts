@@ -6,7 +6,15 @@ import { durationMs, formatDuration } from '../../../shared/config/durations.js'
 import { suggestion } from '../../../shared/config/nearest.js';
 import { messageOf } from '../../../shared/errors.js';
 import { quote } from '../../../shared/text.js';
-import { type Effect, effectKinds, type Fault, onlyFor, rpcWords } from './fault.js';
+import {
+  activationWord,
+  type Effect,
+  effectKinds,
+  type Fault,
+  onlyFor,
+  rpcWords,
+  runKinds,
+} from './fault.js';
 
 /** An item is not a valid fault. The message quotes it, describes the expected form and may suggest a fix. */
 class FaultSyntaxError extends Error {
@@ -61,15 +69,13 @@ export function parseFault(item: string): Fault {
     refuse(`expected a node's name before "/", of a-z, 0-9, ".", "_" and "-", with * as a wildcard`);
   }
   const [rpcText = '', kindText = '', ...rest] = item.slice(slash + 1).split(':');
-  const rpc =
-    rpcText === '*'
-      ? rpcText
-      : (rpcWords.find((word) => word === rpcText) ?? refuse(unknownWordMessage('RPC', rpcText)));
+  const rpc = known.RPC.find((word) => word === rpcText) ?? refuse(unknownWordMessage('RPC', rpcText));
   const kind =
     effectKinds.find((word) => word === kindText) ??
     refuse(kindText === '' ? `expected ${syntax}` : unknownWordMessage('kind', kindText));
   const only = onlyFor[kind];
   if (only !== undefined && rpc !== only) refuse(`${kind} is only valid for ${only}`);
+  if (rpc === activationWord && kind !== 'fail') refuse(`${activationWord} only takes the kind fail`);
   const effect = parseEffect(kind, rest, refuse);
   const { probability, times } = parseLimits(rest, refuse);
   return { identity, rpc, effect, probability, times };
@@ -92,6 +98,8 @@ export function formatEffect(effect: Effect): string {
       return `delay:${formatDuration(effect.delayMs)}`;
     case 'error':
       return `error:${effect.code}`;
+    case 'fail':
+      return effect.run === undefined ? 'fail' : `fail:${effect.run}`;
     default:
       return effect.kind;
   }
@@ -114,6 +122,13 @@ function parseEffect(kind: Effect['kind'], rest: string[], refuse: (what: string
       const name = rest.shift() ?? '';
       const code = errorCodes.find((each) => each === name);
       return { kind, code: code ?? refuse(unknownWordMessage('code', name)) };
+    }
+    case 'fail': {
+      // The value is optional, and neither a probability nor xTIMES starts like a word.
+      if (!/^[a-wyz]/i.test(rest[0] ?? '')) return { kind };
+      const name = rest.shift() ?? '';
+      const run = runKinds.find((each) => each === name);
+      return { kind, run: run ?? refuse(unknownWordMessage('run', name)) };
     }
     default:
       return { kind };
@@ -146,9 +161,10 @@ function parseLimits(rest: string[], refuse: (what: string) => never): Pick<Faul
 }
 
 const known = {
-  RPC: [...rpcWords, '*' as const],
+  RPC: [...rpcWords, activationWord, '*'] as const,
   kind: effectKinds,
   code: errorCodes,
+  run: runKinds,
 } satisfies Record<string, readonly string[]>;
 
 function unknownWordMessage(what: keyof typeof known, word: string): string {
@@ -156,7 +172,7 @@ function unknownWordMessage(what: keyof typeof known, word: string): string {
   return `${expected}, got ${quote(word)}${suggestion(word, known[what])}`;
 }
 
-const articleOf = { RPC: 'an', kind: 'a', code: 'a' } as const;
+const articleOf = { RPC: 'an', kind: 'a', code: 'a', run: 'a' } as const;
 
 /** Formats without an exponent, which {@link parseLimits} would reject. */
 function decimal(probability: number): string {

@@ -1,8 +1,12 @@
-// Invents the facts of a mock node. They include nesting, an integer above 2^53 and a fixed key order, to
-// expose code that re-encodes them.
+// Invents the facts of a mock node. Those of an unmanaged one include nesting, an integer above 2^53 and a fixed
+// key order, to expose code that re-encodes them.
 
 import type { Facts } from '../../../shared/agent/core/inventory.js';
+import { isMap } from '../../../shared/config/freeze.js';
 import type { Identity } from '../../../shared/model/identity.js';
+import { agentFactsOf, type Machine } from './agent-facts.js';
+
+type FactMap = Readonly<Record<string, unknown>>;
 
 /** Returns the same facts for an identity in every boot. */
 export function factsOf(identity: Identity): Facts {
@@ -27,4 +31,25 @@ export function factsOf(identity: Identity): Facts {
     machinesJson: '[]',
     factsJson: `{${facts.join(',')}}`,
   };
+}
+
+/** Returns the facts of a managed node, which resemble a real agent's, with `overrides` merged over them. */
+export function managedFactsOf(machine: Machine, overrides: FactMap = {}): Facts {
+  return {
+    agents: [],
+    classes: [],
+    collectives: [],
+    mainCollective: '',
+    dataPlugins: [],
+    machinesJson: '[]',
+    factsJson: JSON.stringify(merge(agentFactsOf(machine), overrides)),
+  };
+}
+
+/** Maps are merged recursively, and any other value replaces the earlier one. */
+function merge(base: unknown, override: unknown): unknown {
+  if (!isMap(base) || !isMap(override)) return override;
+  const merged = new Map(Object.entries(base));
+  for (const [name, value] of Object.entries(override)) merged.set(name, merge(merged.get(name), value));
+  return Object.fromEntries(merged);
 }

@@ -15,6 +15,11 @@ import {
   settingsFile,
   sslFolder,
 } from '../../../shared/agent/state/layout.js';
+import {
+  type CommittedConfiguration,
+  failActivation,
+  type PendingUpdate,
+} from '../../../shared/agent/state/node-state.js';
 import type { NodeStore } from '../../../shared/agent/state/node-store.js';
 import { enablesProvisioning, parseSettings } from '../../../shared/agent/state/settings.js';
 import { acceptedUpdate, promoteUpdate } from '../../../shared/agent/state/update.js';
@@ -26,6 +31,7 @@ import { ed25519KeyFromSeed, rawPublicKey } from '../../../shared/trust/raw-keys
 import { formatSshKey } from '../../../shared/trust/ssh.js';
 import { factsOf } from './facts.js';
 import { helperFilesFolder, isHelperFile } from './helper-files.js';
+import type { MockManagement } from './management.js';
 import { Placement } from './placement.js';
 import { findSslFolder } from './ssl-folder.js';
 
@@ -36,6 +42,12 @@ export interface MockPlatformOptions {
   readonly files: Files;
   readonly upgradable: boolean;
   readonly upgradeTimeMs: number;
+  /** Undefined unless the node is managed. */
+  readonly management?: MockManagement | undefined;
+  /** Default: the invented facts of an unmanaged node. */
+  readonly facts?: (() => Facts) | undefined;
+  /** Returns true if an injected fault fails this activation. */
+  readonly failsActivation?: (run: 'provision' | PendingUpdate['kind']) => boolean;
   readonly clock: Clock;
 }
 
@@ -64,6 +76,11 @@ export class MockPlatform implements Platform {
     return this.#options.directory;
   }
 
+  get management(): Platform['management'] {
+    const { management } = this.#options;
+    return management && { architecture: management.architecture };
+  }
+
   get upgrade(): Platform['upgrade'] {
     const { upgradable, upgradeTimeMs, clock } = this.#options;
     if (!upgradable) return undefined;
@@ -74,11 +91,15 @@ export class MockPlatform implements Platform {
   }
 
   async readFacts(): Promise<Facts> {
-    return factsOf(this.#options.identity);
+    return this.#facts();
   }
 
   factsDigest(): string {
-    return digestOfFacts(factsOf(this.#options.identity).factsJson);
+    return digestOfFacts(this.#facts().factsJson);
+  }
+
+  #facts(): Facts {
+    return this.#options.facts?.() ?? factsOf(this.#options.identity);
   }
 
   fileRules(): FileRules {
@@ -147,10 +168,8 @@ export class MockPlatform implements Platform {
     await this.#activateUpdate(store);
     const present = await files.list(directory);
     if (present.length === 0) return true;
+    await this.#activateConfiguration(store, present);
     const { configuration } = store.state;
-    const placement = new Placement(directory, files);
-    await placement.removeAllBut(configuration, present);
-    if (configuration?.status === 'COMMITTED') await placement.install(configuration);
     const hasHelperFiles =
       configuration?.status !== 'WITHDRAWN' && configuration?.files.some(isHelperFile) === true;
     const settings = await files.read(join(directory, settingsFile));
@@ -158,15 +177,42 @@ export class MockPlatform implements Platform {
     return enablesProvisioning(parseSettings(settings.toString()), { provisioningByDefault, hasHelperFiles });
   }
 
-  /** A mock node has no hook that could fail, so an interrupted update is always completed. */
+  async #activateConfiguration(store: NodeStore, present: readonly string[]): Promise<void> {
+    const { directory, files, management } = this.#options;
+    const { configuration } = store.state;
+    const placement = new Placement(directory, files);
+    if (configuration?.status !== 'COMMITTED') return await placement.removeAllBut(configuration, present);
+    if (this.#options.failsActivation?.('provision')) {
+      await placement.removeAllBut({ ...configuration, status: 'WITHDRAWN' }, present);
+      return await this.#recordFailure(store, configuration);
+    }
+    await placement.removeAllBut(configuration, present);
+    await placement.install(configuration);
+    if (management === undefined) return;
+    await management.record(configuration.managed);
+    await store.save((state) => management.withRelease(state, configuration.managed));
+  }
+
+  /** An update fails before any file changes, so one that was interrupted after that is always completed. */
   async #activateUpdate(store: NodeStore): Promise<void> {
-    const { directory, files, clock } = this.#options;
+    const { directory, files, management, failsActivation, clock } = this.#options;
     const update = acceptedUpdate(store.state);
     if (update === undefined) return;
     const placement = new Placement(directory, files);
+    const canFail = failsActivation !== undefined && !(await placement.hasBegun(update));
+    if (canFail && failsActivation(update.kind)) return await this.#recordFailure(store, update);
     await store.installPendingKeys((key) => credentialsOfKey[key] ?? []);
     if (update.kind === 'update') await placement.removeAllBut(update, await files.list(directory));
     await placement.install(update, update.kind === 'renewal');
-    await store.save((state) => promoteUpdate(state, clock.now()));
+    if (update.kind === 'update') await management?.record(update.managed);
+    await store.save((state) => {
+      const promoted = promoteUpdate(state, clock.now());
+      return management?.withRelease(promoted, update.managed) ?? promoted;
+    });
+  }
+
+  #recordFailure(store: NodeStore, { runId }: CommittedConfiguration): Promise<void> {
+    const failure = { runId, message: 'fault injected by the mock node' };
+    return store.save((state) => failActivation(state, failure, this.#options.clock.now()));
   }
 }

@@ -13,7 +13,11 @@ import {
   stagedPath,
   stagingDirectory,
 } from '../../../shared/agent/state/layout.js';
-import type { CommittedConfiguration, ManifestFile } from '../../../shared/agent/state/node-state.js';
+import type {
+  CommittedConfiguration,
+  ManifestFile,
+  PendingUpdate,
+} from '../../../shared/agent/state/node-state.js';
 import { isHelperFile } from './helper-files.js';
 
 export class Placement {
@@ -24,6 +28,12 @@ export class Placement {
   constructor(directory: string, files: Files) {
     this.#directory = directory;
     this.#files = files;
+  }
+
+  /** Returns true if an interrupted start has already moved one of the update's files or keys into place. */
+  async hasBegun({ staging, files, keys }: PendingUpdate): Promise<boolean> {
+    const staged = await this.#files.list(stagingDirectory(this.#directory, staging));
+    return staged.length < files.length + keys.length;
   }
 
   /**

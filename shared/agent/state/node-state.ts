@@ -223,6 +223,15 @@ export function withdrawConfiguration(state: NodeState): NodeState {
   };
 }
 
+/** Fails the run, and drops the update that it sent, or else its configuration. */
+export function failActivation(state: NodeState, failure: ActivationFailure, now: number): NodeState {
+  return {
+    ...withStage(state, failure.runId, 'FAILED', now),
+    ...(state.pending === undefined ? { configuration: undefined } : { pending: undefined }),
+    activationFailure: failure,
+  };
+}
+
 /**
  * Prepares for a key change that makes `paths` obsolete. Withdraws a committed configuration, or drops those
  * paths from an installed one.

@@ -1,0 +1,48 @@
+// Simulates what a managed node does with its site's settings. It records them, and runs, downloads and contacts nothing.
+
+import { join } from 'node:path';
+import type { Files } from '../../../shared/agent/state/files.js';
+import { stateDirectory } from '../../../shared/agent/state/layout.js';
+import type { Architecture, ManagedSettings } from '../../../shared/agent/state/managed-settings.js';
+import type { NodeState } from '../../../shared/agent/state/node-state.js';
+import { isNewer } from '../../../shared/model/agent-upgrade.js';
+
+/** Returns the file with the settings of a node's last successful activation, as JSON. */
+export function managedSettingsPath(nodeDirectory: string): string {
+  return join(stateDirectory(nodeDirectory), 'managed.json');
+}
+
+export interface MockManagementOptions {
+  readonly architecture: Architecture;
+  /** The node's initial version, which stands for that of its system package. */
+  readonly packageVersion: string;
+  readonly directory: string;
+  readonly files: Files;
+}
+
+export class MockManagement {
+  readonly #options: MockManagementOptions;
+
+  constructor(options: MockManagementOptions) {
+    this.#options = options;
+  }
+
+  get architecture(): Architecture {
+    return this.#options.architecture;
+  }
+
+  /** Replaces the recorded settings. After a crash, the next start repeats this safely. */
+  async record(settings: ManagedSettings = {}): Promise<void> {
+    const { directory, files } = this.#options;
+    const path = managedSettingsPath(directory);
+    await files.write(`${path}.new`, `${JSON.stringify(settings, undefined, 2)}\n`, 0o600);
+    await files.rename(`${path}.new`, path);
+  }
+
+  /** Switches to the release that the settings name. Like a real node, it never goes below its package. */
+  withRelease(state: NodeState, settings: ManagedSettings | undefined): NodeState {
+    const version = settings?.agent_release?.version;
+    if (version === undefined) return state;
+    return { ...state, release: isNewer(version, this.#options.packageVersion) ? version : undefined };
+  }
+}
