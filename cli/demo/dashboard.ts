@@ -1,17 +1,20 @@
 // Runs the demo with its dashboard.
 
-import { join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
 import { connect } from '../../client/index.js';
 import { messageOf } from '../../shared/errors.js';
 import { serveDashboard } from '../ui/serve.js';
-import { ServiceEndedError } from './launch/service-process.js';
 import type { Stack } from './launch/stack.js';
-import { type DemoOptions, hasTour } from './options.js';
+import { type DemoOptions, type DemoUi, hasTour } from './options.js';
 import { runTour } from './tour.js';
 
 const timeoutMs = 10_000;
 const pollIntervalMs = 200;
+
+const output = {
+  out: (text: string) => void process.stdout.write(text),
+  err: (text: string) => void process.stderr.write(text),
+};
 
 /**
  * Starts the stack, and serves the dashboard as an operator until the signal is aborted.
@@ -20,36 +23,21 @@ const pollIntervalMs = 200;
  */
 export async function showDashboard(
   stack: Stack,
-  demo: Required<DemoOptions>,
+  demo: DemoOptions & { readonly ui: DemoUi },
   stop: AbortSignal,
 ): Promise<void> {
   await stack.start('discovery', { signal: stop });
   await stack.start('provisioner', { signal: stop });
-  const certificates = stack.trust?.certificates;
-  const identity =
-    certificates === undefined
-      ? ({ insecure: true } as const)
-      : {
-          tlsCert: join(certificates, 'operator.pem'),
-          tlsKey: join(certificates, 'operator-key.pem'),
-          tlsCa: join(certificates, 'ca.pem'),
-        };
-  const terminal = {
-    out: (text: string) => void process.stdout.write(text),
-    err: (text: string) => void process.stderr.write(text),
-    env: process.env,
-  };
-  const connection = { ...identity, provisioner: `127.0.0.1:${stack.ports.provisioner}` };
   const tour = async (signal: AbortSignal) => {
-    const client = connect({ ...connection, env: {} });
+    const client = connect({ ...stack.operatorConnection, env: {} });
     signal.addEventListener('abort', () => client.close());
-    await runTour(stack, demo.nodes, client, (line) => terminal.out(`${line}\n`), signal).catch(
+    await runTour(stack, demo.nodes, client, (line) => output.out(`${line}\n`), signal).catch(
       (error: unknown) => {
-        if (!signal.aborted) terminal.err(`slipway: cannot show the rollout: ${messageOf(error)}\n`);
+        if (!signal.aborted) output.err(`slipway: cannot show the rollout: ${messageOf(error)}\n`);
       },
     );
   };
-  await serveDashboard({ ...demo.ui, ...connection, timeout: timeoutMs }, terminal, async () => {
+  await serveStackDashboard(stack, demo.ui, process.env, async () => {
     // The swarm is ready only when its last node has booted, and the point is to watch them arrive.
     if (!stop.aborted) await stack.start('mock-node', { untilReady: false });
     const ending = new AbortController();
@@ -63,12 +51,30 @@ export async function showDashboard(
   });
 }
 
-async function watchServices(stack: Stack, stop: AbortSignal): Promise<void> {
+/**
+ * Serves the dashboard of a started stack as its operator, until the promise from `run` settles.
+ *
+ * @throws CommandError if the port cannot be used
+ */
+export function serveStackDashboard(
+  stack: Stack,
+  ui: DemoUi,
+  env: NodeJS.ProcessEnv,
+  run: () => Promise<void>,
+): Promise<void> {
+  const options = {
+    ...ui,
+    ...stack.operatorConnection,
+    timeout: timeoutMs,
+    temporaryDirectory: stack.directory,
+  };
+  return serveDashboard(options, { ...output, env }, run);
+}
+
+/** Resolves when the signal is aborted. @throws ServiceEndedError if a service fails */
+export async function watchServices(stack: Stack, stop: AbortSignal): Promise<void> {
   while (!stop.aborted) {
-    const { exitedService } = stack;
-    // A swarm exits normally once all its nodes have been shut down.
-    if (exitedService !== undefined && exitedService.exit?.code !== 0)
-      throw new ServiceEndedError(exitedService);
+    stack.throwIfFailed();
     await wait(pollIntervalMs);
   }
 }

@@ -14,7 +14,7 @@ import { initialProgress, ProgressTracker, readProgress } from './progress.js';
 import type { DemoResult } from './summary.js';
 
 /** The demo gives up if progress does not change for this long. */
-const stallTimeoutMs = 60_000;
+export const stallTimeoutMs = 60_000;
 const pollIntervalMs = 200;
 
 /** Returns a configured stack in `directory` that has not been started yet. */

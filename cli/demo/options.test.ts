@@ -37,6 +37,12 @@ test.each([
   [['--nodess', '3'], '--nodess'],
   [['--helper', ' '], '--helper'],
   [['25'], '25'],
+  [['--profiles', '.', '--nodes', '3'], '--nodes cannot be combined with --profiles'],
+  [['--profiles', '.', '--helper', 'true'], '--helper cannot be combined with --profiles'],
+  [['--profiles', '.', '--insecure'], '--insecure cannot be combined with --profiles'],
+  [['--profiles', '.', '--label', 'zone'], '--label zone'],
+  [['--profiles', ''], '--profiles'],
+  [['--identity', 'web-1'], '--identity needs --profiles'],
 ])('rejects %j and names the argument', (args, named) => {
   expect(() => parseDemoOptions(args)).toThrow(named);
 });

@@ -2,7 +2,10 @@
 
 import { parseArgs } from 'node:util';
 import { messageOf } from '../../shared/errors.js';
+import { printable } from '../../shared/telemetry/printable.js';
+import { collectLabel } from '../options/parsers.js';
 import { parsePort } from '../ui/port.js';
+import type { RehearsalOptions } from './rehearsal/inputs.js';
 
 export interface DemoOptions {
   /** From 1 to 20,000. */
@@ -15,6 +18,8 @@ export interface DemoOptions {
   readonly insecure: boolean;
   /** Set with `--ui`. */
   readonly ui?: DemoUi;
+  /** Set with `--profiles`, in which case `nodes` does not apply. */
+  readonly rehearsal?: RehearsalOptions;
 }
 
 export interface DemoUi {
@@ -35,6 +40,7 @@ export class UsageError extends Error {
 }
 
 export const usage = `usage: slipway demo [--nodes N] [--helper COMMAND] [--keep] [--insecure] [--ui [--port N] [--no-open]]
+       slipway demo --profiles PATH [--identity NAME]... [--keep] [--ui [--port N] [--no-open]]
        npm run demo -- [the same flags]
 
 Starts discovery, the provisioner and simulated nodes on loopback, and shows progress until every node is
@@ -50,6 +56,17 @@ with 0 if every node was confirmed, and with 1 otherwise.
   --port N            the dashboard's port (default: a free one)
   --no-open           do not open a browser
   --help              show this help
+
+With --profiles, it rehearses your own profiles on managed mock nodes, with placeholders for the secrets, and
+shows what each node received. It runs no hook, contacts no address in the profiles, and writes only to a
+temporary directory. Also with --ui, it exits with 1 unless every node was confirmed.
+
+  --profiles PATH     a profiles file, or the directory that has profiles.yaml
+  --identity NAME     start this node; repeatable, up to 2000 (default: one for each row of the data file)
+  --label NAME=VALUE, --fact NAME=VALUE, --extension NAME=VALUE
+                      give every node a label, a fact or a token extension; repeatable
+  --labels FILE, --facts FILE, --extensions FILE
+                      read them from a JSON object, or from its file ("-" for standard input)
 `;
 
 /**
@@ -60,13 +77,67 @@ with 0 if every node was confirmed, and with 1 otherwise.
 export function parseDemoOptions(args: readonly string[]): DemoOptions | undefined {
   const values = read(args);
   if (values.help) return undefined;
+  const rehearsal = rehearsalOptions(values);
   const { nodes: text = values.ui ? '400' : '25' } = values;
   const nodes = /^\d{1,5}$/.test(text) ? Number(text) : 0;
   if (nodes < 1 || nodes > 20_000) {
     throw new UsageError(`--nodes ${text}: expected a whole number from 1 to 20000`);
   }
   if (values.helper?.trim() === '') throw new UsageError('--helper: expected a command line');
-  return { nodes, helper: values.helper, keep: values.keep, insecure: values.insecure, ...uiOptions(values) };
+  return {
+    nodes,
+    helper: values.helper,
+    keep: values.keep,
+    insecure: values.insecure,
+    ...uiOptions(values),
+    ...rehearsal,
+  };
+}
+
+/** The reason why each flag cannot be combined with --profiles. */
+const conflicts = {
+  nodes: 'which starts a node for each row of the data file, or for each --identity',
+  helper: 'which runs no helper',
+  insecure: 'because secrets and managed nodes need TLS and node keys',
+} as const;
+
+const rehearsalFlags = ['identity', 'label', 'labels', 'fact', 'facts', 'extension', 'extensions'] as const;
+
+function rehearsalOptions(values: ReturnType<typeof read>): Pick<DemoOptions, 'rehearsal'> {
+  const { profiles, identity: identities = [], labels, facts, extensions } = values;
+  if (profiles === undefined) {
+    const flag = rehearsalFlags.find((name) => values[name] !== undefined);
+    if (flag !== undefined) throw new UsageError(`--${flag} needs --profiles`);
+    return {};
+  }
+  if (profiles === '') throw new UsageError('--profiles: expected a profiles file or its directory');
+  for (const flag of ['nodes', 'helper', 'insecure'] as const) {
+    if (values[flag] !== undefined && values[flag] !== false)
+      throw new UsageError(`--${flag} cannot be combined with --profiles, ${conflicts[flag]}`);
+  }
+  const rehearsal = {
+    profiles,
+    identities,
+    label: pairsOf('label', values.label),
+    fact: pairsOf('fact', values.fact),
+    extension: pairsOf('extension', values.extension),
+    ...(labels !== undefined && { labels }),
+    ...(facts !== undefined && { facts }),
+    ...(extensions !== undefined && { extensions }),
+  };
+  return { rehearsal };
+}
+
+function pairsOf(flag: string, texts: readonly string[] = []): Record<string, string> {
+  let pairs: Record<string, string> = {};
+  for (const text of texts) {
+    try {
+      pairs = collectLabel(text, pairs);
+    } catch {
+      throw new UsageError(`--${flag} ${printable(text)}: expected NAME=VALUE`);
+    }
+  }
+  return pairs;
 }
 
 function uiOptions(values: ReturnType<typeof read>): Pick<DemoOptions, 'ui'> {
@@ -92,6 +163,14 @@ function read(args: readonly string[]) {
         ui: { type: 'boolean', default: false },
         port: { type: 'string' },
         'no-open': { type: 'boolean', default: false },
+        profiles: { type: 'string' },
+        identity: { type: 'string', multiple: true },
+        label: { type: 'string', multiple: true },
+        labels: { type: 'string' },
+        fact: { type: 'string', multiple: true },
+        facts: { type: 'string' },
+        extension: { type: 'string', multiple: true },
+        extensions: { type: 'string' },
         help: { type: 'boolean', default: false },
       },
     }).values;

@@ -4,41 +4,42 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { messageOf } from '../../shared/errors.js';
+import { count } from '../../shared/text.js';
 import { followDemo, prepareDemo } from './demo.js';
 import type { Stack } from './launch/stack.js';
 import { type DemoOptions, parseDemoOptions, UsageError, usage } from './options.js';
+import type { RehearsalOptions } from './rehearsal/inputs.js';
 import { summaryLines } from './summary.js';
+
+/** The part in which the standard demo and a rehearsal differ. */
+interface Scenario {
+  /** Describes the nodes, such as "25 nodes". */
+  readonly nodes: string;
+  prepare(directory: string): Promise<Stack>;
+  /** Starts the stack, and resolves to true if the demo has succeeded. */
+  run(stack: Stack, stop: AbortSignal): Promise<boolean>;
+}
 
 /**
  * Runs the demo in this process, using its standard streams and signals.
  *
- * @returns the exit code: 0 if every node was confirmed or the dashboard was stopped, 1 if not, 2 for invalid arguments
+ * @returns the exit code: 0 if every node was confirmed or the standard demo's dashboard was stopped, 1 if not, 2 for invalid arguments
  */
 export async function runDemo(args: readonly string[]): Promise<0 | 1 | 2> {
   const options = readOptions(args);
   if (typeof options === 'number') return options;
+  const scenario = options.rehearsal ? await rehearsalOf(options, options.rehearsal) : standardDemo(options);
+  if (typeof scenario === 'number') return scenario;
   const directory = mkdtempSync(join(tmpdir(), 'slipway-demo-'));
-  const stack = await prepareDemo(options, directory);
+  const stack = await scenario.prepare(directory);
   const stop = stopOnSignals(stack);
   let succeeded = false;
   try {
     printLine(
-      `starting discovery, the provisioner and ${options.nodes} nodes; logs and state are in ${directory}`,
+      `starting discovery, the provisioner and ${scenario.nodes}; logs and state are in ${directory}`,
     );
-    if (options.ui !== undefined) {
-      await (await import('./dashboard.js')).showDashboard(stack, { ...options, ui: options.ui }, stop);
-      succeeded = true;
-    } else {
-      await stack.start('discovery', { signal: stop });
-      await stack.start('provisioner', { signal: stop });
-      // Each node syncs its new key to disk, so the last node of a large swarm can take minutes to boot.
-      await stack.start('mock-node', { signal: stop, untilReady: false });
-      const result = await followDemo(stack, options.nodes, process.stdout, stop);
-      for (const line of summaryLines(result, readFileSync(stack.logFile('provisioner'), 'utf8')))
-        printLine(line);
-      succeeded = result.progress.confirmed === options.nodes;
-      if (options.keep && !stop.aborted) await keepRunning(stack, stop);
-    }
+    succeeded = await scenario.run(stack, stop);
+    if (options.keep && !stop.aborted) await keepRunning(stack, stop);
   } catch (error) {
     if (!stop.aborted) process.stderr.write(`${messageOf(error)}\n`);
   } finally {
@@ -50,6 +51,41 @@ export async function runDemo(args: readonly string[]): Promise<0 | 1 | 2> {
   }
   printLine(`the service logs and node files were kept in ${directory}`);
   return 1;
+}
+
+function standardDemo(options: DemoOptions): Scenario {
+  const { nodes, ui } = options;
+  return {
+    nodes: `${nodes} nodes`,
+    prepare: (directory) => prepareDemo(options, directory),
+    run: async (stack, stop) => {
+      if (ui !== undefined) {
+        await (await import('./dashboard.js')).showDashboard(stack, { ...options, ui }, stop);
+        return true;
+      }
+      await stack.start('discovery', { signal: stop });
+      await stack.start('provisioner', { signal: stop });
+      // Each node syncs its new key to disk, so the last node of a large swarm can take minutes to boot.
+      await stack.start('mock-node', { signal: stop, untilReady: false });
+      const result = await followDemo(stack, nodes, process.stdout, stop);
+      for (const line of summaryLines(result, readFileSync(stack.logFile('provisioner'), 'utf8')))
+        printLine(line);
+      return result.progress.confirmed === nodes;
+    },
+  };
+}
+
+/** @returns the scenario, or the exit code after printing why the profiles cannot be rehearsed */
+async function rehearsalOf({ ui }: DemoOptions, options: RehearsalOptions): Promise<Scenario | 1 | 2> {
+  const { loadRehearsal, rehearse } = await import('./rehearse.js');
+  const { prepareSite } = await import('./rehearsal/site.js');
+  const rehearsal = await loadRehearsal(options);
+  if (typeof rehearsal === 'number') return rehearsal;
+  return {
+    nodes: count(rehearsal.nodes.length, 'managed node'),
+    prepare: (directory) => prepareSite(rehearsal, directory),
+    run: (stack, stop) => rehearse(stack, rehearsal, ui, stop),
+  };
 }
 
 /** @returns the options, or the exit code after printing help or a usage error */

@@ -28,7 +28,7 @@ const maxBytesPerCharacter = 3;
 export async function readText(
   path: string,
   description: string,
-  terminal: Terminal,
+  terminal: Pick<Terminal, 'env' | 'readInput'>,
   { maxLength = maxFileBytes.credential, ...options }: InputOptions = {},
 ): Promise<string> {
   const source = path === '-' ? 'standard input' : path;

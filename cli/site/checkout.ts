@@ -27,17 +27,29 @@ export interface Checkout {
   readonly set: ProfileSet;
 }
 
+export interface CheckoutOptions {
+  /** Default: true. The check reads the keys of the site around the directory. */
+  readonly detectsCopiedKeys?: boolean;
+  /** Replaces the content of the profiles file. */
+  readonly profilesContent?: Buffer;
+}
+
 const maxAccessFileBytes = 2 ** 20;
+const privateFileProblem = 'it is a key or a secret of the site, which operators could then read';
 
 /**
  * @param path a profiles file, or a directory or a site that has profiles.yaml
  * @throws ConfigError, UsageError
  */
-export async function readCheckout(path: string): Promise<Checkout> {
+export async function readCheckout(
+  path: string,
+  { detectsCopiedKeys = true, profilesContent }: CheckoutOptions = {},
+): Promise<Checkout> {
   const file = await profilesFileAt(resolve(path));
   const directory = await realpath(dirname(file)).catch(() => dirname(file));
-  const guard = new FileGuard(directory);
+  const guard = new FileGuard(directory, detectsCopiedKeys);
   const contents = new Map<string, Buffer>();
+  if (profilesContent !== undefined) contents.set(basename(file), profilesContent);
   const read = async (each: string, limit: number) => {
     const name = relative(directory, each);
     const content = contents.get(name) ?? (await guard.read(each, limit));
@@ -61,7 +73,8 @@ export async function readCheckout(path: string): Promise<Checkout> {
   return { directory, bundle, set };
 }
 
-async function profilesFileAt(path: string): Promise<string> {
+/** Returns the profiles file of a directory or a site, or else the path itself. */
+export async function profilesFileAt(path: string): Promise<string> {
   if ((await stat(path).catch(() => undefined))?.isDirectory() !== true) return path;
   return isSite(path) ? siteFile(path, sitePaths.profiles) : join(path, sitePaths.profiles);
 }
@@ -69,10 +82,12 @@ async function profilesFileAt(path: string): Promise<string> {
 /** The loader itself refuses the files in the profiles' secrets_dir. */
 class FileGuard {
   readonly #directory: string;
+  readonly #detectsCopiedKeys: boolean;
   /** By the site's directory. */
   readonly #privateFiles = new Map<string, PrivateFiles>();
 
-  constructor(directory: string) {
+  constructor(directory: string, detectsCopiedKeys: boolean) {
+    this.#detectsCopiedKeys = detectsCopiedKeys;
     this.#directory = directory;
   }
 
@@ -80,19 +95,20 @@ class FileGuard {
     const real = await realpath(path);
     if (!isWithin(real, this.#directory))
       throw new Error(`it leads to ${real}, which is outside the directory of the profiles file`);
+    const privateFiles = this.#privateFilesAround(real);
+    if (privateFiles?.has(real)) throw new Error(privateFileProblem);
     const content = await readBounded(real, limit);
-    if (this.#isPrivateToSite(real, content))
-      throw new Error('it is a key or a secret of the site, which operators could then read');
+    if (this.#detectsCopiedKeys && privateFiles?.hasCopyOf(content)) throw new Error(privateFileProblem);
     if (content.length < maxAccessFileBytes && parseAccessFile(content.toString()) !== undefined)
       throw new Error('it is an access file, which operators could then read');
     return content;
   }
 
-  #isPrivateToSite(real: string, content: Buffer): boolean {
+  #privateFilesAround(real: string): PrivateFiles | undefined {
     const site = enclosingSite(dirname(real));
-    if (site === undefined) return false;
+    if (site === undefined) return undefined;
     const privateFiles = this.#privateFiles.get(site) ?? new PrivateFiles(site);
     this.#privateFiles.set(site, privateFiles);
-    return privateFiles.has(real, content);
+    return privateFiles;
   }
 }

@@ -27,9 +27,14 @@ export class PrivateFiles {
     );
   }
 
-  /** Returns true if the file is one of them, is in one of the directories, or is a hard link or a copy of a key. */
-  has(realPath: string, content: Buffer): boolean {
-    return this.#paths.some((path) => isWithin(realPath, path) || hasContent(path, content));
+  /** Returns true if the file is one of them, or is in one of the directories. */
+  has(realPath: string): boolean {
+    return this.#paths.some((path) => isWithin(realPath, path));
+  }
+
+  /** Returns true if one of the files has this content, as with a hard link or a copy of a key. It reads those of that size. */
+  hasCopyOf(content: Buffer): boolean {
+    return this.#paths.some((path) => hasContent(path, content));
   }
 }
 

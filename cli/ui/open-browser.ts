@@ -14,16 +14,22 @@ import type { Terminal } from '../terminal.js';
  * redirects to the URL.
  *
  * @param url must need no escaping in HTML
+ * @param parent the directory in which the file's folder is created
  * @returns a function that deletes the file
  */
-export function openBrowser(url: string, env: Terminal['env'], warn: (message: string) => void): () => void {
+export function openBrowser(
+  url: string,
+  env: Terminal['env'],
+  warn: (message: string) => void,
+  parent: string = tmpdir(),
+): () => void {
   const program = env.BROWSER || desktopOpener(env);
   let folder: string | undefined;
   const remove = () => void (folder && rmSync(folder, { recursive: true, force: true }));
   if (program === undefined) return remove;
   const failed = (why: string) => warn(`cannot open a browser: ${program}: ${why}; open the URL yourself`);
   try {
-    folder = mkdtempSync(join(tmpdir(), 'slipway-ui-'));
+    folder = mkdtempSync(join(parent, 'slipway-ui-'));
     const page = join(folder, 'dashboard.html');
     writeFileSync(page, `<!doctype html><meta http-equiv="refresh" content="0; url=${url}">\n`, {
       mode: 0o600,

@@ -13,6 +13,8 @@ import { startDashboard } from './server/dashboard.js';
 export interface ServeOptions extends ConnectionOptions, AddressOptions {
   /** Opens a browser, unless the dashboard runs as a service. */
   readonly open: boolean;
+  /** Receives the page that redirects the browser. Default: the system's. */
+  readonly temporaryDirectory?: string;
 }
 
 /**
@@ -42,7 +44,9 @@ export async function serveDashboard(
       `serving the dashboard ${service ? `on ${dashboard.listening}, ${mode}` : 'until Ctrl-C'}\n`,
     );
     const removeRedirect =
-      options.open && !service ? openBrowser(dashboard.url, terminal.env, warn) : undefined;
+      options.open && !service
+        ? openBrowser(dashboard.url, terminal.env, warn, options.temporaryDirectory)
+        : undefined;
     const ended = Promise.race([run(), revoked, ...(admin ? [admin.refused] : [])]);
     await ended.finally(removeRedirect).finally(dashboard.close);
   });

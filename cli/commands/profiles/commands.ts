@@ -13,13 +13,13 @@ import { expandHome } from '../../../shared/files/home.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { count } from '../../../shared/text.js';
 import { CommandError, exitCodes, SilentExitError } from '../../command-error.js';
+import { addNodeOptions, identityOf, type NodeOptions, readNodeValues } from '../../options/node-values.js';
 import { jsonDocument } from '../../presentation/json/print.js';
 import { readCheckout } from '../../site/checkout.js';
 import { defaultProfilesFile, findUnreadableProfileFiles, profileFilesAt } from '../../site/profiles.js';
 import type { Terminal } from '../../terminal.js';
 import { defineDiff } from './diff-command.js';
 import { renderedDocument, renderedLines } from './lines.js';
-import { addNodeOptions, identityOf, type NodeOptions, readNodeValues } from './node-options.js';
 import { addRevisionCommands } from './revision-commands.js';
 
 const fileHelp = 'profiles file (default: profiles.yaml, or that of the site in this directory)';

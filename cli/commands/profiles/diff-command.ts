@@ -15,12 +15,12 @@ import { withFleet } from '../../connection/connect.js';
 import { addConnectionOptions, type ConnectionOptions, flagOf } from '../../connection/options.js';
 import { profileInputPages } from '../../connection/profile-inputs.js';
 import { addFilterOptions, type FilterOptions, filterNames, filterOf } from '../../options/node-filter.js';
+import { addNodeOptions, identityOf, type NodeOptions, readNodeValues } from '../../options/node-values.js';
 import { compareNodes, type DiffReport, reportText } from '../../presentation/diff/report.js';
 import { jsonDocument } from '../../presentation/json/print.js';
 import { defaultProfilesFile, profileFilesAt } from '../../site/profiles.js';
 import type { Terminal } from '../../terminal.js';
 import { filesAtRevision } from './git-revision.js';
-import { addNodeOptions, identityOf, type NodeOptions, readNodeValues } from './node-options.js';
 
 interface Options extends ConnectionOptions, Omit<FilterOptions, 'label'>, NodeOptions {
   readonly rows?: true;

@@ -1,14 +1,14 @@
 // Builds the configuration files and flags for a stack's processes from one set of options.
 
 import { join } from 'node:path';
-import type { Trust } from './trust.js';
+import type { Trust, TrustOptions } from './trust.js';
 
 export interface StackOptions {
   /** Folder for configuration, logs and state. Created if missing. */
   readonly directory: string;
   readonly nodes: number;
-  /** Command line of the helper. */
-  readonly helper: string;
+  /** Command line of the helper. Without one, `provisioner` must set up profiles. */
+  readonly helper?: string;
   /** Default: insecure. */
   readonly tls?: 'required' | 'insecure';
   /** `tls.groups` of both services. Default: the system's. */
@@ -17,6 +17,10 @@ export interface StackOptions {
   readonly features?: StackFeatures;
   /** Requires node keys, and limits the token to one use for each node. Needs TLS. */
   readonly nodeKeys?: boolean;
+  /** Variations of the generated credentials. */
+  readonly credentials?: TrustOptions;
+  /** The environment of the processes. Default: that of this process. */
+  readonly env?: NodeJS.ProcessEnv;
   /** Settings that override the stack's defaults, here and in `provisioner`. */
   readonly discovery?: Readonly<Record<string, unknown>>;
   readonly provisioner?: Readonly<Record<string, unknown>>;

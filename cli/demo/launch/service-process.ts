@@ -28,6 +28,8 @@ export interface ServiceProcess {
 export interface LaunchOptions {
   readonly service: ServiceName;
   readonly args: readonly string[];
+  /** Default: the environment of this process. */
+  readonly env?: NodeJS.ProcessEnv | undefined;
   readonly logFile: string;
 }
 
@@ -50,7 +52,7 @@ export async function launch(options: LaunchOptions): Promise<ServiceProcess> {
   const child = spawn(process.execPath, [...program, ...options.args], {
     // In a separate process group, Ctrl-C reaches only the launcher, which then stops the services in order.
     detached: true,
-    env: { ...serviceEnvironment(options.service), ...process.env },
+    env: { ...serviceEnvironment(options.service), ...(options.env ?? process.env) },
     stdio: ['pipe', output, output],
   });
   closeSync(output);

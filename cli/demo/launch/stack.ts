@@ -29,6 +29,12 @@ export interface StartOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
+/** The connection options of the client and of the commands. */
+export type OperatorConnection = { readonly provisioner: string } & (
+  | { readonly insecure: true }
+  | Readonly<Record<'tlsCert' | 'tlsKey' | 'tlsCa', string>>
+);
+
 const readyWithinMs = 60_000;
 
 export class Stack {
@@ -51,7 +57,7 @@ export class Stack {
     mkdirSync(options.directory, { recursive: true });
     const maxUses = options.nodeKeys ? options.nodes : undefined;
     const trust = needsTrust(options)
-      ? await makeTrust(join(options.directory, 'trust'), maxUses)
+      ? await makeTrust(join(options.directory, 'trust'), maxUses, options.credentials)
       : undefined;
     const stack = new Stack({ options, ports: await freePorts(portNames), trust });
     stack.#write('discovery', discoveryConfig(stack.#layout));
@@ -62,6 +68,19 @@ export class Stack {
   /** The folder with the nodes' state, one subfolder per identity. */
   get nodesDirectory(): string {
     return nodesDirectory(this.directory);
+  }
+
+  /** How to reach the provisioner with the certificate `operator`, or without TLS if the stack has no credentials. */
+  get operatorConnection(): OperatorConnection {
+    const provisioner = `127.0.0.1:${this.ports.provisioner}`;
+    if (this.trust === undefined) return { provisioner, insecure: true };
+    const { certificates } = this.trust;
+    return {
+      provisioner,
+      tlsCert: join(certificates, 'operator.pem'),
+      tlsKey: join(certificates, 'operator-key.pem'),
+      tlsCa: join(certificates, 'ca.pem'),
+    };
   }
 
   /**
@@ -75,6 +94,7 @@ export class Stack {
       service,
       args: service === 'mock-node' ? swarmFlags(this.#layout) : ['--config', this.configFile(service)],
       logFile: this.logFile(service),
+      env: this.#layout.options.env,
     });
     this.#running.set(service, started);
     if (options.untilReady ?? true) await this.#untilReady(started, options.signal);
@@ -91,7 +111,8 @@ export class Stack {
   /** Starts another mock-node process with exactly these flags, and does not wait for it. It ends with the stack. */
   async addSwarm(name: string, args: readonly string[]): Promise<void> {
     const logFile = join(this.directory, `${name}.log`);
-    this.#running.set(name, await launch({ service: 'mock-node', args, logFile }));
+    const { env } = this.#layout.options;
+    this.#running.set(name, await launch({ service: 'mock-node', args, logFile, env }));
   }
 
   /** Sends a signal to a service, if it is running, and waits for it to exit. */
@@ -120,6 +141,13 @@ export class Stack {
   /** A service that exited without being stopped, if there is one. */
   get exitedService(): ServiceProcess | undefined {
     return [...this.#running.values()].find(({ exit }) => exit !== undefined);
+  }
+
+  /** @throws ServiceEndedError if a service has failed. A swarm exits normally once all its nodes have been shut down. */
+  throwIfFailed(): void {
+    const { exitedService } = this;
+    if (exitedService !== undefined && exitedService.exit?.code !== 0)
+      throw new ServiceEndedError(exitedService);
   }
 
   configFile(service: ServiceName): string {

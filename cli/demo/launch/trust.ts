@@ -29,6 +29,13 @@ export interface Trust {
   readonly secret: string;
 }
 
+export interface TrustOptions {
+  /** Gives the certificate `operator` the admin role. */
+  readonly grantsAdmin?: boolean;
+  /** The token's own extensions. */
+  readonly extensions?: Readonly<Record<string, unknown>>;
+}
+
 /** Validity of the certificates and the token, which limits how long a stack can run. */
 const days = 30;
 
@@ -37,7 +44,11 @@ const days = 30;
  *
  * @param maxUses makes the token a limited one
  */
-export async function makeTrust(folder: string, maxUses?: number): Promise<Trust> {
+export async function makeTrust(
+  folder: string,
+  maxUses?: number,
+  { grantsAdmin = false, ...token }: TrustOptions = {},
+): Promise<Trust> {
   const trust = {
     certificates: join(folder, 'certs'),
     signingKey: join(folder, 'site.seed'),
@@ -50,6 +61,7 @@ export async function makeTrust(folder: string, maxUses?: number): Promise<Trust
     directory: trust.certificates,
     days,
     hosts: [],
+    grantsAdmin,
     force: true,
     now: new Date(),
   });
@@ -59,7 +71,10 @@ export async function makeTrust(folder: string, maxUses?: number): Promise<Trust
   await write(trust.signingKey, seed.reveal());
   await write(trust.verificationKey, publicKey, false);
   await write(trust.secret, randomBytes(32).toString('base64url'));
-  await write(trust.provisioningToken, await mintToken(trust, maxUses === undefined ? {} : { maxUses }));
+  await write(
+    trust.provisioningToken,
+    await mintToken(trust, maxUses === undefined ? token : { ...token, maxUses }),
+  );
   return trust;
 }
 

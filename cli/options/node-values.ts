@@ -1,14 +1,14 @@
 // The flags that describe a node to the profiles: its facts, labels, token extensions and TPM.
 
 import type { Command } from 'commander';
-import { ProfileError, type ProfileInput, readJson } from '../../../services/provisioner/offline/profiles.js';
-import { isMap } from '../../../shared/config/freeze.js';
-import { type Identity, parseIdentity } from '../../../shared/model/identity.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { UsageError } from '../../command-error.js';
-import { readText } from '../../files/read.js';
-import { collectLabel } from '../../options/parsers.js';
-import type { Terminal } from '../../terminal.js';
+import { ProfileError, type ProfileInput, readJson } from '../../services/provisioner/offline/profiles.js';
+import { isMap } from '../../shared/config/freeze.js';
+import { type Identity, parseIdentity } from '../../shared/model/identity.js';
+import { printable } from '../../shared/telemetry/printable.js';
+import { UsageError } from '../command-error.js';
+import { readText } from '../files/read.js';
+import type { Terminal } from '../terminal.js';
+import { collectLabel } from './parsers.js';
 
 /** In characters, as for the default `max_inventory`. */
 const maxJsonLength = 4 * 2 ** 20;
@@ -51,7 +51,7 @@ export function identityOf(name: string): Identity {
 /** Reads the flags and the files that they name. @throws UsageError */
 export async function readNodeValues(
   options: NodeOptions,
-  terminal: Terminal,
+  terminal: Pick<Terminal, 'env' | 'readInput'>,
 ): Promise<Omit<ProfileInput, 'identity'>> {
   const facts = nest(await readObject(options.facts, 'the facts', terminal), options.fact);
   const extensions = nest(
@@ -75,7 +75,7 @@ export async function readNodeValues(
 async function readObject(
   given: string | undefined,
   description: string,
-  terminal: Terminal,
+  terminal: Pick<Terminal, 'env' | 'readInput'>,
 ): Promise<object> {
   if (given === undefined) return {};
   const text = given.startsWith('{')

@@ -1,0 +1,91 @@
+// Runs `slipway demo --profiles`: provisions managed mock nodes with a site's own profiles, and prints the report.
+
+import { resolve } from 'node:path';
+import { connect } from '../../client/index.js';
+import { ConfigError } from '../../shared/config-error.js';
+import { expandHome } from '../../shared/files/home.js';
+import { readTextStream } from '../../shared/files/text-file.js';
+import { printable } from '../../shared/telemetry/printable.js';
+import { UsageError } from '../command-error.js';
+import type { Terminal } from '../terminal.js';
+import { stallTimeoutMs } from './demo.js';
+import { ProgressDisplay } from './display.js';
+import type { Stack } from './launch/stack.js';
+import type { DemoUi } from './options.js';
+import { readProgress } from './progress.js';
+import { brokenNodeLines } from './rehearsal/broken-profiles.js';
+import { type Rehearsal, type RehearsalOptions, readFleet, readRehearsal } from './rehearsal/inputs.js';
+import { reportLines } from './rehearsal/report.js';
+import { followNodes } from './rehearsal/results.js';
+import { startNodes, startSite, withoutSettings } from './rehearsal/site.js';
+
+const callTimeoutMs = 60_000;
+
+const input: Pick<Terminal, 'env' | 'readInput'> = {
+  env: process.env,
+  readInput: (maxBytes, options) => readTextStream(process.stdin, maxBytes, options),
+};
+
+/** @returns the rehearsal, or the exit code after printing why it cannot start: 1 if a node's profile is broken, else 2 */
+export async function loadRehearsal(options: RehearsalOptions): Promise<Rehearsal | 1 | 2> {
+  try {
+    const path = resolve(expandHome(options.profiles));
+    const fleet = await readFleet(options, input);
+    return await readRehearsal(path, fleet).catch(async (error: unknown) => {
+      if (!(error instanceof ConfigError)) throw error;
+      const lines = await brokenNodeLines(path, fleet, error);
+      printErrors([...error.message.split('\n'), ...lines]);
+      return lines.length > 0 ? 1 : 2;
+    });
+  } catch (error) {
+    if (!(error instanceof UsageError)) throw error;
+    printErrors([error.message]);
+    return 2;
+  }
+}
+
+/**
+ * Starts the stack and the nodes, and prints the report. With `ui`, it then serves the dashboard until the signal is aborted.
+ *
+ * @returns true if every node was confirmed
+ * @throws ServiceEndedError, CommandError, SlipwayError
+ */
+export async function rehearse(
+  stack: Stack,
+  rehearsal: Rehearsal,
+  ui: DemoUi | undefined,
+  stop: AbortSignal,
+): Promise<boolean> {
+  const warnings = await startSite(stack, rehearsal, stop);
+  printErrors(warnings.map((warning) => `warning: ${warning}`));
+  if (ui === undefined) return await provisionNodes(stack, rehearsal, stop);
+  const { serveStackDashboard, watchServices } = await import('./dashboard.js');
+  let succeeded = false;
+  await serveStackDashboard(stack, ui, withoutSettings(process.env), async () => {
+    succeeded = await provisionNodes(stack, rehearsal, stop);
+    await watchServices(stack, stop);
+  });
+  return succeeded;
+}
+
+async function provisionNodes(stack: Stack, rehearsal: Rehearsal, signal: AbortSignal): Promise<boolean> {
+  const { nodes, set } = rehearsal;
+  const display = new ProgressDisplay(process.stdout, nodes.length);
+  const start = performance.now();
+  const showProgress = async (isLast = false) => {
+    const samples = await stack.metrics('provisioner');
+    if (samples !== undefined) display.show(readProgress(samples), performance.now() - start, isLast);
+  };
+  await startNodes(stack, rehearsal);
+  const client = connect({ ...stack.operatorConnection, env: {}, timeoutMs: callTimeoutMs });
+  const following = followNodes(nodes, { stack, client, stallTimeoutMs, onPoll: showProgress, signal });
+  const results = await following.finally(() => client.close());
+  await showProgress(true);
+  const lines = reportLines(results, set, (performance.now() - start) / 1000);
+  process.stdout.write(`${lines.join('\n')}\n`);
+  return results.every(({ kind }) => kind === 'CONFIRMED');
+}
+
+function printErrors(lines: readonly string[]): void {
+  for (const line of lines) process.stderr.write(`${printable(line)}\n`);
+}
