@@ -62,7 +62,7 @@ shows what each node received. It runs no hook, contacts no address in the profi
 temporary directory. Also with --ui, it exits with 1 unless every node was confirmed.
 
   --profiles PATH     a profiles file, or the directory that has profiles.yaml
-  --identity NAME     start this node; repeatable, up to 2000 (default: one for each row of the data file)
+  --identity NAME     start this node; repeatable, up to 1000 (default: one for each row of the data file)
   --label NAME=VALUE, --fact NAME=VALUE, --extension NAME=VALUE
                       give every node a label, a fact or a token extension; repeatable
   --labels FILE, --facts FILE, --extensions FILE

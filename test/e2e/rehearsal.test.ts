@@ -108,6 +108,7 @@ profiles:
     match: { identity: good.example.net, labels: { zone: eu }, extensions: { team: blue } }
     secrets: [password, tls.key]
     vars: { name: password }
+    configuration: { loglevel: info }
     files:
       - { path: ${outside}/app.conf, content: "{{ secrets[vars.name] }} {{ facts.os.codename }} {{ facts.cpu.count }}" }
       - { path: ${outside}/key, content: "{{ secrets['tls.key'] }}", encoding: base64 }

@@ -32,6 +32,8 @@ export interface Trust {
 export interface TrustOptions {
   /** Gives the certificate `operator` the admin role. */
   readonly grantsAdmin?: boolean;
+  /** The token's `chpd` claim. Default: true. */
+  readonly provisioningByDefault?: boolean;
   /** The token's own extensions. */
   readonly extensions?: Readonly<Record<string, unknown>>;
 }

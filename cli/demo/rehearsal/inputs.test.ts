@@ -17,7 +17,7 @@ async function nodesFor(rows: readonly string[] | undefined, options: Partial<Re
   return (await readRehearsal(directory, fleet)).nodes;
 }
 
-const manyRows = Array.from({ length: 2_001 }, (_, index) => `web-${index}`);
+const manyRows = Array.from({ length: 1_001 }, (_, index) => `web-${index}`);
 
 test('has a node for each row, with the profile that matches it', async () => {
   expect(await nodesFor(['Web-1', 'db-1'])).toMatchObject([
@@ -32,7 +32,7 @@ test('has one node for each given name, instead of the rows', async () => {
 
 test.each<[message: RegExp, rows: string[] | undefined, options: Partial<RehearsalOptions>]>([
   [/no data file; .*--identity/, undefined, {}],
-  [/2001 nodes, because the limit is 2000/, manyRows, {}],
+  [/1001 nodes, because the limit is 1000/, manyRows, {}],
   [/not a valid identity/, undefined, { identities: ['../web-1'] }],
   [/labels are invalid/, ['web-1'], { label: { zone: 'x'.repeat(256) } }],
   [/facts are too large/, ['web-1'], { fact: { big: 'x'.repeat(2 ** 20) } }],

@@ -17,7 +17,7 @@ import { readCheckout } from '../../site/checkout.js';
 import type { Terminal } from '../../terminal.js';
 
 /** Each node generates its own keys, and the report has a paragraph for it. */
-const maxNodes = 2_000;
+const maxNodes = 1_000;
 /** Every report of a node carries its token. */
 const maxExtensionsBytes = 2_048;
 

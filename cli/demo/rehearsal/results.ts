@@ -26,7 +26,7 @@ export type NodeResult =
 export interface FollowOptions {
   readonly stack: Stack;
   readonly client: Client;
-  /** The nodes that are left count as unfinished if none has had a result for this long. */
+  /** The nodes that are left count as unfinished if none has reached a new state for this long. */
   readonly stallTimeoutMs: number;
   readonly onPoll: () => Promise<void>;
   readonly signal: AbortSignal;
@@ -49,17 +49,21 @@ export async function followNodes(
   const results = new Map<RehearsedNode, NodeResult>();
   // Each poll lists every node.
   const pollIntervalMs = 200 + nodes.length;
-  let lastResultAt = performance.now();
-  while (pending.size > 0 && !signal.aborted && performance.now() - lastResultAt < stallTimeoutMs) {
+  const reached = new Set<string>();
+  let lastProgressAt = performance.now();
+  while (pending.size > 0 && !signal.aborted && performance.now() - lastProgressAt < stallTimeoutMs) {
     await wait(pollIntervalMs);
     stack.throwIfFailed();
     for await (const record of client.nodes()) {
       const node = pending.get(record.identity);
-      const result = node && (await resultOf(node, record, options));
+      if (node === undefined) continue;
+      const step = `${record.identity} ${record.state}`;
+      if (!reached.has(step)) lastProgressAt = performance.now();
+      reached.add(step);
+      const result = await resultOf(node, record, options);
       if (result === undefined) continue;
-      results.set(result.node, result);
+      results.set(node, result);
       pending.delete(record.identity);
-      lastResultAt = performance.now();
     }
     await onPoll();
   }

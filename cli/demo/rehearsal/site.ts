@@ -24,7 +24,8 @@ export async function prepareSite({ fleet, set, nodes }: Rehearsal, directory: s
     nodes: nodes.length,
     tls: 'required',
     nodeKeys: true,
-    credentials: { grantsAdmin: true, extensions: fleet.extensions },
+    // Like the tokens of `slipway user-data`, the token does not keep a configured node in provisioning mode.
+    credentials: { grantsAdmin: true, provisioningByDefault: false, extensions: fleet.extensions },
     env: { ...withoutSettings(process.env), TMPDIR: directory },
     discovery: { interval, max_reports_per_second: Math.max(500, nodes.length) },
     provisioner: {
@@ -38,6 +39,8 @@ export async function prepareSite({ fleet, set, nodes }: Rehearsal, directory: s
       // One process simulates all nodes, so a healthy one can be slow to answer.
       identify_timeout: '30s',
       rpc_timeout: '30s',
+      // A node's restart waits for the first boots of all the others.
+      confirm_timeout: '1h',
     },
   });
 }
@@ -81,7 +84,7 @@ export async function startNodes(stack: Stack, { fleet, nodes }: Rehearsal): Pro
   await writeFile(nodesFile, JSON.stringify(machines));
   await writeFile(factsFile, JSON.stringify(fleet.facts));
   await stack.addSwarm('mock-node', [
-    ...['--managed', '--node-key', '--call-home-keep-open'],
+    ...['--managed', '--node-key', '--call-home-keep-open', '--share-certificate'],
     ...['--nodes-file', nodesFile, '--facts-file', factsFile],
     ...['--discovery', `127.0.0.1:${stack.ports.nodes}`, '--jwt-file', stack.trust.provisioningToken],
     ...['--dir', stack.nodesDirectory],

@@ -2,6 +2,5 @@
 
 export type { Machine } from '../platform/agent-facts.js';
 export { managedFactsOf } from '../platform/facts.js';
-export { helperFilesFolder } from '../platform/helper-files.js';
 export { managedSettingsPath } from '../platform/management.js';
 export { maxFactsBytes } from '../swarm/node-list.js';
