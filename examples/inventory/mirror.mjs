@@ -39,6 +39,7 @@ export async function mirror(client, inventory, log) {
  * @returns {Promise<Position>}
  */
 async function loadSnapshot(client, inventory, log) {
+  let lastFailure = '';
   for (;;) {
     try {
       const { position, nodes } = await client.snapshot();
@@ -49,7 +50,8 @@ async function loadSnapshot(client, inventory, log) {
       return position;
     } catch (error) {
       if (!(error instanceof SlipwayError) || !transientCodes.includes(error.code)) throw error;
-      log(`${error.message}; trying again`);
+      if (error.message !== lastFailure) log(`${error.message}; trying again`);
+      lastFailure = error.message;
       await sleep(retryMs);
     }
   }

@@ -41,7 +41,7 @@ async function openSite(url: string | undefined) {
     return JSON.parse(out || '{}').records?.map(toEntry);
   };
   const inventory = () =>
-    fetch(`http://127.0.0.1:${ports.inventory}/nodes`)
+    fetch(`http://127.0.0.1:${ports.inventory}/nodes`, { signal: AbortSignal.timeout(10_000) })
       .then((response) => response.json() as Promise<Record<string, unknown>[]>)
       .catch(() => []);
   return {
@@ -118,17 +118,17 @@ function certificateOnDisk({ root }: Site) {
   return { certificates: [{ serial, names: [real], expiresAt: new Date(validTo).toISOString() }] };
 }
 
-/** Emits events until retention has removed all the earlier ones. */
-async function overflowLog({ site, address }: Site): Promise<void> {
+/** Emits events until retention has removed those after the inventory's saved position. */
+async function overflowLog({ root, site, address }: Site): Promise<void> {
   const files = { tlsCa: 'ca', tlsCert: 'operator', tlsKey: 'operator-key' };
   const paths = Object.entries(files).map(([option, name]) => [option, join(site, `certs/${name}.pem`)]);
   const client = connect({ provisioner: address, env: {}, ...Object.fromEntries(paths) });
   onTestFinished(() => client.close());
-  const { position } = await client.snapshot();
+  const { position } = JSON.parse(readFileSync(join(root, 'inventory.json'), 'utf8'));
   for (let count = 0; count < 1_100; count++)
     await client.allowRebind(real, { forMs: count % 2 ? 0 : 60_000 });
-  const oldest = async () => (await client.events({ position }).next()).value?.type;
-  await expect.poll(oldest, patiently).toBe('GAP');
+  const oldest = async () => (await client.events({ position }).next()).value;
+  await expect.poll(oldest, patiently).toMatchObject({ type: 'GAP', reason: 'RETENTION' });
 }
 
 /** @param url the database of a cluster of two members */
@@ -185,7 +185,7 @@ export async function mirrorFleet(url?: string): Promise<void> {
   await overflowLog(site);
   service = site.startInventory();
   await expectNodes({ dialled: moved, real: relabelled });
-  expect(service.output()).toContain('RETENTION');
+  await expect.poll(service.output).toContain('RETENTION');
 
   const late = site.startMock('late', '--call-home');
   await expectNodes({ dialled: moved, late: confirmed, real: relabelled });
@@ -194,5 +194,5 @@ export async function mirrorFleet(url?: string): Promise<void> {
   site.startServices();
   // The restore keeps the later end of the retirement, and loses the node that enrolled after the backup.
   await expectNodes({ dialled: moved, real: relabelled });
-  expect(service.output()).toContain('LOG_REPLACED');
+  await expect.poll(service.output).toContain('LOG_REPLACED');
 }
