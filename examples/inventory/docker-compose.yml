@@ -19,8 +19,8 @@ services:
       context: ${SLIPWAY_SOURCE:-../..}
       target: cli
     working_dir: /var/lib/slipway
+    # The directory holds the context that "slipway init" saves.
     environment: &operator
-      # Holds the context that "slipway init" saves.
       XDG_CONFIG_HOME: /var/lib/slipway/config
     volumes:
       - site:/var/lib/slipway

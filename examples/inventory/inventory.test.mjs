@@ -19,7 +19,11 @@ const timeoutMs = 180_000;
 const [web1, web2, web3] = [1, 2, 3].map((number) => `web-0000${number}.example.net`);
 
 async function compose(...args) {
-  const { stdout } = await promisify(execFile)(program, [...baseArgs, ...args], { cwd, env, maxBuffer: 2 ** 26 });
+  const { stdout } = await promisify(execFile)(program, [...baseArgs, ...args], {
+    cwd,
+    env,
+    maxBuffer: 2 ** 26,
+  });
   return stdout;
 }
 
@@ -64,7 +68,10 @@ async function readFleet() {
     address,
     version,
     labels,
-    certificates: certificates.map((each) => ({ ...each, expiresAt: new Date(each.expiresAt).toISOString() })),
+    certificates: certificates.map((each) => ({
+      ...each,
+      expiresAt: new Date(each.expiresAt).toISOString(),
+    })),
   }));
 }
 
@@ -123,7 +130,17 @@ test('starts again from a snapshot after a restore of the site', async () => {
   await slipway('shutdown', 'db-1.example.net', '--yes');
 
   await compose('stop', 'provisioner', 'discovery');
-  await compose('run', '--rm', '--no-deps', '-T', 'provisioner', 'restore', 'backup.tar.gz', 'site', '--force');
+  await compose(
+    'run',
+    '--rm',
+    '--no-deps',
+    '-T',
+    'provisioner',
+    'restore',
+    'backup.tar.gz',
+    'site',
+    '--force',
+  );
   await compose('start', 'provisioner', 'discovery');
   await expectStates(twoNodes);
 });

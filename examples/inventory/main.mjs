@@ -7,7 +7,11 @@ import { connect } from 'slipway';
 import { Inventory } from './inventory.mjs';
 import { mirror } from './mirror.mjs';
 
-const { INVENTORY_FILE = 'inventory.json', INVENTORY_HOST = '127.0.0.1', INVENTORY_PORT = '8080' } = process.env;
+const {
+  INVENTORY_FILE = 'inventory.json',
+  INVENTORY_HOST = '127.0.0.1',
+  INVENTORY_PORT = '8080',
+} = process.env;
 
 try {
   const client = connect({ onWarning: log });
@@ -24,7 +28,8 @@ async function serve(inventory) {
   const server = createServer((request, response) => {
     if (request.url !== '/nodes') response.writeHead(404).end();
     else if (inventory.position === undefined) response.writeHead(503).end();
-    else response.writeHead(200, { 'content-type': 'application/json' }).end(JSON.stringify(inventory.list()));
+    else
+      response.writeHead(200, { 'content-type': 'application/json' }).end(JSON.stringify(inventory.list()));
   });
   await once(server.listen(Number(INVENTORY_PORT), INVENTORY_HOST), 'listening');
   log(`serving /nodes on ${INVENTORY_HOST}, port ${INVENTORY_PORT}`);

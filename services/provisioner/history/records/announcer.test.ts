@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { newRunId } from '../../../../shared/model/identity.js';
 import { silentLogger } from '../../../../shared/telemetry/logger.js';
 import { FakeClock } from '../../../../test/support/fakes/fake-clock.js';
 import { RecordingSink } from '../../../../test/support/fakes/recording-sink.js';
@@ -9,6 +10,7 @@ import { allPartitions } from '../../model/partition.js';
 import { MemoryRecordStore } from '../../store/local/memory-record-store.js';
 import { FanOut } from '../events/fan-out.js';
 import { Announcer } from './announcer.js';
+import type { HistoryEvent } from './history.js';
 import { NodeRecords, type RecordedEventSource } from './node-records.js';
 
 const a = sampleEvents('a');
@@ -18,17 +20,26 @@ const certificates = [
   { kind: 'TLS_CERTIFICATE', name: '', serial: '4F', names: ['a'], expiresAt: 1 },
 ] as const;
 
-const emptyLog: RecordedEventSource = {
+const emptyLog: Omit<RecordedEventSource, 'after'> = {
   position: () => ({ logId: 'log', sequence: 0 }),
   findRun: async () => undefined,
   onCommitted: () => {},
   committed: async () => {},
-  async *after() {},
 };
 
-async function start({ store = new MemoryRecordStore(), maxCount = 1_000 } = {}) {
+async function start({
+  store = new MemoryRecordStore(),
+  maxCount = 1_000,
+  replayed = [] as HistoryEvent[],
+} = {}) {
   const clock = new FakeClock();
-  const records = new NodeRecords({ store, events: emptyLog, maxCount, clock, log: silentLogger() });
+  const source = {
+    ...emptyLog,
+    async *after() {
+      yield replayed;
+    },
+  };
+  const records = new NodeRecords({ store, events: source, maxCount, clock, log: silentLogger() });
   const events = new FanOut((error) => expect.fail(String(error)));
   const logged = new RecordingSink();
   const lease = { isValid: true };
@@ -151,12 +162,12 @@ it('leaves a waiting change to the next process, and only once', async () => {
 it('attaches no summary without a lease, and catches up with one', async () => {
   const { clock, events, logged, lease } = await startConfirmed();
   lease.isValid = false;
-  events.publish({ ...a.BINDING_CHANGED, change: 'FORGOTTEN' });
+  events.publish({ ...a.BINDING_CHANGED, change: 'RETIRED' });
   await clock.advance(minuteMs);
   expect(logged.events.map(({ node }) => node)).toEqual([undefined]);
   lease.isValid = true;
   await clock.advance(minuteMs);
-  expect(logged.events.slice(1)).toEqual([{ type: 'NODE_CHANGED', identity: 'a', node: 'DELETED' }]);
+  expect(logged.events.slice(1)).toMatchObject([{ type: 'NODE_CHANGED', node: { reason: 'NODE_RETIRED' } }]);
 });
 
 it('announces nothing about a node that another member has taken over', async () => {
@@ -167,19 +178,54 @@ it('announces nothing about a node that another member has taken over', async ()
   expect(logged.events).toEqual([]);
 });
 
-it('announces a forgotten node once', async () => {
-  const { clock, events, logged } = await startConfirmed();
+it.each([true, false])('announces a forgotten node once and at once; lease: %s', async (isValid) => {
+  const { clock, events, logged, lease, sight } = await startConfirmed();
+  lease.isValid = isValid;
+  sight({ version: '2' });
   events.publish({ ...a.BINDING_CHANGED, change: 'FORGOTTEN' });
   await clock.advance(minuteMs);
   expect(logged.events).toMatchObject([{ type: 'BINDING_CHANGED', node: 'DELETED' }]);
 });
 
-it('announces a pruned record as deleted', async () => {
-  const { clock, logged, sight } = await start({ maxCount: 1 });
-  for (const name of ['older', 'newer']) {
-    sight({ version: '1' }, name);
-    await clock.advance(minuteMs);
-  }
-  const deleted = logged.events.filter(({ node }) => node === 'DELETED');
-  expect(deleted).toMatchObject([{ type: 'NODE_CHANGED', identity: 'older' }]);
+it('announces a pruned record at once', async () => {
+  const { clock, records, logged, sight } = await start({ maxCount: 1 });
+  sight({ version: '1' }, 'older');
+  await clock.advance(minuteMs);
+  sight({ version: '1' }, 'newer');
+  await records.flush();
+  expect(logged.events.at(-1)).toEqual({ type: 'NODE_CHANGED', identity: 'older', node: 'DELETED' });
+});
+
+it.each([
+  ['a new record', sampleEvents('b').HOST_QUEUED, { labels: {} }],
+  ['a record whose summary it leaves', a.UPDATE_STARTED, { state: 'CONFIRMED' }],
+  ['a deleted record', { ...a.BINDING_CHANGED, change: 'FORGOTTEN' } as const, 'DELETED'],
+])('announces %s after a replay', async (_, event, node) => {
+  const { clock, store, records } = await startConfirmed();
+  await records.flush();
+  const next = await start({ store, replayed: [{ event, at: clock.now() + 1, provisioner: '' }] });
+  await next.clock.advance(minuteMs);
+  expect(next.logged.events).toMatchObject([{ type: 'NODE_CHANGED', identity: event.identity, node }]);
+});
+
+it.each([
+  ['a crash has lost the end of the confirmed run', 'later', undefined, []],
+  ['an earlier run is confirmed', 'earlier', undefined, []],
+  ['an earlier run is confirmed while it is awaited', 'earlier', certificates, certificates],
+])('has no certificate of another run if %s', async (_, run, sentCertificates, expected) => {
+  const { events, logged } = await start();
+  const runId = newRunId();
+  const others = [{ ...certificates[0], serial: '50' }];
+  const failed = { ...a.RUN_FINISHED, outcome: 'FAILED', incomplete: 'PERHAPS_CONFIGURED' } as const;
+  for (const event of [
+    a.HOST_QUEUED,
+    a.RUN_STARTED,
+    { ...failed, certificates },
+    { ...a.RUN_STARTED, runId },
+  ])
+    events.publish(event);
+  if (run === 'earlier') events.publish({ ...failed, runId, certificates: others });
+  const sent = sentCertificates && { profile: 'web', revision: 'r1', certificates: sentCertificates };
+  events.publish({ ...a.NODE_CONFIRMED, sent, ...(run === 'later' && { runId, onItsOwnWord: true }) });
+  expect(logged.events.at(-1)?.node).toMatchObject({ state: 'CONFIRMED', certificates: expected });
 });

@@ -5,13 +5,13 @@ import type { Clock, Timer } from '../../../../shared/async/clock.js';
 import { TtlCache } from '../../../../shared/async/ttl-cache.js';
 import type { Identity } from '../../../../shared/model/identity.js';
 import type { EventSink, ProvisioningEvent } from '../../model/event.js';
-import { latestAddressOf } from '../../model/node-record.js';
+import { latestAddressOf, type NodeRecord } from '../../model/node-record.js';
 import { isForgotten, isRecorded } from './apply-event.js';
 import type { NodeRecords } from './node-records.js';
 import { formerAddressOf, summaryOf } from './summary.js';
 
 export interface AnnouncerOptions {
-  readonly records: Pick<NodeRecords, 'get' | 'holds' | 'onUnannounced' | 'markAnnounced'>;
+  readonly records: Pick<NodeRecords, 'get' | 'holds' | 'setListener' | 'markAnnounced'>;
   /** In a cluster, returns false while another member may have a newer record. */
   readonly owns: (identity: Identity) => boolean;
   /** All sinks, including this one. */
@@ -41,7 +41,11 @@ export class Announcer implements EventSink {
       maxEntries: maxThrottledNodes,
       ttlMs: backoff.resetAfterMs,
     });
-    options.records.onUnannounced((identity) => this.#enqueue(identity));
+    options.records.setListener({
+      changed: (identity) => this.#enqueue(identity),
+      // A deletion cannot wait, because no record is left to keep it for the next process.
+      deleted: (identity) => options.events.publish({ type: 'NODE_CHANGED', identity }),
+    });
   }
 
   /** Passes an event on to the log. The records must have applied it. */
@@ -61,15 +65,18 @@ export class Announcer implements EventSink {
     const isAnnouncement = event.type === 'ADDRESS_CHANGED' || event.type === 'NODE_CHANGED';
     if (!isAnnouncement && !isRecorded(event)) return event;
     const { identity } = event;
-    if (!owns(identity)) return event;
     const record = records.get(identity);
-    if (record === undefined && !isAnnouncement && !isForgotten(event)) return event;
+    if (record === undefined) {
+      const isDeleted = records.holds(identity) && (isAnnouncement || isForgotten(event));
+      return isDeleted ? { ...event, node: 'DELETED' } : event;
+    }
+    if (!owns(identity)) return event;
     // A change of address needs its own event, so that subscribers can filter by its type.
-    if (isAnnouncement || record === undefined || formerAddressOf(record) === undefined) {
+    if (isAnnouncement || formerAddressOf(record) === undefined) {
       this.#waiting.delete(identity);
       records.markAnnounced(identity);
     }
-    return { ...event, node: record === undefined ? 'DELETED' : summaryOf(record) };
+    return { ...event, node: summaryOf(record) };
   }
 
   #enqueue(identity: Identity): void {
@@ -95,32 +102,27 @@ export class Announcer implements EventSink {
     for (const [identity, dueAt] of this.#waiting) {
       if (announced === maxEventsPerTick) return;
       if (dueAt > now) continue;
-      if (!records.holds(identity)) {
+      const record = records.get(identity);
+      if (record === undefined) {
         this.#waiting.delete(identity);
       } else if (owns(identity)) {
-        this.#announce(identity, now);
+        this.#announce(record, now);
         announced += 1;
       }
     }
   }
 
-  #announce(identity: Identity, now: number): void {
-    const { records, events } = this.#options;
+  #announce(record: NodeRecord, now: number): void {
+    const { events } = this.#options;
+    const { identity } = record;
     const lastIntervalMs = this.#throttled.get(identity)?.intervalMs;
     const intervalMs =
       lastIntervalMs === undefined ? backoff.initialMs : Math.min(2 * lastIntervalMs, backoff.maxMs);
     this.#throttled.set(identity, { intervalMs, until: now + intervalMs });
 
-    const record = records.get(identity);
-    const previousAddress = record && formerAddressOf(record);
-    if (record === undefined || previousAddress === undefined)
-      events.publish({ type: 'NODE_CHANGED', identity });
-    else
-      events.publish({
-        type: 'ADDRESS_CHANGED',
-        identity,
-        address: latestAddressOf(record),
-        previousAddress,
-      });
+    const address = latestAddressOf(record);
+    const previousAddress = formerAddressOf(record);
+    if (previousAddress === undefined) events.publish({ type: 'NODE_CHANGED', identity });
+    else events.publish({ type: 'ADDRESS_CHANGED', identity, address, previousAddress });
   }
 }

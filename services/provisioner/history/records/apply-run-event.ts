@@ -135,9 +135,8 @@ export function confirmed(record: NodeRecord, event: EventOf<'NODE_CONFIRMED'>, 
   // Discovery repeats a report for some time, even after the node has returned to provisioning mode.
   if (record.confirmed !== undefined && !isLatest && record.confirmed.runId >= runId) return runs;
   const bootId = findRun(record, runId)?.bootId;
-  const change = {
+  const confirmation = {
     ...runs,
-    ...(isLatest && event.sent),
     confirmed: { at, runId, bootId, configurationDigest },
     unconfirmedRun: undefined,
     rollbacks: undefined,
@@ -148,7 +147,9 @@ export function confirmed(record: NodeRecord, event: EventOf<'NODE_CONFIRMED'>, 
   };
   const hasNewerRun = (record.run?.runId ?? '') > runId && record.state === 'AWAITING_CONFIRMATION';
   const wasReprovisioned = isLatest && record.reprovisionedBy !== undefined && record.state === 'WAITING';
-  if (hasNewerRun || wasReprovisioned) return change;
+  if (hasNewerRun) return confirmation;
+  const change = { ...confirmation, ...confirmedContent(record, event) };
+  if (wasReprovisioned) return change;
   // An operator has shut down a later boot than the run's. If the report is from yet another one, NODE_RECONFIRMED follows.
   if (isLatest && record.state === 'SHUT_DOWN' && record.bootId !== bootId)
     return { ...change, expectConfigured: true, failures: 0, configuredBoot: record.bootId as BootId };
@@ -158,6 +159,14 @@ export function confirmed(record: NodeRecord, event: EventOf<'NODE_CONFIRMED'>, 
     // The node has restarted, so the certificate of the configured boot is obsolete.
     certificateSha256: bootId === undefined || record.bootId === bootId ? '' : record.certificateSha256,
   };
+}
+
+/** Keeps the record from listing the certificates of another run. An enrolled node's check-in then provides them. */
+function confirmedContent({ run, confirmed }: NodeRecord, event: EventOf<'NODE_CONFIRMED'>): Change {
+  if (event.sent !== undefined) return event.sent;
+  if (confirmed?.runId === event.runId) return undefined;
+  const hasSentAnother = run !== undefined && run.runId !== event.runId && Boolean(run.configurationDigest);
+  return event.onItsOwnWord || hasSentAnother ? { certificates: undefined } : undefined;
 }
 
 /** The node runs its confirmed configuration. */

@@ -20,7 +20,7 @@ import { applyEvent, isForgotten, isRecorded } from './apply-event.js';
 import { takenOver } from './changes.js';
 import type { HistoryEvent } from './history.js';
 import { type Change, newRecord, withChange } from './record-change.js';
-import { noteChange } from './summary.js';
+import { noteChange, noteRecovery } from './summary.js';
 
 /** The committed events that records are built from. */
 export interface RecordedEventSource {
@@ -34,6 +34,14 @@ export interface RecordedEventSource {
   findRun(identity: Identity, runId: RunId): Promise<RecordedRun | undefined>;
   /** The listener is also called when the log gets a new ID. */
   onCommitted(listener: () => void): void;
+}
+
+/** Receives the changes that subscribers must learn of. */
+export interface SummaryListener {
+  /** The record is marked as unannounced. */
+  changed(identity: Identity): void;
+  /** The record was pruned, or deleted by the replay of an event. */
+  deleted(identity: Identity): void;
 }
 
 export interface NodeRecordsOptions {
@@ -66,7 +74,7 @@ export class NodeRecords implements EventSink {
   #isFailing = false;
   #writeError: string | undefined;
   #isClosed = false;
-  #onUnannounced: (identity: Identity) => void = () => {};
+  #listener: SummaryListener | undefined;
 
   constructor(options: NodeRecordsOptions) {
     this.#options = options;
@@ -109,13 +117,11 @@ export class NodeRecords implements EventSink {
     if (!isForgotten(event)) return;
     this.#records.delete(event.identity);
     this.#unwritten.add(event.identity);
-    this.#onUnannounced(event.identity);
     this.#schedule(0);
   }
 
-  /** Sets the listener for each node whose summary has changed, or whose record was deleted. */
-  onUnannounced(listener: (identity: Identity) => void): void {
-    this.#onUnannounced = listener;
+  setListener(listener: SummaryListener): void {
+    this.#listener = listener;
   }
 
   /** Notes that an event carries the node's current summary. */
@@ -160,13 +166,16 @@ export class NodeRecords implements EventSink {
         this.#unwritten.add(identity);
         continue;
       }
-      const current = noteChange(stored.get(identity) ?? record, takenOver(record, now));
-      if (current.unannounced !== undefined) this.#onUnannounced(identity);
+      const current = noteRecovery(stored.get(identity), takenOver(record, now));
+      if (current.unannounced !== undefined) this.#listener?.changed(identity);
       this.#records.set(record.identity, current);
       if (replayed.has(record.identity) || current !== record) this.#unwritten.add(record.identity);
       restored.push(current);
     }
     for (const partition of partitions) this.#partitions.add(partition);
+    for (const [identity, record] of replayed) {
+      if (record === undefined && stored.has(identity)) this.#listener?.deleted(identity);
+    }
     this.#schedule(0);
     return restored;
   }
@@ -236,7 +245,7 @@ export class NodeRecords implements EventSink {
     if (record === undefined || record === before) return;
     const noted = noteChange(before, record);
     this.#keep(noted);
-    if (noted.unannounced !== undefined) this.#onUnannounced(noted.identity);
+    if (noted.unannounced !== undefined) this.#listener?.changed(noted.identity);
   }
 
   #keep(record: NodeRecord): void {
@@ -355,7 +364,7 @@ export class NodeRecords implements EventSink {
         continue;
       this.#records.delete(identity);
       this.#unwritten.delete(identity);
-      this.#onUnannounced(identity);
+      this.#listener?.deleted(identity);
     }
     log.warn(
       { event: 'node_records_pruned', count: deleted.length, max_count: maxCount },

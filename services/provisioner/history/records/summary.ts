@@ -28,6 +28,13 @@ export function noteChange(before: NodeRecord | undefined, after: NodeRecord): N
   return { ...after, unannounced: { previousAddress } };
 }
 
+/** Like {@link noteChange}, after a takeover. Events may have carried changes that were neither stored nor replayed. */
+export function noteRecovery(stored: NodeRecord | undefined, recovered: NodeRecord): NodeRecord {
+  const noted = noteChange(stored, recovered);
+  const wasBehind = stored !== undefined && recovered.updatedAt > stored.updatedAt;
+  return wasBehind && noted.unannounced === undefined ? { ...noted, unannounced: {} } : noted;
+}
+
 /** Returns the address that the node has left since its last ADDRESS_CHANGED, if any. */
 export function formerAddressOf(record: NodeRecord): string | undefined {
   const previous = record.unannounced?.previousAddress;

@@ -665,7 +665,7 @@ export interface NodeSummary {
   version: string;
   /** The labels that the node last reported. */
   labels: { [key: string]: string };
-  /** The node's certificates. */
+  /** The certificates of the configuration that the node has, or that its last run sent. */
   certificates: IssuedCertificate[];
 }
 
