@@ -36,7 +36,7 @@ interface Compose {
   readonly version: string;
 }
 
-/** Returns each installed version of Compose, or none if the Docker engine is unavailable. COMPOSE names a further program. */
+/** Returns each installed version of Compose, newest first, or none without Docker. COMPOSE names a further program. */
 function findComposes(): Compose[] {
   if (outputOf(['docker', 'info']) === undefined) return [];
   const commands = [['docker', 'compose'], ['docker-compose'], process.env.COMPOSE?.split(' ') ?? []];
@@ -45,15 +45,17 @@ function findComposes(): Compose[] {
     const version = outputOf([...command, 'version', '--short']);
     if (version !== undefined) byVersion.set(version, { command, version });
   }
-  return [...byVersion.values()];
+  return [...byVersion.values()].sort((a, b) => b.version.localeCompare(a.version, 'en', { numeric: true }));
 }
 
-/** Runs `define` in a suite for each version of Compose, or in a skipped one if there is none. */
+/** Runs `define` in a suite for each version of Compose, or in a skipped one. The gate has only the newest. */
 export function describeWithCompose(title: string, define: (command: readonly string[]) => void): void {
   const composes = findComposes();
   if (composes.length === 0) describe.skip(`${title}, without Docker and Compose`, () => define([]));
-  for (const { command, version } of composes)
-    describe(`${title}, with Compose ${version}`, () => define(command));
+  for (const [index, { command, version }] of composes.entries()) {
+    const tags = index === 0 ? [] : ['extended'];
+    describe(`${title}, with Compose ${version}`, { tags }, () => define(command));
+  }
 }
 
 /** Returns undefined if the command fails. */

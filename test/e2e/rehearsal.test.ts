@@ -197,3 +197,14 @@ test.each([
   expect(demo.output).toContain(problem);
   expect(readdirSync(workspace.tmp)).toEqual([]);
 });
+
+test('points out a release that only arm64 nodes can take', extended, async () => {
+  const arm64 = { url: 'https://releases.invalid/agent.tar.gz', sha256: 'ab'.repeat(32) };
+  const profile = { name: 'edge', match: { identity: '*' }, agent_release: { version: '9.0.0', arm64 } };
+  const demo = new Workspace({ 'profiles.yaml': JSON.stringify({ profiles: [profile] }) }).rehearse(
+    identityFlags('edge-1'),
+  );
+  await expect
+    .poll(() => demo.output, { timeout: 150_000 })
+    .toContain('agent_release has no amd64 entry in the profile edge');
+});

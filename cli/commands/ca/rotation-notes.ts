@@ -45,7 +45,7 @@ export function checklist(site: string, rotation: Rotation, step: Step): string[
   const names = rotation.cas.includes('site') ? colleaguesOfOldCa(site, rotation).join(', ') : '';
   if (names)
     items.push(
-      'Holders of PEM files get each update from "slipway operator add NAME --pem DIR", and load the new files.',
+      'Each holder of PEM files has loaded the latest ones, from "slipway operator add NAME --pem DIR".',
       `Between the switch and the drop, you run "slipway operator add NAME" again for those who keep access: ${names}.`,
     );
   return [`Before the ${step}, make sure that:`, ...items.map((item) => `  - ${item}`)];

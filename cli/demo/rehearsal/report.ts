@@ -26,7 +26,12 @@ const maxListedProfiles = 10;
 /** Returns the lines, with control characters escaped. The failures come last, so that they stay on the screen. */
 export function reportLines(results: readonly NodeResult[], set: ProfileSet, seconds: number): string[] {
   const confirmed = results.filter((result) => result.kind === 'CONFIRMED');
-  const notes = [...coverageNotes(results, set), ...pathNotes(confirmed), ...keyNotes(results, set)];
+  const notes = [
+    ...coverageNotes(results, set),
+    ...pathNotes(confirmed),
+    ...architectureNotes(confirmed),
+    ...keyNotes(results, set),
+  ];
   return [
     ...confirmed.flatMap(confirmedLines),
     ...notes.map((note) => `note: ${note}`),
@@ -113,7 +118,19 @@ function pathNotes(confirmed: readonly Confirmed[]): string[] {
       .filter((path) => !allowed.some((directory) => isWithin(posix.resolve(path), directory)));
   });
   if (example === undefined) return [];
-  return [`a real node's agent.yaml must allow the paths outside its profile's services, such as ${example}`];
+  return [
+    `some paths, such as ${example}, are in no service of their profile; a real node needs them in its agent.yaml, under services or allowed_paths`,
+  ];
+}
+
+function architectureNotes(confirmed: readonly Confirmed[]): string[] {
+  const onArm = confirmed.filter(({ node }) => node.architecture === 'arm64');
+  const names = [...new Set(onArm.flatMap(({ node }) => node.profile ?? []))];
+  if (names.length === 0) return [];
+  const list = listOf(names.map((name) => ({ name })));
+  return [
+    `agent_release has no amd64 entry in ${list}, so the mock nodes were arm64; an amd64 node would fail`,
+  ];
 }
 
 function keyNotes(results: readonly NodeResult[], { profiles }: ProfileSet): string[] {
