@@ -47,6 +47,7 @@ async function openSite(url: string | undefined) {
   return {
     ...{ root, site, file, ports, address, receiver, inventory },
     ok: (...argv: string[]) => ok(...argv, '--provisioner', address),
+    savedSequence: () => JSON.parse(readFileSync(join(root, 'inventory.json'), 'utf8')).position.sequence,
     restore: () => ok('restore', file, site, '--force'),
     startServices: () => [startService('discovery', site), startService('provisioner', site, member('a'))],
     startSecondMember: () =>
@@ -118,17 +119,17 @@ function certificateOnDisk({ root }: Site) {
   return { certificates: [{ serial, names: [real], expiresAt: new Date(validTo).toISOString() }] };
 }
 
-/** Emits events until retention has removed those after the inventory's saved position. */
-async function overflowLog({ root, site, address }: Site): Promise<void> {
+/** Emits events until retention has removed all the earlier ones. A watch would put them in the provisioner's cache. */
+async function overflowLog({ site, address }: Site): Promise<void> {
   const files = { tlsCa: 'ca', tlsCert: 'operator', tlsKey: 'operator-key' };
   const paths = Object.entries(files).map(([option, name]) => [option, join(site, `certs/${name}.pem`)]);
   const client = connect({ provisioner: address, env: {}, ...Object.fromEntries(paths) });
   onTestFinished(() => client.close());
-  const { position } = JSON.parse(readFileSync(join(root, 'inventory.json'), 'utf8'));
+  const { position } = await client.snapshot();
   for (let count = 0; count < 1_100; count++)
     await client.allowRebind(real, { forMs: count % 2 ? 0 : 60_000 });
-  const oldest = async () => (await client.events({ position }).next()).value;
-  await expect.poll(oldest, patiently).toMatchObject({ type: 'GAP', reason: 'RETENTION' });
+  const oldest = async () => (await client.status()).log?.first;
+  await expect.poll(oldest, patiently).toBeGreaterThan(position.sequence + 1);
 }
 
 /** @param url the database of a cluster of two members */
@@ -177,7 +178,10 @@ export async function mirrorFleet(url?: string): Promise<void> {
   await expectNodes({ dialled: moved, early: retired, real: relabelled });
   if (second !== undefined) {
     await second.stop('SIGKILL');
-    await expect.poll(service.output, patiently).toMatch(/WRITE_FAILED.*loaded a snapshot/s);
+    await expect.poll(service.output, patiently).toMatch(/WRITE_FAILED.*following the events after \S+\n$/s);
+    // Otherwise its next start would meet the same gap again.
+    const [, sequence] = /after \S+:(\d+)\n$/.exec(service.output()) ?? [];
+    await expect.poll(site.savedSequence).toBeGreaterThanOrEqual(Number(sequence));
   }
 
   await service.stop('SIGKILL');
