@@ -62,9 +62,11 @@ async function startConfirmed() {
 it("carries a run's changes on the run's own events", async () => {
   const { clock, events, logged, sight } = await start();
   events.publish(a.HOST_QUEUED);
+  events.publish(a.RUN_STARTED);
   sight({ labels: { rack: 'r1' } });
+  await clock.advance(minuteMs);
   const finished = { ...a.RUN_FINISHED, profile: 'web', certificates };
-  for (const event of [a.RUN_STARTED, a.STEP_COMPLETED, finished, a.NODE_CONFIRMED]) events.publish(event);
+  for (const event of [a.STEP_COMPLETED, finished, a.NODE_CONFIRMED]) events.publish(event);
   await clock.advance(60 * minuteMs);
   expect(logged.events.map(({ node }) => Object(node).state)).toEqual([
     'WAITING',

@@ -42,7 +42,7 @@ export class Announcer implements EventSink {
       ttlMs: backoff.resetAfterMs,
     });
     options.records.setListener({
-      changed: (identity) => this.#enqueue(identity),
+      changed: (record) => this.#enqueue(record),
       // A deletion cannot wait, because no record is left to keep it for the next process.
       deleted: (identity) => options.events.publish({ type: 'NODE_CHANGED', identity }),
     });
@@ -79,8 +79,9 @@ export class Announcer implements EventSink {
     return { ...event, node: summaryOf(record) };
   }
 
-  #enqueue(identity: Identity): void {
-    if (this.#waiting.has(identity)) return;
+  #enqueue({ identity, state }: NodeRecord): void {
+    // The end of a run changes the record again, and its event carries both changes.
+    if (state === 'RUNNING' || this.#waiting.has(identity)) return;
     const soonest = this.#options.clock.monotonic() + tickMs;
     this.#waiting.set(identity, Math.max(soonest, this.#throttled.get(identity)?.until ?? 0));
     this.#schedule();

@@ -39,7 +39,7 @@ export interface RecordedEventSource {
 /** Receives the changes that subscribers must learn of. */
 export interface SummaryListener {
   /** The record is marked as unannounced. */
-  changed(identity: Identity): void;
+  changed(record: NodeRecord): void;
   /** The record was pruned, or deleted by the replay of an event. */
   deleted(identity: Identity): void;
 }
@@ -167,7 +167,7 @@ export class NodeRecords implements EventSink {
         continue;
       }
       const current = noteRecovery(stored.get(identity), takenOver(record, now));
-      if (current.unannounced !== undefined) this.#listener?.changed(identity);
+      if (current.unannounced !== undefined) this.#listener?.changed(current);
       this.#records.set(record.identity, current);
       if (replayed.has(record.identity) || current !== record) this.#unwritten.add(record.identity);
       restored.push(current);
@@ -245,7 +245,7 @@ export class NodeRecords implements EventSink {
     if (record === undefined || record === before) return;
     const noted = noteChange(before, record);
     this.#keep(noted);
-    if (noted.unannounced !== undefined) this.#listener?.changed(noted.identity);
+    if (noted.unannounced !== undefined) this.#listener?.changed(noted);
   }
 
   #keep(record: NodeRecord): void {
