@@ -88,7 +88,7 @@ export async function* watchEvents(
       if (!(error instanceof RpcError)) throw error;
       if (isCertificateRejected(error)) await transport.reloadFiles(signal);
       if (signal.aborted) return;
-      // The stream's connection used earlier TLS files, so its failure says nothing about the current ones.
+      // The TLS files have changed since the stream started, so a retry with the new ones may succeed.
       if (transport.filesVersion !== filesVersion) continue;
       if (!retryableCodes.has(error.code)) throw error;
       transport.failOver(address, error);

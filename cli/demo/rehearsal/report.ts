@@ -1,4 +1,4 @@
-// Formats the report of a rehearsal: what each node received, why the others failed, and what was not covered.
+// Formats the report of a rehearsal: each node's delivery or failure, and notes on the rehearsal's limits.
 
 import { posix } from 'node:path';
 import type { ProfileSet } from '../../../services/provisioner/offline/profiles.js';

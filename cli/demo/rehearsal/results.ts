@@ -1,4 +1,4 @@
-// Follows the nodes of a rehearsal until each has a result, and collects what the confirmed ones received.
+// Follows the nodes of a rehearsal until each has a result, and fetches the deliveries of the confirmed ones.
 
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';

@@ -1,5 +1,5 @@
 // Prepares and starts the temporary site of a rehearsal. The profiles are published to it, so that its own secrets_dir
-// replaces theirs, and the provisioner never learns where they came from.
+// replaces theirs, and the provisioner has no path to their directory.
 
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';

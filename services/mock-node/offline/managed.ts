@@ -1,4 +1,4 @@
-// Lets the demo describe managed mock nodes, and read what they have received.
+// Exports the facts of managed mock nodes and the path of their recorded settings, for the demo.
 
 export type { Machine } from '../platform/agent-facts.js';
 export { managedFactsOf } from '../platform/facts.js';

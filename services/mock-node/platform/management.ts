@@ -1,4 +1,4 @@
-// Simulates what a managed node does with its site's settings. It records them, and runs, downloads and contacts nothing.
+// Records the settings that a managed mock node receives, and simulates the switch to another agent release.
 
 import { join } from 'node:path';
 import type { Files } from '../../../shared/agent/state/files.js';

@@ -36,7 +36,7 @@ export interface RecordedEventSource {
   onCommitted(listener: () => void): void;
 }
 
-/** Receives the changes that subscribers must learn of. */
+/** Receives the changes of records that need an event. */
 export interface SummaryListener {
   /** The record is marked as unannounced. */
   changed(record: NodeRecord): void;
