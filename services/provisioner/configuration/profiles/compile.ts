@@ -83,6 +83,7 @@ export async function compileProfile(settings: ProfileSettings, context: Compile
     reply,
     locate: context.locate,
     hasReportedNames,
+    readsRows: compiler.readsRows,
     selectableSecrets: compiler.selectsSecretByIdentity ? [...compiler.namedSecrets] : [],
     secretUse,
   };
@@ -130,6 +131,7 @@ class Compiler {
   readonly namedSecrets = new Set<string>();
   selectsSecretByIdentity = false;
   hasReportedNames = false;
+  readsRows = false;
   /** The size of the files that are the same for every node. */
   fixedBytes = 0;
   readonly #settings: ProfileSettings;
@@ -291,6 +293,7 @@ class Compiler {
     locate: Locate = (row) => this.#context.locate(path, row),
   ): Template {
     const template = this.#context.templates.load(text, use, locate, this.#settings);
+    this.readsRows ||= template.reads('rows');
     if (!template.reads('secrets')) return template;
     if (!secretPlaces.test(path.join('.')))
       throw new ProfileError(

@@ -14,6 +14,8 @@ import { type ColumnType, normalizeCell } from './column-types.js';
 export interface DataTable {
   /** The file's name, for messages. */
   readonly name: string;
+  /** The file's size. */
+  readonly bytes: number;
   /** As returned by {@link columnName}. A column without a heading has an empty name. */
   readonly columns: readonly string[];
   /** The cells of these columns are in the form that `normalizeCell` returns. */
@@ -21,7 +23,7 @@ export interface DataTable {
   readonly rows: ReadonlyMap<Identity, { readonly line: number; readonly cells: readonly string[] }>;
 }
 
-const maxRows = 1_000_000;
+export const maxRows = 1_000_000;
 const maxColumns = 1_000;
 const maxRowCharacters = 2 ** 20;
 /** An export may have a title above its header. */
@@ -73,7 +75,7 @@ export async function parseDataTable(
     const size = `the row is longer than ${maxRowCharacters} characters, or `;
     throw builder.error(`${isLong ? size : ''}${unclosedQuote}`);
   }
-  return builder;
+  return { name, bytes: bytes.length, types, columns: builder.columns, rows: builder.rows };
 }
 
 const unclosedQuote = 'a quote is not closed; write a quote inside a quoted cell as ""';
@@ -134,7 +136,7 @@ function findHeader(name: string, text: string): { offset: number; linesAbove: n
   );
 }
 
-class TableBuilder implements DataTable {
+class TableBuilder {
   readonly name: string;
   readonly rows = new Map<Identity, { line: number; cells: string[] }>();
   readonly types: DataTable['types'];

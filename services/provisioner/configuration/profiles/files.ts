@@ -12,7 +12,7 @@ import { ProfileError } from '../../model/profile.js';
 import { maxSecretBytes } from './secret-values.js';
 
 /** In bytes. The YAML parser and Liquid block the event loop, so their inputs are small. */
-const maxBytes = {
+export const maxBytes = {
   profiles: 2 ** 18,
   template: 2 ** 18,
   source: maxFilesBytes,

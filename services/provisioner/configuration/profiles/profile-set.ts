@@ -34,6 +34,7 @@ export interface Profile {
   readonly locate: (path: readonly (string | number)[]) => string;
   /** Whether a certificate's names depend on facts or labels. */
   readonly hasReportedNames: boolean;
+  readonly readsRows: boolean;
   /** The secrets that templates use by name, if `secrets[identity]` could select them too. */
   readonly selectableSecrets: readonly string[];
   /** The indexes of the files that use a secret, and whether a setting or the supplied key does. */

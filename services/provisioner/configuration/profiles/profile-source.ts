@@ -12,6 +12,7 @@ import type { ProfileSet } from './profile-set.js';
 import type { MissingSecret } from './secret-values.js';
 import { comparableDigests } from './secrets/digests.js';
 import { SecretFiles, type SecretProblem } from './secrets/secret-files.js';
+import { type ProfileSize, sizesOf } from './sizes.js';
 import type { SiteFeatures } from './warnings.js';
 
 export interface ProfileSourceOptions {
@@ -24,6 +25,7 @@ export interface ProfilesStatus {
   readonly revision: string;
   readonly profiles: number;
   readonly dataRows: number;
+  readonly sizes?: readonly ProfileSize[];
   /** Unix milliseconds. */
   readonly loadedAt: number;
   /** Why the origin's latest profiles are not in use. Empty if they are. */
@@ -93,6 +95,7 @@ export class ProfileSource extends FilePoller {
     return {
       revision,
       ...counts,
+      sizes: sizesOf(this.#set),
       loadedAt: this.#loadedAt,
       problem: this.problem ?? '',
       ...(publication && { publication: { ...publication, whyNone } }),

@@ -16,7 +16,7 @@ const variableNames = ['identity', 'data', 'extensions', 'tpm', 'labels', 'facts
 /** Profiles that were written for an earlier release cannot read these. */
 const newerVariables = ['rows', 'vars', 'secrets'];
 /** Converting the rows for templates blocks the event loop. */
-const maxCellsInRows = 1_000_000;
+export const maxCellsInRows = 1_000_000;
 const maxWarnings = 1_000;
 const maxWarningsOfTemplate = 10;
 

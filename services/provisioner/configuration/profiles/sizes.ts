@@ -1,0 +1,35 @@
+// Measures the parts of a profile set that grow with the fleet, against their limits.
+
+import { maxRows } from './data-table.js';
+import { maxBytes } from './files.js';
+import type { ProfileSet } from './profile-set.js';
+import { isPerNode, maxNodeSecrets } from './secret-values.js';
+import { maxCellsInRows } from './template-loader.js';
+
+export interface ProfileSize {
+  /** Follows a number, as in "rows in nodes.csv". */
+  readonly name: string;
+  readonly used: number;
+  readonly limit: number;
+}
+
+export function sizesOf({ data, profiles, secrets }: ProfileSet): ProfileSize[] {
+  const sizes: ProfileSize[] = [];
+  if (data !== undefined) {
+    sizes.push({ name: `rows in ${data.name}`, used: data.rows.size, limit: maxRows });
+    sizes.push({ name: `bytes in ${data.name}`, used: data.bytes, limit: maxBytes.data });
+  }
+  if (data !== undefined && profiles.some(({ readsRows }) => readsRows)) {
+    const used = data.rows.size * data.columns.length;
+    sizes.push({ name: `cells in ${data.name} for templates that use rows`, used, limit: maxCellsInRows });
+  }
+  for (const [name, secret] of secrets) {
+    if (!isPerNode(secret)) continue;
+    sizes.push({
+      name: `files of the secret ${name}`,
+      used: secret.byIdentity.size,
+      limit: maxNodeSecrets.files,
+    });
+  }
+  return sizes;
+}
