@@ -7,7 +7,7 @@ import { allPartitions, partitionOf } from '../../services/provisioner/model/par
 import type { NodeRecordStore } from '../../services/provisioner/store/node-record-store.js';
 import { newRunId } from '../../shared/model/identity.js';
 import { boot, identity } from './node-events.js';
-import { nodeRecord } from './node-records.js';
+import { checkedInRecord, nodeRecord } from './node-records.js';
 
 /** Creates empty storage for one test, and returns a function that opens a store on it. The suite closes the stores. */
 export type NodeRecordStorage = () => Promise<() => Promise<NodeRecordStore>>;
@@ -276,6 +276,44 @@ export function describeNodeRecordStore(name: string, createStorage: NodeRecordS
         },
       );
     });
+
+    it('returns touched records whole, even one that it lacked', () => {
+      const silent = (ms: number) => nodeRecord('b', { updatedAt: ms, silence: { ms, logId: 'log' } });
+      const touched = [checkedInRecord('a', 1_900_000_000_123), silent(2), checkedInRecord('c', 2)];
+      return afterReopening(
+        [checkedInRecord('a', 1), silent(1)],
+        async (store) => {
+          expect(new Set((await store.load(allPartitions)).records)).toEqual(new Set(touched));
+          expect(await store.list({}, '', 9)).toEqual(touched);
+          expect(await store.listSorted({}, { key: 'identity', descending: false }, undefined, 9)).toEqual(
+            touched,
+          );
+        },
+        (store) => store.write({ records: [], touched, position, partitions: [] }),
+      );
+    });
+
+    it('drops the activity of a record that is replaced or deleted, even if the clock went back', () => {
+      const records = [checkedInRecord('a', 1), checkedInRecord('b', 1)];
+      const touched = [checkedInRecord('a', 9), checkedInRecord('b', 9)];
+      return afterReopening(
+        records,
+        async (store) => expect(await store.list({}, '', 9)).toEqual(records),
+        async (store) => {
+          await store.write({ records: [], touched, position, partitions: [] });
+          await store.write({ records: [], deleted: [identity('b')], position, partitions: [] });
+          await store.write({ records, position, partitions: [] });
+        },
+      );
+    });
+
+    it('prunes a silent node before an older one that checks in', () =>
+      afterReopening(
+        [checkedInRecord('live', 1), checkedInRecord('silent', 2)],
+        async (store) => expect(await store.prune(allPartitions, 1)).toEqual(['silent']),
+        (store) =>
+          store.write({ records: [], touched: [checkedInRecord('live', 3)], position, partitions: [] }),
+      ));
 
     it('stores a large batch', () => {
       const records = Array.from({ length: 3_000 }, (_, index) => nodeRecord(`n${index}`));

@@ -18,3 +18,9 @@ export const noRecordedEvents: RecordedEventSource = {
 export function nodeRecord(name: string, over: Partial<NodeRecord> = {}): NodeRecord {
   return { ...newRecord(identity(name), Date.UTC(2030, 0, 1)), ...over };
 }
+
+/** Returns the record of a node that last checked in at the given time. */
+export function checkedInRecord(name: string, at: number, over: Partial<NodeRecord> = {}): NodeRecord {
+  const checkIn = { at, trustedCas: ['ca'], caStatement: 1, intervalMs: 300_000 };
+  return nodeRecord(name, { state: 'CONFIRMED', updatedAt: at, checkIn, ...over });
+}

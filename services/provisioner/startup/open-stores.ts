@@ -29,6 +29,7 @@ import { openPostgres } from '../store/postgres/open.js';
 import { PostgresOwnershipStore } from '../store/postgres/ownership.js';
 import { PauseGuard } from '../store/postgres/pause-guard.js';
 import { PostgresWebhookStore } from '../store/postgres/postgres-webhooks.js';
+import { runRecordUpkeep } from '../store/postgres/record-upkeep.js';
 import { exportDatabase, exportEmbedded } from '../store/snapshot/export.js';
 import type { SnapshotSink } from '../store/snapshot/format.js';
 import type { WebhookStore } from '../store/webhook-store.js';
@@ -146,6 +147,8 @@ async function openShared(config: StoreConfig, member: MemberConfig, context: St
       );
     },
   });
+  const closing = new AbortController();
+  void runRecordUpkeep(postgres.database, context, closing.signal);
   return {
     events,
     pause,
@@ -156,6 +159,7 @@ async function openShared(config: StoreConfig, member: MemberConfig, context: St
     database: events.health,
     export: (sink) => flushBeforeRead(events, clock).then(() => exportDatabase(postgres.database, sink)),
     close: async () => {
+      closing.abort();
       await events.close();
       await highWaterMark.close();
       await Promise.all([ownership.close(), postgres.close()]);

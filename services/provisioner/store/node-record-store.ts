@@ -13,6 +13,8 @@ export interface LogPosition {
 export interface RecordBatch {
   /** Each replaces the stored record of its identity. An identity appears at most once. */
   readonly records: readonly NodeRecord[];
+  /** Further records, which differ from the stored ones only in their `Activity`. A store need write no more than that. */
+  readonly touched?: readonly NodeRecord[];
   /** The identities whose records are deleted. */
   readonly deleted?: readonly Identity[];
   /** The new position of each of `partitions`. Other partitions keep theirs. */
@@ -37,7 +39,7 @@ export interface RecordCount {
 export interface NodeRecordStore {
   /** Returns the records and positions of the partitions (see `partitionOf`), as of one moment. */
   load(partitions: readonly number[]): Promise<LoadedRecords>;
-  /** Stores the batch atomically. A failed batch may be repeated. */
+  /** Stores the batch atomically, apart from `touched`. A failed batch may be repeated. */
   write(batch: RecordBatch): Promise<void>;
   /** Returns up to `limit` matching records whose identity is greater than `after`, in byte order of the identity. */
   list(filter: NodeFilter, after: string, limit: number): Promise<NodeRecord[]>;
@@ -55,5 +57,7 @@ export interface NodeRecordStore {
    * identities. Records that were never confirmed go first, and within each group the lowest `updatedAt`.
    */
   prune(partitions: readonly number[], maxCount: number): Promise<Identity[]>;
+  /** Makes the stored records complete for members of older releases, which may be about to load them. */
+  prepareHandover?(): Promise<void>;
   close(): Promise<void>;
 }

@@ -8,6 +8,7 @@ import { MemoryRecordStore } from '../../store/local/memory-record-store.js';
 import { StoreError } from '../../store/log-store.js';
 import type { RecordedEvent } from './apply-event.js';
 import { NodeRecords, type NodeRecordsOptions, type RecordedEventSource } from './node-records.js';
+import type { Change } from './record-change.js';
 
 const a = sampleEvents('a');
 
@@ -193,4 +194,63 @@ it("does not overwrite another owner's record with a write from before it lost t
   reconnect();
   await Promise.all([delayed, regained]);
   expect(await store.list({}, '', 10)).toMatchObject([{ state: 'CONFIRMED' }]);
+});
+
+const checkIn = { at: 1, trustedCas: ['ca'], caStatement: 1, intervalMs: 300_000 };
+const silence = { ms: 1, logId: 'log' };
+
+/** Stores a node with a check-in and a silence. `batchAfter` changes it, and returns the batch that is written. */
+async function withStoredNode() {
+  const { clock, store, events, start } = setUp();
+  const { records, publish } = await start({ clock });
+  const write = vi.spyOn(store, 'write');
+  const batchAfter = async (...changes: Change[]) => {
+    for (const change of changes) records.update(identity('a'), () => change);
+    await records.flush();
+    return write.mock.lastCall?.[0];
+  };
+  publish(a.HOST_QUEUED);
+  await batchAfter({ checkIn, silence });
+  return { clock, events, write, batchAfter };
+}
+
+it.each<Change>([
+  { checkIn: { ...checkIn, at: 2, trustedCas: ['ca'] } },
+  { checkIn: { ...checkIn, at: 2, intervalMs: undefined } },
+  { silence: { ...silence, ms: 2 } },
+])('writes only the activity for %o', async (change) => {
+  const { batchAfter } = await withStoredNode();
+  expect(await batchAfter(change)).toMatchObject({ records: [], touched: [change], partitions: [] });
+});
+
+it.each<Change>([
+  { checkIn: { ...checkIn, trustedCas: ['other'] } },
+  { checkIn: undefined },
+  { silence: undefined },
+  { silence: { ...silence, logId: 'other' } },
+  { ephemeralMs: 1 },
+])('writes the whole record for %o, also between two changes of its activity', async (change) => {
+  const { batchAfter } = await withStoredNode();
+  expect(await batchAfter({}, change, {})).toMatchObject({
+    records: [change],
+    touched: [],
+    partitions: allPartitions,
+  });
+});
+
+it('repeats a failed write of activity', async () => {
+  const { write, batchAfter } = await withStoredNode();
+  write.mockRejectedValueOnce(new StoreError('down'));
+  await batchAfter({ checkIn: { ...checkIn, at: 2 } });
+  expect(await batchAfter()).toMatchObject({ records: [{ checkIn: { at: 2 } }] });
+});
+
+it('writes the position with activity at most once a minute, and only if it has moved', async () => {
+  const { clock, events, batchAfter } = await withStoredNode();
+  vi.spyOn(events, 'position').mockReturnValue({ logId: 'log', sequence: 2 });
+  expect(await batchAfter({})).toMatchObject({ partitions: [] });
+  await clock.advance(60_000);
+  expect(await batchAfter({})).toMatchObject({ partitions: allPartitions, position: { sequence: 2 } });
+  await clock.advance(60_000);
+  expect(await batchAfter({})).toMatchObject({ partitions: [] });
 });

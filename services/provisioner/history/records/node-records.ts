@@ -16,6 +16,7 @@ import type {
   NodeRecordStore,
   RecordCount,
 } from '../../store/node-record-store.js';
+import { differsOnlyInActivity } from '../../store/record-activity.js';
 import { applyEvent, isForgotten, isRecorded } from './apply-event.js';
 import { takenOver } from './changes.js';
 import type { HistoryEvent } from './history.js';
@@ -60,6 +61,10 @@ const lingerMs = 500;
 const retryMs = 5_000;
 /** How long a caller waits for a write. Provisioning and reads go on while the store is slow. */
 const maxFlushWaitMs = 1_000;
+/** Nobody serves the partitions during a handover. */
+const maxHandoverWaitMs = 5_000;
+/** The positions of all partitions are far larger than a check-in, and an old position only lengthens a replay. */
+const positionIntervalMs = 60_000;
 /** Pruning sorts all records, so it removes more than the excess. */
 const prunedShare = 0.99;
 
@@ -68,6 +73,10 @@ export class NodeRecords implements EventSink {
   readonly #records = new Map<Identity, NodeRecord>();
   readonly #partitions = new Set<number>();
   #unwritten = new Set<Identity>();
+  /** The nodes whose activity is unwritten. Those that are not in `#unwritten` have no other change. */
+  #touched = new Set<Identity>();
+  /** The last position that was written, with the monotonic time. */
+  #checkpoint: { readonly sequence: number; readonly at: number } | undefined;
   #writing: Promise<void> = Promise.resolve();
   #timer: Timer | undefined;
   #logId: string;
@@ -188,6 +197,7 @@ export class NodeRecords implements EventSink {
       if (!dropped.has(partitionOf(identity))) continue;
       this.#records.delete(identity);
       this.#unwritten.delete(identity);
+      this.#touched.delete(identity);
     }
   }
 
@@ -195,6 +205,15 @@ export class NodeRecords implements EventSink {
   flush(): Promise<void> {
     this.#writing = this.#writing.then(() => this.#write());
     return this.#writing;
+  }
+
+  /** Like {@link flush}, before another member takes partitions over. */
+  async flushForHandover(): Promise<void> {
+    const { store, clock } = this.#options;
+    await this.flush();
+    // The store also does this in the background, and reports its failures there.
+    const prepared = store.prepareHandover?.().catch(() => {});
+    if (prepared !== undefined) await waitAtMost(clock, maxHandoverWaitMs, prepared);
   }
 
   /** Lists records from the store, including those of other instances, after this process's changes so far. */
@@ -249,8 +268,12 @@ export class NodeRecords implements EventSink {
   }
 
   #keep(record: NodeRecord): void {
-    this.#records.set(record.identity, record);
-    this.#unwritten.add(record.identity);
+    const { identity } = record;
+    const before = this.#records.get(identity);
+    this.#records.set(identity, record);
+    const isStored = before !== undefined && !this.#unwritten.has(identity);
+    if (isStored && differsOnlyInActivity(before, record)) this.#touched.add(identity);
+    else this.#unwritten.add(identity);
     this.#schedule(lingerMs);
   }
 
@@ -305,14 +328,19 @@ export class NodeRecords implements EventSink {
   }
 
   async #write(): Promise<void> {
-    const { store, events, log } = this.#options;
+    const { store, events, clock, log } = this.#options;
     const identities = this.#unwritten;
+    const touched = [...this.#touched]
+      .filter((identity) => !identities.has(identity))
+      .flatMap((identity) => this.#records.get(identity) ?? []);
     this.#unwritten = new Set();
+    this.#touched = new Set();
     try {
-      if (identities.size > 0) {
+      if (identities.size > 0 || touched.length > 0) {
         const records = [...identities].flatMap((identity) => this.#records.get(identity) ?? []);
         const position = events.position();
-        const partitions = [...this.#partitions];
+        const movesPosition = identities.size > 0 || this.#isCheckpointDue(position);
+        const partitions = movesPosition ? [...this.#partitions] : [];
         // Otherwise a crash could lose a NODE_CONFIRMED event that the stored record then keeps from being repeated.
         await events.committed().catch((error: unknown) => {
           // A single provisioner's log reports its own failure, and may stay unwritable for long.
@@ -321,10 +349,12 @@ export class NodeRecords implements EventSink {
         const owned = records.filter(({ identity }) => this.#records.has(identity));
         await store.write({
           records: owned,
+          touched: touched.filter(({ identity }) => this.#records.has(identity)),
           deleted: [...identities].filter((identity) => !this.#records.has(identity) && this.holds(identity)),
           position,
           partitions: partitions.filter((each) => this.#partitions.has(each)),
         });
+        if (movesPosition) this.#checkpoint = { sequence: position.sequence, at: clock.monotonic() };
         if (this.#isFailing) log.info({ event: 'node_records_recovered' }, 'node records are writable again');
         this.#isFailing = false;
       }
@@ -332,10 +362,18 @@ export class NodeRecords implements EventSink {
     } catch (error) {
       this.#writeError = messageOf(error);
       for (const identity of identities) this.#unwritten.add(identity);
+      // After a failure, it is unknown which version of a record the store has.
+      for (const { identity } of touched) this.#unwritten.add(identity);
       this.#failed(error);
     }
     // Also prune while writes fail, because the limit bounds memory too.
     await this.#prune().catch((error: unknown) => this.#failed(error));
+  }
+
+  #isCheckpointDue({ sequence }: LogPosition): boolean {
+    const last = this.#checkpoint;
+    if (last === undefined) return true;
+    return sequence !== last.sequence && this.#options.clock.monotonic() - last.at >= positionIntervalMs;
   }
 
   #failed(error: unknown): void {
@@ -360,8 +398,8 @@ export class NodeRecords implements EventSink {
     if (deleted.length === 0) return;
     for (const identity of deleted) {
       // A record that changed during the call is kept and written again.
-      if (this.#unwritten.has(identity) && (this.#records.get(identity)?.updatedAt ?? 0) >= startedAt)
-        continue;
+      const hasChanged = this.#unwritten.has(identity) || this.#touched.has(identity);
+      if (hasChanged && (this.#records.get(identity)?.updatedAt ?? 0) >= startedAt) continue;
       this.#records.delete(identity);
       this.#unwritten.delete(identity);
       this.#listener?.deleted(identity);

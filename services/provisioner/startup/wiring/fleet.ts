@@ -139,7 +139,7 @@ export function createWork(
     staleness,
     state: {
       restore,
-      flush: () => recordedEvents.committed().then(() => records.flush()),
+      flush: () => recordedEvents.committed().then(() => records.flushForHandover()),
       forget: (partitions) => {
         records.forget(partitions);
         nodeKeys.bindings.forget(partitions);

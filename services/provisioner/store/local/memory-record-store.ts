@@ -30,9 +30,9 @@ export class MemoryRecordStore implements NodeRecordStore {
     return { records: this.#recordsOf(partitions), positions };
   }
 
-  async write({ records, deleted = [], position, partitions }: RecordBatch): Promise<void> {
+  async write({ records, touched = [], deleted = [], position, partitions }: RecordBatch): Promise<void> {
     for (const identity of deleted) this.records.delete(identity);
-    for (const record of records) this.records.set(record.identity, record);
+    for (const record of [...records, ...touched]) this.records.set(record.identity, record);
     for (const partition of partitions) this.positions.set(partition, position);
   }
 

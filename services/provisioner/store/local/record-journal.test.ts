@@ -1,11 +1,11 @@
-import { appendFileSync, mkdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs';
+import { appendFileSync, mkdirSync, readFileSync, rmdirSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
 import { expect, it, vi } from 'vitest';
 import { StartError } from '../../../../shared/process/start-error.js';
 import { silentLogger } from '../../../../shared/telemetry/logger.js';
 import { describeNodeRecordStore } from '../../../../test/support/node-record-store-suite.js';
-import { nodeRecord } from '../../../../test/support/node-records.js';
+import { checkedInRecord, nodeRecord } from '../../../../test/support/node-records.js';
 import { temporaryDirectory } from '../../../../test/support/temporary-directory.js';
 import { allPartitions } from '../../model/partition.js';
 import { openRecordJournal } from './record-journal.js';
@@ -70,6 +70,43 @@ it('rewrites the file when most of it is obsolete', async () => {
   for (let sequence = 1; sequence <= 20; sequence += 1) await store.write(batch(sequence, ...names));
   expect(readFileSync(path, 'utf8').split('\n').length).toBeLessThan(4_000);
   expect(await load()).toEqual({ names: names.toSorted(), sequence: 20 });
+});
+
+it('appends under 100 bytes for a check-in, and no position', async () => {
+  const { path, open } = setUp();
+  const store = await open();
+  await store.write({ ...batch(1), records: [checkedInRecord('a', 1)] });
+  const before = statSync(path).size;
+  await store.write({ ...batch(1), touched: [checkedInRecord('a', 1_900_000_000_000)], partitions: [] });
+  expect(statSync(path).size - before).toBeLessThan(100);
+});
+
+it('rewrites the file only after many check-ins for each record, counting across restarts', async () => {
+  const { path, open } = setUp();
+  const fleetAt = (at: number) => Array.from({ length: 500 }, (_, index) => checkedInRecord(`n${index}`, at));
+  const activityLines = () => readFileSync(path, 'utf8').split('"activity"').length - 1;
+  const checkIn = async (rounds: number, at: number) => {
+    const store = await open();
+    const touched = fleetAt(at);
+    for (let round = 0; round < rounds; round += 1)
+      await store.write({ ...batch(1), touched, partitions: [] });
+  };
+  await (await open()).write({ ...batch(1), records: fleetAt(1) });
+  await checkIn(100, 2);
+  expect(activityLines()).toBe(100);
+  await checkIn(20, 3);
+  expect(activityLines()).toBeLessThan(20);
+  expect(await (await open()).list({}, '', 1)).toEqual([checkedInRecord('n0', 3)]);
+});
+
+it('does not let a later check-in hide the events of a damaged record from the replay', async () => {
+  const { path, open } = setUp();
+  const store = await open();
+  await store.write({ ...batch(1), records: [checkedInRecord('a', 1)] });
+  await store.write({ ...batch(2), records: [checkedInRecord('a', 2, { message: 'lost' })] });
+  await store.write({ ...batch(2), touched: [checkedInRecord('a', 3, { message: 'lost' })] });
+  writeFileSync(path, readFileSync(path, 'utf8').replace('lost', 'xxxx'));
+  expect(await (await open()).list({}, '', 1)).toEqual([checkedInRecord('a', 3, { updatedAt: 1 })]);
 });
 
 it('serves a batch that could not be written, and stores it when it is repeated', async () => {

@@ -9,11 +9,14 @@ import { StartError } from '../../../../shared/process/start-error.js';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
 import type { NodeRecord } from '../../model/node-record.js';
 import type { LoadedRecords, LogPosition, NodeRecordStore, RecordBatch } from '../node-record-store.js';
+import { type Activity, activityOf, withActivity } from '../record-activity.js';
 import { JournalFile } from './journal-file.js';
 import { MemoryRecordStore } from './memory-record-store.js';
 
 type Entry =
   | { readonly format: number }
+  // Older releases take this for the format line, and skip it.
+  | { readonly format: number; readonly activity: readonly (readonly [Identity, Activity])[] }
   | { readonly record: NodeRecord }
   | { readonly deleted: Identity }
   | { readonly position: LogPosition; readonly partitions: readonly number[] };
@@ -22,6 +25,8 @@ const fileName = 'nodes.journal';
 const format = 1;
 /** The file is rewritten when it has this many lines more than twice the number of records. */
 const spareLines = 2_000;
+/** This many activities count as one line, because they are about as long as a record. */
+const activitiesPerLine = 25;
 
 /**
  * Opens the journal. The caller must hold the lock on data_dir. Damaged lines are skipped, and the positions are then
@@ -56,6 +61,8 @@ class RecordJournal extends MemoryRecordStore {
   readonly #file: JournalFile<Entry>;
   /** Identities whose deletion is not yet in the file. */
   #deleted: Identity[] = [];
+  /** How much of the file is activity. */
+  #activity = { lines: 0, count: 0 };
 
   constructor(path: string) {
     super();
@@ -64,11 +71,12 @@ class RecordJournal extends MemoryRecordStore {
 
   async read(log: Pick<Logger, 'warn'>): Promise<void> {
     const { path } = this.#file;
+    const activities = new Map<Identity, Activity>();
     let damaged = 0;
     try {
       await this.#file.read((entry) => {
         if (entry === undefined) damaged += 1;
-        else this.#apply(entry);
+        else this.#apply(entry, activities);
       });
     } catch (cause) {
       if (cause instanceof StartError) throw cause;
@@ -79,6 +87,13 @@ class RecordJournal extends MemoryRecordStore {
     }
     // The file is created by a rename, so a crash cannot leave it without a complete line.
     if (this.#file.lines === 0 && existsSync(path)) damaged += 1;
+    for (const [identity, activity] of activities) {
+      const record = this.records.get(identity);
+      if (record === undefined) continue;
+      const current = withActivity(record, activity);
+      // The activity may belong to a lost version of the record, and replay skips the events before `updatedAt`.
+      this.records.set(identity, damaged === 0 ? current : { ...current, updatedAt: record.updatedAt });
+    }
     if (damaged === 0) return;
     this.#file.needsRewrite = true;
     this.positions.clear();
@@ -89,11 +104,19 @@ class RecordJournal extends MemoryRecordStore {
   }
 
   override async write(batch: RecordBatch): Promise<void> {
-    await super.write(batch);
-    const { records, deleted = [], position, partitions } = batch;
-    this.#deleted = this.#deleted.concat(deleted);
+    const { records, touched = [], deleted = [], position, partitions } = batch;
+    const entries: Entry[] = records.map((record) => ({ record }));
+    const activity: [Identity, Activity][] = [];
+    for (const record of touched) {
+      if (this.records.has(record.identity)) activity.push([record.identity, activityOf(record)]);
+      else entries.push({ record });
+    }
+    if (activity.length > 0) entries.push({ format, activity });
     // The position comes last. If a crash cuts the batch short, replay restores the remaining records.
-    await this.#persist([...records.map((record) => ({ record })), { position, partitions }]);
+    if (partitions.length > 0) entries.push({ position, partitions });
+    await super.write(batch);
+    this.#deleted = this.#deleted.concat(deleted);
+    await this.#persist(entries);
   }
 
   override async prune(partitions: readonly number[], maxCount: number): Promise<Identity[]> {
@@ -104,12 +127,19 @@ class RecordJournal extends MemoryRecordStore {
     return deleted;
   }
 
-  #apply(entry: Entry): void {
-    if ('record' in entry) this.records.set(entry.record.identity, entry.record);
-    else if ('deleted' in entry) this.records.delete(entry.deleted);
-    else if ('position' in entry)
+  /** @param activities collects the last activity after each record */
+  #apply(entry: Entry, activities: Map<Identity, Activity>): void {
+    this.#countActivity(entry);
+    if ('record' in entry) {
+      this.records.set(entry.record.identity, entry.record);
+      activities.delete(entry.record.identity);
+    } else if ('activity' in entry) {
+      for (const [identity, activity] of entry.activity) activities.set(identity, activity);
+    } else if ('deleted' in entry) {
+      this.records.delete(entry.deleted);
+    } else if ('position' in entry) {
       for (const partition of entry.partitions) this.positions.set(partition, entry.position);
-    else if (entry.format !== format) {
+    } else if (entry.format !== format) {
       throw new StartError(
         `${this.#file.path} has format ${entry.format}, but this version reads format ${format}; upgrade Slipway, or remove the file to rebuild the records from the event log`,
       );
@@ -118,12 +148,20 @@ class RecordJournal extends MemoryRecordStore {
 
   async #persist(entries: readonly Entry[]): Promise<void> {
     const file = this.#file;
-    if (file.needsRewrite || file.lines > 2 * this.records.size + spareLines) await this.#rewrite();
-    else await file.append([...this.#deleted.map((deleted) => ({ deleted })), ...entries]);
+    const lines = file.lines - this.#activity.lines + this.#activity.count / activitiesPerLine;
+    if (file.needsRewrite || lines > 2 * this.records.size + spareLines) {
+      await file.rewrite(entriesOf({ records: this.records.valuesArray(), positions: this.positions }));
+      this.#activity = { lines: 0, count: 0 };
+    } else {
+      await file.append([...this.#deleted.map((deleted) => ({ deleted })), ...entries]);
+      for (const entry of entries) this.#countActivity(entry);
+    }
     this.#deleted = [];
   }
 
-  #rewrite(): Promise<void> {
-    return this.#file.rewrite(entriesOf({ records: this.records.valuesArray(), positions: this.positions }));
+  #countActivity(entry: Entry): void {
+    if (!('activity' in entry)) return;
+    this.#activity.lines += 1;
+    this.#activity.count += entry.activity.length;
   }
 }

@@ -6,6 +6,7 @@ import { DatabaseUnavailableError } from '../database-health.js';
 import { Database, DatabaseError, type Queryable } from './database.js';
 import { createKeyedTables } from './keyed-schema.js';
 import { compatibleVersion, migrations } from './migrations.js';
+import { createRecordSideTables } from './record-side-tables.js';
 
 const minServerVersion = 150_000;
 /** Long enough to wait for another member's migration. */
@@ -52,6 +53,7 @@ const skip = 'skip verification with sslmode=no-verify';
 
 function adviceFor({ code = '', message, isTransient }: DatabaseError): string {
   if (code === '42501') return 'grant the role CREATE on the database, or ownership of the schema';
+  if (code === '55P03') return 'wait for the transaction that holds the lock, or end it';
   if (code === '3D000') return 'create the database, or correct cluster.url';
   if (code.startsWith('28') || (code === '08P01' && message.includes('authentication')))
     return 'check the user and password in cluster.url, and pg_hba.conf';
@@ -97,6 +99,7 @@ export async function migrate(transaction: Queryable, options: SchemaOptions): P
   for (const statement of steps.slice(version, target).flat()) await transaction.query(statement);
   if (version < target) await transaction.query('update schema_version set version = $1', [target]);
   await createKeyedTables(transaction);
+  await createRecordSideTables(transaction);
 }
 
 /** Creates only what is missing, because IF NOT EXISTS needs the CREATE privilege even if the object exists. */

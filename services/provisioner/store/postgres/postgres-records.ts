@@ -1,7 +1,7 @@
 // Stores node records in PostgreSQL. A member's writes skip the partitions that another member owns.
 
 import type { Identity } from '../../../../shared/model/identity.js';
-import type { RecordOrder, SortCursor } from '../../model/node-order.js';
+import type { RecordOrder, SortCursor, SortKey } from '../../model/node-order.js';
 import type { NodeFilter, NodeRecord } from '../../model/node-record.js';
 import { partitionOf } from '../../model/partition.js';
 import type {
@@ -11,11 +11,28 @@ import type {
   RecordBatch,
   RecordCount,
 } from '../node-record-store.js';
+import { activityOf } from '../record-activity.js';
 import type { Database, Queryable } from './database.js';
-import { expiryColumn, parseStored, sortColumns, stateColumn, toStored } from './record-format.js';
+import { columnsFromText, parseRow, type RecordRow, toStored, wholeRecord } from './record-format.js';
+import { hasOlderMember, isBackfilling } from './record-side-tables.js';
+import { foldActivity } from './record-upkeep.js';
 
 /** Keeps each statement far below the timeout, whatever the size of the fleet. */
 export const perStatement = { records: 2_000, partitions: 16 } as const;
+/** A partition of a site with 500,000 nodes has 6 MB of records. */
+const partitionsPerLoad = 4;
+
+/** The SQL expression for each value that the rows of node_columns can be sorted by. */
+const sortColumns: Readonly<Record<SortKey, string>> = {
+  identity: 'identity',
+  state: 'state',
+  stateSince: 'state_since',
+  reason: "nullif(reason, '')",
+  profile: 'profile',
+  credentialExpiresAt: 'expires_at',
+  version: 'version',
+  address: 'address',
+};
 
 export class PostgresRecordStore implements NodeRecordStore {
   readonly #database: Database;
@@ -32,36 +49,43 @@ export class PostgresRecordStore implements NodeRecordStore {
     const { schema } = this.#database;
     const records: NodeRecord[] = [];
     const positions = new Map<number, LogPosition>();
-    for (const group of chunks(partitions, perStatement.partitions)) {
-      const rows = await this.#database.query<{ partition: number | null; json: string }>(
-        `select null as partition, record as json from ${schema}.node_records where partition = any($1)
+    for (const group of chunks(partitions, partitionsPerLoad)) {
+      const rows = await this.#database.query<RecordRow & { partition: number | null }>(
+        `select null as partition, ${wholeRecord(schema)} from ${schema}.node_records where partition = any($1)
          union all
-         select partition, json_build_object('logId', log_id, 'sequence', sequence)::text
+         select partition, json_build_object('logId', log_id, 'sequence', sequence)::text, null
          from ${schema}.record_positions where partition = any($1)`,
         [group],
       );
-      for (const { partition, json } of rows) {
-        if (partition === null) records.push(parseStored(json));
-        else positions.set(partition, JSON.parse(json) as LogPosition);
+      for (const row of rows) {
+        if (row.partition === null) records.push(parseRow(row));
+        else positions.set(row.partition, JSON.parse(row.record) as LogPosition);
       }
     }
     return { records, positions };
   }
 
-  write(batch: RecordBatch): Promise<void> {
-    if (batch.records.length <= perStatement.records && !batch.deleted?.length)
-      return writeRecords(this.#database, this.#instance, batch);
-    return this.#database.transaction((transaction) => writeRecords(transaction, this.#instance, batch));
+  async write({ touched = [], ...given }: RecordBatch): Promise<void> {
+    const records = [...given.records];
+    for (const group of chunks(touched, perStatement.records))
+      records.push(...(await this.#writeActivity(group)));
+    const batch = { ...given, records };
+    if (records.length > perStatement.records || batch.deleted?.length)
+      await this.#database.transaction((transaction) => writeRecords(transaction, this.#instance, batch));
+    else if (records.length > 0 || batch.partitions.length > 0)
+      await writeRecords(this.#database, this.#instance, batch);
   }
 
   async list(filter: NodeFilter, after: string, limit: number): Promise<NodeRecord[]> {
+    const { schema } = this.#database;
     const { condition, values } = toSql(filter, [after.split('\0')[0], limit]);
-    const rows = await this.#database.query<{ record: string }>(
-      `select record from ${this.#database.schema}.node_records
-       where identity > $1 and ${condition} order by identity limit $2`,
+    const rows = await this.#database.query<RecordRow>(
+      `select ${wholeRecord(schema)} from ${schema}.node_records where identity = any(array(
+         select identity from ${await this.#columns(filter)} where identity > $1 and ${condition} order by identity limit $2
+       )) order by identity`,
       values,
     );
-    return rows.map(({ record }) => parseStored(record));
+    return rows.map(parseRow);
   }
 
   async listSorted(
@@ -75,10 +99,10 @@ export class PostgresRecordStore implements NodeRecordStore {
     const [beyond, direction] = order.descending ? ['<', 'desc'] : ['>', 'asc'];
     const orderBy = `order by value ${direction} nulls last, identity`;
     // "offset 0" keeps the planner from computing the value once for each comparison.
-    const rows = await this.#database.query<{ record: string }>(
-      `select record from (
+    const rows = await this.#database.query<RecordRow>(
+      `select ${wholeRecord(schema)} from (
          select * from (
-           select identity, ${sortColumns[order.key]} as value from ${schema}.node_records where ${condition} offset 0
+           select identity, ${sortColumns[order.key]} as value from ${await this.#columns(filter)} where ${condition} offset 0
          ) matching
          where value ${beyond} $2 or (value is null and $2 is not null) or $3::text is null
            or (value is not distinct from $2 and identity > $3)
@@ -86,42 +110,95 @@ export class PostgresRecordStore implements NodeRecordStore {
        ) page join ${schema}.node_records using (identity) ${orderBy}`,
       values,
     );
-    return rows.map(({ record }) => parseStored(record));
+    return rows.map(parseRow);
   }
 
-  count(filter: NodeFilter): Promise<RecordCount[]> {
+  async count(filter: NodeFilter): Promise<RecordCount[]> {
     const { condition, values } = toSql(filter, []);
-    return this.#database.query<RecordCount>(
-      `select ${stateColumn} as state, reason, count(*) from ${this.#database.schema}.node_records
-       where ${condition} group by 1, 2`,
+    return await this.#database.query<RecordCount>(
+      `select state, reason, count(*) from ${await this.#columns(filter)} where ${condition} group by 1, 2`,
       values,
     );
   }
 
   async prune(partitions: readonly number[], maxCount: number): Promise<Identity[]> {
-    const { schema } = this.#database;
     const rows = await this.#database.query<{ identity: Identity }>(
-      `delete from ${schema}.node_records where identity in (
-         select identity from ${schema}.node_records where partition = any($2)
-         order by confirmed desc, updated_at desc offset $3
-       ) and ${notOwnedByOthers(schema)} returning identity`,
-      [this.#instance, partitions, maxCount],
+      `select identity from ${await this.#columns({})} left join ${this.#database.schema}.node_activity a using (identity)
+       where partition = any($1) order by confirmed desc, coalesce(a.updated_at, nodes.updated_at) desc offset $2`,
+      [partitions, maxCount],
     );
-    return rows.map(({ identity }) => identity);
+    const excess = rows.map(({ identity }) => identity);
+    return await this.#database.transaction((transaction) =>
+      deleteRecords(transaction, this.#instance, excess),
+    );
+  }
+
+  async prepareHandover(): Promise<void> {
+    let hasMore = true;
+    while (hasMore) hasMore = await foldActivity(this.#database);
   }
 
   /** The pool belongs to the caller. */
   async close(): Promise<void> {}
+
+  /** Returns the relation `nodes`, with the columns to filter and sort by. A lookup by name needs no further round trip. */
+  async #columns({ identities }: NodeFilter): Promise<string> {
+    const { schema } = this.#database;
+    const usesText = identities !== undefined || (await isBackfilling(this.#database));
+    return usesText ? `${columnsFromText(schema)} nodes` : `${schema}.node_columns nodes`;
+  }
+
+  /** Returns the records that must be written whole: those without a row, or all if an older member reads them. */
+  async #writeActivity(records: readonly NodeRecord[]): Promise<NodeRecord[]> {
+    const { schema } = this.#database;
+    const rows = await this.#database.query<{ identity: Identity }>(
+      `insert into ${schema}.node_activity (identity, updated_at, check_in_at, interval_ms, silence_ms)
+       select identity, (a ->> 0)::float8, (a ->> 1)::float8, (a ->> 2)::float8, (a ->> 3)::float8
+       from unnest($2::text[], $3::smallint[], $4::jsonb[]) as touched(identity, partition, a)
+       where ${notOwnedByOthers(schema)} and not ${hasOlderMember(schema)}
+         and exists (select from ${schema}.node_records where identity = touched.identity)
+       on conflict (identity) do update set (updated_at, check_in_at, interval_ms, silence_ms) =
+         (excluded.updated_at, excluded.check_in_at, excluded.interval_ms, excluded.silence_ms)
+       returning identity`,
+      [
+        this.#instance,
+        records.map(({ identity }) => identity),
+        records.map(({ identity }) => partitionOf(identity)),
+        records.map((record) => JSON.stringify(activityOf(record))),
+      ],
+    );
+    const written = new Set(rows.map(({ identity }) => identity));
+    return records.filter(({ identity }) => !written.has(identity));
+  }
+}
+
+/** Returns the identities whose records it has deleted. */
+async function deleteRecords(
+  database: Queryable,
+  instance: string,
+  identities: readonly Identity[],
+): Promise<Identity[]> {
+  const { schema } = database;
+  const deleted: Identity[] = [];
+  for (const group of chunks(identities, perStatement.records)) {
+    const rows = await database.query<{ identity: Identity }>(
+      `delete from ${schema}.node_records where identity = any($2) and ${notOwnedByOthers(schema)} returning identity`,
+      [instance, group],
+    );
+    deleted.push(...rows.map(({ identity }) => identity));
+  }
+  return deleted;
 }
 
 /** Writes a batch for a member. A large batch takes several statements, so it is atomic only in a transaction. */
-export async function writeRecords(database: Queryable, instance: string, batch: RecordBatch): Promise<void> {
+export async function writeRecords(
+  database: Queryable,
+  instance: string,
+  batch: Omit<RecordBatch, 'touched'>,
+): Promise<void> {
   const { schema } = database;
   const { records, deleted = [], position, partitions } = batch;
-  if (deleted.length > 0) {
-    const condition = `identity = any($2) and ${notOwnedByOthers(schema)}`;
-    await database.query(`delete from ${schema}.node_records where ${condition}`, [instance, deleted]);
-  }
+  await deleteRecords(database, instance, deleted);
   const groups = records.length === 0 ? [[]] : chunks(records.map(toStored), perStatement.records);
   for (const group of groups) {
     await database.query(
@@ -175,12 +252,12 @@ function toSql(filter: NodeFilter, leading: readonly unknown[]): { condition: st
     .replaceAll('*', '%')
     .replaceAll('?', '_');
   const terms = [
-    [`${stateColumn} = any($)`, states],
+    ['state = any($)', states],
     ['reason = any($)', reasons?.filter(storable)],
     ['identity = any($)', identities?.filter(storable)],
     ['identity like $', pattern],
     ['labels @> $::jsonb', labels && JSON.stringify(labels)],
-    [`reason <> 'NODE_RETIRED' and ${expiryColumn} <= $`, expiresBy],
+    [`reason <> 'NODE_RETIRED' and expires_at <= $`, expiresBy],
   ] as const;
   const present = terms.flatMap(([term, value]) =>
     value === undefined ? [] : term.replace('$', () => `$${values.push(value)}`),

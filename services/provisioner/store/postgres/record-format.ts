@@ -2,9 +2,9 @@
 // a state, outcome or step that they do not know. Such a value is stored as the nearest one that they do know.
 
 import type { StepName } from '../../model/event.js';
-import type { SortKey } from '../../model/node-order.js';
 import type { NodeRecord, RecordedRun } from '../../model/node-record.js';
 import { refusalReason } from '../../model/outcome.js';
+import { type Activity, withActivity } from '../record-activity.js';
 
 /** The SQL expression for a row's real state. */
 export const stateColumn = `(case when state = 'DEFERRED' and reason = '${refusalReason}' then 'REFUSED' else state end)`;
@@ -26,19 +26,30 @@ function textColumn(key: 'profile' | 'version' | 'address' | 'latestAddress'): s
     then record::json ->> '${key}' else ${found} end, '') collate "C"`;
 }
 
-export const expiryColumn = timeColumn('credentialExpiresAt');
+/** Returns a subquery that has the rows of node_columns without reading that table. It is slow for many rows. */
+export function columnsFromText(schema: string): string {
+  return `(select identity, partition, ${stateColumn} collate "C" as state, reason collate "C" as reason, confirmed, labels,
+      updated_at, ${timeColumn('stateSince')} as state_since, ${timeColumn('credentialExpiresAt')} as expires_at,
+      ${textColumn('profile')} as profile, ${textColumn('version')} as version,
+      coalesce(${textColumn('latestAddress')}, ${textColumn('address')}) as address
+    from ${schema}.node_records)`;
+}
 
-/** The SQL expression for each value that rows can be sorted by. */
-export const sortColumns: Readonly<Record<SortKey, string>> = {
-  identity: 'identity',
-  state: `${stateColumn} collate "C"`,
-  stateSince: timeColumn('stateSince'),
-  reason: `nullif(reason, '') collate "C"`,
-  profile: textColumn('profile'),
-  credentialExpiresAt: expiryColumn,
-  version: textColumn('version'),
-  address: `coalesce(${textColumn('latestAddress')}, ${textColumn('address')})`,
-};
+export interface RecordRow {
+  readonly record: string;
+  readonly activity: Activity | null;
+}
+
+/** Returns the select list for a {@link RecordRow} of node_records. The column `record` alone lacks the latest check-in. */
+export function wholeRecord(schema: string): string {
+  return `record, (select json_build_array(a.updated_at, check_in_at, interval_ms, silence_ms)
+    from ${schema}.node_activity a where a.identity = node_records.identity) as activity`;
+}
+
+export function parseRow({ record, activity }: RecordRow): NodeRecord {
+  const stored = parseStored(record);
+  return activity === null ? stored : withActivity(stored, activity);
+}
 
 const substituteSteps: Partial<Record<StepName, StepName>> = {
   ENROL: 'GET_JWT',
