@@ -1,6 +1,7 @@
 // Converts a profile's settings to a helper reply whose strings are templates, and reads the files that it names.
 
 import { isUtf8 } from 'node:buffer';
+import { hash } from 'node:crypto';
 import { findSettingProblem } from '../../../../shared/agent/core/arguments.js';
 import { isMap } from '../../../../shared/config/freeze.js';
 import { maxFilesBytes } from '../../../../shared/model/node-files.js';
@@ -80,6 +81,7 @@ export async function compileProfile(settings: ProfileSettings, context: Compile
     throw fail(['files'], `files: has ${fixedBytes} bytes of content; the limit is 16 MiB`);
   const profile = {
     settings: { ...settings, match },
+    digest: hash('sha256', JSON.stringify([settings, compiler.fileDigests]), 'base64url'),
     reply,
     locate: context.locate,
     hasReportedNames,
@@ -129,6 +131,7 @@ class Compiler {
   readonly samples = new Map<Template, string>();
   readonly secretUse = { files: new Set<number>(), standardFiles: false };
   readonly namedSecrets = new Set<string>();
+  readonly fileDigests: string[] = [];
   selectsSecretByIdentity = false;
   hasReportedNames = false;
   readsRows = false;
@@ -265,12 +268,14 @@ class Compiler {
     const name = template ?? source;
     if (name === undefined) return this.#template(content, 'text', [...path, 'content']);
     const { files, locate, sources } = this.#context;
-    const at = [...path, template === undefined ? 'source' : 'template'];
+    const kind = template === undefined ? 'source' : 'template';
+    const at = [...path, kind];
     const fail = (cause: unknown): never => {
       throw cause instanceof ProfileError
         ? new ProfileError(`${locate(at)}: ${cause.message}`, { cause })
         : cause;
     };
+    this.fileDigests.push(await files.digestOf(name, kind).catch(fail));
     if (template !== undefined)
       return this.#template(
         await files.readText(name, 'template').catch(fail),

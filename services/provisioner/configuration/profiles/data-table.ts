@@ -1,6 +1,7 @@
 // Parses the data file of a profile set: CSV as spreadsheets and inventory systems save it.
 
 import { isUtf8 } from 'node:buffer';
+import { hash } from 'node:crypto';
 import { pipeline } from 'node:stream/promises';
 import { setImmediate } from 'node:timers/promises';
 import { CsvError, parse } from 'csv-parse';
@@ -16,6 +17,8 @@ export interface DataTable {
   readonly name: string;
   /** The file's size. */
   readonly bytes: number;
+  /** A digest of the file. */
+  readonly digest: string;
   /** As returned by {@link columnName}. A column without a heading has an empty name. */
   readonly columns: readonly string[];
   /** The cells of these columns are in the form that `normalizeCell` returns. */
@@ -75,7 +78,8 @@ export async function parseDataTable(
     const size = `the row is longer than ${maxRowCharacters} characters, or `;
     throw builder.error(`${isLong ? size : ''}${unclosedQuote}`);
   }
-  return { name, bytes: bytes.length, types, columns: builder.columns, rows: builder.rows };
+  const digest = hash('sha256', bytes, 'base64url');
+  return { name, bytes: bytes.length, digest, types, columns: builder.columns, rows: builder.rows };
 }
 
 const unclosedQuote = 'a quote is not closed; write a quote inside a quoted cell as ""';

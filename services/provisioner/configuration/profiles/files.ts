@@ -41,6 +41,7 @@ export class ProfileFiles {
   /** The version of each file just before it was read, including files that could not be read. */
   readonly #versions = new Map<string, string>();
   readonly #contents = new Map<string, Buffer>();
+  readonly #digests = new WeakMap<Buffer, string>();
   readonly #texts = new Map<Buffer, string>();
   readonly #hash = createHash('sha256');
   readonly #reader: FileReader;
@@ -100,6 +101,14 @@ export class ProfileFiles {
     const text = this.#texts.get(bytes) ?? decodeProfileText(name, bytes, kind);
     this.#texts.set(bytes, text);
     return text;
+  }
+
+  /** Returns a digest of one file. @throws ProfileError */
+  async digestOf(name: string, kind: FileKind): Promise<string> {
+    const bytes = await this.read(name, kind);
+    const digest = this.#digests.get(bytes) ?? createHash('sha256').update(bytes).digest('base64url');
+    this.#digests.set(bytes, digest);
+    return digest;
   }
 
   /** Frees the content. The versions remain. */

@@ -13,6 +13,7 @@ import {
   type Evaluation,
   evaluateProfiles,
   type ProfileInput,
+  type ProfileReads,
   type ProfileSet,
   readJson,
 } from './profile-set.js';
@@ -61,8 +62,9 @@ export class ProfileHelper implements Helper, HelperDryRunner {
     input: HelperInput,
     signal: AbortSignal,
     labels = this.#options.labelsOf(input.identity),
+    reads?: ProfileReads,
   ): Promise<HelperReply | undefined> {
-    const evaluation = await this.#evaluate({ ...input, labels }, signal);
+    const evaluation = await this.#evaluate({ ...input, labels }, signal, evaluateProfiles, reads);
     return (evaluation ?? (this.#options.helper ? undefined : this.#unmatched()))?.reply;
   }
 
@@ -86,15 +88,17 @@ export class ProfileHelper implements Helper, HelperDryRunner {
   async #evaluate(
     input: ProfileInput | undefined,
     signal: AbortSignal,
-    evaluate = evaluateProfiles,
+    evaluate: typeof evaluateProfiles,
+    reads?: ProfileReads,
   ): Promise<Evaluation | undefined> {
     const { profiles } = this.#options;
     const withheld = input && (await profiles?.awaitOwnSecrets?.(input.identity));
+    if (reads && withheld?.size) reads.isVolatile = true;
     return await this.#slicer.run(() => {
       signal.throwIfAborted();
       // The helper would configure the nodes that the profiles are meant to configure or refuse.
       if (profiles?.current.whyNone) return this.#deferral(noRevisionMessage(profiles.current.whyNone));
-      return profiles && input && evaluate(withholding(profiles.current, withheld), input);
+      return profiles && input && evaluate(withholding(profiles.current, withheld), input, reads);
     });
   }
 

@@ -28,6 +28,8 @@ export interface ProfileSet {
 
 export interface Profile {
   readonly settings: ProfileSettings;
+  /** A digest of its settings, parts, templates and sources. */
+  readonly digest: string;
   /** The helper reply as JSON data, with a Template or a Source in place of most strings. */
   readonly reply: object;
   /** Returns the file and line of a key path within the profile. */
@@ -58,6 +60,16 @@ export interface ProfileInput extends Pick<HelperInput, 'identity' | 'claimsJson
   readonly labels: Readonly<Record<string, string>>;
 }
 
+/** The parts of a set that one evaluation has used. */
+export interface ProfileReads {
+  /** The profile that matched. */
+  profile?: string;
+  /** The lookups in `rows`. */
+  readonly lookups: Set<string>;
+  /** True if the same set and input could give another result later. */
+  isVolatile?: boolean;
+}
+
 export interface Evaluation {
   readonly reply: ProfileReply;
   /** The reply as a helper would print it. */
@@ -77,14 +89,21 @@ export class RenderError extends ProfileError {
 /**
  * Returns the reply of the first profile that matches, or undefined if none does.
  *
+ * @param reads is filled in, also if the evaluation fails
  * @throws ProfileError if that profile cannot produce a valid reply for this node
  */
-export function evaluateProfiles(set: ProfileSet, input: ProfileInput): Evaluation | undefined {
+export function evaluateProfiles(
+  set: ProfileSet,
+  input: ProfileInput,
+  reads?: ProfileReads,
+): Evaluation | undefined {
   const variables = variablesOf(set, input);
   const profile = set.profiles.find(({ settings }) => matches(settings.match, variables));
   if (profile === undefined) return undefined;
   const { name, vars, secrets: listed = [] } = profile.settings;
+  if (reads) reads.profile = name;
   const shared = {
+    lookups: reads?.lookups,
     table: set.data,
     vars,
     secrets: new Map(listed.map((each) => [each, valueFor(set.secrets.get(each), input.identity)])),
@@ -104,6 +123,7 @@ export function evaluateProfiles(set: ProfileSet, input: ProfileInput): Evaluati
     return { reply: { ...reply, ...source, ...secrets }, text };
   } catch (cause) {
     if (!(cause instanceof ProfileError)) throw cause;
+    if (reads && budget.hasTimedOut) reads.isVolatile = true;
     const msg = `${cause.message} (profile ${name})`;
     if (profile.settings.refuse === undefined) throw new RenderError(msg, name, cause);
     // A mistake in the reason must not let the node renew its credentials.

@@ -1,18 +1,18 @@
 // A template at one place in a profile, and the variables with which it is rendered for a node.
 
 import { LiquidError } from 'liquidjs';
-import type { Identity } from '../../../../shared/model/identity.js';
 import { maxFilesBytes } from '../../../../shared/model/node-files.js';
 import { printable } from '../../../../shared/telemetry/printable.js';
 import { clip } from '../../../../shared/text.js';
 import { Secret } from '../../../../shared/trust/secret.js';
 import { ProfileError } from '../../model/profile.js';
-import { typedValue } from './column-types.js';
-import { type DataTable, rowOf } from './data-table.js';
+import type { DataTable } from './data-table.js';
 import { type ParsedTemplate, renderTemplate } from './liquid/engine.js';
 import { describeError, type Finding } from './liquid/errors.js';
 import type { RenderBudget } from './liquid/render-budget.js';
-import { controlCharacter, EmptyNumber, MaskedSecret, rules, trusted, type Use } from './liquid/values.js';
+import type { Chain } from './liquid/shared-list.js';
+import { controlCharacter, MaskedSecret, rules, trusted, type Use } from './liquid/values.js';
+import { encodeLookup, readRows, typedRow } from './rows.js';
 import type { SecretValue } from './secret-values.js';
 
 /** The variables of one node. */
@@ -33,6 +33,8 @@ export interface SharedValues {
   readonly vars: object | undefined;
   /** A secret without a value is masked. */
   readonly secrets: ReadonlyMap<string, SecretValue | undefined>;
+  /** Receives the lookups in `rows` on which the result depends, also if the template fails. */
+  readonly lookups?: Set<string> | undefined;
 }
 
 /** Returns the file and line of a template's row, which starts at 1. */
@@ -98,11 +100,12 @@ export class Template {
   #evaluate(
     parsed: ParsedTemplate,
     variables: Variables,
-    { table, vars, secrets }: SharedValues,
+    { table, vars, secrets, lookups }: SharedValues,
     budget: RenderBudget,
   ): string {
     const { identity, extensions, tpm, labels, data } = variables;
     const { use } = this;
+    const rows = table && this.reads('rows') ? readRows(table, use) : undefined;
     const scope = {
       identity,
       extensions,
@@ -112,7 +115,7 @@ export class Template {
       facts: this.reads('facts') ? variables.facts : undefined,
       data: typedRow(data, table, use),
       vars: vars && cached(vars, use, () => trusted(vars, use)),
-      rows: table && this.reads('rows') ? cached(table, use, () => typedRows(table, use)) : undefined,
+      rows: rows?.list,
       // A template that reaches for the secrets in a way that the parser misses has no protection, so it gets none.
       secrets: this.reads('secrets') ? reveal(secrets, use) : undefined,
     };
@@ -126,7 +129,19 @@ export class Template {
         { row, message: message + hintFor(message, variables, Object.keys(scope)) },
         this.#locate,
       );
+    } finally {
+      for (const chain of rows?.usedChains ?? [])
+        lookups?.add(encodeLookup(use, this.#withoutSecrets(chain, [identity, data, vars, labels])));
     }
+  }
+
+  /** Lookups are stored, so a chain ends before the first value that could come from a secret. */
+  #withoutSecrets(chain: Chain, otherSources: unknown): Chain {
+    if (!this.reads('secrets')) return chain;
+    const knownText = this.#text + JSON.stringify(otherSources);
+    const isUnknown = (value: unknown) => !knownText.includes(String(value));
+    const end = chain.findIndex(({ values }) => Object.values(values).flat().some(isUnknown));
+    return end === -1 ? chain : chain.slice(0, end);
   }
 }
 
@@ -138,31 +153,6 @@ function hintFor(message: string, { identity, data }: Variables, globals: readon
   return name === undefined || globals.includes(name)
     ? ''
     : '; check that it was assigned a value, and that find or first has found a row';
-}
-
-function typedRows(table: DataTable, use: Use): object[] {
-  const emptyNumbers = new Map<string, EmptyNumber>();
-  return [...table.rows.keys()].map((each) => typedRow(rowOf(table, each), table, use, emptyNumbers));
-}
-
-function typedRow(
-  row: Variables['data'],
-  table: DataTable | undefined,
-  use: Use,
-  emptyNumbers = new Map<string, EmptyNumber>(),
-): object {
-  const emptyNumber = (column: string) => {
-    const value = emptyNumbers.get(column) ?? new EmptyNumber(column, table?.name ?? '');
-    emptyNumbers.set(column, value);
-    return value.at(table?.rows.get(row?.identity as Identity)?.line ?? 0);
-  };
-  return Object.fromEntries(
-    Object.entries(row ?? {}).map(([column, cell]) => {
-      const value = typedValue(cell, table?.types.get(column)) ?? emptyNumber(column);
-      // A cell must not become shell syntax. Only vars may, because they are written in the same file as the command.
-      return [column, use === 'command' ? value : trusted(value, use)];
-    }),
-  );
 }
 
 /** A missing secret fails only if the template uses it, because a profile can list secrets that only some of its nodes need. */

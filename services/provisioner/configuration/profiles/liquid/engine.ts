@@ -17,8 +17,10 @@ import {
 import { LineCounter } from 'yaml';
 import { memoizeLast } from '../../../../../shared/memoize-last.js';
 import { maxFilesBytes } from '../../../../../shared/model/node-files.js';
+import { pathKey } from './filter-call.js';
 import { adaptFilters, notANumber } from './filters.js';
 import type { RenderBudget } from './render-budget.js';
+import { type Chain, shareFilters } from './shared-list.js';
 import { EmptyNumber, MaskedSecret, rules, TemplateError, TrustedText, trusted, type Use } from './values.js';
 
 /** The first use of a variable such as `data`, or of one of its keys. */
@@ -76,6 +78,7 @@ export const liquid = new Liquid({
 });
 
 adaptFilters(liquid);
+shareFilters(liquid);
 
 for (const name of ['include', 'render', 'layout']) {
   liquid.registerTag(name, {
@@ -147,6 +150,19 @@ export function renderTemplate(
   return parsed.isSimple ? budget.measure(render) : budget.measureInterruptibly(render);
 }
 
+/** Applies recorded filters to a list, outside any template. @throws like {@link renderTemplate} */
+export function applyChain(list: readonly unknown[], chain: Chain, budget: RenderBudget): unknown {
+  const context = createContext({}, 'text', budget);
+  const readItem = context._get.bind(context);
+  let result: unknown = list;
+  for (const { text, values } of chain) {
+    context._get = (path) => values[pathKey(path)] ?? readItem(path);
+    const [filter] = new Value(`nil | ${text}`, liquid).filters;
+    result = toValueSync(filter?.render(result, context));
+  }
+  return result;
+}
+
 function createContext(scope: object, use: Use, budget: RenderBudget): Context {
   const context = new TimedContext(
     scope,
@@ -162,6 +178,7 @@ function createContext(scope: object, use: Use, budget: RenderBudget): Context {
     if (Number.isNaN(size)) throw new TemplateError(`a range needs a number, ${notANumber}`);
     budget.checkTime();
     allocate(size);
+    if (size > 0) context.setRegister('allocated', context.getRegister('allocated', 0) + Number(size));
   };
   context.setRegister('use', use);
   context.setRegister('characters', 0);

@@ -7,7 +7,7 @@ const doubled =
 
 // Without the limit, each template takes minutes or more, in its last tag.
 test.each([
-  ['a nested filter', `{{ rows | where_exp: "r", "rows | has: 'identity', 'none'" | size }}`],
+  ['a nested filter', `{{ rows | where_exp: "r", "rows | has: 'identity.size', r.identity" | size }}`],
   [
     'an operator in a filter',
     `{{ rows | has_exp: "r", "rows contains 1${' or rows contains 1'.repeat(20)}" }}`,

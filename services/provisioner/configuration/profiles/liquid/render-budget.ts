@@ -13,6 +13,8 @@ const tooSlow = `rendering took more than ${maxMs} ms of processor time`;
 
 export class RenderBudget {
   characters = 2 * maxFilesBytes;
+  /** True once the time limit was exceeded. Another attempt could stay within it. */
+  hasTimedOut = false;
   #steps = 0;
   #usedMs = 0;
   #startedAt = { wall: 0, cpu: 0 };
@@ -41,7 +43,7 @@ export class RenderBudget {
         return this.measure(() => runWithTimeout(render, timeout));
       } catch (error) {
         if (!isTimeout(error)) throw error;
-        if (cpuMs() - startedAt > small.maxMs) throw new TemplateError(tooSlow);
+        if (cpuMs() - startedAt > small.maxMs) this.#timeOut();
         // The process was waiting for a processor.
         this.#usedMs = usedMs;
       }
@@ -58,7 +60,12 @@ export class RenderBudget {
   checkTime(): void {
     const leftMs = (this.#steps <= small.steps ? small.maxMs : maxMs) - this.#usedMs;
     if (performance.now() - this.#startedAt.wall > leftMs && cpuMs() - this.#startedAt.cpu > leftMs)
-      throw new TemplateError(tooSlow);
+      this.#timeOut();
+  }
+
+  #timeOut(): never {
+    this.hasTimedOut = true;
+    throw new TemplateError(tooSlow);
   }
 }
 
