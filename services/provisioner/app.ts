@@ -139,6 +139,7 @@ export async function createApp(
       recordedEvents: recordedEvents(eventLog),
       membership: membership.isShared ? membership : undefined,
       surveyPeers: cluster.surveyPeers,
+      planPeers: membership.isShared ? cluster.planPeers : undefined,
       subscribers,
       problemSources: () => ({ ...probes, rollouts: attention?.lastListed ?? [] }),
       onReadinessChange,
@@ -246,12 +247,17 @@ export async function createApp(
         }),
         refusalService(provisioner.refusals, log),
       ],
-      provisioner,
+      { ...provisioner, publisher: () => publishing?.publisher },
     );
     const rolloutApi = rolloutService({ site: provisioner.rolloutSite, services, profiles, membership, log });
     rollouts = rolloutApi.rollouts;
     attention = rolloutApi.attention;
-    publishing = published?.startPublishing({ ...provisioner, peers: cluster.peerSettings, rollouts });
+    publishing = published?.startPublishing({
+      ...provisioner,
+      peers: cluster.peerSettings,
+      offer: (bundle, signal) => cluster.planPeers.offer(bundle, signal),
+      rollouts,
+    });
     server = await startServer({
       listen: config.listen,
       services: [...services, rolloutApi, revisionService(publishing, log)],

@@ -5,7 +5,6 @@ import type { Readiness } from '../../shared/telemetry/monitor.js';
 import { type FleetWork, soleWork } from './cluster/fleet-work.js';
 import type { MemberWork } from './cluster/membership.js';
 import type { ProvisionerConfig } from './config.js';
-import type { ProfileSet } from './configuration/profiles/profile-set.js';
 import type { SiteWatch } from './diagnosis/site-watch.js';
 import type { Fleet } from './fleet/fleet.js';
 import type { OperatorPause } from './fleet/pause.js';
@@ -29,13 +28,12 @@ import { createCredentialLists } from './startup/wiring/credential-lists.js';
 import { createFleet, createIntake, createPause, createWork } from './startup/wiring/fleet.js';
 import { createStatus } from './startup/wiring/monitoring.js';
 import { createBindingWork, createControl, createEphemeralNames } from './startup/wiring/operator.js';
+import { createPlanners, type Planners } from './startup/wiring/plan.js';
 import { createRuns } from './startup/wiring/run.js';
 import { createNetwork } from './startup/wiring/transport.js';
 import {
   createCaApproval,
   createCaDistribution,
-  createCandidatePlanners,
-  createPlanner,
   createRolloutSite,
   createSiteWatch,
   createTracking,
@@ -57,8 +55,7 @@ export interface Provisioner {
   readonly updater: Updater;
   readonly deliveries: StoredDeliveries;
   readonly planner: Planner;
-  /** Returns a planner for profiles that are not in use. */
-  readonly plannerFor: (set: ProfileSet) => Planner;
+  readonly plannerFor: Planners['plannerFor'];
   readonly site: SiteWatch;
   readonly nodes: NodeSelector;
   readonly caApproval: CaApproval;
@@ -102,7 +99,7 @@ export function createProvisioner(
   const runs = createRuns(base, network, later);
   const fleet: Fleet = createFleet(base, network, runs, later);
   const isPaused = () => pause.record !== undefined;
-  const site = createSiteWatch(base, network, isPaused);
+  const site: SiteWatch = createSiteWatch(base, network, isPaused, () => assessor);
   const nodes = new NodeSelector({
     records,
     site,
@@ -112,8 +109,9 @@ export function createProvisioner(
     logPosition: () => base.recordedEvents.position(),
     clock,
   });
-  const planner = createPlanner(base, runs, nodes, site);
-  const { tracker, inspector, assessor } = createTracking(base, network, runs, planner);
+  const planners = createPlanners(base, network, runs, nodes, site);
+  const { planner, plannerFor } = planners;
+  const { tracker, inspector, assessor } = createTracking(base, network, runs, planners);
   const caApproval = createCaApproval(base);
   const updater = createUpdater(base, network, runs, { tracker, planner, caApproval }, isPaused);
   const pause: OperatorPause = createPause(base, network, fleet, updater);
@@ -151,7 +149,7 @@ export function createProvisioner(
       bindingCommands.markRetired(record.identity);
     }
     caDistribution.sweep();
-    assessor.invalidate();
+    assessor.adopt(restored);
   };
   const parts = { fleet, intake, updater, pause, restore };
   const work: FleetWork | undefined = createWork(base, network, runs, parts);
@@ -176,7 +174,7 @@ export function createProvisioner(
     control,
     deliveries: runs.deliveries,
     planner,
-    plannerFor: createCandidatePlanners(base, runs, nodes, site),
+    plannerFor,
     site,
     nodes,
     caApproval,

@@ -3,7 +3,7 @@
 import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { userInfo } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
@@ -202,7 +202,9 @@ test('one of two concurrent applies wins, and none while the members differ', { 
   expect(await admin.history()).toEqual(history);
 });
 
-test("asks again before it updates a node whose secret only the node's owner has", { timeout }, async () => {
+test("reviews a node with its owner's secrets, and asks again if one appears after the review", {
+  timeout,
+}, async () => {
   const { site, admin, members, at, start, balanced } = await startCluster();
   writeFileSync(site.path('secrets/db'), 'value', { mode: 0o600 });
   await members.b.end('SIGTERM');
@@ -221,9 +223,18 @@ test("asks again before it updates a node whose secret only the node's owner has
   await site.confirmed(identity);
 
   edit('second');
+  expect(await admin.apply('--dry-run', ...at('b'))).toMatchObject({ untouched: [identity], broken: [] });
+  rmSync(site.path('secrets/db'));
+  await eventually(
+    'the missing secret',
+    async () => (await collect(site.client.plan()))[0]?.reason === 'SECRET_MISSING',
+  );
   const answers = ['y', 'n'];
   const declined = await admin.cli(['apply', admin.checkout, ...at('b')], {
-    answer: async () => answers.shift() ?? '',
+    answer: async () => {
+      if (answers.length === 2) writeFileSync(site.path('secrets/db'), 'value', { mode: 0o600 });
+      return answers.shift() ?? '';
+    },
   });
   expect(declined).toMatchObject({ code: 1, err: expect.stringContaining('db is missing on member b') });
   expect(declined.err).toContain('cancelled; the revision is current, but no node was updated');

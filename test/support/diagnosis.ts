@@ -35,6 +35,7 @@ export function sourcesOf(
     list: (...args) => store.list(...args),
     listSorted: (...args) => store.listSorted(...args),
     count: (filter) => store.count(filter),
+    get: (identity) => owned.find((record) => record.identity === identity),
     all: () => owned.values(),
     partitions: Array.from({ length: partitionCount }, (_, index) => index),
     flush: async () => {},

@@ -39,7 +39,10 @@ import { nodeFilterArgument, selectionFailure } from './node-filter-argument.js'
 import { isDefaultOrder, pageTokenAfter, parseOrder, parsePageToken } from './node-order-argument.js';
 
 export interface RecordSources {
-  readonly nodes: Pick<NodeSelector, 'list' | 'listSorted' | 'count' | 'summarise' | 'beginSnapshot'>;
+  readonly nodes: Pick<
+    NodeSelector,
+    'list' | 'listSorted' | 'count' | 'summarise' | 'beginSnapshot' | 'staleElsewhere'
+  >;
   readonly site: Pick<SiteWatch, 'current'>;
   readonly clock: Clock;
 }
@@ -63,7 +66,8 @@ export async function listNodeRecords(
   const listing = sorted
     ? nodes.listSorted(filter, order, after, pageSize + 1)
     : nodes.list(filter, after?.identity ?? '', pageSize + 1);
-  const [found, diagnose] = await Promise.all([listing.catch(throwFailure), site.current()]);
+  const found = await listing.catch(throwFailure);
+  const diagnose = await site.current(await nodes.staleElsewhere(found));
   const page = found.slice(0, pageSize).map((record) => toWireRecord(record, diagnose(record), clock.now()));
   const records = page.slice(
     0,

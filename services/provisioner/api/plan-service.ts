@@ -36,10 +36,10 @@ export function planService(
   const planNodes: PlanServiceServer['planNodes'] = (call, callback) =>
     unary(log, async (request: PlanNodesRequest, { signal }): Promise<PlanNodesResponse> => {
       const { filter, pageSize: limit, pageToken: after } = parseRequest(schema, request);
-      const { allowRemoval, force } = request;
+      const { allowRemoval, force, reuseAssessments } = request;
       const timeoutMs = planTimeoutMs(call);
       const page = await planner
-        .page({ filter, after, limit, timeoutMs, allowRemoval, force }, signal)
+        .page({ filter, after, limit, timeoutMs, allowRemoval, force, reuseAssessments }, signal)
         .catch((cause: unknown) => {
           signal.throwIfAborted();
           throw selectionFailure('compute the plan', cause);

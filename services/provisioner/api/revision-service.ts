@@ -55,16 +55,9 @@ export function revisionService(publishing: Publishing | undefined, log: Logger)
     handle: (site: Publishing, args: Args, context: CallContext) => Promise<Response>,
   ) =>
     unary(log, async (request: unknown, context) => {
-      if (publishing === undefined) {
-        const message =
-          'this site does not publish its profiles; set "publish: true" in the settings of each provisioner, and restart them';
-        throw new RpcError(status.FAILED_PRECONDITION, message, { reason: 'PUBLISHING_OFF' });
-      }
+      if (publishing === undefined) throw publishingOff();
       const args = parseRequest(schema, request);
-      return await withRpcErrors(() => handle(publishing, args, context)).catch((error: unknown) => {
-        context.signal.throwIfAborted();
-        throw toRpcError(error);
-      });
+      return await withRevisionErrors(() => handle(publishing, args, context), context.signal);
     });
   const implementation: RevisionServiceServer = {
     listRevisions: handler(z.unknown(), async ({ store }) => ({
@@ -88,14 +81,32 @@ export function revisionService(publishing: Publishing | undefined, log: Logger)
     planCandidate: (call, callback) =>
       handler(planSchema, async ({ publisher }, { id, pageSize, pageToken, ...options }, { signal }) => {
         const request = { ...options, after: pageToken, limit: pageSize, timeoutMs: planTimeoutMs(call) };
-        const { broken, ...page } = await publisher.candidate(id).page(request, signal);
-        return { plan: toWirePlan(page, {}), broken: [...broken] };
+        const { planner } = publisher.candidate(id);
+        const page = await planner.page({ ...request, filter: {}, reuseAssessments: true }, signal);
+        const broken = page.nodes.flatMap(({ identity, brokenBy: reason }) =>
+          reason === undefined ? [] : { identity, reason },
+        );
+        return { plan: toWirePlan(page, {}), broken };
       })(call, callback),
     publishRevision: handler(publishSchema, async ({ publisher }, request, context) => ({
       lateMembers: await publisher.publish(request, storableText(callerOf(context), 255), context.signal),
     })),
   };
   return served(RevisionServiceService, implementation);
+}
+
+export function publishingOff(): RpcError {
+  const message =
+    'this site does not publish its profiles; set "publish: true" in the settings of each provisioner, and restart them';
+  return new RpcError(status.FAILED_PRECONDITION, message, { reason: 'PUBLISHING_OFF' });
+}
+
+/** Converts the errors of the publisher and its store. @throws RpcError; the signal's reason if it is aborted */
+export function withRevisionErrors<T>(work: () => Promise<T>, signal: AbortSignal): Promise<T> {
+  return withRpcErrors(work).catch((error: unknown) => {
+    signal.throwIfAborted();
+    throw toRpcError(error);
+  });
 }
 
 function toRpcError(cause: unknown): RpcError {

@@ -27,7 +27,7 @@ export type Route<Request, Response = unknown> =
   /** Every member takes part, and `merge` names the function that coordinates them. */
   | {
       readonly to: 'ALL';
-      readonly merge: 'STATUS' | 'HOSTS' | 'PAUSE' | 'WEBHOOKS' | 'PENDING' | 'PROBLEMS' | 'REVOKE' | 'PLAN';
+      readonly merge: 'STATUS' | 'HOSTS' | 'PAUSE' | 'WEBHOOKS' | 'PENDING' | 'PROBLEMS' | 'REVOKE';
     }
   /**
    * The host's owner executes the call. A call that `changes` something needs the owner's lease, and is not repeated
@@ -72,6 +72,7 @@ export const maxWatches = 1000;
 const paged = { maxCalls: 128 } as const;
 /** Each call may wait for a node or for the store. */
 const dialling = { maxCalls: 256, maxRequestBytes: 64 << 10 } as const;
+const revisionUpload = { maxCalls: 8, maxRequestBytes: 65 << 20 } as const;
 
 const identity = (request: { readonly identity: string }) => request.identity;
 const any = { to: 'ANY' } as const;
@@ -120,12 +121,12 @@ export const rpcs: ReadonlyMap<string, Rpc> = new Map([
     exportStore: { access: operators, limits: { maxCalls: 4 }, route: any },
   }),
   ...declare(PlanServiceService, {
-    planNodes: { access: operators, limits: { maxCalls: 16 }, route: { to: 'ALL', merge: 'PLAN' } },
+    planNodes: { access: operators, limits: { maxCalls: 16 }, route: any },
   }),
   ...declare(RevisionServiceService, {
     listRevisions: { access: readers, limits: paged, route: any },
     getRevisionFiles: { access: operators, limits: { maxCalls: 8 }, route: any },
-    proposeRevision: { access: admins, limits: { maxCalls: 8, maxRequestBytes: 65 << 20 }, route: any },
+    proposeRevision: { access: admins, limits: revisionUpload, route: any },
     planCandidate: { access: admins, limits: { maxCalls: 16 }, route: any },
     publishRevision: { access: admins, limits: { maxCalls: 16, maxRequestBytes: 64 << 10 }, route: any },
   }),
@@ -175,6 +176,8 @@ export const rpcs: ReadonlyMap<string, Rpc> = new Map([
     // The member that forwards a call has applied that RPC's own limits.
     forward: { access: ['provisioner'], limits: { maxCalls: 1024, maxRequestBytes: 128 << 10 }, route: any },
     getSettings: { access: ['provisioner'], route: any },
+    planShare: { access: ['provisioner'], limits: { maxCalls: 256, maxRequestBytes: 1 << 20 }, route: any },
+    loadCandidate: { access: ['provisioner'], limits: revisionUpload, route: any },
     surveyNodes: {
       access: ['provisioner'],
       limits: { maxCalls: 1024, maxRequestBytes: 2 << 20 },

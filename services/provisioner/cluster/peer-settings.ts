@@ -82,13 +82,6 @@ export class PeerSettings {
     return [...differing].sort();
   }
 
-  /** Returns true if the member has this member's profiles, but not all the same secret files. @throws RpcError */
-  async hasOtherSecrets(member: Member): Promise<boolean> {
-    const { digest, fetch } = this.#options;
-    const [ours, theirs] = await Promise.all([digest(member.peerToken), fetch(member)]);
-    return ours.profiles !== theirs.profiles && !differingSettings(ours, theirs).includes('profiles');
-  }
-
   /** Compares settings now. Returns a line for each live member that is not shown to have the same values. */
   describeDifferences(settings: readonly string[]): Promise<string[]> {
     return this.#describe(settings, (name) => settings.includes(name));

@@ -50,9 +50,13 @@ export function conditionUnknown(subject: Subject): Detected {
 
 export function beingChecked(subject: Subject): Detected {
   const { record, condition, site, now } = subject;
-  if (condition?.condition !== 'UNKNOWN' || obstacleOf(subject) !== undefined) return undefined;
+  if (condition === undefined) return undefined;
   if (hasUncertainFiles(record) || replacementOf(record, site, now) !== undefined) return undefined;
-  return { cause: 'is being checked', details: condition.message };
+  const cause = 'is being checked';
+  if (condition.condition === 'UNKNOWN' && obstacleOf(subject) === undefined)
+    return { cause, details: condition.message, advice: "Wait for the node's next check-in" };
+  if (!site.awaitsAssessment?.(record)) return undefined;
+  return { cause, details: 'its condition dates from before the last change' };
 }
 
 export function outdated({ condition }: Subject): Detected {

@@ -317,8 +317,10 @@ const table = {
     severity: 'INFO',
     health: 'WAITING',
     title: 'being checked',
-    meaning: 'The node has a new configuration, which the provisioner has yet to compare with the profiles',
-    advice: "Wait for the node's next check-in",
+    meaning:
+      "The node or the site has changed, and the provisioner has yet to compare them. After a change of the site, the node keeps its earlier condition until then. A new configuration is compared at the node's next check-in",
+    advice: 'Wait, or run "slipway plan NAME" to compare it now',
+    groupAdvice: 'Wait until the provisioner has compared them',
     isPlanResult: true,
     detect: assessment.beingChecked,
   },

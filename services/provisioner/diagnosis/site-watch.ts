@@ -1,7 +1,9 @@
 // Caches the site's state for diagnoses: the refused machines from discovery, and the rollouts from the store.
 
 import { type Clock, waitAtMost } from '../../../shared/async/clock.js';
+import type { Identity } from '../../../shared/model/identity.js';
 import type { Refusal, RefusalList, RefusalQuery } from '../../../shared/refusals/recent-refusals.js';
+import type { NodeRecord } from '../model/node-record.js';
 import { type Diagnose, diagnose } from './diagnose.js';
 import type { NameClaim, SiteState } from './subject.js';
 
@@ -12,6 +14,7 @@ export interface SiteWatchOptions {
   readonly listRefusals: (query: RefusalQuery) => Promise<RefusalList>;
   /** @throws the store's error */
   readonly loadRollouts: () => Promise<RolloutState>;
+  readonly assessor?: () => { scan(): Promise<void>; isStale(record: NodeRecord): boolean };
   readonly areProfilesInvalid: () => boolean;
   readonly lacksRevision?: () => boolean;
   readonly isEnrolmentClosed: () => boolean;
@@ -22,6 +25,8 @@ export interface SiteWatchOptions {
 const ttlMs = 500;
 /** Views must stay usable while discovery or the database hangs. They then use the previous state. */
 const maxWaitMs = 1_000;
+/** A view that follows a change must not show its nodes as well. This covers the scan of about 20,000 nodes. */
+const maxScanWaitMs = 250;
 /** Discovery keeps no more for one reason. */
 const maxClaims = 1_000;
 
@@ -37,12 +42,19 @@ export class SiteWatch {
     this.#options = options;
   }
 
-  /** Returns a function that diagnoses with the cached state. */
-  cached(): Diagnose {
+  /**
+   * Returns a function that diagnoses with the cached state.
+   *
+   * @param staleElsewhere the nodes that await an assessment at other members
+   */
+  cached(staleElsewhere?: ReadonlySet<Identity>): Diagnose {
+    const assessor = this.#options.assessor?.();
     const { areProfilesInvalid, lacksRevision, isEnrolmentClosed, isPaused, clock } = this.#options;
     const site = {
       ...this.#rollouts,
       ...this.#refused,
+      awaitsAssessment: (record: NodeRecord) =>
+        Boolean(assessor?.isStale(record) || staleElsewhere?.has(record.identity)),
       areProfilesInvalid: areProfilesInvalid(),
       lacksRevision: lacksRevision?.() ?? false,
       isEnrolmentClosed: isEnrolmentClosed(),
@@ -53,8 +65,8 @@ export class SiteWatch {
   }
 
   /** Like {@link cached}, after a refresh if one is due. Never rejects. */
-  async current(): Promise<Diagnose> {
-    const { clock } = this.#options;
+  async current(staleElsewhere?: ReadonlySet<Identity>): Promise<Diagnose> {
+    const { assessor, clock } = this.#options;
     if (this.#loading === undefined && clock.monotonic() - this.#startedAt >= ttlMs) {
       this.#startedAt = clock.monotonic();
       // The store logs its own outages.
@@ -64,7 +76,8 @@ export class SiteWatch {
     }
     const leftMs = this.#startedAt + maxWaitMs - clock.monotonic();
     if (this.#loading !== undefined && leftMs > 0) await waitAtMost(clock, leftMs, this.#loading);
-    return this.cached();
+    if (assessor) await waitAtMost(clock, maxScanWaitMs, assessor().scan());
+    return this.cached(staleElsewhere);
   }
 
   async #loadRefusals(): Promise<void> {

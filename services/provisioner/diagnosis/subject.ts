@@ -27,6 +27,8 @@ export interface SiteState {
   readonly missedUpdates: ReadonlyMap<string, AbsentUpdate>;
   /** Returns the ID of a running update that has yet to reach the node. */
   queuedIn(identity: string): string | undefined;
+  /** Returns true if the node's inputs have changed since its stored assessment. */
+  awaitsAssessment?(record: NodeRecord): boolean;
   readonly areProfilesInvalid: boolean;
   /** True if the site publishes its profiles, and has no revision in use. */
   readonly lacksRevision?: boolean;

@@ -103,6 +103,15 @@ export const checkInResolutionMs = 30_000;
 
 export const nodeConditions = ['CURRENT', 'OUTDATED', 'MODIFIED', 'UNKNOWN'] as const;
 
+/** Identifies everything from which an assessment was computed. */
+export interface AssessedInputs {
+  readonly digest: string;
+  /** The profile that matched. */
+  readonly profile?: string;
+  /** The lookups in `rows` that its templates made. */
+  readonly lookups?: readonly string[];
+}
+
 /** How an installation compares with what the site would deliver. */
 export interface Assessment {
   readonly condition: (typeof nodeConditions)[number];
@@ -115,6 +124,8 @@ export interface Assessment {
   readonly isBlocked?: true | undefined;
   /** The node's failed update, if the site would now deliver other content. */
   readonly supersedes?: RunId | undefined;
+  /** If undefined, every change of the site causes another evaluation. */
+  readonly inputs?: AssessedInputs | undefined;
 }
 
 /** Returns true if an update without `force` would send nothing. */

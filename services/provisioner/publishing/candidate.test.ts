@@ -1,35 +1,30 @@
 import { expect, test } from 'vitest';
-import { nodeRecord } from '../../../test/support/node-records.js';
-import { Candidate } from './candidate.js';
+import { assessedSite, setOf } from '../../../test/support/harnesses/assessment-harness.js';
+import { oneProfile } from '../../../test/support/profiles.js';
+import type { ProfileHelper } from '../configuration/profiles/profile-helper.js';
+import { Planner } from '../updates/plan/planner.js';
+import { Candidate, type CandidateSite } from './candidate.js';
+
+const setWith = (content: string) =>
+  setOf({ 'profiles.yaml': oneProfile('secrets: [key]', `files: [{ path: f, content: "${content}" }]`) });
 
 test('ends a page early if its failing nodes are slow to compare, and continues with the next node', async () => {
+  const site = await assessedSite(await setWith('text'));
+  for (const name of 'abcde') await site.deliver(name);
   let elapsedMs = 0;
-  const names = ['a', 'b', 'c', 'd', 'e'];
-  const planner = {
-    page: async ({ after }: { after: string }) => ({
-      nodes: names
-        .filter((name) => name > after)
-        .map((identity) => ({ identity, result: 'FAILED', reason: 'SECRET_MISSING' })),
-      isLast: true,
-    }),
-    async verdict() {
-      elapsedMs += 6_000;
-      return { result: 'FAILED', reason: 'PROFILE_FAILED' };
-    },
+  const clock = { now: () => 0, monotonic: () => elapsedMs, setTimer: () => ({ cancel() {} }) };
+  const plannerFor: CandidateSite['plannerFor'] = (set, candidate) => {
+    // Only the comparison masks the secrets.
+    if (set.secrets.size === 0) elapsedMs += 1_200;
+    const helper = (site.options.helper as ProfileHelper).withSet(set);
+    return new Planner({ ...site.options, helper, candidate, clock });
   };
-  const site = {
-    planner: { verdict: async () => ({ result: 'UNCHANGED' }) },
-    profiles: {},
-    plannerFor: () => planner,
-    rolloutSite: {
-      clock: { monotonic: () => elapsedMs },
-      records: async (identities: string[]) => identities.map((each) => nodeRecord(each)),
-    },
-  };
-  const candidate = new Candidate('id', {} as never, {} as never, site as never);
+  const candidateSite = { planner: new Planner(site.options), profiles: site.profiles, plannerFor };
+  const set = await setWith('{{ secrets.key }}{{ facts.none }}');
+  const { planner } = new Candidate('id', {} as never, set, candidateSite as never);
   const pageAfter = async (after: string) => {
-    const request = { after, limit: 100, timeoutMs: 300_000 };
-    const { nodes, broken, isLast } = await candidate.page(request, new AbortController().signal);
+    const { nodes, isLast } = await site.page({ after }, planner);
+    const broken = nodes.filter(({ brokenBy }) => brokenBy === 'PROFILE_FAILED');
     return [...[nodes, broken].map((list) => list.map(({ identity }) => identity).join('')), isLast];
   };
   expect(await pageAfter('')).toEqual(['ab', 'ab', false]);

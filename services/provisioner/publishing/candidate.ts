@@ -1,10 +1,10 @@
 // Predicts the effects of a revision that is not current: its plan, the nodes that it breaks and the rollouts that it outdates.
 
-import type { Identity } from '../../../shared/model/identity.js';
 import type { Bundle } from '../configuration/profiles/bundle.js';
 import type { ProfileSet } from '../configuration/profiles/profile-set.js';
 import type { NodeRecord } from '../model/node-record.js';
-import type { Planner, PlanPage, PlanRequest } from '../updates/plan/planner.js';
+import type { PlanEvaluation } from '../updates/plan/evaluator.js';
+import type { PlannedCandidate, Planner } from '../updates/plan/planner.js';
 import type { Verdict } from '../updates/plan/verdict.js';
 import type { RolloutSite } from '../updates/rollouts/context.js';
 import { checkProfiles } from '../updates/rollouts/planned.js';
@@ -12,20 +12,11 @@ import { type Rollout, untouchedCount, untouchedPositions } from '../updates/rol
 
 export interface CandidateSite {
   /** Plans with the current revision. */
-  readonly planner: Pick<Planner, 'verdict'>;
+  readonly planner: Pick<Planner, 'evaluator'>;
   readonly profiles: { readonly current: ProfileSet };
   /** Returns a planner that uses another set, and that leaves time for other work if its templates are slow. */
-  readonly plannerFor: (set: ProfileSet) => Planner;
+  readonly plannerFor: (set: ProfileSet, candidate?: PlannedCandidate) => Planner;
   readonly rolloutSite: RolloutSite;
-}
-
-export interface BrokenNode {
-  readonly identity: Identity;
-  readonly reason: string;
-}
-
-export interface CandidatePage extends PlanPage {
-  readonly broken: readonly BrokenNode[];
 }
 
 /** The IDs of running updates. */
@@ -36,18 +27,16 @@ export interface AffectedRollouts {
   readonly unchecked: string[];
 }
 
-/** A page ends if its failing nodes take this long to compare with the current revision. */
-const maxComparisonMs = 10_000;
 const maxRolloutCheckMs = 20_000;
 const positionsPerRead = 500;
 
-export class Candidate {
+export class Candidate implements PlannedCandidate {
   /** The revision's ID, which does not depend on secrets. */
   readonly id: string;
   readonly bundle: Bundle;
+  readonly planner: Planner;
   readonly #set: ProfileSet;
   readonly #site: CandidateSite;
-  readonly #planner: Planner;
 
   /** @param set with its secrets */
   constructor(id: string, bundle: Bundle, set: ProfileSet, site: CandidateSite) {
@@ -55,30 +44,18 @@ export class Candidate {
     this.bundle = bundle;
     this.#set = set;
     this.#site = site;
-    this.#planner = site.plannerFor(set);
+    this.planner = site.plannerFor(set, this);
   }
 
-  /** Plans all confirmed nodes, a page at a time. @throws like {@link Planner.page} */
-  async page(request: Omit<PlanRequest, 'filter'>, signal: AbortSignal): Promise<CandidatePage> {
-    const { rolloutSite } = this.#site;
-    const page = await this.#planner.page({ ...request, filter: {} }, signal);
-    const reasons = new Map(page.nodes.map((node) => [node.identity, breakageOf(node)]));
-    const affected = [...reasons.keys()].filter((identity) => reasons.get(identity) !== undefined);
-    const broken: BrokenNode[] = [];
-    const endsAt = rolloutSite.clock.monotonic() + maxComparisonMs;
-    const records = affected.length > 0 ? await rolloutSite.records(affected) : [];
-    for (const [index, record] of records.entries()) {
-      const { identity } = record;
-      // The next page begins with this node.
-      if (index > 0 && rolloutSite.clock.monotonic() >= endsAt) {
-        const end = page.nodes.findIndex((node) => node.identity === identity);
-        return { ...page, nodes: page.nodes.slice(0, end), isLast: false, broken };
-      }
-      const reason = await this.#revealFailure(reasons.get(identity), this.#set, record, signal);
-      if (reason !== undefined && !(await this.#failsAlready(record, reason, request.allowRemoval, signal)))
-        broken.push({ identity, reason });
-    }
-    return { ...page, broken };
+  /** @throws the store's error; the signal's reason if it is aborted */
+  async whyBroken(
+    record: NodeRecord,
+    verdict: Verdict,
+    evaluation: PlanEvaluation,
+  ): Promise<string | undefined> {
+    const reason = await this.#revealFailure(breakageOf(verdict), this.#set, record, evaluation);
+    if (reason === undefined) return undefined;
+    return (await this.#failsAlready(record, reason, evaluation)) ? undefined : reason;
   }
 
   /** @throws the store's error */
@@ -95,16 +72,11 @@ export class Candidate {
   }
 
   /** Returns true if the current revision gives the node the same reason. */
-  async #failsAlready(
-    record: NodeRecord,
-    reason: string,
-    allowRemoval: boolean | undefined,
-    signal: AbortSignal,
-  ): Promise<boolean> {
+  async #failsAlready(record: NodeRecord, reason: string, evaluation: PlanEvaluation): Promise<boolean> {
     const { planner, profiles } = this.#site;
-    const current = breakageOf(await planner.verdict(record, allowRemoval, signal));
+    const current = breakageOf(await planner.evaluator.verdict(record, evaluation));
     if (current === reason) return true;
-    return (await this.#revealFailure(current, profiles.current, record, signal)) === reason;
+    return (await this.#revealFailure(current, profiles.current, record, evaluation)) === reason;
   }
 
   /** A template stops at a missing secret, so masks are needed to see whether it would fail with the secret too. */
@@ -112,15 +84,20 @@ export class Candidate {
     reason: string | undefined,
     set: ProfileSet,
     record: NodeRecord,
-    signal: AbortSignal,
+    evaluation: PlanEvaluation,
   ): Promise<string | undefined> {
     if (reason !== 'SECRET_MISSING') return reason;
-    const masked = await this.#site.plannerFor({ ...set, secrets: new Map() }).verdict(record, true, signal);
+    const { evaluator } = this.#site.plannerFor({ ...set, secrets: new Map() });
+    const masked = await evaluator.verdict(record, { ...evaluation, allowRemoval: true });
     return masked.reason === 'PROFILE_FAILED' ? masked.reason : reason;
   }
 
   async #check(rollout: Rollout, endsAt: number): Promise<keyof AffectedRollouts | 'unaffected'> {
-    const site = { ...this.#site.rolloutSite, planner: this.#planner, revision: () => this.#set.revision };
+    const site = {
+      ...this.#site.rolloutSite,
+      planner: this.planner.evaluator,
+      revision: () => this.#set.revision,
+    };
     for (let offset = 0; offset < untouchedCount(rollout); offset += positionsPerRead) {
       const positions = untouchedPositions(rollout, offset, positionsPerRead);
       const identities = await site.store.identities(rollout.id, positions);

@@ -9,6 +9,7 @@ import type { Logger } from '../../../shared/telemetry/logger.js';
 import type { PeerSettings } from '../cluster/peer-settings.js';
 import { type Bundle, loadBundle } from '../configuration/profiles/bundle.js';
 import type { ProfileSource } from '../configuration/profiles/profile-source.js';
+import type { SecretProblem } from '../configuration/profiles/secrets/secret-files.js';
 import type { SiteFeatures } from '../configuration/profiles/warnings.js';
 import type { EventSink } from '../model/event.js';
 import { isRestoredSince } from '../model/restored.js';
@@ -26,6 +27,8 @@ export interface PublisherOptions extends CandidateSite {
   /** Undefined outside a cluster. */
   readonly memberName: string | undefined;
   readonly peers: Pick<PeerSettings, 'describeObstacles' | 'differingMembers'>;
+  /** Sends a candidate to the other members, so that each can plan its own nodes. Never rejects. */
+  readonly offer?: (bundle: Bundle, signal: AbortSignal) => Promise<void>;
   readonly rollouts: Pick<Rollouts, 'stop'>;
   readonly logId: () => string;
   readonly events: EventSink;
@@ -42,6 +45,12 @@ export interface Proposal {
   readonly warnings: string[];
   readonly outdatedRollouts: string[];
   readonly needsPublishing: boolean;
+}
+
+interface LoadedCandidate {
+  readonly candidate: Candidate;
+  readonly warnings: readonly string[];
+  readonly problems: readonly SecretProblem[];
 }
 
 export interface PublishRequest {
@@ -69,22 +78,19 @@ export class Publisher {
 
   /** Stores nothing. @throws ConfigError if the profiles are invalid */
   async propose(bundle: Bundle, signal: AbortSignal): Promise<Proposal> {
-    const { store, profiles, features, secretsDirectory, memberName } = this.#options;
+    const { store, offer, memberName } = this.#options;
     await this.#checkMembers();
-    const loaded = await this.#loading.use(() => loadBundle(bundle, features), signal);
-    const id = loaded.set.revision;
+    // Loading refreshes the revision in use. The candidate is compared with that, so it must not be older than `history`.
     const history = await store.history();
-    // The candidate is compared with the revision in use, which must not be older than `history`.
-    await profiles.refresh();
-    const { set, problems } = await profiles.withSecrets({ ...loaded, secretsDirectory });
-    const candidate = new Candidate(id, bundle, set, this.#options);
-    this.#candidates.set(id, candidate);
+    const [loaded] = await Promise.all([this.load(bundle, signal), offer?.(bundle, signal)]);
+    const { candidate } = loaded;
+    const { id } = candidate;
     const currentId = history.publications[0]?.id ?? '';
-    const where = memberName === undefined ? 'the site' : `member ${memberName}, which makes this plan`;
+    const where = memberName === undefined ? 'the site' : `member ${memberName}`;
     const rollouts = id === currentId ? { outdated: [], unchecked: [] } : await candidate.affectedRollouts();
     const warnings = [
       ...loaded.warnings,
-      ...problems.map(({ name, message }) => `the secret ${name} is missing on ${where}: ${message}`),
+      ...loaded.problems.map(({ name, message }) => `the secret ${name} is missing on ${where}: ${message}`),
       ...rollouts.unchecked.map(
         (each) =>
           `rollout ${each} is too large to check; it stops at the first node that the revision changes`,
@@ -98,6 +104,17 @@ export class Publisher {
       outdatedRollouts: rollouts.outdated,
       needsPublishing: !this.#isInUse(history) || this.#isRestored(history),
     };
+  }
+
+  /** Keeps a candidate in memory. @throws ConfigError if the profiles are invalid */
+  async load(bundle: Bundle, signal: AbortSignal): Promise<LoadedCandidate> {
+    const { profiles, features, secretsDirectory } = this.#options;
+    const loaded = await this.#loading.use(() => loadBundle(bundle, features), signal);
+    await profiles.refresh();
+    const { set, problems } = await profiles.withSecrets({ ...loaded, secretsDirectory });
+    const candidate = new Candidate(loaded.set.revision, bundle, set, this.#options);
+    this.#candidates.set(candidate.id, candidate);
+    return { candidate, warnings: loaded.warnings, problems };
   }
 
   /** Each use postpones the candidate's expiry. @throws ControlError */

@@ -2,6 +2,7 @@
 
 import { setImmediate } from 'node:timers/promises';
 import { type Clock, waitAtMost } from '../../../shared/async/clock.js';
+import type { Identity } from '../../../shared/model/identity.js';
 import { matchesGlob } from '../../../shared/model/name-pattern.js';
 import type { DataTable } from '../configuration/profiles/data-table.js';
 import type { ProfileSource } from '../configuration/profiles/profile-source.js';
@@ -9,7 +10,7 @@ import type { Diagnose } from '../diagnosis/diagnose.js';
 import type { SiteWatch } from '../diagnosis/site-watch.js';
 import type { NodeRecords } from '../history/records/node-records.js';
 import type { RecordOrder, SortCursor } from '../model/node-order.js';
-import type { NodeRecord } from '../model/node-record.js';
+import type { Assessment, NodeRecord } from '../model/node-record.js';
 import type { NodeSelection } from '../model/node-selection.js';
 import { matcherOf } from '../store/local/record-filter.js';
 import { firstInOrder } from '../store/local/record-order.js';
@@ -22,6 +23,8 @@ export interface Page {
   readonly limit: number;
 }
 
+type StoredCondition = readonly [Identity, Assessment['condition']];
+
 /** Members send each other queries and surveys as JSON, so property names are a wire format. */
 export interface Query {
   readonly selection: NodeSelection;
@@ -29,6 +32,8 @@ export interface Query {
   readonly page?: Page | undefined;
   /** Makes the owner write its records to the store, instead of listing or counting them. */
   readonly flush?: true | undefined;
+  /** Makes the owner check these conditions from the store, instead of listing or counting its nodes. */
+  readonly conditions?: readonly StoredCondition[] | undefined;
 }
 
 export interface Survey {
@@ -40,12 +45,14 @@ export interface Survey {
   readonly usedProfiles: readonly string[];
   readonly records: readonly NodeRecord[];
   readonly summary?: Summary | undefined;
+  /** The nodes among `conditions` that are being checked, or whose new condition is not in the store yet. */
+  readonly stale?: readonly Identity[];
   /** Why a flush failed. */
   readonly writeError?: string | undefined;
 }
 
 export interface OwnNodesOptions {
-  readonly records: Pick<NodeRecords, 'all' | 'partitions' | 'flush' | 'writeError'>;
+  readonly records: Pick<NodeRecords, 'get' | 'all' | 'partitions' | 'flush' | 'writeError'>;
   readonly site: Pick<SiteWatch, 'current'>;
   readonly profiles?: Pick<ProfileSource, 'current' | 'awaitReload'> | undefined;
   /** Waits briefly until the nodes are assessed with the current profiles. Never rejects. */
@@ -59,14 +66,15 @@ const maxFlushWaitMs = 5_000;
 /** Never rejects. */
 export async function surveyOwnNodes(
   options: OwnNodesOptions,
-  { selection, page, flush }: Query,
+  { selection, page, flush, conditions }: Query,
 ): Promise<Survey> {
   const { records, site, profiles, clock } = options;
   if (flush) return await flushOwnNodes(options);
+  if (conditions) return await checkConditions(options, conditions);
   // A command often follows an edit within a second.
   const needsDiagnosis = selection.findings !== undefined || selection.health !== undefined;
   if (needsDiagnosis || selection.data !== undefined) await profiles?.awaitReload();
-  if (needsDiagnosis) await options.awaitAssessments?.();
+  if (needsDiagnosis && page?.after === undefined) await options.awaitAssessments?.();
   const diagnose = await site.current();
   const matches = selectorOf(selection, diagnose, profiles?.current.data);
   const survey = {
@@ -81,6 +89,21 @@ export async function surveyOwnNodes(
     records: [],
     summary: await summariseInSlices([...records.all()], matches, diagnose, clock.now()),
   };
+}
+
+async function checkConditions(
+  { records, site }: OwnNodesOptions,
+  conditions: readonly StoredCondition[],
+): Promise<Survey> {
+  const diagnose = await site.current();
+  const isStale = ([identity, condition]: StoredCondition): boolean => {
+    const record = records.get(identity);
+    if (record === undefined) return false;
+    if (record.assessment?.condition !== condition) return true;
+    return diagnose(record).findings.some(({ code }) => code === 'BEING_CHECKED');
+  };
+  const stale = conditions.filter(isStale).map(([identity]) => identity);
+  return { partitions: records.partitions, revision: '', usedProfiles: [], records: [], stale };
 }
 
 /** The survey covers only the partitions that this process had for the whole write. */

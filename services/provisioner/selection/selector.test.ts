@@ -1,10 +1,13 @@
 import { expect, it, vi } from 'vitest';
 import { watchOf } from '../../../test/support/diagnosis.js';
 import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
+import { assessedSite, setOf } from '../../../test/support/harnesses/assessment-harness.js';
 import { nodeRecord } from '../../../test/support/node-records.js';
+import { oneProfile } from '../../../test/support/profiles.js';
+import { parseQuery } from '../api/cluster/surveys.js';
 import { partitionCount } from '../model/partition.js';
 import { MemoryRecordStore } from '../store/local/memory-record-store.js';
-import type { Survey } from './own-nodes.js';
+import { type Query, type Survey, surveyOwnNodes } from './own-nodes.js';
 import { NodeSelector, type PeerFailure } from './selector.js';
 
 const partitions = Array.from({ length: partitionCount }, (_, index) => index);
@@ -20,6 +23,7 @@ const peer: Survey = {
 function memberWith(...answers: (Survey | PeerFailure)[]) {
   const clock = new FakeClock();
   const records = Object.assign(new MemoryRecordStore(), {
+    get: (name: string) => (name === 'b' ? nodeRecord('b') : undefined),
     all: () => [nodeRecord('b')].values(),
     partitions: [0],
     flush: vi.fn(async () => {}),
@@ -89,4 +93,30 @@ it('refuses a snapshot while its own write hangs', async () => {
   const { records, beginSnapshot } = memberWith(peer);
   records.flush.mockImplementation(() => new Promise(() => {}));
   expect(await beginSnapshot()).toMatchObject({ reason: { name: 'StoreError' } });
+});
+
+it("asks the owners which listed nodes are being checked, until the store has the node's new condition", async () => {
+  const setWith = (csv: string) =>
+    setOf({
+      'profiles.yaml': `${oneProfile('files: [{ path: f, content: "{{ data.x }}" }]')}data: csv`,
+      csv,
+    });
+  const owner = await assessedSite(await setWith('identity,x\na,1\nc,1'));
+  for (const name of 'ac') await owner.deliver(name);
+  await owner.settle();
+  const surveyPeers = async (query: Query) => [
+    { message: 'member m runs an older release', isTooOld: true },
+    await surveyOwnNodes(owner, parseQuery(JSON.stringify(query))),
+  ];
+  const { records, log } = memberWith();
+  const selector = new NodeSelector({ ...owner, records, surveyPeers, logPosition: () => log });
+  const stored = [...owner.records.all()];
+  owner.profiles.current = await setWith('identity,x\na,2\nc,1');
+  owner.evaluator.assess.mockRejectedValue(new Error('the store is down'));
+  await owner.settle();
+  expect([...(await selector.staleElsewhere(stored))]).toEqual(['a']);
+  owner.evaluator.assess.mockReset();
+  await owner.settle();
+  expect([...(await selector.staleElsewhere(stored))]).toEqual(['a']);
+  expect([...(await selector.staleElsewhere([...owner.records.all()]))]).toEqual([]);
 });

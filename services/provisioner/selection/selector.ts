@@ -3,6 +3,7 @@
 
 import { sleep } from '../../../shared/async/clock.js';
 import { suggestion } from '../../../shared/config/nearest.js';
+import type { Identity } from '../../../shared/model/identity.js';
 import { withoutSecrets } from '../../../shared/model/profiles-revision.js';
 import { clip, quote } from '../../../shared/text.js';
 import { columnName, columnProblem } from '../configuration/profiles/data-table.js';
@@ -111,6 +112,17 @@ export class NodeSelector {
     const [writeError] = surveys.flatMap((survey) => survey.writeError ?? []);
     if (writeError !== undefined) throw new StoreError(`recent changes are not written: ${writeError}`);
     return position;
+  }
+
+  /** Returns those of the other members' nodes that await an assessment, as far as their owners answer. Never rejects. */
+  async staleElsewhere(listed: readonly NodeRecord[]): Promise<Set<Identity>> {
+    const { records, surveyPeers } = this.#options;
+    const conditions = listed
+      .filter(({ identity }) => records.get(identity) === undefined)
+      .flatMap(({ identity, assessment }) => (assessment ? [[identity, assessment.condition] as const] : []));
+    if (surveyPeers === undefined || conditions.length === 0) return new Set();
+    const surveys = await surveyPeers({ selection: {}, conditions }, peerTimeoutMs.partial);
+    return new Set(surveys.flatMap((survey) => ('stale' in survey ? survey.stale : [])));
   }
 
   /** Answers another member's query. Never rejects. */

@@ -11,6 +11,7 @@ import type { Metrics } from '../../../shared/telemetry/metrics.js';
 import { clusterApi, type MemberParts } from '../api/cluster/cluster-api.js';
 import { peerService } from '../api/cluster/peer-service.js';
 import { Peers } from '../api/cluster/peers.js';
+import { ClusterPlanPeers } from '../api/cluster/plan-peers.js';
 import { peerSurveyor } from '../api/cluster/surveys.js';
 import { Membership, type MemberWork } from '../cluster/membership.js';
 import { registerClusterMetrics } from '../cluster/metrics.js';
@@ -38,6 +39,7 @@ export interface OpenCluster {
   readonly webhooks: WebhookOwners;
   readonly peerSettings: PeerSettings;
   readonly surveyPeers: SurveyPeers;
+  readonly planPeers: ClusterPlanPeers;
   /** Returns the services to serve, so that they answer for the whole cluster. */
   serve(services: readonly ServedService[], parts: MemberParts): ServedService[];
   /**
@@ -90,10 +92,11 @@ export function openCluster(config: ProvisionerConfig, context: ClusterContext):
     webhooks,
     peerSettings,
     surveyPeers: peerSurveyor(membership, peers),
+    planPeers: new ClusterPlanPeers({ membership, peers, clock }),
     serve: (services, parts) =>
       membership.isShared
         ? clusterApi(services, cluster, parts, log)
-        : [...services, peerService(new Map(), cluster, parts.nodes, log)],
+        : [...services, peerService(new Map(), cluster, parts, log)],
     join: (bound, work) => membership.join(config.member?.advertise ?? reachableAddress(bound), work),
     close: async () => {
       await membership.close();

@@ -5,18 +5,16 @@ import { unary } from '../../../../shared/grpc/server/handler.js';
 import type { ServedService } from '../../../../shared/grpc/server/server.js';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
 import type { OperatorPause } from '../../fleet/pause.js';
-import type { NodeSelector } from '../../selection/selector.js';
 import { type Route, rpcs } from '../rpcs.js';
 import { listClusterHosts } from './cluster-hosts.js';
 import { listClusterPending, listClusterProblems } from './cluster-lists.js';
 import { changeClusterPause, pauseFollower } from './cluster-pause.js';
-import { planInCluster } from './cluster-plan.js';
 import { revokeInCluster } from './cluster-revocation.js';
 import { getClusterStatus } from './cluster-status.js';
 import { listClusterWebhooks } from './cluster-webhooks.js';
 import type { LocalMethod } from './local-method.js';
 import { callOwner } from './owner-call.js';
-import { peerService } from './peer-service.js';
+import { type PeerParts, peerService } from './peer-service.js';
 import { type Cluster, RoutedCall } from './routed-call.js';
 
 const mergers = {
@@ -27,20 +25,18 @@ const mergers = {
   WEBHOOKS: listClusterWebhooks,
   PENDING: listClusterPending,
   PROBLEMS: listClusterProblems,
-  PLAN: planInCluster,
 } as const;
 
 /** The components that other members call directly. */
-export interface MemberParts {
+export interface MemberParts extends PeerParts {
   readonly pause: OperatorPause;
-  readonly nodes: Pick<NodeSelector, 'surveyOwnNodes'>;
 }
 
 /** Returns the services with routing added, and the service through which members call each other. */
 export function clusterApi(
   services: readonly ServedService[],
   cluster: Cluster,
-  { pause, nodes }: MemberParts,
+  { pause, ...parts }: MemberParts,
   log: Logger,
 ): ServedService[] {
   const methods = new Map<string, LocalMethod>();
@@ -56,7 +52,7 @@ export function clusterApi(
     }
     return { ...service, implementation };
   });
-  return [...routed, peerService(methods, cluster, nodes, log)];
+  return [...routed, peerService(methods, cluster, parts, log)];
 }
 
 function routingHandler(

@@ -26,14 +26,7 @@ it.each([
     const revoked = new RevokedKeys({ entries: new Set(['sha256:aa']) });
     const cluster = { membership: { self: { peerToken: 't' } }, revoked } as Cluster;
     const call = callOwnApi(
-      [
-        peerService(
-          new Map([[definition.path, method]]),
-          cluster,
-          { surveyOwnNodes: () => Promise.reject() },
-          log,
-        ),
-      ],
+      [peerService(new Map([[definition.path, method]]), cluster, {} as never, log)],
       'm1',
     );
     const request = {

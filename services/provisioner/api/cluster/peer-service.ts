@@ -6,10 +6,13 @@ import {
   type ForwardRequest,
   ForwardResponse,
   type GetSettingsRequest,
+  type LoadCandidateRequest,
   type PeerServiceServer,
   PeerServiceService,
+  type PlanShareRequest,
   type SurveyNodesRequest,
 } from '../../../../shared/gen/slipway/provisioner/v1/cluster.js';
+import { RevisionFiles } from '../../../../shared/gen/slipway/provisioner/v1/revisions.js';
 import { invalidField, RpcError } from '../../../../shared/grpc/errors.js';
 import { certificateRevoked } from '../../../../shared/grpc/server/certificate-authenticator.js';
 import { unary } from '../../../../shared/grpc/server/handler.js';
@@ -18,12 +21,24 @@ import { encodeDetails } from '../../../../shared/grpc/status-details.js';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
 import { printable } from '../../../../shared/telemetry/printable.js';
 import { clip } from '../../../../shared/text.js';
+import type { Publisher } from '../../publishing/publisher.js';
 import type { NodeSelector } from '../../selection/selector.js';
+import type { Planner } from '../../updates/plan/planner.js';
+import { publishingOff, withRevisionErrors } from '../revision-service.js';
 import { served } from '../rpcs.js';
 import { type Carrier, callLocally, type LocalMethod } from './local-method.js';
 import { isExecutableHere, keyOf } from './owner-call.js';
+import { parseShareRequest } from './plan-peers.js';
 import type { Cluster } from './routed-call.js';
 import { parseQuery } from './surveys.js';
+
+/** The components that work on this member's nodes for the others. */
+export interface PeerParts {
+  readonly nodes: Pick<NodeSelector, 'surveyOwnNodes'>;
+  readonly planner: Pick<Planner, 'ownShare'>;
+  /** Returns undefined if the site does not publish its profiles. */
+  readonly publisher: () => Pick<Publisher, 'load' | 'candidate'> | undefined;
+}
 
 const maxCallerBytes = 1024;
 
@@ -31,7 +46,7 @@ const maxCallerBytes = 1024;
 export function peerService(
   methods: ReadonlyMap<string, LocalMethod>,
   cluster: Cluster,
-  nodes: Pick<NodeSelector, 'surveyOwnNodes'>,
+  parts: PeerParts,
   log: Logger,
 ): ServedService {
   const { membership } = cluster;
@@ -76,10 +91,36 @@ export function peerService(
     }),
     surveyNodes: unary(log, async ({ peerToken, queryJson }: SurveyNodesRequest) => {
       checkToken(peerToken);
-      return { resultJson: JSON.stringify(await nodes.surveyOwnNodes(parseQuery(queryJson))) };
+      return { resultJson: JSON.stringify(await parts.nodes.surveyOwnNodes(parseQuery(queryJson))) };
+    }),
+    planShare: unary(log, async ({ peerToken, requestJson }: PlanShareRequest, { signal }) => {
+      checkToken(peerToken);
+      const request = parseShareRequest(requestJson);
+      const share = await withRevisionErrors(
+        () => plannerOf(parts, request.candidate).ownShare(request, signal),
+        signal,
+      );
+      return { shareJson: JSON.stringify(share) };
+    }),
+    loadCandidate: unary(log, async ({ peerToken, files }: LoadCandidateRequest, { signal }) => {
+      checkToken(peerToken);
+      await withRevisionErrors(() => publisherOf(parts).load(RevisionFiles.decode(files), signal), signal);
+      return {};
     }),
   };
   return served(PeerServiceService, implementation);
+}
+
+/** @throws RpcError; ControlError */
+function plannerOf(parts: PeerParts, candidate: string | undefined): PeerParts['planner'] {
+  return candidate === undefined ? parts.planner : publisherOf(parts).candidate(candidate).planner;
+}
+
+/** @throws RpcError */
+function publisherOf(parts: PeerParts): Pick<Publisher, 'load' | 'candidate'> {
+  const publisher = parts.publisher();
+  if (publisher === undefined) throw publishingOff();
+  return publisher;
 }
 
 function decode({ definition }: LocalMethod, bytes: Uint8Array): unknown {

@@ -41,6 +41,8 @@ export interface PeerCall {
   readonly signal: AbortSignal;
 }
 
+type CallLimits = Pick<PeerCall, 'timeoutMs' | 'signal'>;
+
 export interface PeersOptions {
   readonly membership: Pick<Membership, 'view' | 'onChange'>;
   readonly credentials: ChannelCredentials;
@@ -111,6 +113,19 @@ export class Peers {
     const { client } = this.#peerOf(member);
     const request = { peerToken: member.peerToken, queryJson };
     return (await callUnary(client.surveyNodes.bind(client), request, { timeoutMs })).resultJson;
+  }
+
+  /** Returns the member's share of a plan as JSON text. @throws RpcError; the signal's reason */
+  async planShare(member: Member, requestJson: string, limits: CallLimits): Promise<string> {
+    const { client } = this.#peerOf(member);
+    const request = { peerToken: member.peerToken, requestJson };
+    return (await callUnary(client.planShare.bind(client), request, limits)).shareJson;
+  }
+
+  /** @param files an encoded RevisionFiles @throws RpcError; the signal's reason */
+  async loadCandidate(member: Member, files: Buffer, limits: CallLimits): Promise<void> {
+    const { client } = this.#peerOf(member);
+    await callUnary(client.loadCandidate.bind(client), { peerToken: member.peerToken, files }, limits);
   }
 
   close(): void {

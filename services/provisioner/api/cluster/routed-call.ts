@@ -19,7 +19,7 @@ export interface Cluster {
   readonly webhooks: WebhookOwners;
   readonly peers: Pick<Peers, 'call'>;
   readonly revoked?: RevokedKeys | undefined;
-  readonly peerSettings: Pick<PeerSettings, 'differences' | 'hasOtherSecrets'>;
+  readonly peerSettings: Pick<PeerSettings, 'differences'>;
   readonly digestSettings: (peerToken: string) => Promise<SettingDigests>;
   readonly clock: Clock;
 }
@@ -69,12 +69,12 @@ export class RoutedCall<Response = unknown> {
   }
 
   /** @throws RpcError from the member's handler; PeerError */
-  async at(member: Member, timeoutMs = this.leftMs, request = this.request): Promise<Response> {
+  async at(member: Member, timeoutMs = this.leftMs): Promise<Response> {
     const { path, requestSerialize, responseDeserialize } = this.#method.definition;
     const certificate = this.#context.auth.sslPeerCertificate;
     const response = await this.cluster.peers.call(member, {
       path,
-      request: requestSerialize(request),
+      request: requestSerialize(this.request),
       caller: callerOf(this.#context),
       callerKeyHash: certificate && keySha256(new X509Certificate(certificate.raw)),
       timeoutMs,

@@ -32,6 +32,7 @@ const querySchema = z.strictObject({
   } satisfies Record<keyof NodeSelection, unknown>),
   page: z.looseObject({ order: z.looseObject({ key: z.enum(Object.keys(sortKeys)) }) }).optional(),
   flush: z.literal(true).optional(),
+  conditions: z.array(z.tuple([z.string(), z.string()])).optional(),
 });
 
 /** @throws RpcError UNIMPLEMENTED */

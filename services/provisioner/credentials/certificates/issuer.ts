@@ -64,7 +64,7 @@ export type IssueResult =
 /** The part of the issuer that runs and dry runs use. */
 export type Issuer = Pick<
   CertificateIssuer,
-  'check' | 'issue' | 'denyHosts' | 'authorities' | 'reload' | 'endsWithCa' | 'signers'
+  'check' | 'issue' | 'denyHosts' | 'authorities' | 'reload' | 'endsWithCa' | 'signers' | 'serviceHosts'
 >;
 
 const maxMessageBytes = 1_000;
@@ -111,6 +111,12 @@ export class CertificateIssuer {
   /** Adds the hosts of a cluster's members to the services' own names. */
   denyHosts(hosts: () => readonly string[]): void {
     this.#memberHosts = hosts;
+  }
+
+  /** Returns the canonical names and addresses for which no node gets a certificate. */
+  serviceHosts(): string[] {
+    const hosts = [...this.#options.serviceHosts(), ...this.#memberHosts().filter(isRemoteHost)];
+    return hosts.map((each) => canonicalName(each) ?? each);
   }
 
   /** Returns why the request would not be signed, whatever the node's keys. Calls no signer. */
@@ -252,17 +258,22 @@ export class CertificateIssuer {
   }
 
   #denial(name: string): string | undefined {
-    const { denyList, serviceHosts } = this.#options;
+    const { denyList } = this.#options;
     if (canonicalName(name) !== name) return 'it is not a valid DNS name';
     const pattern = denyList.match(name);
     if (pattern !== undefined) return `it matches ${JSON.stringify(pattern)} of cert_deny_list`;
-    const covers = (wildcard: string, host: string) =>
-      isIP(host) === 0 && host.replace(/^[^.]+/, '*') === wildcard;
-    const host = [...serviceHosts(), ...this.#memberHosts().filter(isRemoteHost)]
-      .map((each) => canonicalName(each) ?? each)
-      .find((each) => each === name || covers(name, each) || covers(each, name));
+    const host = hostCoveredBy(name, this.serviceHosts());
     return host && `it would be valid for this site's service at ${host}`;
   }
+}
+
+/** Returns the first of the hosts for which a certificate with this name would be valid. Either can be a wildcard. */
+export function hostCoveredBy(name: string, hosts: readonly string[]): string | undefined {
+  return hosts.find((each) => each === name || covers(name, each) || covers(each, name));
+}
+
+function covers(wildcard: string, host: string): boolean {
+  return wildcard.startsWith('*') && isIP(host) === 0 && host.replace(/^[^.]+/, '*') === wildcard;
 }
 
 function failed(reason: IssueFailure['reason'], message: string): IssueFailure {

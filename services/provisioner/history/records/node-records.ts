@@ -139,6 +139,12 @@ export class NodeRecords implements EventSink {
     if (record?.unannounced !== undefined) this.#keep({ ...record, unannounced: undefined });
   }
 
+  /** Stores bookkeeping that no view shows, without changing the record's times. */
+  annotate(identity: Identity, change: Pick<NodeRecord, 'assessment'>): void {
+    const record = this.#records.get(identity);
+    if (record !== undefined) this.#keep({ ...record, ...change });
+  }
+
   /** Changes a node's record, if it has one. */
   update(identity: Identity, changeOf: (record: NodeRecord) => Change): void {
     const before = this.#records.get(identity);

@@ -26,6 +26,7 @@ import type { NodeRecordStore } from '../../store/node-record-store.js';
 import type { PauseStore } from '../../store/pause-store.js';
 import type { SiteRefusals } from '../../transport/sightings/site-refusals.js';
 import type { ConnectDiscovery } from '../../transport/sightings/watch.js';
+import type { PlanPeers } from '../../updates/plan/shares.js';
 import type { Trust } from '../trust.js';
 
 /** Resources that the caller opens and closes. */
@@ -49,6 +50,7 @@ export interface Dependencies {
   readonly membership?: Membership | undefined;
   /** Asks the cluster's other members for their nodes. */
   readonly surveyPeers?: SurveyPeers;
+  readonly planPeers?: PlanPeers | undefined;
   /** Returns the number of open WatchEvents streams. */
   readonly subscribers: () => number;
   readonly problemSources?: () => PolledSources;

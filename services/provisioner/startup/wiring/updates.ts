@@ -1,13 +1,10 @@
-// Builds the updater, the planner, the tracking of installations and rollouts, and the delivery of CA statements.
+// Builds the updater, the tracking of installations and rollouts, and the delivery of CA statements.
 
 import type { Identity } from '../../../../shared/model/identity.js';
-import type { ProfileSet } from '../../configuration/profiles/profile-set.js';
 import { SiteWatch } from '../../diagnosis/site-watch.js';
 import type { RenewalSite } from '../../model/renewal-cause.js';
-import { CandidatePacer } from '../../publishing/candidate-pacer.js';
 import type { UpdateChecks } from '../../run/run-context.js';
 import { createUpdateRunner } from '../../run/runner.js';
-import type { NodeSelector } from '../../selection/selector.js';
 import { PresenceProbe } from '../../transport/presence.js';
 import { CaApproval } from '../../updates/ca-approval.js';
 import { readApprovalFiles } from '../../updates/ca-approval-files.js';
@@ -15,7 +12,7 @@ import { Assessor } from '../../updates/installations/assessor.js';
 import { Inspector } from '../../updates/installations/inspector.js';
 import { InstallationTracker } from '../../updates/installations/tracker.js';
 import { recheckHelper } from '../../updates/plan/helper-change.js';
-import { Planner, type PlannerOptions } from '../../updates/plan/planner.js';
+import type { Planner } from '../../updates/plan/planner.js';
 import type { RolloutSite } from '../../updates/rollouts/context.js';
 import { LateFailures } from '../../updates/rollouts/late-failures.js';
 import { PendingUpdates } from '../../updates/rollouts/pending-updates.js';
@@ -23,6 +20,7 @@ import { RolloutStore } from '../../updates/rollouts/rollout-store.js';
 import { CaDistribution } from '../../updates/site-ca/distribution.js';
 import { Updater } from '../../updates/updater.js';
 import type { Base } from './base.js';
+import type { Planners } from './plan.js';
 import type { Runs } from './run.js';
 import type { Network } from './transport.js';
 
@@ -40,7 +38,7 @@ export function createUpdater(
   const rollouts = new RolloutStore(base.keyedStore);
   const updateChecks: UpdateChecks = {
     mayBegin: (id, identity) => rollouts.mayBegin(id, identity, logIdOf(base)),
-    recheckHelper: (record, fingerprint) => recheckHelper(planner, base.clock, record, fingerprint),
+    recheckHelper: (record, fingerprint) => recheckHelper(planner.evaluator, base.clock, record, fingerprint),
     isEnrolmentOpen: () => nodeKeys.enrolmentSwitch.allows(),
   };
   const renewalSite = (): RenewalSite => ({
@@ -88,7 +86,7 @@ export function createRolloutSite(
     },
     noteMissed: (identity, missedUpdate) => records.update(identity as Identity, () => ({ missedUpdate })),
     presence: new PresenceProbe({ ...timeouts, dial, tunnels, clock }),
-    planner,
+    planner: planner.evaluator,
     revision: () => profiles?.current.revision ?? '',
     undoCandidates: () => profiles?.status.publication?.undoCandidates ?? [],
     storeId: () => logIdOf(base),
@@ -102,14 +100,14 @@ export function createTracking(
   { overrides, records, recordedEvents, events, clock, log }: Base,
   { dial, timeouts }: Network,
   { deliveries, owns }: Runs,
-  planner: Planner,
+  { planner, basis }: Planners,
 ): { readonly tracker: InstallationTracker; readonly inspector: Inspector; readonly assessor: Assessor } {
   const logId = () => recordedEvents.position().logId;
   const inspector = new Inspector({ ...timeouts, dial, deliveries, clock, log });
   const assessor = new Assessor({
     records,
-    planner,
-    logId,
+    evaluator: planner.evaluator,
+    basis,
     pollIntervalMs: overrides.assessmentPollMs,
     clock,
     log,
@@ -132,6 +130,7 @@ export function createSiteWatch(
   base: Base,
   { refusals, nodeKeys }: Network,
   isPaused: () => boolean,
+  assessor: () => Assessor,
 ): SiteWatch {
   const { config, keyedStore, profiles, clock } = base;
   const pending = new PendingUpdates({
@@ -142,6 +141,7 @@ export function createSiteWatch(
   });
   return new SiteWatch({
     listRefusals: (query) => refusals.list(query),
+    assessor,
     loadRollouts: () => pending.load(),
     isEnrolmentClosed: () => nodeKeys.enrolmentSwitch.isClosed,
     lacksRevision: () => profiles?.current.whyNone !== undefined,
@@ -149,47 +149,6 @@ export function createSiteWatch(
     isPaused,
     clock,
   });
-}
-
-export function createPlanner(
-  base: Omit<Base, 'profiles'> & Pick<PlannerOptions, 'profiles'>,
-  {
-    deliveries,
-    helper,
-    siteHelper,
-  }: Pick<Runs, 'deliveries' | 'siteHelper'> & Pick<PlannerOptions, 'helper'>,
-  nodes: NodeSelector,
-  site: SiteWatch,
-): Planner {
-  const { config, trust, keyedStore, profiles, clock } = base;
-  return new Planner({
-    config,
-    trust,
-    keyedStore,
-    nodes,
-    site,
-    deliveries,
-    profiles,
-    helper,
-    siteHelper,
-    clock,
-  });
-}
-
-/** Returns a function that builds the planner of a candidate revision. */
-export function createCandidatePlanners(
-  base: Base,
-  runs: Runs,
-  nodes: NodeSelector,
-  site: SiteWatch,
-): (set: ProfileSet) => Planner {
-  const { clock } = base;
-  const pacer = new CandidatePacer(clock);
-  return (set) => {
-    const profiles = { status: { revision: set.revision, problem: '' }, awaitReload: async () => {} };
-    const helper = pacer.pace(runs.helper.withSet(set));
-    return createPlanner({ ...base, profiles }, { ...runs, helper }, nodes, site);
-  };
 }
 
 export function createCaApproval({ config, keyedStore: store, trust, overrides, clock }: Base): CaApproval {

@@ -68,13 +68,18 @@ export class StoredDeliveries implements Deliveries {
     };
   }
 
+  /** Returns the key of the digests, and creates it if necessary. @throws the store's error */
+  async key(): Promise<Secret> {
+    this.#key ??= await storedDigestKey(this.#options.keyedStore);
+    return this.#key;
+  }
+
   async digest(
     identity: Identity,
     reply: HelperReply,
   ): Promise<Pick<Delivery, 'credentials' | 'digestKey' | 'digests'>> {
-    const { keyedStore, config } = this.#options;
-    this.#key ??= await storedDigestKey(keyedStore);
-    const key = this.#key.reveal();
+    const { config } = this.#options;
+    const key = (await this.key()).reveal();
     return {
       credentials: {
         serverClaims: { ...reply.serverClaims, collectives: collectivesOf(reply) },

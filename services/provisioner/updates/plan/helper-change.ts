@@ -3,7 +3,7 @@
 import { type Clock, sleep } from '../../../../shared/async/clock.js';
 import { type Comparison, comparePlans, type Fingerprint } from '../../model/fingerprint.js';
 import type { NodeRecord } from '../../model/node-record.js';
-import type { Planner } from './planner.js';
+import type { Evaluator } from './evaluator.js';
 
 /** Long enough for a timestamp to change. */
 const repeatAfterMs = 1_000;
@@ -15,7 +15,7 @@ const repeatAfterMs = 1_000;
  * @throws the store's error
  */
 export async function recheckHelper(
-  planner: Pick<Planner, 'fingerprint'>,
+  planner: Pick<Evaluator, 'fingerprint'>,
   clock: Clock,
   record: NodeRecord,
   planned: Fingerprint,

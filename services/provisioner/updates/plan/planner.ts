@@ -1,141 +1,83 @@
-// Computes pages of a plan: evaluates each confirmed node's stored input, and compares the reply with its delivery.
+// Computes the pages of a plan, and this member's share of another member's page.
 
 import { setImmediate } from 'node:timers/promises';
-import type { Clock } from '../../../../shared/async/clock.js';
-import type { CredentialId } from '../../../../shared/model/installation.js';
-import type { HelperDryRunner } from '../../configuration/helper/dry-run.js';
-import { encodeInput } from '../../configuration/helper/input.js';
-import type { ProfileHelper } from '../../configuration/profiles/profile-helper.js';
-import { RenderError } from '../../configuration/profiles/profile-set.js';
+import { type Clock, raceAbort } from '../../../../shared/async/clock.js';
 import {
   maxReloadWaitMs,
   type ProfileSource,
   type ProfilesStatus,
 } from '../../configuration/profiles/profile-source.js';
 import type { SiteWatch } from '../../diagnosis/site-watch.js';
-import { readBinding } from '../../identity/bindings/bindings.js';
 import type { NodeKeysMode } from '../../model/binding.js';
-import { type Delivery, hasKnownFiles } from '../../model/delivery.js';
-import { type DeliveryMatch, matchRecord, reportedFiles } from '../../model/delivery-match.js';
-import {
-  type Fingerprint,
-  failedDryRun,
-  fingerprintOf,
-  inputDigest,
-  noContent,
-  unknownHelperContent,
-  withoutSecret,
-} from '../../model/fingerprint.js';
-import type { HelperInput, HelperReply } from '../../model/helper.js';
-import type { Assessment } from '../../model/node-record.js';
-import { installedRun, type NodeRecord } from '../../model/node-record.js';
+import type { NodeRecord, RecordOf } from '../../model/node-record.js';
 import type { NodeSelection } from '../../model/node-selection.js';
-import { ProfileError } from '../../model/profile.js';
-import { profileLoss, removedCertificates } from '../../model/removals.js';
-import type { TpmPolicy } from '../../model/tpm.js';
-import {
-  type Authorities,
-  changedPaths,
-  changesOf,
-  hasOtherAuthority,
-  replacedName,
-  type UpdateContext,
-} from '../../model/update-changes.js';
-import type { Enrolment } from '../../run/run-context.js';
 import type { NodeSelector } from '../../selection/selector.js';
-import type { KeyedStore } from '../../store/keyed-store.js';
-import type { StoredDeliveries } from '../deliveries/deliveries.js';
-import { unpackInput } from '../deliveries/stored-input.js';
-import { effectsOf, refusedPaths } from './effects.js';
-import { type PredictionContext, predictFailure } from './predict-failure.js';
+import type { Basis, BasisSource } from './basis.js';
+import { Evaluator, type EvaluatorOptions, type PlanEvaluation } from './evaluator.js';
 import {
-  assessmentOf,
-  type NodePlan,
-  nodePlanOf,
-  supersededUpdate,
-  uncertainVerdict,
-  unknown,
-  type Verdict,
-} from './verdict.js';
+  maxPageBytes,
+  type PlanFlags,
+  type PlanPeers,
+  planByOwner,
+  type Share,
+  type ShareRequest,
+  sizeOf,
+} from './shares.js';
+import { type NodePlan, nodePlanOf, storedVerdict, unknown, type Verdict } from './verdict.js';
 
-export interface PlannerOptions {
-  readonly config: Pick<PredictionContext, 'features'> & {
-    readonly node_keys: NodeKeysMode;
-    readonly helper_dry_run: boolean;
-    readonly reconnect_timeout?: number;
-    readonly upgrades_optional: boolean;
-    readonly upgrades_repository?: string | undefined;
-  };
-  readonly trust: {
-    readonly enrolment: Pick<Enrolment, 'serverJwtValidityMs' | 'certificateGuard' | 'issuer'>;
-    readonly tpms?: TpmPolicy | undefined;
-  };
-  readonly keyedStore: KeyedStore;
-  readonly nodes: Pick<NodeSelector, 'list'>;
+/** A revision that is not in use. */
+export interface PlannedCandidate {
+  readonly id: string;
+  /** Returns why the node could no longer be updated, if the revision in use does not have the same effect. */
+  whyBroken(record: NodeRecord, verdict: Verdict, evaluation: PlanEvaluation): Promise<string | undefined>;
+}
+
+export interface PlannerOptions extends EvaluatorOptions {
+  readonly config: EvaluatorOptions['config'] & { readonly node_keys: NodeKeysMode };
+  readonly nodes: Pick<NodeSelector, 'list' | 'count'>;
   readonly site: Pick<SiteWatch, 'current'>;
-  readonly deliveries: Pick<StoredDeliveries, 'list' | 'digest' | 'isEnabled'>;
   readonly profiles?:
     | (Pick<ProfileSource, 'awaitReload'> & {
-        readonly status: Pick<ProfilesStatus, 'revision' | 'problem' | 'publication'> & {
-          readonly loadedAt?: number;
-        };
+        readonly status: Pick<ProfilesStatus, 'revision' | 'problem' | 'publication'>;
       })
     | undefined;
-  readonly helper: Pick<ProfileHelper, 'askProfiles'>;
-  /** Its dry runs share one helper slot, and bypass the breaker and the metrics. */
-  readonly siteHelper: HelperDryRunner | undefined;
+  readonly basis?: Pick<BasisSource, 'current'>;
+  readonly candidate?: PlannedCandidate | undefined;
+  readonly peers?: PlanPeers | undefined;
+  readonly recordOf?: RecordOf;
   readonly clock: Clock;
 }
 
-interface Evaluation {
-  /** An assessment never calls the helper, and ignores the credentials' faults. */
-  readonly purpose: 'PLAN' | 'ASSESSMENT';
-  readonly authorities: Authorities;
-  readonly allowRemoval?: boolean | undefined;
-  readonly signal: AbortSignal;
-}
-
-/** A node with the reply to its input. */
-interface Evaluated {
-  readonly record: NodeRecord;
-  readonly match: DeliveryMatch;
-  readonly input: HelperInput;
-  readonly reply: HelperReply;
-  readonly next: UpdateContext['next'];
-}
-
-export interface PlanRequest {
+export interface PlanRequest extends PlanFlags {
   readonly filter: NodeSelection;
   /** The page starts after this identity. */
   readonly after: string;
   readonly limit: number;
   /** The time until the caller's deadline. */
   readonly timeoutMs: number;
-  readonly allowRemoval?: boolean | undefined;
-  readonly force?: boolean | undefined;
 }
 
-export interface PlanPage {
-  readonly nodes: readonly NodePlan[];
+export interface PlanPage extends Share {
   readonly isLast: boolean;
-  readonly revision: string;
+  /** The number of nodes in the plan. Set on the first of several pages. */
+  readonly total?: number | undefined;
   readonly profilesProblem: string;
   /** Set if the site publishes its profiles, and has no revision in use. */
   readonly whyNoRevision?: string | undefined;
   readonly updatesEnabled: boolean;
 }
 
-/** A page ends with the node that exceeds one of these. One node's paths have about 160 KiB at most. */
-const maxPageMs = 2_000;
-const maxPageBytes = 1 << 20;
-/** How often assessments ask a remote signer for its CA. */
-const authorityTtlMs = 300_000;
+/** A share ends with the node that exceeds this. */
+const maxShareMs = 2_000;
 
 export class Planner {
+  /** Evaluates single nodes with this planner's profiles. */
+  readonly evaluator: Evaluator;
   readonly #options: PlannerOptions;
 
   constructor(options: PlannerOptions) {
     this.#options = options;
+    this.evaluator = new Evaluator(options);
   }
 
   /**
@@ -143,275 +85,117 @@ export class Planner {
    *
    * @throws SelectionError; the store's error; the signal's reason if it is aborted
    */
-  async page(
-    { filter, after, limit, timeoutMs, allowRemoval, force }: PlanRequest,
-    signal: AbortSignal,
-  ): Promise<PlanPage> {
-    const { config, trust, site, profiles, clock } = this.#options;
+  async page({ filter, after, limit, ...options }: PlanRequest, signal: AbortSignal): Promise<PlanPage> {
+    const { config, nodes, profiles, peers, candidate, clock } = this.#options;
+    const request = { ...options, candidate: candidate?.id, isFirstPage: after === '' };
     const late = new AbortController();
-    const timer = clock.setTimer(timeoutMs * 0.8, () => late.abort());
-    const stop = AbortSignal.any([signal, late.signal]);
+    const timer = clock.setTimer(request.timeoutMs * 0.8, () => late.abort());
     try {
-      // A plan often follows an edit within a second, and must show its effect.
-      if (after === '')
-        await Promise.all([
-          profiles?.awaitReload(Math.min(maxReloadWaitMs, timeoutMs * 0.4)),
-          trust.enrolment.issuer?.reload(),
-        ]);
+      if (request.isFirstPage) await this.#reload(request.timeoutMs);
       const states = (filter.states ?? ['CONFIRMED' as const]).filter((state) => state === 'CONFIRMED');
-      const found = await this.#options.nodes.list({ ...filter, states }, after, limit + 1);
-      const authorities = (await trust.enrolment.issuer?.authorities()) ?? {};
-      const diagnose = await site.current();
-      const updatesEnabled = config.node_keys !== 'off';
-      const endsAt = clock.monotonic() + Math.min(maxPageMs, timeoutMs * 0.2);
-      const nodes: NodePlan[] = [];
-      let status = profiles?.status;
-      let bytes = 0;
-      for (const record of found.slice(0, limit)) {
-        const evaluation = { purpose: 'PLAN', authorities, allowRemoval, signal: stop } as const;
-        const verdict = await this.#plan(record, evaluation).catch((error: unknown) => {
-          if (!late.signal.aborted) throw error;
-          return unknown('PLAN_TIMEOUT');
-        });
-        // The next page gives this node a whole deadline.
-        if (nodes.length > 0 && (late.signal.aborted || profiles?.status.revision !== status?.revision))
-          break;
-        status = profiles?.status;
-        nodes.push(
-          nodePlanOf(record, verdict, { diagnose, authorities, force, updatesEnabled, now: clock.now() }),
-        );
-        bytes += Buffer.byteLength(JSON.stringify(nodes.at(-1)));
-        if (bytes > maxPageBytes || clock.monotonic() >= endsAt) break;
-      }
+      const found = await nodes.list({ ...filter, states }, after, limit + 1);
+      const share = await planByOwner(found.slice(0, limit), {
+        peers,
+        request,
+        revision: this.#revision,
+        planHere: (records) => this.#planShare(records, request, signal, late.signal),
+        signal,
+      });
+      const isLast = share.nodes.length === found.length;
+      const needsTotal = request.isFirstPage && !isLast;
       return {
-        nodes,
-        isLast: nodes.length === found.length,
-        revision: status?.revision ?? '',
-        profilesProblem: status?.problem ?? '',
-        whyNoRevision: status?.publication?.whyNone || undefined,
-        updatesEnabled,
+        ...share,
+        isLast,
+        total: needsTotal ? await this.#count({ ...filter, states }, late.signal) : undefined,
+        profilesProblem: profiles?.status.problem ?? '',
+        whyNoRevision: profiles?.status.publication?.whyNone || undefined,
+        updatesEnabled: config.node_keys !== 'off',
       };
     } finally {
       timer.cancel();
     }
   }
 
-  /** Returns a text that changes with the profiles and the CAs, on which every assessment depends. Never rejects. */
-  async basis(): Promise<string> {
-    const { profiles, trust } = this.#options;
-    return JSON.stringify([
-      await trust.enrolment.issuer?.authorities(authorityTtlMs),
-      profiles?.status.revision,
-      profiles?.status.loadedAt,
-    ]);
-  }
-
   /**
-   * Condenses a node's plan. It never calls the helper, and compares the helper's nodes with their last delivery instead.
+   * Plans the requested nodes, up to the first one that this member does not own or that is no longer confirmed.
    *
    * @throws the store's error; the signal's reason if it is aborted
    */
-  async assess(record: NodeRecord, signal: AbortSignal): Promise<Assessment> {
-    const authorities = (await this.#options.trust.enrolment.issuer?.authorities(authorityTtlMs)) ?? {};
-    const verdict = await this.#plan(record, { purpose: 'ASSESSMENT', authorities, signal });
-    return assessmentOf(record, verdict, authorities);
-  }
-
-  /**
-   * Returns the fingerprint that a node's content has now, or undefined if no input is stored.
-   *
-   * @throws the store's error
-   */
-  async fingerprint(record: NodeRecord, mayCallHelper: boolean): Promise<Fingerprint | undefined> {
-    const purpose = mayCallHelper ? 'PLAN' : 'ASSESSMENT';
-    const { signal } = new AbortController();
-    return (await this.#plan(record, { purpose, authorities: {}, allowRemoval: true, signal })).fingerprint;
-  }
-
-  /** Plans one node, as a page does. @throws the store's error; the signal's reason if it is aborted */
-  verdict(record: NodeRecord, allowRemoval: boolean | undefined, signal: AbortSignal): Promise<Verdict> {
-    return this.#plan(record, { purpose: 'PLAN', authorities: {}, allowRemoval, signal });
-  }
-
-  async #plan(record: NodeRecord, evaluation: Evaluation): Promise<Verdict> {
-    const { trust, deliveries, keyedStore, profiles } = this.#options;
-    // The embedded store answers without yielding to the event loop.
-    await setImmediate();
-    evaluation.signal.throwIfAborted();
-    if (!deliveries.isEnabled) return unknown('HELPER_NOT_CALLED');
-    if (profiles?.status.publication?.whyNone) return unknown('NO_REVISION');
-    const all = await deliveries.list(record.identity);
-    const match = matchRecord(all, record);
-    if (match === undefined) return unknown('NO_DELIVERY');
-    // Another delivery's input cannot show the changes, but still shows the node's profile.
-    const { input: packed, factsDigest } = match.installed ?? all.at(-1) ?? {};
-    const stored = packed === undefined ? undefined : unpackInput(packed, record);
-    if (stored === undefined) return whyIncomparable(match, record) ?? unknown('NO_DELIVERY');
-    // A configured node can be adopted with a TPM after its delivery.
-    const tpm = trust.tpms && ((await readBinding(keyedStore, record.identity))?.tpm ?? null);
-    const {
-      fingerprint = noContent,
-      digests,
-      ...verdict
-    } = await this.#evaluate(record, match, { ...stored, tpm }, evaluation);
-    const input = inputDigest(factsDigest ?? stored.inventory.factsJson, record.labels);
-    const supersedes = supersededUpdate(record, all, { ...verdict, fingerprint }, digests);
-    return { ...verdict, fingerprint: { ...fingerprint, input }, supersedes };
-  }
-
-  async #evaluate(
-    record: NodeRecord,
-    match: DeliveryMatch,
-    input: HelperInput,
-    evaluation: Evaluation,
-  ): Promise<Verdict & { readonly digests?: Delivery['digests'] }> {
-    const { deliveries, profiles } = this.#options;
-    const { purpose, allowRemoval, signal } = evaluation;
-    const obstacle = whyIncomparable(match, record);
-    const loss = allowRemoval ? undefined : profileLoss(match, record, profiles !== undefined);
-    const reply = await this.#ask(input, record, purpose === 'PLAN' && !obstacle && !loss, signal);
-    if (reply !== undefined && 'result' in reply) return reply;
-    if (loss && !reply?.profile?.name)
-      return { result: 'FAILED', ...loss, fingerprint: unknownHelperContent };
-    const previousProfile = match.profile ?? record.profile;
-    const profile = reply?.profile?.name;
-    const hasMoved = previousProfile !== undefined && previousProfile !== (profile ?? '');
-    const move = hasMoved ? { previousProfile, profile } : {};
-    if (reply === undefined)
-      return { ...(obstacle ?? withoutReply(match, evaluation)), ...move, fingerprint: unknownHelperContent };
-
-    const next = await deliveries.digest(record.identity, reply);
-    const predicted = obstacle ?? this.#predict({ record, match, input, reply, next }, evaluation);
-    // An assessment is stored, so `conditionOf` applies this to it for only as long as it holds.
-    const unanswered = purpose === 'PLAN' ? uncertainVerdict(record) : undefined;
-    // A predicted failure holds whichever files the node has.
-    const isComparison = predicted.result === 'CHANGED' || predicted.result === 'UNCHANGED';
-    const verdict = unanswered && isComparison ? unanswered : predicted;
-    const changes = verdict.result === 'UNKNOWN' ? undefined : verdict;
-    const withOtherCa = match.credentials
-      .filter((each) => hasOtherAuthority(each, evaluation.authorities))
-      .map(({ kind }) => kind);
-    return {
-      ...verdict,
-      profile,
-      ...move,
-      ...(obstacle && { hiddenFailure: actionFailure(reply) }),
-      fingerprint: fingerprintOf(reply, next.digests, changes, withOtherCa),
-      digests: next.digests,
-    };
-  }
-
-  #predict({ record, match, input, reply, next }: Evaluated, { purpose, authorities }: Evaluation): Verdict {
-    const { config, trust, clock } = this.#options;
-    const { granted } = match;
-    const site = { authorities, now: purpose === 'PLAN' ? clock.now() : undefined };
-    const profile = reply.profile?.name;
-    // A dry run returns no certificate from the helper.
-    const dropped = removedCertificates(match, next).filter(
-      (kind) => profile || kind !== 'HELPER_CERTIFICATE',
-    );
-    const verdict = compare(match, { ...site, next }, dropped);
-    const helperSigns = (profile ? next : match.installed)?.credentials.helperSigns === true;
-    const installation = reportedFiles(record, installedRun(record));
-    const update = {
-      ...site,
-      match,
-      input,
-      installation,
-      managed: reply.managed,
-      hasReconnectTimeout: Boolean(config.reconnect_timeout),
-      next: { ...next, credentials: { ...next.credentials, helperSigns } },
-    };
-    const failure = predictFailure(input, reply, {
-      ...trust.enrolment,
-      features: config.features,
-      upgradesOptional: config.upgrades_optional,
-      upgradesRepository: config.upgrades_repository,
-      refusedPaths: purpose === 'PLAN' ? refusedPaths(update) : [],
-      version: record.version || input.inventory.version,
-      now: Math.floor(clock.now() / 1_000),
-    });
-    // The agent cannot refuse an update that is never sent.
-    if (failure && !(failure.refusedPaths && verdict.result === 'UNCHANGED')) return failure;
-    if (verdict.result === 'CHANGED' && purpose === 'PLAN') return { ...verdict, effects: effectsOf(update) };
-    // The condition of a helper's node rests on its last delivery, which only an update can correct.
-    const isReverted =
-      profile === undefined &&
-      match.configurationId !== match.lastDelivered &&
-      (granted === undefined || compare(match, { ...site, next: granted }).result !== 'UNCHANGED');
-    return verdict.result === 'UNCHANGED' && isReverted ? unknown('NODE_REVERTED') : verdict;
-  }
-
-  /** Returns the reply, the verdict if there is none, or undefined if the helper would have to reply and may not be called. */
-  async #ask(
-    input: HelperInput,
-    { labels }: NodeRecord,
-    mayCallHelper: boolean,
-    signal: AbortSignal,
-  ): Promise<HelperReply | Verdict | undefined> {
-    const { config, helper, siteHelper } = this.#options;
-    try {
-      const reply = await helper.askProfiles(input, signal, labels);
-      if (reply !== undefined) return reply;
-    } catch (error) {
-      if (!(error instanceof ProfileError)) throw error;
-      const profile = error instanceof RenderError ? error.profile : undefined;
-      return {
-        result: 'FAILED',
-        reason: error.reason,
-        message: error.message,
-        profile,
-        ...(error.reason === 'SECRET_MISSING' && { fingerprint: withoutSecret }),
-      };
+  async ownShare(request: ShareRequest, signal: AbortSignal): Promise<Share> {
+    if (request.isFirstPage) await this.#reload(request.timeoutMs);
+    const records: NodeRecord[] = [];
+    for (const identity of request.identities) {
+      const record = this.#options.recordOf?.(identity);
+      if (record?.state !== 'CONFIRMED') break;
+      records.push(record);
     }
-    if (!mayCallHelper || !config.helper_dry_run || siteHelper === undefined) return undefined;
-    const json = encodeInput(input, undefined, { dryRun: true });
-    const { verdict } = await siteHelper.dryRun(Buffer.from(json), signal, input.identity);
-    if (verdict.kind === 'FAILED')
-      return {
-        result: 'FAILED',
-        reason: verdict.reason,
-        message: verdict.message,
-        fingerprint: failedDryRun,
-      };
-    // The helper signs nothing in a dry run, so these are at best placeholders.
-    return { ...verdict.reply, certificate: '', key: undefined };
+    return await this.#planShare(records, request, signal);
   }
-}
 
-/** Returns the reason with which a plan reports a reply that configures nothing. */
-function actionFailure({ refuse, defer, shutdown }: HelperReply): string | undefined {
-  if (refuse) return 'NODE_REFUSED';
-  if (defer) return 'DEFERRED';
-  return shutdown ? 'NOT_UPDATABLE' : undefined;
-}
+  get #revision(): string {
+    return this.#options.profiles?.status.revision ?? '';
+  }
 
-function whyIncomparable({ installed }: DeliveryMatch, { installation }: NodeRecord): Verdict | undefined {
-  if (installed === undefined) return unknown('NO_DELIVERY');
-  if (installation?.awaitsInspection) return unknown('INSPECTION_PENDING');
-  return installed.input === undefined ? unknown('INPUT_TOO_LARGE') : undefined;
-}
+  /** A plan often follows an edit within a second, and must show its effect. */
+  async #reload(timeoutMs: number): Promise<void> {
+    const { profiles, trust } = this.#options;
+    await Promise.all([
+      profiles?.awaitReload(Math.min(maxReloadWaitMs, timeoutMs * 0.4)),
+      trust.enrolment.issuer?.reload(),
+    ]);
+  }
 
-function withoutReply(match: DeliveryMatch, { purpose, authorities }: Evaluation): Verdict {
-  if (purpose === 'PLAN') return unknown('HELPER_NOT_CALLED');
-  if (match.isRefused) return { result: 'REFUSED', reason: 'NODE_REFUSED' };
-  if (match.granted === undefined) return unknown('NO_DELIVERY');
-  const verdict = compare(match, { authorities, now: undefined, next: match.granted });
-  return { message: "it has the helper's last delivery", ...verdict };
-}
+  /** The total is only for a display of progress, so it never fails a page. */
+  async #count(selection: NodeSelection, late: AbortSignal): Promise<number | undefined> {
+    const counts = await raceAbort(this.#options.nodes.count(selection), late).catch(() => undefined);
+    return counts?.reduce((sum, { count }) => sum + count, 0);
+  }
 
-/** @param dropped the certificates that the update removes, which the digests do not always show */
-function compare(
-  match: DeliveryMatch,
-  context: UpdateContext,
-  dropped: readonly CredentialId[] = [],
-): Verdict {
-  const { installed } = match;
-  if (installed === undefined || !hasKnownFiles(installed) || !hasKnownFiles(context.next))
-    return unknown('NO_DELIVERY');
-  if (context.next.digestKey !== installed.digestKey) return unknown('DIGEST_KEY_CHANGED');
-  const found = changesOf(match, context);
-  const removed = [...new Set([...found.removed, ...dropped.map(replacedName)])].sort();
-  const changes = { ...found, removed };
-  return { result: changedPaths(changes).length > 0 ? 'CHANGED' : 'UNCHANGED', ...changes };
+  /** @param late gives the node in progress the reason PLAN_TIMEOUT, and ends the share */
+  async #planShare(
+    records: readonly NodeRecord[],
+    { timeoutMs, allowRemoval, force, reuseAssessments }: Omit<ShareRequest, 'identities'>,
+    signal: AbortSignal,
+    late: AbortSignal = new AbortController().signal,
+  ): Promise<Share> {
+    const { config, trust, site, clock } = this.#options;
+    const authorities = (await trust.enrolment.issuer?.authorities()) ?? {};
+    const context = {
+      diagnose: await site.current(),
+      authorities,
+      force,
+      updatesEnabled: config.node_keys !== 'off',
+    };
+    const evaluation = { authorities, allowRemoval, signal: AbortSignal.any([signal, late]) };
+    const basis = reuseAssessments && !force ? await this.#options.basis?.current() : undefined;
+    const endsAt = clock.monotonic() + Math.min(maxShareMs, timeoutMs * 0.2);
+    const nodes: NodePlan[] = [];
+    let revision = this.#revision;
+    let bytes = 0;
+    for (const record of records) {
+      const verdict = await this.#verdict(record, evaluation, basis).catch((error: unknown) => {
+        if (!late.aborted) throw error;
+        return unknown('PLAN_TIMEOUT');
+      });
+      if (nodes.length > 0 && this.#revision !== revision) break;
+      revision = this.#revision;
+      const plan = nodePlanOf(record, verdict, { ...context, now: clock.now() });
+      nodes.push(plan);
+      bytes += sizeOf(plan);
+      if (late.aborted || bytes > maxPageBytes || clock.monotonic() >= endsAt) break;
+    }
+    return { nodes, revision };
+  }
+
+  async #verdict(record: NodeRecord, evaluation: PlanEvaluation, basis: Basis | undefined): Promise<Verdict> {
+    const { candidate, clock } = this.#options;
+    // A stored verdict needs no I/O, so nothing else would yield to the event loop.
+    await setImmediate();
+    const isReusable = basis?.site.set?.revision === this.#revision && basis.supports(record);
+    const stored = isReusable ? storedVerdict(record, clock.now()) : undefined;
+    if (stored !== undefined) return stored;
+    const verdict = await this.evaluator.verdict(record, evaluation);
+    const brokenBy = await candidate?.whyBroken(record, verdict, evaluation);
+    return brokenBy === undefined ? verdict : { ...verdict, brokenBy };
+  }
 }

@@ -17,10 +17,12 @@ import {
 } from '../../model/failed-update.js';
 import type { Finding } from '../../model/finding.js';
 import { type Fingerprint, isPlanned, parseFingerprint } from '../../model/fingerprint.js';
-import { runningClone } from '../../model/node-condition.js';
+import { conditionOf, runningClone } from '../../model/node-condition.js';
 import {
   type Assessment,
   installedRun,
+  isOpen,
+  isUpToDate,
   type NodeRecord,
   type RecordedUpdate,
 } from '../../model/node-record.js';
@@ -46,6 +48,8 @@ export type Verdict = Partial<PathChanges> & {
   readonly hiddenFailure?: string | undefined;
   /** As in an assessment. */
   readonly supersedes?: RunId | undefined;
+  /** For a candidate: the reason with which it breaks the node. */
+  readonly brokenBy?: string;
 };
 
 export type NodePlan = Verdict & {
@@ -109,6 +113,17 @@ export function supersededUpdate(
 export function assessmentOf(record: NodeRecord, verdict: Verdict, authorities: Authorities): Assessment {
   const { supersedes } = verdict;
   return { ...conditionFor(record, verdict, authorities), ...(supersedes && { supersedes }) };
+}
+
+/**
+ * Returns the verdict that a valid assessment implies, without a fingerprint. That is known only for a node that is current
+ * with its own profile, because an assessment does not call the helper or list the changes.
+ */
+export function storedVerdict(record: NodeRecord, now: number): Verdict | undefined {
+  const { profile, assessment, update } = record;
+  if (profile === undefined || assessment?.inputs?.profile !== profile) return undefined;
+  if (isOpen(update) || !isUpToDate(conditionOf(record, now))) return undefined;
+  return { result: 'UNCHANGED', profile, supersedes: assessment.supersedes };
 }
 
 function conditionFor({ installation }: NodeRecord, verdict: Verdict, authorities: Authorities): Assessment {

@@ -7,7 +7,7 @@ import type { Membership } from '../../cluster/membership.js';
 import type { EventSink } from '../../model/event.js';
 import type { MissedUpdate, NodeRecord } from '../../model/node-record.js';
 import type { PresenceProbe } from '../../transport/presence.js';
-import type { Planner } from '../plan/planner.js';
+import type { Evaluator } from '../plan/evaluator.js';
 import type { Rollout } from './rollout.js';
 import type { RolloutStore } from './rollout-store.js';
 
@@ -22,7 +22,7 @@ export interface RolloutSite {
   /** Records for an own node that no rollout will deliver its missed update. */
   noteMissed(identity: string, missed: MissedUpdate): void;
   readonly presence: Pick<PresenceProbe, 'probe'>;
-  readonly planner: Pick<Planner, 'fingerprint'>;
+  readonly planner: Pick<Evaluator, 'fingerprint'>;
   /** Returns the revision of the profiles, which is empty if there are none. */
   revision(): string;
   /** Returns the IDs of the published revisions that an undo can go back to, newest first. */

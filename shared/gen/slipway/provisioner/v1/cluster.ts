@@ -52,6 +52,32 @@ export namespace MemberState {
   export type UNRECOGNIZED = typeof MemberState.UNRECOGNIZED;
 }
 
+/** The request for PlanShare. */
+export interface PlanShareRequest {
+  /** The receiving member's token, which other members read from the database. */
+  peerToken: string;
+  /** The nodes and the plan's options, as JSON text. */
+  requestJson: string;
+}
+
+/** The response to PlanShare. */
+export interface PlanShareResponse {
+  /** The plans of the first nodes, and the revision that they used, as JSON text. */
+  shareJson: string;
+}
+
+/** The request for LoadCandidate. */
+export interface LoadCandidateRequest {
+  /** The receiving member's token, which other members read from the database. */
+  peerToken: string;
+  /** An encoded RevisionFiles. */
+  files: Buffer;
+}
+
+/** The response to LoadCandidate. */
+export interface LoadCandidateResponse {
+}
+
 /** The request for SurveyNodes. */
 export interface SurveyNodesRequest {
   /** The receiving member's token, which other members read from the database. */
@@ -178,6 +204,238 @@ export interface MemberStatus {
   /** True if its helper's circuit breaker is open. */
   breakerOpen: boolean;
 }
+
+function createBasePlanShareRequest(): PlanShareRequest {
+  return { peerToken: "", requestJson: "" };
+}
+
+export const PlanShareRequest: MessageFns<PlanShareRequest> = {
+  encode(message: PlanShareRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.peerToken !== undefined && message.peerToken !== "") {
+      writer.uint32(10).string(message.peerToken);
+    }
+    if (message.requestJson !== undefined && message.requestJson !== "") {
+      writer.uint32(18).string(message.requestJson);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): PlanShareRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBasePlanShareRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.peerToken = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.requestJson = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<PlanShareRequest>): PlanShareRequest {
+    return PlanShareRequest.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<PlanShareRequest>): PlanShareRequest {
+    const message = createBasePlanShareRequest();
+    message.peerToken = object.peerToken ?? "";
+    message.requestJson = object.requestJson ?? "";
+    return message;
+  },
+};
+
+function createBasePlanShareResponse(): PlanShareResponse {
+  return { shareJson: "" };
+}
+
+export const PlanShareResponse: MessageFns<PlanShareResponse> = {
+  encode(message: PlanShareResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.shareJson !== undefined && message.shareJson !== "") {
+      writer.uint32(10).string(message.shareJson);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): PlanShareResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBasePlanShareResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.shareJson = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<PlanShareResponse>): PlanShareResponse {
+    return PlanShareResponse.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<PlanShareResponse>): PlanShareResponse {
+    const message = createBasePlanShareResponse();
+    message.shareJson = object.shareJson ?? "";
+    return message;
+  },
+};
+
+function createBaseLoadCandidateRequest(): LoadCandidateRequest {
+  return { peerToken: "", files: Buffer.alloc(0) };
+}
+
+export const LoadCandidateRequest: MessageFns<LoadCandidateRequest> = {
+  encode(message: LoadCandidateRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.peerToken !== undefined && message.peerToken !== "") {
+      writer.uint32(10).string(message.peerToken);
+    }
+    if (message.files !== undefined && message.files.length !== 0) {
+      writer.uint32(18).bytes(message.files);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): LoadCandidateRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseLoadCandidateRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.peerToken = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.files = Buffer.from(reader.bytes());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<LoadCandidateRequest>): LoadCandidateRequest {
+    return LoadCandidateRequest.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<LoadCandidateRequest>): LoadCandidateRequest {
+    const message = createBaseLoadCandidateRequest();
+    message.peerToken = object.peerToken ?? "";
+    message.files = object.files ?? Buffer.alloc(0);
+    return message;
+  },
+};
+
+function createBaseLoadCandidateResponse(): LoadCandidateResponse {
+  return {};
+}
+
+export const LoadCandidateResponse: MessageFns<LoadCandidateResponse> = {
+  encode(_: LoadCandidateResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): LoadCandidateResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseLoadCandidateResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<LoadCandidateResponse>): LoadCandidateResponse {
+    return LoadCandidateResponse.fromPartial(base ?? {});
+  },
+  fromPartial(_: DeepPartial<LoadCandidateResponse>): LoadCandidateResponse {
+    const message = createBaseLoadCandidateResponse();
+    return message;
+  },
+};
 
 function createBaseSurveyNodesRequest(): SurveyNodesRequest {
   return { peerToken: "", queryJson: "" };
@@ -1159,6 +1417,35 @@ export const PeerServiceService = {
     responseSerialize: (value: SurveyNodesResponse): Buffer => Buffer.from(SurveyNodesResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): SurveyNodesResponse => SurveyNodesResponse.decode(value),
   },
+  /**
+   * Plans this member's nodes on a page of another member's plan. Requires the provisioner role and the peer token.
+   *
+   * Fails like SurveyNodes, and like PlanCandidate if the request names a candidate.
+   */
+  planShare: {
+    path: "/slipway.provisioner.v1.PeerService/PlanShare" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: PlanShareRequest): Buffer => Buffer.from(PlanShareRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): PlanShareRequest => PlanShareRequest.decode(value),
+    responseSerialize: (value: PlanShareResponse): Buffer => Buffer.from(PlanShareResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): PlanShareResponse => PlanShareResponse.decode(value),
+  },
+  /**
+   * Keeps a candidate revision in this member's memory, for PlanShare. Requires the provisioner role and the peer token.
+   *
+   * Fails with UNAVAILABLE and the reason WRONG_MEMBER if the token is not this process's, and like ProposeRevision.
+   */
+  loadCandidate: {
+    path: "/slipway.provisioner.v1.PeerService/LoadCandidate" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: LoadCandidateRequest): Buffer => Buffer.from(LoadCandidateRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): LoadCandidateRequest => LoadCandidateRequest.decode(value),
+    responseSerialize: (value: LoadCandidateResponse): Buffer =>
+      Buffer.from(LoadCandidateResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): LoadCandidateResponse => LoadCandidateResponse.decode(value),
+  },
 } as const;
 
 export interface PeerServiceServer extends UntypedServiceImplementation {
@@ -1184,6 +1471,18 @@ export interface PeerServiceServer extends UntypedServiceImplementation {
    * release would ignore a part of the query.
    */
   surveyNodes: handleUnaryCall<SurveyNodesRequest, SurveyNodesResponse>;
+  /**
+   * Plans this member's nodes on a page of another member's plan. Requires the provisioner role and the peer token.
+   *
+   * Fails like SurveyNodes, and like PlanCandidate if the request names a candidate.
+   */
+  planShare: handleUnaryCall<PlanShareRequest, PlanShareResponse>;
+  /**
+   * Keeps a candidate revision in this member's memory, for PlanShare. Requires the provisioner role and the peer token.
+   *
+   * Fails with UNAVAILABLE and the reason WRONG_MEMBER if the token is not this process's, and like ProposeRevision.
+   */
+  loadCandidate: handleUnaryCall<LoadCandidateRequest, LoadCandidateResponse>;
 }
 
 export interface PeerServiceClient extends Client {
@@ -1250,6 +1549,46 @@ export interface PeerServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: SurveyNodesResponse) => void,
+  ): ClientUnaryCall;
+  /**
+   * Plans this member's nodes on a page of another member's plan. Requires the provisioner role and the peer token.
+   *
+   * Fails like SurveyNodes, and like PlanCandidate if the request names a candidate.
+   */
+  planShare(
+    request: PlanShareRequest,
+    callback: (error: ServiceError | null, response: PlanShareResponse) => void,
+  ): ClientUnaryCall;
+  planShare(
+    request: PlanShareRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: PlanShareResponse) => void,
+  ): ClientUnaryCall;
+  planShare(
+    request: PlanShareRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: PlanShareResponse) => void,
+  ): ClientUnaryCall;
+  /**
+   * Keeps a candidate revision in this member's memory, for PlanShare. Requires the provisioner role and the peer token.
+   *
+   * Fails with UNAVAILABLE and the reason WRONG_MEMBER if the token is not this process's, and like ProposeRevision.
+   */
+  loadCandidate(
+    request: LoadCandidateRequest,
+    callback: (error: ServiceError | null, response: LoadCandidateResponse) => void,
+  ): ClientUnaryCall;
+  loadCandidate(
+    request: LoadCandidateRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: LoadCandidateResponse) => void,
+  ): ClientUnaryCall;
+  loadCandidate(
+    request: LoadCandidateRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: LoadCandidateResponse) => void,
   ): ClientUnaryCall;
 }
 

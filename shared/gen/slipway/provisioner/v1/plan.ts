@@ -179,7 +179,14 @@ export interface PlanNodesRequest {
     | boolean
     | undefined;
   /** Selects the nodes for an update with UpdateNodeRequest.force. */
-  force?: boolean | undefined;
+  force?:
+    | boolean
+    | undefined;
+  /**
+   * Skips the evaluation of each current node whose inputs have not changed since the provisioner last compared it. Such
+   * a node is UNCHANGED, and has no fingerprint. It has no effect with `force`.
+   */
+  reuseAssessments?: boolean | undefined;
 }
 
 /** One page of a plan. */
@@ -196,6 +203,8 @@ export interface PlanNodesResponse {
   updatesEnabled: boolean;
   /** The names of the filter's fields from `profiles` on that were set and applied. */
   appliedFilters: string[];
+  /** The number of nodes in the whole plan, for a display of progress. It can be set on the first of several pages. */
+  total?: number | undefined;
 }
 
 function createBaseNodePlan(): NodePlan {
@@ -681,7 +690,14 @@ export const PlanEffects: MessageFns<PlanEffects> = {
 };
 
 function createBasePlanNodesRequest(): PlanNodesRequest {
-  return { filter: undefined, pageSize: 0, pageToken: "", allowRemoval: undefined, force: undefined };
+  return {
+    filter: undefined,
+    pageSize: 0,
+    pageToken: "",
+    allowRemoval: undefined,
+    force: undefined,
+    reuseAssessments: undefined,
+  };
 }
 
 export const PlanNodesRequest: MessageFns<PlanNodesRequest> = {
@@ -700,6 +716,9 @@ export const PlanNodesRequest: MessageFns<PlanNodesRequest> = {
     }
     if (message.force !== undefined) {
       writer.uint32(40).bool(message.force);
+    }
+    if (message.reuseAssessments !== undefined) {
+      writer.uint32(48).bool(message.reuseAssessments);
     }
     return writer;
   },
@@ -757,6 +776,14 @@ export const PlanNodesRequest: MessageFns<PlanNodesRequest> = {
             message.force = reader.bool();
             continue;
           }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.reuseAssessments = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -781,12 +808,21 @@ export const PlanNodesRequest: MessageFns<PlanNodesRequest> = {
     message.pageToken = object.pageToken ?? "";
     message.allowRemoval = object.allowRemoval ?? undefined;
     message.force = object.force ?? undefined;
+    message.reuseAssessments = object.reuseAssessments ?? undefined;
     return message;
   },
 };
 
 function createBasePlanNodesResponse(): PlanNodesResponse {
-  return { nodes: [], nextPageToken: "", revision: "", profilesProblem: "", updatesEnabled: false, appliedFilters: [] };
+  return {
+    nodes: [],
+    nextPageToken: "",
+    revision: "",
+    profilesProblem: "",
+    updatesEnabled: false,
+    appliedFilters: [],
+    total: undefined,
+  };
 }
 
 export const PlanNodesResponse: MessageFns<PlanNodesResponse> = {
@@ -808,6 +844,9 @@ export const PlanNodesResponse: MessageFns<PlanNodesResponse> = {
     }
     for (const v of message.appliedFilters ?? []) {
       writer.uint32(50).string(v!);
+    }
+    if (message.total !== undefined) {
+      writer.uint32(56).uint32(message.total);
     }
     return writer;
   },
@@ -873,6 +912,14 @@ export const PlanNodesResponse: MessageFns<PlanNodesResponse> = {
             message.appliedFilters.push(reader.string());
             continue;
           }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.total = reader.uint32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -896,6 +943,7 @@ export const PlanNodesResponse: MessageFns<PlanNodesResponse> = {
     message.profilesProblem = object.profilesProblem ?? "";
     message.updatesEnabled = object.updatesEnabled ?? false;
     message.appliedFilters = object.appliedFilters?.map((e) => e) || [];
+    message.total = object.total ?? undefined;
     return message;
   },
 };

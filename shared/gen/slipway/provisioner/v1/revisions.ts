@@ -1211,7 +1211,7 @@ export const RevisionServiceService = {
     responseDeserialize: (value: Buffer): ProposeRevisionResponse => ProposeRevisionResponse.decode(value),
   },
   /**
-   * Plans every confirmed node with a candidate. Requires the admin role.
+   * Plans every confirmed node with a candidate, as PlanNodes does with `reuse_assessments`. Requires the admin role.
    *
    * Fails with FAILED_PRECONDITION and the reason CANDIDATE_UNKNOWN if this member does not have the candidate. Propose
    * it again then.
@@ -1262,7 +1262,7 @@ export interface RevisionServiceServer extends UntypedServiceImplementation {
    */
   proposeRevision: handleUnaryCall<ProposeRevisionRequest, ProposeRevisionResponse>;
   /**
-   * Plans every confirmed node with a candidate. Requires the admin role.
+   * Plans every confirmed node with a candidate, as PlanNodes does with `reuse_assessments`. Requires the admin role.
    *
    * Fails with FAILED_PRECONDITION and the reason CANDIDATE_UNKNOWN if this member does not have the candidate. Propose
    * it again then.
@@ -1336,7 +1336,7 @@ export interface RevisionServiceClient extends Client {
     callback: (error: ServiceError | null, response: ProposeRevisionResponse) => void,
   ): ClientUnaryCall;
   /**
-   * Plans every confirmed node with a candidate. Requires the admin role.
+   * Plans every confirmed node with a candidate, as PlanNodes does with `reuse_assessments`. Requires the admin role.
    *
    * Fails with FAILED_PRECONDITION and the reason CANDIDATE_UNKNOWN if this member does not have the candidate. Propose
    * it again then.

@@ -162,7 +162,14 @@ export interface PlanNodesRequest {
     | boolean
     | undefined;
   /** Selects the nodes for an update with UpdateNodeRequest.force. */
-  force?: boolean | undefined;
+  force?:
+    | boolean
+    | undefined;
+  /**
+   * Skips the evaluation of each current node whose inputs have not changed since the provisioner last compared it. Such
+   * a node is UNCHANGED, and has no fingerprint. It has no effect with `force`.
+   */
+  reuseAssessments?: boolean | undefined;
 }
 
 /** One page of a plan. */
@@ -179,4 +186,6 @@ export interface PlanNodesResponse {
   updatesEnabled: boolean;
   /** The names of the filter's fields from `profiles` on that were set and applied. */
   appliedFilters: string[];
+  /** The number of nodes in the whole plan, for a display of progress. It can be set on the first of several pages. */
+  total?: number | undefined;
 }

@@ -1,0 +1,90 @@
+// Carries the shares of a plan, and the candidates that they need, between the members of a cluster.
+
+import { status } from '@grpc/grpc-js';
+import { z } from 'zod';
+import type { Clock } from '../../../../shared/async/clock.js';
+import { RevisionFiles } from '../../../../shared/gen/slipway/provisioner/v1/revisions.js';
+import { RpcError } from '../../../../shared/grpc/errors.js';
+import type { Identity } from '../../../../shared/model/identity.js';
+import type { Membership } from '../../cluster/membership.js';
+import type { Bundle } from '../../configuration/profiles/bundle.js';
+import type { PlanPeers, Share, ShareRequest } from '../../updates/plan/shares.js';
+import type { Peers } from './peers.js';
+import { livePeers } from './routed-call.js';
+
+/** It rejects the options of a later release. */
+const requestSchema = z.strictObject({
+  identities: z.array(z.custom<Identity>((value) => typeof value === 'string')),
+  candidate: z.string().optional(),
+  isFirstPage: z.boolean(),
+  timeoutMs: z.number(),
+  allowRemoval: z.boolean().optional(),
+  force: z.boolean().optional(),
+  reuseAssessments: z.boolean().optional(),
+} satisfies Record<keyof ShareRequest, unknown>);
+
+const maxWaitMs = 10_000;
+/** A member that hangs must not delay every page. */
+const skipAfterTimeoutMs = 30_000;
+const loadTimeoutMs = 60_000;
+
+/** @throws RpcError UNIMPLEMENTED */
+export function parseShareRequest(json: string): ShareRequest {
+  try {
+    return requestSchema.parse(JSON.parse(json));
+  } catch (cause) {
+    throw new RpcError(status.UNIMPLEMENTED, 'this release cannot evaluate the request', { cause });
+  }
+}
+
+export interface ClusterPlanOptions {
+  readonly membership: Pick<Membership, 'view' | 'self' | 'ownerOf'>;
+  readonly peers: Pick<Peers, 'planShare' | 'loadCandidate'>;
+  readonly clock: Clock;
+}
+
+export class ClusterPlanPeers implements PlanPeers {
+  readonly #options: ClusterPlanOptions;
+  /** Monotonic milliseconds, by the member's name. */
+  readonly #skippedUntil = new Map<string, number>();
+
+  constructor(options: ClusterPlanOptions) {
+    this.#options = options;
+  }
+
+  ownerOf(identity: Identity): string | undefined {
+    const { membership, clock } = this.#options;
+    const owner = membership.ownerOf(identity);
+    if (owner === undefined || owner.name === membership.self.name) return undefined;
+    const skippedUntil = this.#skippedUntil.get(owner.name) ?? Number.NEGATIVE_INFINITY;
+    return clock.monotonic() < skippedUntil ? undefined : owner.name;
+  }
+
+  async plan(owner: string, request: ShareRequest, signal: AbortSignal): Promise<Share | undefined> {
+    const { membership, peers, clock } = this.#options;
+    const member = livePeers(membership).find(({ name }) => name === owner);
+    if (member === undefined) return undefined;
+    // The caller needs the rest of the time to plan the nodes itself.
+    const timeoutMs = Math.min(maxWaitMs, request.timeoutMs * 0.4);
+    try {
+      return JSON.parse(
+        await peers.planShare(member, JSON.stringify(request), { timeoutMs, signal }),
+      ) as Share;
+    } catch (error) {
+      const hasTimedOut = error instanceof RpcError && error.code === status.DEADLINE_EXCEEDED;
+      if (hasTimedOut && timeoutMs === maxWaitMs)
+        this.#skippedUntil.set(owner, clock.monotonic() + skipAfterTimeoutMs);
+      return undefined;
+    }
+  }
+
+  /** Sends a candidate to the other members. Never rejects, because a plan can do without any of them. */
+  async offer({ profilesFile, files }: Bundle, signal: AbortSignal): Promise<void> {
+    const { membership, peers } = this.#options;
+    const members = livePeers(membership);
+    if (members.length === 0) return;
+    const encoded = Buffer.from(RevisionFiles.encode({ profilesFile, files: [...files] }).finish());
+    const limits = { timeoutMs: loadTimeoutMs, signal };
+    await Promise.allSettled(members.map((member) => peers.loadCandidate(member, encoded, limits)));
+  }
+}

@@ -1,0 +1,134 @@
+import { expect, test } from 'vitest';
+import { stringify } from 'yaml';
+import { assessedSite, setOf } from '../../../../test/support/harnesses/assessment-harness.js';
+
+const names = ['db1', 'lb1', 'web1', 'web2'];
+const profileOf = (role: string) => ({
+  name: role,
+  match: { data: { role } },
+  files: [{ path: 'f', template: role }],
+});
+const profiles = [{ ...profileOf('db'), secrets: ['key'] }, profileOf('lb'), profileOf('web')];
+const files = {
+  'profiles.yaml': stringify({ data: 'csv', profiles }),
+  csv: 'identity,role,rack\ndb1,db,r1\nlb1,lb,r1\nweb1,web,r1\nweb2,web,r2\n',
+  db: '{{ secrets.key }}',
+  lb: '{{ rows | where: "role", "web" | where: "rack", data.rack | map: "identity" | join }}',
+  web: '{% assign db = rows | find: "role", "db" %}{{ db.identity }} {{ data.rack }}',
+};
+
+async function settledSite(first: object = {}) {
+  const site = await assessedSite(await setOf({ ...files, ...first }, { key: 'one' }));
+  for (const name of names) await site.deliver(name);
+  await site.settle();
+  const edit = async (change: object, key = 'one') => {
+    site.profiles.current = await setOf({ ...files, ...first, ...change }, { key });
+  };
+  const outdated = () => names.filter((name) => site.record(name).assessment?.condition !== 'CURRENT');
+  return { site, edit, outdated };
+}
+
+test.each<[string, object, string[]]>([
+  ['a new row that no template lists', { csv: `${files.csv}web3,web,r2\ndb2,db,r1\n` }, []],
+  ['a new row that a template lists', { csv: `${files.csv}web3,web,r1\n` }, ['lb1']],
+  ["a node's own row", { csv: files.csv.replace('r2', 'r3') }, ['web2']],
+  ['a row that comes first', { csv: files.csv.replace('db1', 'db0,db,r1\ndb1') }, ['web1', 'web2']],
+  ["one profile's template", { web: 'other' }, ['web1', 'web2']],
+  ['a comment', { 'profiles.yaml': `# note\n${files['profiles.yaml']}` }, []],
+  ['the line endings of the data file', { csv: files.csv.replaceAll('\n', '\r\n') }, []],
+])('after %s, it evaluates only the affected nodes', async (_, change, affected) => {
+  const { site, edit, outdated } = await settledSite();
+  await edit(change);
+  expect(await site.settle()).toEqual(affected);
+  expect(outdated()).toEqual(affected);
+});
+
+test('evaluates the nodes that list a secret when it changes', async () => {
+  const { site, edit, outdated } = await settledSite();
+  await edit({}, 'two');
+  expect(await site.settle()).toEqual(['db1']);
+  expect(outdated()).toEqual(['db1']);
+});
+
+test('evaluates only the changed nodes after a restart, and all of them after a restore', async () => {
+  const { site, edit } = await settledSite();
+  await edit({ lb: 'other' });
+  site.restart();
+  expect(await site.settle()).toEqual(['lb1']);
+  site.state.logId = 'restored';
+  expect(await site.settle()).toEqual(names);
+});
+
+test("keeps a record's time if only the inputs of its assessment change", async () => {
+  const { site, edit } = await settledSite();
+  const { updatedAt } = site.record('web1');
+  await site.clock.advance(500);
+  await edit({ web: `{% comment %}note{% endcomment %}${files.web}` });
+  expect(await site.settle()).toEqual(['web1', 'web2']);
+  expect(site.record('web1').updatedAt).toBe(updatedAt);
+});
+
+test('shows a node as being checked, with its stored condition, until it is evaluated', async () => {
+  const { site, edit } = await settledSite();
+  const listed = site.record('lb1');
+  site.evaluator.assess.mockRejectedValue(new Error('the store is down'));
+  await edit({ lb: 'other' });
+  await site.settle();
+  const waiting = {
+    health: 'WAITING',
+    findings: [{ code: 'BEING_CHECKED' }],
+    condition: { condition: 'CURRENT' },
+  };
+  const diagnose = await site.site.current();
+  expect(diagnose(site.record('lb1'))).toMatchObject(waiting);
+  expect(diagnose(site.record('web1'))).toMatchObject({ health: 'WELL' });
+  site.evaluator.assess.mockReset();
+  await site.settle();
+  expect(diagnose(site.record('lb1'))).toMatchObject({ findings: [{ code: 'OUTDATED' }] });
+  expect(diagnose(listed)).toMatchObject(waiting);
+});
+
+test('reaches every node although an edit interrupts every other evaluation', async () => {
+  const { site, edit, outdated } = await settledSite();
+  const editAll = (text: string) => edit({ db: text, lb: text, web: text });
+  const assess = site.evaluator.assess.getMockImplementation() ?? expect.fail();
+  let calls = 0;
+  site.evaluator.assess.mockImplementation(async (...args) => {
+    calls += 1;
+    if (calls > 2 * names.length) throw new Error('the test allows no more evaluations');
+    if (calls % 2 === 1) await editAll(`version ${calls}`);
+    await site.assessor.scan();
+    return await assess(...args);
+  });
+  await editAll('first');
+  await site.settle();
+  expect(outdated()).toEqual(names);
+});
+
+test('stores no secret that a template looks up', async () => {
+  const { site, edit } = await settledSite({ db: '{{ rows | where: "rack", secrets.key | size }}' });
+  await edit({}, 'hunter2');
+  await site.settle();
+  expect(JSON.stringify(site.record('db1'))).not.toContain('hunter2');
+  await edit({ csv: `${files.csv}x,none,hunter2\n` }, 'hunter2');
+  expect(await site.settle()).toEqual(['db1']);
+});
+
+test('evaluates a node at every change if its reply has a fixed expiry', async () => {
+  const expiring = profiles.map((each) =>
+    each.name === 'lb' ? { ...each, server_claims: { exp: 4e9 } } : each,
+  );
+  const { site } = await settledSite({ 'profiles.yaml': stringify({ data: 'csv', profiles: expiring }) });
+  site.restart();
+  expect(await site.settle()).toEqual(['lb1']);
+});
+
+test('a plan reuses the assessments of unaffected nodes only on request, and never with force', async () => {
+  const { site, edit } = await settledSite();
+  await edit({ lb: 'other' });
+  const evaluated = async (request: object) =>
+    (await site.page(request)).nodes.filter((each) => each.fingerprint).map((each) => each.identity);
+  expect(await evaluated({ reuseAssessments: true })).toEqual(['lb1']);
+  expect(await evaluated({ reuseAssessments: true, force: true })).toEqual(names);
+  expect(await evaluated({})).toEqual(names);
+});
