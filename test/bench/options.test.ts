@@ -70,7 +70,7 @@ test('reports all invalid arguments together', () => {
       '--tls maybe: expected required or insecure',
       '--sizes 1,x: expected comma-separated numbers from 1 to 200000',
       '--nodes 0: expected a whole number from 1 to 200000',
-      'fast: expected one of bare, provision, helper, watch, subscribers, registry, growth, overload, dashboard, cluster, records, site, cost, fleet',
+      'fast: expected one of bare, provision, helper, watch, subscribers, registry, growth, overload, dashboard, cluster, scale, site, cost, fleet',
       '--within soon: expected a duration such as 1s',
     ].join('\n'),
   );
@@ -80,7 +80,7 @@ test('rejects options that do not apply to the benchmark', () => {
   const args = ['overload', '--sizes', '10', '--personas', 'healthy=1'];
   expect(() => parseBenchOptions(args)).toThrow(
     [
-      '--sizes: overload does not support this option; it applies to watch, subscribers, registry, growth, records, dashboard',
+      '--sizes: overload does not support this option; it applies to watch, subscribers, registry, growth, scale, dashboard',
       '--personas: overload does not support this option; it applies to provision',
     ].join('\n'),
   );

@@ -20,7 +20,7 @@ export const benchmarkNames = [
   'overload',
   'dashboard',
   'cluster',
-  'records',
+  'scale',
   'site',
   'cost',
   'fleet',
@@ -55,7 +55,9 @@ export interface BenchOptions {
   readonly simulators?: number;
   /** For site: the directory that receives the services' CPU profiles. */
   readonly profileDirectory?: string;
-  /** For site, cost and fleet: the absolute path of another built checkout to compare with. */
+  /** For scale: the size of the cluster. If undefined, the site has the embedded store. */
+  readonly members?: number;
+  /** For site, cost, fleet and scale: the absolute path of another built checkout to compare with. */
   readonly against?: string;
   /** For cost: configured nodes do not keep their streams open. */
   readonly withoutStreams?: boolean;
@@ -93,7 +95,7 @@ Benchmarks:
   dashboard    Time the pages of slipway ui in Chromium with 50000 node records
   cluster      Measure takeover after SIGKILL, throughput of 1, 2 and 3 provisioners with a slow helper,
                and CPU per node with PostgreSQL against the embedded store
-  records      Time the provisioner's start and slipway fleet with 50000 node records
+  scale        Start, view, edit, plan, back up and restore a site with 10000 stored nodes (alias: records)
   site         Compare the services' CPU per node on a site from slipway init with a minimal implementation
   cost         Count the whole work of a provisioning, an update and a renewal on such a site
   fleet        Provision such a site, then measure it at rest, across restarts, in a plan and in renewals
@@ -115,7 +117,9 @@ Options:
                         With --call-home: nodes per connection to discovery; a real node has its own (default: 50)
   --simulators N        site, fleet: processes that share the nodes; for fleet, each 2000 nodes (default: 1)
   --profile DIR         site: write the services' CPU profiles to DIR, and print their top five entries
-  --against DIR         site, cost, fleet: also measure the built checkout in DIR, of 0.3.0 or later
+  --members N           scale: run N provisioners with PostgreSQL (default: one, with the embedded store)
+  --against DIR         site, cost, fleet, scale: also measure the built checkout in DIR, of 0.3.0 or later
+                        (for scale: 0.5.0 or later)
   --without-streams     cost: configured nodes connect for each report instead of keeping a stream open
   --rounds N            Measurements per side; the median is reported (default: 3)
   --outage DURATION     overload: duration of each service's outage (default: 30s)
@@ -125,7 +129,7 @@ Options:
   --pace DURATION       growth: report_interval; a lease lasts three times as long (default: 1h).
                         fleet: the time between a node's check-ins (default: 5m)
   --warm N              growth: nodes provisioned before each fleet to warm up the JIT compiler (default: none)
-  --sizes LIST          watch, subscribers, registry, growth, records, dashboard:
+  --sizes LIST          watch, subscribers, registry, growth, scale, dashboard:
                         comma-separated numbers of nodes or subscribers
   --json                Print one JSON object to stdout and everything else to stderr
   --keep                Keep the directory with configuration, logs and data
@@ -154,7 +158,7 @@ export function parseBenchOptions(args: readonly string[]): BenchOptions | undef
     return value ?? fallback;
   };
   const number = (
-    flag: 'nodes' | 'workers' | 'rounds' | 'warm' | 'streams-per-connection' | 'simulators',
+    flag: 'nodes' | 'workers' | 'rounds' | 'warm' | 'streams-per-connection' | 'simulators' | 'members',
     max: number,
     fallback: number,
   ) => {
@@ -170,7 +174,9 @@ export function parseBenchOptions(args: readonly string[]): BenchOptions | undef
     return required(`--${flag} ${text}`, parseDuration(text), 'a duration such as 1s', 0);
   };
 
-  const measure = benchmarkNames.find((name) => name === positionals[0]);
+  const measure = benchmarkNames.find(
+    (name) => name === (positionals[0] === 'records' ? 'scale' : positionals[0]),
+  );
   if (positionals.length > 1)
     problems.push(`${positionals.slice(1).join(' ')}: only one benchmark is expected`);
   const features = values.features === 'none' ? [] : values.features.split(',');
@@ -185,10 +191,11 @@ export function parseBenchOptions(args: readonly string[]): BenchOptions | undef
   const groups = values.groups?.split(',') ?? [];
   if (!areValidGroups(groups))
     problems.push(`--groups ${values.groups}: expected groups such as X25519,P-256`);
+  const maxSize = measure === 'scale' ? 900_000 : 200_000;
   const sizes =
-    values.sizes === undefined ? [] : values.sizes.split(',').map((text) => parseCount(text, 200_000));
+    values.sizes === undefined ? [] : values.sizes.split(',').map((text) => parseCount(text, maxSize));
   if (sizes.includes(undefined))
-    problems.push(`--sizes ${values.sizes}: expected comma-separated numbers from 1 to 200000`);
+    problems.push(`--sizes ${values.sizes}: expected comma-separated numbers from 1 to ${maxSize}`);
   if (measure !== undefined) problems.push(...unsupportedFlags(measure, values));
   if (values.personas !== undefined) problems.push(...validatePersonas(values.personas));
   if (values['call-home'] && values.personas !== undefined)
@@ -229,6 +236,7 @@ export function parseBenchOptions(args: readonly string[]): BenchOptions | undef
       ],
     }),
     ...(values.simulators !== undefined && { simulators: number('simulators', 64, 1) }),
+    ...(values.members !== undefined && { members: number('members', 16, 1) }),
     ...(values.profile !== undefined && { profileDirectory: values.profile }),
     ...(values.against !== undefined && { against: resolve(values.against) }),
     ...(values['without-streams'] && { withoutStreams: true }),
@@ -252,7 +260,7 @@ export function parseBenchOptions(args: readonly string[]): BenchOptions | undef
 const benchmarksByFlag: Readonly<Record<string, readonly BenchmarkName[]>> = {
   nodes: ['bare', 'provision', 'watch', 'subscribers', 'overload', 'cluster', 'site', 'cost', 'fleet'],
   rounds: ['bare', 'provision', 'helper', 'watch', 'subscribers', 'cluster', 'site', 'cost'],
-  sizes: ['watch', 'subscribers', 'registry', 'growth', 'records', 'dashboard'],
+  sizes: ['watch', 'subscribers', 'registry', 'growth', 'scale', 'dashboard'],
   outage: ['overload'],
   steady: ['overload', 'fleet'],
   pace: ['growth', 'fleet'],
@@ -263,7 +271,8 @@ const benchmarksByFlag: Readonly<Record<string, readonly BenchmarkName[]>> = {
   'call-home': ['provision'],
   simulators: ['site', 'fleet'],
   profile: ['site'],
-  against: ['site', 'cost', 'fleet'],
+  members: ['scale'],
+  against: ['site', 'cost', 'fleet', 'scale'],
   'without-streams': ['cost'],
 };
 
@@ -291,6 +300,7 @@ function read(args: readonly string[]) {
       allowPositionals: true,
       options: {
         nodes: { type: 'string' },
+        members: { type: 'string' },
         within: { type: 'string' },
         workers: { type: 'string' },
         helper: { type: 'string' },

@@ -11,8 +11,8 @@ import { measureHelper } from './helper.js';
 import { measureOverload } from './overload.js';
 import { measureProvision } from './provision.js';
 import { measureFleet } from './provisioned-fleet.js';
-import { measureRecords } from './records.js';
 import { measureRegistry } from './registry.js';
+import { measureScale } from './scale.js';
 import { measureSite } from './site.js';
 import { measureSubscribers } from './subscribers.js';
 import { measureWatch } from './watch.js';
@@ -40,7 +40,7 @@ export const benchmarks: Readonly<Record<BenchmarkName, Benchmark>> = {
   overload: measureOverload,
   dashboard: measureDashboard,
   cluster: measureCluster,
-  records: measureRecords,
+  scale: measureScale,
   site: measureSite,
   cost: measureCost,
   fleet: measureFleet,

@@ -79,6 +79,12 @@ export class AnonMemoryPeaks implements Disposable {
   }
 }
 
+/** Returns how long a process's main thread has run or waited for a core, in milliseconds. */
+export function runnableMs(pid: number): number {
+  const [runningNs = 0, waitingNs = 0] = read(`/proc/${pid}/schedstat`).split(' ').map(Number);
+  return (runningNs + waitingNs) / 1e6;
+}
+
 /** Returns the PIDs of all running descendants of a process. */
 export function descendantsOf(pid: number): number[] {
   return listDirectory(`/proc/${pid}/task`)

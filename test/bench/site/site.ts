@@ -98,27 +98,43 @@ export class Site implements AsyncDisposable {
     this.set('discovery', { report_interval: `${paceMs}ms`, check_in_interval: `${paceMs}ms` });
   }
 
-  /** Runs a command as the operator and returns its output. Throws unless it exits with 0. */
-  async slipway(...args: readonly string[]): Promise<string> {
-    const env = {
-      ...process.env,
+  /** The variables that connect a command as the operator, and keep it away from the user's own contexts. */
+  get operatorEnv(): Record<string, string> {
+    return {
+      XDG_CONFIG_HOME: `${this.directory}-config`,
       SLIPWAY_PROVISIONER: local(this.ports.provisioner),
       SLIPWAY_TLS_CERT: this.path(siteDirectories.certificates, 'operator.pem'),
       SLIPWAY_TLS_KEY: this.path(siteDirectories.certificates, 'operator-key.pem'),
       SLIPWAY_TLS_CA: this.path(siteDirectories.certificates, 'ca.pem'),
     };
-    const command = [join(this.#checkout, 'dist/cli/main.js'), ...args];
+  }
+
+  /** Runs a command as the operator and returns its output. Throws unless it exits with 0. */
+  slipway(...args: readonly string[]): Promise<string> {
+    return this.slipwayWith([], args);
+  }
+
+  /** Like {@link slipway}, with options for Node.js. */
+  async slipwayWith(nodeOptions: readonly string[], args: readonly string[]): Promise<string> {
+    const env = { ...process.env, ...this.operatorEnv };
+    const command = [...nodeOptions, join(this.#checkout, 'dist/cli/main.js'), ...args];
     return (await promisify(execFile)(process.execPath, command, { env, maxBuffer: 1 << 28 })).stdout;
   }
 
   /** Starts a service, or restarts it with SIGTERM, and waits until it is ready. */
   async start(service: Service): Promise<void> {
-    await this.#launch(service, service, ['--config', this.path(sitePaths[service])]);
+    await this.launch(service, service, ['--config', this.path(sitePaths[service])]);
     await this.until(`${service} ready`, 0, () => isReady(this.ports[`${service}Monitor`]));
   }
 
-  pid(service: Service): number {
-    return this.#running.get(service)?.pid ?? Number.NaN;
+  async stop(name: string, signal: NodeJS.Signals): Promise<void> {
+    const running = this.#running.get(name);
+    this.#running.delete(name);
+    await running?.end(signal);
+  }
+
+  pid(name: string): number {
+    return this.#running.get(name)?.pid ?? Number.NaN;
   }
 
   get components(): Components {
@@ -142,16 +158,14 @@ export class Site implements AsyncDisposable {
         ...['--discovery', local(this.ports.nodes), '--call-home', '--streams-per-connection', '1'],
         ...['--monitor-host', '127.0.0.1', '--monitor-port', String(monitorPort), ...flags],
       ];
-      return { process: await this.#launch(name, 'mock-node', args), monitorPort };
+      return { process: await this.launch(name, 'mock-node', args), monitorPort };
     };
     return Promise.all(Array.from({ length: Math.min(simulators, nodes) }, (_, index) => start(index)));
   }
 
   async stopNodes(simulators: readonly Simulator[]): Promise<void> {
     for (const [name, running] of this.#running) {
-      if (!simulators.some(({ process }) => process === running)) continue;
-      this.#running.delete(name);
-      await running.end('SIGKILL');
+      if (simulators.some(({ process }) => process === running)) await this.stop(name, 'SIGKILL');
     }
   }
 
@@ -188,7 +202,8 @@ export class Site implements AsyncDisposable {
     await Promise.all([...this.#running.values()].map((running) => running.end('SIGKILL')));
   }
 
-  async #launch(name: string, service: ServiceName, args: readonly string[]): Promise<ServiceProcess> {
+  /** Starts a process that logs to NAME.log, after stopping any earlier one of that name. */
+  async launch(name: string, service: ServiceName, args: readonly string[]): Promise<ServiceProcess> {
     await this.#running.get(name)?.end('SIGTERM');
     // Releases before 0.5.0 have the launcher in cli/launch.
     const folder = existsSync(join(this.#checkout, 'dist/cli/launch')) ? 'launch' : 'demo/launch';

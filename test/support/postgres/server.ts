@@ -63,6 +63,10 @@ export class PostgresServer implements AsyncDisposable {
     return server;
   }
 
+  get pid(): number | undefined {
+    return this.#process?.pid;
+  }
+
   /** Creates an empty database. */
   async createDatabase(): Promise<{ readonly name: string; readonly url: string }> {
     this.#databases += 1;

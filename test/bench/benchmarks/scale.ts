@@ -1,0 +1,145 @@
+// The `scale` benchmark: the cost of starting, viewing, changing, backing up and restoring a site with many stored nodes.
+
+import { chmodSync, readFileSync, writeFileSync } from 'node:fs';
+import { dirname } from 'node:path';
+import { sitePaths } from '../../../cli/site/file-table.js';
+import { PostgresServer } from '../../support/postgres/server.js';
+import type { BenchOptions } from '../options.js';
+import { type Components, descendantsOf, UsageMeter } from '../process/usage.js';
+import { Members } from '../site/members.js';
+import { Site } from '../site/site.js';
+import { addRows, storeNodes } from '../site/stored-nodes.js';
+import { rounded } from '../statistics.js';
+
+type Figures = Readonly<Record<string, number>>;
+
+/** Runs and measures one step. `work` can return further figures. */
+type Step = (name: string, work: () => Promise<unknown>) => Promise<void>;
+
+interface Run {
+  readonly site: Site;
+  readonly members: Members;
+  readonly postgres: PostgresServer | undefined;
+  readonly nodes: number;
+  readonly step: Step;
+}
+
+/** All members and the database share the cores, so a member can wait longer than the default lease. */
+const lease = '20s';
+const timeout = ['--timeout', '10m'];
+
+export async function measureScale(
+  options: BenchOptions,
+  newDirectory: () => string,
+  progress: (text: string) => void,
+): Promise<object> {
+  // Under root, PostgreSQL runs as another user, which must reach its folder in the benchmark's directory.
+  chmodSync(dirname(newDirectory()), 0o711);
+  const sizes: object[] = [];
+  for (const nodes of options.sizes.length > 0 ? options.sizes : [10_000]) {
+    for (const checkout of options.against === undefined ? [undefined] : [options.against, undefined]) {
+      await using postgres = options.members === undefined ? undefined : await PostgresServer.create();
+      await using site = await Site.init(newDirectory(), options.fleet.groups, checkout);
+      const members = new Members(site, options.members ?? 1, nodes);
+      const results: Record<string, Figures> = {};
+      const step: Step = async (name, work) => {
+        results[name] = await measure({ ...members.components, ...databaseOf(postgres) }, work);
+        progress(`${name}: ${JSON.stringify(results[name])}`);
+      };
+      progress(`storing ${nodes} nodes`);
+      await runSteps({ site, members, postgres, nodes, step });
+      sizes.push({ nodes, checkout: checkout === undefined ? 'this' : 'other', ...results });
+    }
+  }
+  return { sizes };
+}
+
+async function runSteps(run: Run): Promise<void> {
+  const { site, members, postgres, nodes, step } = run;
+  site.set('provisioner', { 'records.max_count': Math.max(2 * nodes, 200_000) });
+  await storeNodes(site, nodes);
+  if (postgres !== undefined) {
+    site.set('provisioner', {
+      cluster: { url: (await postgres.createDatabase()).url, name: members.names[0], lease },
+    });
+    await step('import', () =>
+      command(site, ['cluster', 'import', '--config', site.path(sitePaths.provisioner)]),
+    );
+  }
+  // The copies have no valid assessment, as after an upgrade.
+  await step('firstStart', () => members.start().then(() => members.untilIdle()));
+  await members.stop(members.names, 'SIGTERM');
+  await step('start', () => members.start());
+  await step('afterStart', () => members.untilIdle());
+  await step('status', () => command(site, ['status', ...timeout], new RegExp(`\\b${nodes} well`)));
+  await step('fleetByExpiry', () => command(site, ['fleet', '--expires-within', '1h', ...timeout]));
+  await step('fleetByHealth', () => command(site, ['fleet', '--health', 'outdated', ...timeout]));
+  await step('fleetSorted', () => command(site, ['fleet', '--sort', 'expires', '--limit', '50', ...timeout]));
+  await step('newRow', () => addRow(run));
+  await step('planOfATenth', () =>
+    command(site, ['plan', '--match', '*0.example.invalid', ...timeout], /Nothing would change/),
+  );
+  const archive = `${site.directory}.tar.gz`;
+  await step('backup', () => command(site, ['backup', archive, '--site', site.directory, ...timeout]));
+  if (members.names.length > 1) {
+    await members.stop(members.names.slice(-1), 'SIGKILL');
+    await step('takeover', () => members.untilServing());
+    await step('afterTakeover', () => members.untilIdle());
+  }
+  await members.stop(members.names, 'SIGKILL');
+  const target = await restoreFlags(run);
+  await step('restore', () => command(site, ['restore', archive, `${site.directory}-restored`, ...target]));
+}
+
+async function addRow({ site, members, nodes }: Run): Promise<void> {
+  addRows(site, ['new.example.invalid']);
+  const hasReloaded = (name: string) =>
+    readFileSync(site.path(`${name}.log`), 'utf8').includes('profiles_reloaded');
+  await site.until('the reload of the data file', nodes, async () => members.names.every(hasReloaded));
+  await members.untilIdle();
+}
+
+async function restoreFlags({ site, postgres }: Run): Promise<string[]> {
+  if (postgres === undefined) return [];
+  const file = `${site.directory}.url`;
+  writeFileSync(file, (await postgres.createDatabase()).url, { mode: 0o600 });
+  return ['--cluster-url-file', file];
+}
+
+/** Returns the command's own usage. Throws if it fails, or if its output lacks `expected`. */
+async function command(site: Site, args: readonly string[], expected = /^/): Promise<Figures> {
+  const file = `${site.directory}.usage`;
+  const hook = `import { writeFileSync } from 'node:fs';
+    process.on('exit', () => writeFileSync(${JSON.stringify(file)}, JSON.stringify(process.resourceUsage())));`;
+  const output = await site.slipwayWith(
+    ['--import', `data:text/javascript,${encodeURIComponent(hook)}`],
+    args,
+  );
+  if (!expected.test(output)) throw new Error(`slipway ${args[0]} did not print ${expected}:\n${output}`);
+  const { userCPUTime, systemCPUTime, maxRSS }: NodeJS.ResourceUsage = JSON.parse(readFileSync(file, 'utf8'));
+  return {
+    commandCpuSeconds: rounded((userCPUTime + systemCPUTime) / 1e6),
+    commandPeakMiB: rounded(maxRSS / 1024),
+  };
+}
+
+function databaseOf(postgres: PostgresServer | undefined): Components {
+  const pid = postgres?.pid;
+  return pid === undefined ? {} : { database: () => [pid, ...descendantsOf(pid)] };
+}
+
+async function measure(components: Components, work: () => Promise<unknown>): Promise<Figures> {
+  const meter = new UsageMeter(components);
+  const began = performance.now();
+  const own = await work();
+  const figures: Record<string, number> = {
+    seconds: rounded((performance.now() - began) / 1_000),
+    ...Object(own),
+  };
+  for (const [name, { cpuMs, anonMiB }] of Object.entries(meter.now)) {
+    if (anonMiB === 0) continue;
+    figures[`${name}CpuSeconds`] = rounded(cpuMs / 1_000);
+    if (name !== 'database') figures[`${name}MiB`] = rounded(anonMiB);
+  }
+  return figures;
+}
