@@ -119,6 +119,8 @@ const table: Readonly<Record<string, Requirement>> = {
   [`${peers}/Forward`]: ['provisioner'],
   [`${peers}/GetSettings`]: ['provisioner'],
   [`${peers}/SurveyNodes`]: ['provisioner'],
+  [`${peers}/PlanShare`]: ['provisioner'],
+  [`${peers}/LoadCandidate`]: ['provisioner'],
   [`${provisioner}/GetStatus`]: readers,
   [`${provisioner}/ListHosts`]: readers,
   [`${provisioner}/GetHost`]: readers,
