@@ -51,15 +51,17 @@ test('keeps the previous totals if only they cannot be read', async () => {
   expect(poller.latest).toMatchObject({ totalsError: undefined });
 });
 
-test("reads a large fleet's lists less often than the status, but at once after an action", async () => {
+test("reads a large fleet's lists and totals less often than the status, but at once after an action", async () => {
   const { api, clock, poller } = setUp();
   api.getFleetTotals.mockResolvedValue(GetFleetTotalsResponse.create({ total: 5000 }));
   poller.start();
   poller.subscribe(() => {}, new AbortController().signal);
   await clock.advance(9000);
   expect(api.getFleetHealth).toHaveBeenCalledTimes(3);
+  expect(api.getFleetTotals).toHaveBeenCalledTimes(3);
   poller.invalidate();
   expect(api.getFleetHealth).toHaveBeenCalledTimes(4);
+  expect(api.getFleetTotals).toHaveBeenCalledTimes(4);
   poller.stop();
 });
 

@@ -30,9 +30,9 @@ const idleIntervalMs = 5000;
 /** The fleet counts as growing for this long after a new node. */
 const growthWindowMs = 10_000;
 const fetchedRefusals = 50;
-/** The lists cost the provisioner more than its status does. */
+/** The lists and the totals cost the provisioner more than its status does. */
 const listIntervalMs = 4000;
-/** Up to this many nodes, each poll reads the lists, so that all numbers on a page are from the same moment. */
+/** Up to this many nodes, each poll reads them, so that all numbers on a page are from the same moment. */
 const maxSmallFleet = 2000;
 /** Bounds the time for which the charts' history delays the first page. */
 const maxHistoryReadMs = 2000;
@@ -99,12 +99,13 @@ export class Poller {
 
   /** Polls once, and returns the failure if there is one. */
   async poll(): Promise<CommandError | undefined> {
+    const areListsDue = this.#areListsDue();
     try {
       const [status, { totals, totalsError }, webhooks] = await Promise.all([
         this.#api.getStatus({}),
-        this.#fetchTotals(),
+        this.#fetchTotals(areListsDue),
         extra(this.#api.listWebhooks({})),
-        this.#refreshLists(),
+        areListsDue ? this.#refreshLists() : undefined,
       ]);
       if (!this.#hasHistory) await this.#fillHistory(status);
       const refusals =
@@ -133,9 +134,12 @@ export class Poller {
     return this.#latest instanceof CommandError ? this.#latest : undefined;
   }
 
-  async #refreshLists(): Promise<void> {
+  #areListsDue(): boolean {
     const isLarge = !(this.#latest instanceof CommandError) && this.#latest.totals.total > maxSmallFleet;
-    if (isLarge && this.#clock.monotonic() < this.#listsDueAt) return;
+    return !isLarge || this.#clock.monotonic() >= this.#listsDueAt;
+  }
+
+  async #refreshLists(): Promise<void> {
     this.#listsDueAt = this.#clock.monotonic() + listIntervalMs;
     const [health, pending, rollouts] = await Promise.all([
       extra(this.#api.getFleetHealth({ filter: undefined }, extraTimeoutMs)),
@@ -168,8 +172,9 @@ export class Poller {
   }
 
   /** Falls back to the previous totals: a member that has lost its database still has a status, which says so. */
-  async #fetchTotals(): Promise<Pick<Snapshot, 'totals' | 'totalsError'>> {
+  async #fetchTotals(isDue: boolean): Promise<Pick<Snapshot, 'totals' | 'totalsError'>> {
     const previous = this.#latest;
+    if (!isDue && !(previous instanceof CommandError)) return previous;
     try {
       return { totals: await this.#api.getFleetTotals({ filter: undefined }) };
     } catch (error) {
