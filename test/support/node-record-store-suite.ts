@@ -289,7 +289,10 @@ export function describeNodeRecordStore(name: string, createStorage: NodeRecordS
             touched,
           );
         },
-        (store) => store.write({ records: [], touched, position, partitions: [] }),
+        async (store) => {
+          await store.write({ records: [], touched: [checkedInRecord('a', 2)], position, partitions: [] });
+          await store.write({ records: [], touched, position, partitions: [] });
+        },
       );
     });
 

@@ -151,15 +151,21 @@ export class PostgresRecordStore implements NodeRecordStore {
   /** Returns the records that must be written whole: those without a row, or all if an older member reads them. */
   async #writeActivity(records: readonly NodeRecord[]): Promise<NodeRecord[]> {
     const { schema } = this.#database;
+    const columns = 'updated_at, check_in_at, interval_ms, silence_ms';
+    const values = '(a ->> 0)::float8, (a ->> 1)::float8, (a ->> 2)::float8, (a ->> 3)::float8';
+    // A row has one writer, and ON CONFLICT would nearly double the WAL of an update.
     const rows = await this.#database.query<{ identity: Identity }>(
-      `insert into ${schema}.node_activity (identity, updated_at, check_in_at, interval_ms, silence_ms)
-       select identity, (a ->> 0)::float8, (a ->> 1)::float8, (a ->> 2)::float8, (a ->> 3)::float8
-       from unnest($2::text[], $3::smallint[], $4::jsonb[]) as touched(identity, partition, a)
-       where ${notOwnedByOthers(schema)} and not ${hasOlderMember(schema)}
-         and exists (select from ${schema}.node_records where identity = touched.identity)
-       on conflict (identity) do update set (updated_at, check_in_at, interval_ms, silence_ms) =
-         (excluded.updated_at, excluded.check_in_at, excluded.interval_ms, excluded.silence_ms)
-       returning identity`,
+      `with accepted as (
+         select identity, a from unnest($2::text[], $3::smallint[], $4::jsonb[]) as touched(identity, partition, a)
+         where ${notOwnedByOthers(schema)} and not ${hasOlderMember(schema)}
+           and exists (select from ${schema}.node_records where identity = touched.identity)
+       ), updated as (
+         update ${schema}.node_activity set (${columns}) = (${values})
+         from accepted where node_activity.identity = accepted.identity returning accepted.identity
+       ), inserted as (
+         insert into ${schema}.node_activity (identity, ${columns})
+         select identity, ${values} from accepted where identity not in (select identity from updated))
+       select identity from accepted`,
       [
         this.#instance,
         records.map(({ identity }) => identity),

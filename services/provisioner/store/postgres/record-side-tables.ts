@@ -34,14 +34,14 @@ const statements: readonly string[] = [
   'lock table node_records in share row exclusive mode',
   // These are left, and out of date, if a dump without them has replaced node_records.
   `drop table if exists ${tables}`,
-  // A row is later than its record. The free space lets an update stay in its page and leave the index alone.
+  // A row is later than its record. A page has room for a new version of all its rows, so updates leave the index alone.
   `create table node_activity (
      updated_at double precision not null,
      check_in_at double precision,
      interval_ms double precision,
      silence_ms double precision,
      identity text collate "C" primary key
-   ) with (fillfactor = 80)`,
+   ) with (fillfactor = 45)`,
   `create table node_columns (
      identity text collate "C" primary key,
      partition smallint not null,
