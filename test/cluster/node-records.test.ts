@@ -33,6 +33,7 @@ it('ignores writes and prunes for a partition that another process owns, even un
   const [records, position] = [[nodeRecord('a', { state: 'CONFIRMED' })], { logId: 'log', sequence: 9 }];
   await owner.write({ records, position, partitions });
   await former.write({ records: [nodeRecord('a')], position: { ...position, sequence: 1 }, partitions });
+  await former.write({ records: [], touched: [nodeRecord('a', { updatedAt: 1 })], position, partitions: [] });
   expect(await former.prune(partitions, 0)).toEqual([]);
   expect(await former.load(allPartitions)).toEqual({
     records,
