@@ -59,8 +59,10 @@ export interface BenchOptions {
   readonly members?: number;
   /** For site, cost, fleet and scale: the absolute path of another built checkout to compare with. */
   readonly against?: string;
-  /** For cost: configured nodes do not keep their streams open. */
+  /** For site and cost: configured nodes do not keep their streams open. */
   readonly withoutStreams?: boolean;
+  /** For site: the site enrols no node. */
+  readonly withoutKeys?: boolean;
   /** Number of measurements per side. */
   readonly rounds: number;
   /** For overload: the duration of each outage and of the steady phase. */
@@ -120,7 +122,8 @@ Options:
   --members N           scale: run N provisioners with PostgreSQL (default: one, with the embedded store)
   --against DIR         site, cost, fleet, scale: also measure the built checkout in DIR, of 0.3.0 or later
                         (for scale: 0.5.0 or later)
-  --without-streams     cost: configured nodes connect for each report instead of keeping a stream open
+  --without-streams     site, cost: configured nodes do not ask to keep their streams open; site skips the floor
+  --without-keys        site: set node_keys to off, so that no node is enrolled; skips the floor
   --rounds N            Measurements per side; the median is reported (default: 3)
   --outage DURATION     overload: duration of each service's outage (default: 30s)
   --steady DURATION     overload, fleet: duration of the steady phase (default: 30s)
@@ -240,6 +243,7 @@ export function parseBenchOptions(args: readonly string[]): BenchOptions | undef
     ...(values.profile !== undefined && { profileDirectory: values.profile }),
     ...(values.against !== undefined && { against: resolve(values.against) }),
     ...(values['without-streams'] && { withoutStreams: true }),
+    ...(values['without-keys'] && { withoutKeys: true }),
     rounds: number('rounds', 100, 3),
     outageMs: duration('outage'),
     steadyMs: duration('steady'),
@@ -273,7 +277,8 @@ const benchmarksByFlag: Readonly<Record<string, readonly BenchmarkName[]>> = {
   profile: ['site'],
   members: ['scale'],
   against: ['site', 'cost', 'fleet', 'scale'],
-  'without-streams': ['cost'],
+  'without-streams': ['site', 'cost'],
+  'without-keys': ['site'],
 };
 
 function unsupportedFlags(measure: BenchmarkName, values: Readonly<Record<string, unknown>>): string[] {
@@ -318,6 +323,7 @@ function read(args: readonly string[]) {
         profile: { type: 'string' },
         against: { type: 'string' },
         'without-streams': { type: 'boolean' },
+        'without-keys': { type: 'boolean' },
         rounds: { type: 'string' },
         outage: { type: 'string' },
         steady: { type: 'string' },

@@ -1,15 +1,11 @@
 // The `cost` benchmark: counts the whole work of a provisioning, an update and a renewal, until the nodes only check in.
 
-import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
-import { get } from 'node:http';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { json } from 'node:stream/consumers';
 import { sitePaths } from '../../../cli/site/file-table.js';
 import type { BenchOptions } from '../options.js';
 import { UsageMeter } from '../process/usage.js';
 import { alternate } from '../sides/alternate.js';
+import { callInstruments, enableInstruments, type Figures, perNode, totalCounts } from '../site/counts.js';
 import { Site, services } from '../site/site.js';
 import { median, rounded } from '../statistics.js';
 
@@ -24,14 +20,7 @@ const warmUp = { prefix: 'web-warm', nodes: 300, withinMs: 15_000 };
 const expiryMs = 31 * 86_400_000;
 const phases = ['provision', 'update', 'renewal'] as const;
 
-type Figures = Record<string, number>;
 type Side = Record<(typeof phases)[number], Figures>;
-
-/** A response of site/instruments.js. */
-interface Reading {
-  readonly counts: Figures;
-  readonly routineNodes: number;
-}
 
 export async function measureCost(
   options: BenchOptions,
@@ -39,8 +28,7 @@ export async function measureCost(
   progress: (text: string) => void,
 ): Promise<object> {
   const { against } = options;
-  process.env.NODE_OPTIONS = `${process.env.NODE_OPTIONS ?? ''} --import ${new URL('../site/instruments.js', import.meta.url)}`;
-  process.env.BENCH_SPEED = String(speed);
+  enableInstruments('all', speed);
   const rounds = await alternate(options.rounds, progress, {
     site: () => runSide(newDirectory(), options),
     ...(against && { baseline: () => runSide(newDirectory(), options, against) }),
@@ -136,10 +124,7 @@ class CostMeter {
     const isDone = async () =>
       (await this.#isAtRest()) && (await this.#site.metric('provisioner', metric, labels)) >= expected;
     await this.#site.until('routine check-ins', this.#nodes, isDone);
-    const totals = Object.entries(await this.#totals());
-    return Object.fromEntries(
-      totals.map(([name, total]) => [name, rounded((total - (this.#start[name] ?? 0)) / this.#nodes)]),
-    );
+    return perNode(await this.#totals(), this.#nodes, this.#start);
   }
 
   async #isAtRest(): Promise<boolean> {
@@ -148,22 +133,7 @@ class CostMeter {
   }
 
   async #totals(): Promise<Figures> {
-    const totals: Figures = {
-      cpuMs: Object.values(this.#usage.now).reduce((sum, { cpuMs }) => sum + cpuMs, 0),
-    };
-    for (const pid of this.pids)
-      for (const [name, count] of Object.entries((await callInstruments(pid)).counts))
-        totals[name] = (totals[name] ?? 0) + count;
-    return totals;
+    const cpuMs = Object.values(this.#usage.now).reduce((sum, each) => sum + each.cpuMs, 0);
+    return { cpuMs, ...(await totalCounts(this.pids)) };
   }
-}
-
-async function callInstruments(pid: number, { advanceClockMs = 0 } = {}): Promise<Reading> {
-  const request = get({
-    socketPath: join(tmpdir(), `${pid}.sock`),
-    path: `/${advanceClockMs}`,
-    agent: false,
-  });
-  const [response] = await once(request, 'response');
-  return (await json(response)) as Reading;
 }

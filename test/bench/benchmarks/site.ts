@@ -5,6 +5,7 @@ import type { BenchOptions } from '../options.js';
 import { Program } from '../process/program.js';
 import { AnonMemoryPeaks, type Components, UsageMeter } from '../process/usage.js';
 import { alternate } from '../sides/alternate.js';
+import { enableInstruments, type Figures, perNode, totalCounts } from '../site/counts.js';
 import type { FloorPlan } from '../site/floor.js';
 import { enableProfiling, startProfiles, type TopEntries } from '../site/profiles.js';
 import { Site, services } from '../site/site.js';
@@ -16,6 +17,8 @@ interface Side {
   readonly peakOwnMiB: Readonly<Record<string, number>>;
   /** A longer round has more reports, so compare only sides with a similar number. */
   readonly reportsPerNode: number;
+  /** The nodes' reports, connections and heartbeats, in total and by kind. */
+  readonly sentPerNode: Figures;
   readonly profile?: TopEntries;
 }
 
@@ -25,8 +28,8 @@ type Round = Readonly<Record<string, Side>>;
 /** Medians over the rounds, for discovery and the provisioner together. */
 export interface SiteResult {
   readonly cpuMsPerNode: number;
-  readonly floorCpuMsPerNode: number;
-  readonly timesFloor: number;
+  readonly floorCpuMsPerNode?: number;
+  readonly timesFloor?: number;
   readonly timesBaseline?: number;
   readonly rounds: readonly Round[];
 }
@@ -37,17 +40,22 @@ export async function measureSite(
   progress: (text: string) => void,
 ): Promise<SiteResult> {
   if (options.profileDirectory !== undefined) enableProfiling();
+  enableInstruments('nodes');
   const { against } = options;
+  // The floor implements only the settings from `slipway init`.
+  const hasFloor = !options.withoutStreams && !options.withoutKeys;
   const rounds = await alternate(options.rounds, progress, {
     ...(against && { baseline: () => runSite(newDirectory(), options, against) }),
     site: () => runSite(newDirectory(), options),
-    floor: () => runFloor(newDirectory(), options),
+    ...(hasFloor && { floor: () => runFloor(newDirectory(), options) }),
   });
   const medianOf = (figure: (round: Round) => number) => rounded(median(rounds.map(figure)));
   return {
     cpuMsPerNode: medianOf(({ site }) => cpuOf(site)),
-    floorCpuMsPerNode: medianOf(({ floor }) => cpuOf(floor)),
-    timesFloor: medianOf(({ site, floor }) => cpuOf(site) / cpuOf(floor)),
+    ...(hasFloor && {
+      floorCpuMsPerNode: medianOf(({ floor }) => cpuOf(floor)),
+      timesFloor: medianOf(({ site, floor }) => cpuOf(site) / cpuOf(floor)),
+    }),
     ...(against && { timesBaseline: medianOf(({ site, baseline }) => cpuOf(site) / cpuOf(baseline)) }),
     rounds,
   };
@@ -56,6 +64,7 @@ export async function measureSite(
 async function runSite(directory: string, options: BenchOptions, checkout?: string): Promise<Side> {
   const { fleet, profileDirectory } = options;
   await using site = await Site.init(directory, fleet.groups, checkout);
+  if (options.withoutKeys) site.set('provisioner', { node_keys: 'off' });
   for (const service of services) await site.start(service);
   const stopProfiles = profileDirectory === undefined ? undefined : startProfiles(site, profileDirectory);
   const costs = await provision(site, options, site.components, () => site.untilConfirmed(fleet.nodes));
@@ -91,24 +100,23 @@ async function runFloor(directory: string, options: BenchOptions): Promise<Side>
 /** Starts the nodes, and measures `parts` until `confirmed` resolves. */
 async function provision(
   site: Site,
-  { fleet: { nodes, withinMs }, simulators = 1 }: BenchOptions,
+  { fleet: { nodes, withinMs }, simulators = 1, withoutStreams }: BenchOptions,
   parts: Components,
   confirmed: () => Promise<unknown>,
 ): Promise<Omit<Side, 'reportsPerNode'>> {
   const began = performance.now();
   const meter = new UsageMeter(parts);
   using peaks = new AnonMemoryPeaks(parts);
-  const flags = ['--call-home-keep-open'];
-  await site.untilConfigured(
-    await site.startNodes({ prefix: 'web', nodes, withinMs, simulators, flags }),
-    nodes,
-  );
+  const flags = withoutStreams ? [] : ['--call-home-keep-open'];
+  const started = await site.startNodes({ prefix: 'web', nodes, withinMs, simulators, flags });
+  await site.untilConfigured(started, nodes);
   await confirmed();
-  const perNode = Object.entries(meter.now).map(([part, { cpuMs }]) => [part, rounded(cpuMs / nodes)]);
+  const cpu = Object.entries(meter.now).map(([part, { cpuMs }]) => [part, rounded(cpuMs / nodes)]);
   return {
     seconds: rounded((performance.now() - began) / 1000),
-    cpuMsPerNode: Object.fromEntries(perNode),
+    cpuMsPerNode: Object.fromEntries(cpu),
     peakOwnMiB: peaks.now,
+    sentPerNode: perNode(await totalCounts(started.map(({ process }) => process.pid)), nodes),
   };
 }
 

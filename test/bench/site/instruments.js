@@ -1,4 +1,4 @@
-// Preloaded into the services and simulators of the `cost` benchmark. Counts their work, and serves the counts at
+// Preloaded into the services and simulators of `cost` and `site`. Counts their work, and serves the counts at
 // TMPDIR/PID.sock. It uses only Node.js and the generated code, so it also works in a released build.
 
 import crypto from 'node:crypto';
@@ -11,14 +11,17 @@ import { TLSSocket } from 'node:tls';
 import { pathToFileURL } from 'node:url';
 import { isMainThread } from 'node:worker_threads';
 
-const counts = { reports: 0, messages: 0, handshakes: 0, signatures: 0, verifications: 0 };
+const counts = {};
 /** The nodes whose last report was a routine check-in. */
 const routine = new Set();
 const grpcHeaderBytes = 5;
 const service = /services\/(discovery|provisioner|mock-node)\/main\.js$/.exec(process.argv[1])?.[1];
 
-if (service !== undefined && isMainThread) {
-  countMessages();
+const countsServices = process.env.BENCH_SCOPE === 'all';
+const isInstrumented = service === 'mock-node' || (service !== undefined && countsServices);
+
+if (isInstrumented && isMainThread) {
+  if (countsServices) countMessages();
   if (service === 'mock-node') await instrumentNodes();
   else countCryptography();
   serve();
@@ -41,30 +44,50 @@ function countMessages() {
     let bytes = incomplete.get(stream)?.length > 0 ? Buffer.concat([incomplete.get(stream), chunk]) : chunk;
     while (bytes.length >= grpcHeaderBytes && bytes.length >= grpcHeaderBytes + bytes.readUInt32BE(1)) {
       bytes = bytes.subarray(grpcHeaderBytes + bytes.readUInt32BE(1));
-      counts.messages++;
+      count('messages');
     }
     incomplete.set(stream, bytes);
   });
 }
 
 function countCryptography() {
-  for (const api of [crypto, crypto.subtle]) observe(api, 'sign', () => counts.signatures++);
+  for (const api of [crypto, crypto.subtle]) observe(api, 'sign', () => count('signatures'));
   for (const api of [crypto, crypto.subtle, crypto.X509Certificate.prototype])
-    observe(api, 'verify', () => counts.verifications++);
+    observe(api, 'verify', () => count('verifications'));
   syncBuiltinESMExports();
-  observe(TLSSocket.prototype, 'emit', (_, event) => event === 'secure' && counts.handshakes++);
+  observe(TLSSocket.prototype, 'emit', (_, event) => event === 'secure' && count('handshakes'));
+}
+
+function count(name, kind) {
+  counts[name] = (counts[name] ?? 0) + 1;
+  if (kind !== undefined) count(`${name}.${kind}`);
+}
+
+function kindOf({ type, sequence, checkIn }, ReportType) {
+  if (type === ReportType.ALIVE) return 'alive';
+  if (type === ReportType.SHUTDOWN) return 'stopping';
+  if (type !== ReportType.PROVISIONED) return 'first';
+  if (Number(sequence) === 1) return 'confirmation';
+  return checkIn?.routine ? 'checkIn' : 'repeat';
+}
+
+function importGenerated(name) {
+  return import(new URL(`../../shared/gen/slipway/discovery/v1/${name}.js`, pathToFileURL(process.argv[1])));
 }
 
 async function instrumentNodes() {
-  const generated = new URL(
-    '../../shared/gen/slipway/discovery/v1/registry.js',
-    pathToFileURL(process.argv[1]),
-  );
-  observe((await import(generated)).NodeReport, 'encode', (_, { identity, checkIn }) => {
-    counts.reports++;
-    if (checkIn?.routine) routine.add(identity);
-    else routine.delete(identity);
+  const { NodeReport, ReportType } = await importGenerated('registry');
+  const { Heartbeat, Hello } = await importGenerated('call_home');
+  observe(NodeReport, 'encode', (_, report) => {
+    count('reports', kindOf(report, ReportType));
+    if (report.checkIn?.routine) routine.add(report.identity);
+    else routine.delete(report.identity);
   });
+  // Each stream has its own connection.
+  observe(Hello, 'encode', (_, { report, repeated }) =>
+    count('connections', repeated ? 'restored' : kindOf(NodeReport.decode(report.report), ReportType)),
+  );
+  observe(Heartbeat, 'encode', (_, { number }) => count('heartbeats', number === 0 ? 'keepalive' : 'echo'));
   // An agent times its repeats by the monotonic clock.
   const [monotonic, speed] = [performance.now.bind(performance), Number(process.env.BENCH_SPEED)];
   performance.now = () => speed * monotonic();
