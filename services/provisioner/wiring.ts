@@ -34,6 +34,7 @@ import { createNetwork } from './startup/wiring/transport.js';
 import {
   createCaApproval,
   createCaDistribution,
+  createPendingUpdates,
   createRolloutSite,
   createSiteWatch,
   createTracking,
@@ -99,7 +100,8 @@ export function createProvisioner(
   const runs = createRuns(base, network, later);
   const fleet: Fleet = createFleet(base, network, runs, later);
   const isPaused = () => pause.record !== undefined;
-  const site: SiteWatch = createSiteWatch(base, network, isPaused, () => assessor);
+  const pending = createPendingUpdates(base);
+  const site: SiteWatch = createSiteWatch(base, network, pending, isPaused, () => assessor);
   const nodes = new NodeSelector({
     records,
     site,
@@ -113,7 +115,7 @@ export function createProvisioner(
   const { planner, plannerFor } = planners;
   const { tracker, inspector, assessor } = createTracking(base, network, runs, planners);
   const caApproval = createCaApproval(base);
-  const updater = createUpdater(base, network, runs, { tracker, planner, caApproval }, isPaused);
+  const updater = createUpdater(base, network, runs, { tracker, planner, caApproval, pending }, isPaused);
   const pause: OperatorPause = createPause(base, network, fleet, updater);
   const { nodeKeys } = network;
   const { adoption, readmission, bindingCommands } = createBindingWork(base, network, runs, fleet, isPaused);

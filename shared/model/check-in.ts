@@ -1,7 +1,7 @@
 // Defines the state that an enrolled, configured node includes in each of its reports.
 
 import type { DownloadProgress } from './agent-upgrade.js';
-import type { RunId } from './identity.js';
+import type { BootId, Identity, RunId } from './identity.js';
 import type { Installation } from './installation.js';
 
 export interface CheckIn {
@@ -26,3 +26,14 @@ export interface CheckIn {
   /** True from an agent upgrade until the new agent has stayed up. */
   readonly agentUnproven?: boolean | undefined;
 }
+
+/** Names a check-in that a provisioner has stored. */
+export interface AcknowledgedCheckIn {
+  readonly identity: Identity;
+  readonly bootId: BootId;
+  /** The sequence of the boot's first report with this content. */
+  readonly sequence: bigint;
+}
+
+/** The limit for one AcknowledgeCheckIns request. */
+export const maxAcknowledgedCheckIns = 100;

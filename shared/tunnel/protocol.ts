@@ -20,6 +20,12 @@ export type Presence = 'CONNECTED' | 'EXPECTED' | 'OVERDUE';
 /** A stream is dead after this many heartbeat intervals without a message. */
 export const missedHeartbeats = 3;
 
+/** Discovery sends this response header if it accepts keepalives on a node's stream. */
+export const keepaliveHeader = 'slipway-keepalive';
+
+/** A keepalive is a heartbeat from the node with this number, which no echo has. */
+export const keepaliveNumber = 0;
+
 /** The stable reasons for which discovery refuses a tunnel. */
 export const tunnelRefusals = [
   'NO_STREAM',

@@ -63,6 +63,7 @@ const table: Readonly<Record<string, Requirement>> = {
   [`${discovery}/WatchNodes`]: watchers,
   [`${discovery}/ListNodes`]: readers,
   [`${discovery}/Discover`]: ['operator', 'provisioner'],
+  [`${discovery}/AcknowledgeCheckIns`]: ['provisioner'],
   [`${refusals}/ListRefusals`]: watchers,
   [`${registry}/Report`]: 'TOKEN',
   [`${callHome}/CallHome`]: 'TOKEN',

@@ -1,7 +1,7 @@
 // Tests discovery with clients loaded from the .proto files at run time, so that the wire format is checked
 // independently of the generated code.
 
-import { credentials, loadPackageDefinition, type ServiceClientConstructor } from '@grpc/grpc-js';
+import { credentials, loadPackageDefinition, type ServiceClientConstructor, status } from '@grpc/grpc-js';
 import { loadSync, type MessageTypeDefinition } from '@grpc/proto-loader';
 import { expect, onTestFinished, test } from 'vitest';
 import { newBootId, newRunId } from '../../shared/model/identity.js';
@@ -112,6 +112,17 @@ test('a node reports, and a consumer watches, lists and triggers discovery', asy
   const sighted = next();
   expect(await consumer.call('Discover', {})).toEqual({ sighted: 1, probed: 0 });
   expect(await sighted).toMatchObject({ event: { revision: '2', type: 'NODE_EVENT_TYPE_SIGHTED' } });
+
+  const checkIn = { identity: 'unknown.example.net', boot_id: newBootId(), sequence: 1 };
+  expect(await consumer.call('AcknowledgeCheckIns', { check_ins: Array(100).fill(checkIn) })).toEqual({});
+  for (const invalid of [
+    Array(101).fill(checkIn),
+    [{ ...checkIn, boot_id: '1' }],
+    [{ ...checkIn, identity: '' }],
+  ])
+    await expect(consumer.call('AcknowledgeCheckIns', { check_ins: invalid })).rejects.toMatchObject({
+      code: status.INVALID_ARGUMENT,
+    });
 
   const arrived = next();
   const runId = newRunId();

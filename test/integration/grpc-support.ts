@@ -95,6 +95,7 @@ function discoveryServing(given: Partial<NodeDiscoveryServiceServer> = {}): Node
     watchNodes: unimplemented('WatchNodes'),
     listNodes: unimplemented('ListNodes'),
     discover: unimplemented('Discover'),
+    acknowledgeCheckIns: unimplemented('AcknowledgeCheckIns'),
     ...given,
   };
 }

@@ -88,7 +88,12 @@ async function setUp(): Promise<Fixture> {
       {
         definition: NodeDiscoveryServiceService,
         implementation,
-        access: { WatchNodes: ['provisioner'], ListNodes: ['provisioner'], Discover: ['provisioner'] },
+        access: {
+          WatchNodes: ['provisioner'],
+          ListNodes: ['provisioner'],
+          Discover: ['provisioner'],
+          AcknowledgeCheckIns: ['provisioner'],
+        },
       },
     ],
     credentials: mutualServerCredentials(service.files),
@@ -100,7 +105,7 @@ async function setUp(): Promise<Fixture> {
       {
         definition: NodeDiscoveryServiceService,
         implementation,
-        access: { WatchNodes: 'OPEN', ListNodes: 'OPEN', Discover: 'OPEN' },
+        access: { WatchNodes: 'OPEN', ListNodes: 'OPEN', Discover: 'OPEN', AcknowledgeCheckIns: 'OPEN' },
       },
     ],
     credentials: anchoredServerCredentials(service.files),

@@ -7,6 +7,7 @@ export const discoveryAccess: AccessTable = {
   WatchNodes: ['viewer', 'operator', 'provisioner'],
   ListNodes: ['viewer', 'operator'],
   Discover: ['operator', 'provisioner'],
+  AcknowledgeCheckIns: ['provisioner'],
 };
 
 /** Access rules for slipway.discovery.v1.BindingService. */

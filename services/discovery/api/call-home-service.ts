@@ -18,15 +18,23 @@ import {
 } from '../../../shared/grpc/server/duplex-call.js';
 import { toDuration } from '../../../shared/grpc/time.js';
 import type { Endpoints } from '../../../shared/net/connection-limiter.js';
-import { maxFrameBytes, maxTunnelsPerStream, windowBytes } from '../../../shared/tunnel/protocol.js';
+import {
+  keepaliveHeader,
+  keepaliveNumber,
+  maxFrameBytes,
+  maxTunnelsPerStream,
+  windowBytes,
+} from '../../../shared/tunnel/protocol.js';
 import { NodeStream } from '../call-home/node-stream.js';
 import type { Admission, Switchboard } from '../call-home/switchboard.js';
 import type { Report } from '../model/announcement.js';
 import { isSameBoot } from '../model/boot.js';
+import type { Registry } from '../registry/registry.js';
 import { acceptReport, type RegistryServiceOptions, type StreamChecks } from './registry-service.js';
 
 export interface CallHomeServiceOptions extends RegistryServiceOptions {
   readonly switchboard: Switchboard;
+  readonly registry: Pick<Registry, 'receiveKeepalive'>;
   readonly heartbeatMs: number;
   readonly clock: Clock;
   /** Moves a connection out of the quota for anonymous peers, which would evict long-lived streams. */
@@ -69,6 +77,7 @@ class CallHomeCall implements DuplexHandler<CallHomeRequest> {
       clock,
       heartbeatMs,
     );
+    call.sendHeaders({ [keepaliveHeader]: '1' });
     const challenge = { nonce: this.#nonce, heartbeatInterval: toDuration(heartbeatMs) };
     call.send({ message: { $case: 'challenge', value: challenge } });
   }
@@ -84,6 +93,8 @@ class CallHomeCall implements DuplexHandler<CallHomeRequest> {
       case 'report':
         return this.#onReport(message.value);
       case 'heartbeat':
+        if (message.value.number === keepaliveNumber)
+          return this.#options.registry.receiveKeepalive(this.#boot);
         return this.#stream.receiveEcho(message.value.number);
       case 'frame':
         if (message.value.data.length > maxFrameBytes)
@@ -110,6 +121,7 @@ class CallHomeCall implements DuplexHandler<CallHomeRequest> {
     this.#keepOpen = keepOpen;
     const admission = await this.#submit(request, {
       proof: { nonce: this.#nonce, signature: nonceSignature },
+      isResent: repeated,
       screen: (report) => {
         // Otherwise each attempt of a node that finds no place would announce its old configuration again.
         if (repeated && report.type === 'PROVISIONED' && !switchboard.mayKeepOpen(report))

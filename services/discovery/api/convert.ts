@@ -39,6 +39,7 @@ export function wireNode(node: Node): WireNode {
     enrolled: node.enrolled || undefined,
     checkIn: checkIn && toWireCheckIn(checkIn),
     checkInInterval: node.checkInIntervalMs === undefined ? undefined : toDuration(node.checkInIntervalMs),
+    unacknowledgedSequence: node.unacknowledgedSequence,
     ephemeralToken: node.hasEphemeralToken || undefined,
     ...(isCallHome(node.address) && { callHome: true }),
   };

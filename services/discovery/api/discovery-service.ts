@@ -4,6 +4,7 @@ import { status } from '@grpc/grpc-js';
 import type { Clock } from '../../../shared/async/clock.js';
 import { TimeSlicer } from '../../../shared/async/time-slicer.js';
 import {
+  type AcknowledgeCheckInsRequest,
   type DiscoverResponse,
   type ListNodesRequest,
   type ListNodesResponse,
@@ -20,6 +21,8 @@ import {
   pageSizeProblem,
 } from '../../../shared/grpc/pages.js';
 import { serverStream, unary } from '../../../shared/grpc/server/handler.js';
+import { type AcknowledgedCheckIn, maxAcknowledgedCheckIns } from '../../../shared/model/check-in.js';
+import { parseBootId, parseIdentity } from '../../../shared/model/identity.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
 import type { Cycles } from '../probes/cycles.js';
 import { type Lease, nodeOf } from '../registry/lease.js';
@@ -71,7 +74,23 @@ export function discoveryService(options: DiscoveryServiceOptions) {
       }),
     ),
     discover: unary(log, (): Promise<DiscoverResponse> => cycles.discover()),
+    acknowledgeCheckIns: unary(log, (request: AcknowledgeCheckInsRequest) => {
+      for (const checkIn of checkInsOf(request)) options.registry.acknowledge(checkIn);
+      return {};
+    }),
   };
+}
+
+function checkInsOf({ checkIns }: AcknowledgeCheckInsRequest): AcknowledgedCheckIn[] {
+  if (checkIns.length > maxAcknowledgedCheckIns)
+    throw invalidField('check_ins', `has more than ${maxAcknowledgedCheckIns} items`);
+  return checkIns.map((each) => {
+    const identity = parseIdentity(each.identity);
+    if (identity === undefined) throw invalidField('check_ins.identity', 'is not a valid identity');
+    const bootId = parseBootId(each.bootId);
+    if (bootId === undefined) throw invalidField('check_ins.boot_id', 'is not a UUID');
+    return { identity, bootId, sequence: each.sequence };
+  });
 }
 
 function watchNodes(

@@ -61,6 +61,7 @@ const consumerLimits = {
   WatchNodes: { maxCalls: 256, reason: 'WATCHES_LIMIT' },
   ListNodes: { maxCalls: 128 },
   Discover: { maxCalls: 128 },
+  AcknowledgeCheckIns: { maxRequestBytes: maxMessageBytes },
 } as const;
 
 const idleTimeoutMs = 60_000;
@@ -132,6 +133,7 @@ export class Listeners {
     const streams = callHomeService({
       ...reports,
       switchboard,
+      registry,
       heartbeatMs: this.#config.heartbeat_interval,
       clock,
       markAuthenticated: (connection) => this.#servers[1]?.markAuthenticated(connection),

@@ -48,6 +48,7 @@ export function registryService(options: RegistryServiceOptions): NodeRegistrySe
 /** The additional checks for a report that arrives on a call-home stream. */
 export interface StreamChecks {
   readonly proof?: StreamProof;
+  readonly isResent?: boolean;
   /** Receives the verified report before it is submitted, and may throw an RpcError to refuse it. */
   readonly screen: (report: Report) => void;
 }
@@ -87,7 +88,10 @@ export async function acceptReport(
   }
   if (!parsed.ok) throw refuseInvalid(options, peerHost, parsed.violations, claimedIdentity(request.report));
   stream?.screen(parsed.report);
-  const outcome = await intake.submit({ ...parsed.report, token: trusted.token }, peerHost);
+  const outcome = await intake.submit(
+    { ...parsed.report, token: trusted.token, isResent: stream?.isResent },
+    peerHost,
+  );
   if (outcome.kind === 'REFUSED')
     throw refuse(options, peerHost, outcome, parsed.report.identity, parsed.report.nodeKey);
   options.accepted(parsed.report, peerHost);

@@ -22,6 +22,8 @@ export const reportTypes = [
 export interface Reply {
   readonly leaseMs: number;
   readonly nextReportMs: number;
+  /** Set if the node may still be waiting for a longer interval from an earlier reply. */
+  readonly expectedInMs?: number;
 }
 
 /** The fields that reports and announcements share. */
@@ -52,6 +54,8 @@ interface Statement extends Boot, Configured {
 export interface Report extends Statement {
   /** True if the node only tests whether it reaches its site. */
   readonly probe?: boolean | undefined;
+  /** True if the report only restores a broken call-home stream. */
+  readonly isResent?: boolean | undefined;
   readonly port: number;
   /** The host that the node advertises, or empty. */
   readonly host: string;

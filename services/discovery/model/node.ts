@@ -34,8 +34,9 @@ export interface Node extends Boot {
   readonly enrolled?: boolean | undefined;
   /** From the last report. */
   readonly checkIn?: CheckIn | undefined;
-  /** These two are set only with `checkIn`. */
+  /** These three are set only with `checkIn`. */
   readonly checkInIntervalMs?: number | undefined;
+  readonly unacknowledgedSequence?: bigint | undefined;
   readonly hasEphemeralToken?: boolean | undefined;
 }
 

@@ -37,6 +37,8 @@ export interface Lease extends Expiring {
   nodeKey: Announcement['nodeKey'];
   enrolled: Announcement['enrolled'];
   checkIn: Announcement['checkIn'];
+  /** The sequence of the first report with this check-in. Undefined once it is acknowledged or routine. */
+  unacknowledgedSequence: bigint | undefined;
   /** True once the name has been bound to the holder's key. */
   wasBound: boolean;
   /** The monotonic time until which the name stays bound to the node's key, unless a new binding arrives. */
@@ -78,6 +80,7 @@ export function newLease(from: Announcement, phase: LeasePhase, now: number): Le
     nodeKey: from.nodeKey,
     enrolled: from.enrolled,
     checkIn: from.checkIn,
+    unacknowledgedSequence: sequenceToAcknowledge(from),
     wasBound: false,
     boundUntil: 0,
     reply: from.reply,
@@ -115,6 +118,10 @@ export function refresh(lease: Lease, from: Announcement, now: number): void {
   lease.lastSeen = now;
   lease.version = version;
   if (from.source === 'PROBED') return;
+  if (!hasSameCheckIn(lease, from)) {
+    lease.checkIn = from.checkIn;
+    lease.unacknowledgedSequence = sequenceToAcknowledge(from);
+  }
   lease.source = 'REPORTED';
   lease.origin = from.origin;
   lease.latestAddress = from.latestAddress;
@@ -125,8 +132,20 @@ export function refresh(lease: Lease, from: Announcement, now: number): void {
   lease.digest = from.digest;
   lease.token = from.token ?? lease.token;
   lease.enrolled = from.enrolled;
-  if (!isDeepStrictEqual(lease.checkIn, from.checkIn)) lease.checkIn = from.checkIn;
   lease.reply = from.reply;
+}
+
+/** Returns true if a report has exactly the lease's check-in and failure. */
+export function hasSameCheckIn(
+  lease: Lease,
+  report: Pick<Announcement, 'checkIn' | 'activationFailure'>,
+): boolean {
+  const isSameFailure = lease.activationFailure?.runId === report.activationFailure?.runId;
+  return isSameFailure && isDeepStrictEqual(lease.checkIn, report.checkIn);
+}
+
+function sequenceToAcknowledge({ checkIn, sequence }: Announcement): bigint | undefined {
+  return checkIn === undefined || checkIn.routine ? undefined : sequence;
 }
 
 /**
@@ -169,10 +188,11 @@ export function nodeOf(lease: Lease): Node {
     enrolled: lease.enrolled,
   };
   // Events retain their snapshots, so those of other nodes do not get the extra properties.
-  const { checkIn, latestAddress } = lease;
+  const { checkIn, latestAddress, unacknowledgedSequence, reply } = lease;
   if (checkIn === undefined) return latestAddress === undefined ? node : { ...node, latestAddress };
   const hasEphemeralToken = lease.token?.ephemeralSeconds !== undefined;
-  return { ...node, latestAddress, checkIn, checkInIntervalMs: lease.reply.nextReportMs, hasEphemeralToken };
+  const checkInIntervalMs = reply.expectedInMs ?? reply.nextReportMs;
+  return { ...node, latestAddress, checkIn, checkInIntervalMs, unacknowledgedSequence, hasEphemeralToken };
 }
 
 /** Describes a node that holds no lease. `now` is in Unix milliseconds. */

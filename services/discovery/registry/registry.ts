@@ -2,6 +2,7 @@
 // Each report takes O(1) time.
 
 import type { Clock } from '../../../shared/async/clock.js';
+import type { AcknowledgedCheckIn } from '../../../shared/model/check-in.js';
 import type { Identity } from '../../../shared/model/identity.js';
 import type { ProvisioningClaims } from '../../../shared/trust/provisioning-token.js';
 import type { Announcement, Outcome, Report } from '../model/announcement.js';
@@ -161,6 +162,21 @@ export class Registry {
   /** Renews a lease without a report, because the node has shown in another way that it is alive. */
   keepAlive(lease: Lease): void {
     this.#expiry.extend(lease, lease.reply.leaseMs);
+  }
+
+  /** Handles a keepalive, which a boot sends on its stream in place of a report that has no news. */
+  receiveKeepalive(boot: Boot & { readonly identity: Identity }): void {
+    const lease = this.#leases.get(boot.identity);
+    if (lease === undefined || lease.phase === 'GONE' || !isSameBoot(lease, boot)) return;
+    lease.lastSeen = this.#clock.now();
+    this.keepAlive(lease);
+  }
+
+  /** Notes that a provisioner has stored a check-in, unless the node has reported a change since. */
+  acknowledge({ identity, bootId, sequence }: AcknowledgedCheckIn): void {
+    const lease = this.#leases.get(identity);
+    if (lease?.bootId === bootId && lease.unacknowledgedSequence === sequence)
+      lease.unacknowledgedSequence = undefined;
   }
 
   /** Stores a binding, and evicts the lease and the retained event that contradict it. */

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { newRunId } from '../../../shared/model/identity.js';
+import { newBootId, newRunId } from '../../../shared/model/identity.js';
 import { parseCidr } from '../../../shared/net/dial-policy.js';
 import {
   announcement,
@@ -7,6 +7,7 @@ import {
   RegistryHarness,
 } from '../../../test/support/harnesses/registry-harness.js';
 import type { Report } from '../model/announcement.js';
+import { nodeOf } from '../registry/lease.js';
 import { CapacityEstimator } from './capacity-estimator.js';
 import { CheckInPacer } from './check-in-pacer.js';
 import { Intake, type IntakeOptions } from './intake.js';
@@ -205,7 +206,11 @@ describe('a repeated PROVISIONED report', () => {
       }
       return seconds;
     };
-    return { ...site, intervals };
+    const { identity, bootId } = announcement(boot, 'PROVISIONED');
+    const acknowledge = (sequence: bigint, ofBoot = bootId) =>
+      site.harness.registry.acknowledge({ identity, bootId: ofBoot, sequence });
+    const sighted = () => nodeOf(site.harness.registry.leaseOf(identity) ?? expect.fail());
+    return { ...site, intervals, acknowledge, sighted };
   }
 
   test.each([7430, 0])('doubles the interval up to that of check-ins, with port %d', async (port) => {
@@ -223,6 +228,44 @@ describe('a repeated PROVISIONED report', () => {
     const { intervals } = configuredNode();
     await intervals(3);
     expect(await intervals(2, change)).toEqual(expected);
+  });
+
+  test('gets the interval of check-ins after an acknowledgement, even a late one', async () => {
+    const { intervals, acknowledge, sighted } = configuredNode();
+    await intervals(2);
+    expect(sighted().unacknowledgedSequence).toBe(1n);
+    acknowledge(1n);
+    expect(await intervals(2)).toEqual([300, 300]);
+    expect(sighted()).toMatchObject({ unacknowledgedSequence: undefined, checkInIntervalMs: 300_000 });
+  });
+
+  test.each<[string, Partial<Report>, number[]]>([
+    ['new facts', { checkIn: { ...checkIn, factsDigest: 'new' } }, [20, 40]],
+    ['an update', { checkIn: { ...checkIn, updateRunId: newRunId() } }, [10, 20]],
+    ['a rollback', { activationFailure: { runId: newRunId(), message: 'failed' } }, [10, 20]],
+  ])('needs its own acknowledgement after %s', async (_, change, expected) => {
+    const { intervals, acknowledge } = configuredNode();
+    await intervals(1);
+    acknowledge(1n);
+    const first = await intervals(1, change);
+    acknowledge(1n);
+    acknowledge(2n, newBootId());
+    expect([...first, ...(await intervals(1, change))]).toEqual(expected);
+    acknowledge(2n);
+    expect(await intervals(1, change)).toEqual([300]);
+  });
+
+  test('keeps asking for a renewal after an acknowledgement', async () => {
+    const { intervals, acknowledge } = configuredNode({ checkIn: { ...checkIn, renewalDue: true } });
+    await intervals(1);
+    acknowledge(1n);
+    expect(await intervals(2)).toEqual([10, 10]);
+  });
+
+  test('promises watchers no early check-in if it only restores a stream', async () => {
+    const { intervals, sighted } = configuredNode();
+    await intervals(1, { isResent: true });
+    expect(sighted().checkInIntervalMs).toBe(300_000);
   });
 
   test('starts again at another address', async () => {

@@ -101,6 +101,10 @@ export class Intake {
     if (report.checkIn?.routine) return checkIns.reply(registry.checkingIn);
     const backoffMs = repeats.intervalMs(report, address, registry.leaseOf(report.identity));
     // A repeat needs no slot, because the first replies have already spread a large fleet.
-    return backoffMs > this.reportIntervalMs ? replyOf(backoffMs) : rateLimiter.reply(registry.reporting);
+    const reply =
+      backoffMs > this.reportIntervalMs ? replyOf(backoffMs) : rateLimiter.reply(registry.reporting);
+    if (!report.isResent) return reply;
+    // A node that restores its stream keeps the interval that another process gave it.
+    return { ...reply, expectedInMs: Math.max(reply.nextReportMs, repeats.maxIntervalMs) };
   }
 }

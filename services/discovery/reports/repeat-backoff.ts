@@ -1,9 +1,10 @@
-// Exponential backoff for the check-in that a node repeats after each boot, update and renewal.
+// Exponential backoff for the check-in that a node repeats after each boot, update and renewal. A provisioner's
+// acknowledgement skips to the maximum.
 
 import { isDeepStrictEqual } from 'node:util';
 import type { Report } from '../model/announcement.js';
 import { isSameBoot } from '../model/boot.js';
-import type { Lease } from '../registry/lease.js';
+import { hasSameCheckIn, type Lease } from '../registry/lease.js';
 
 export interface RepeatBackoffOptions {
   readonly maxIntervalMs: number;
@@ -17,8 +18,12 @@ export class RepeatBackoff {
     this.#options = options;
   }
 
+  get maxIntervalMs(): number {
+    return this.#options.maxIntervalMs;
+  }
+
   /**
-   * Returns twice the node's last interval, up to the maximum, or 0 if the node needs the normal report interval.
+   * Returns the time until the node's next repeat, or 0 if the node needs the normal report interval.
    *
    * @param lease the identity's lease before the report is applied
    */
@@ -32,6 +37,7 @@ export class RepeatBackoff {
     if (checkIn === undefined) return 0;
     // The provisioner starts a renewal, and retries one, only at a check-in.
     if (checkIn.renewalDue || checkIn.outsideValidity) return 0;
+    if (lease.unacknowledgedSequence === undefined && hasSameCheckIn(lease, report)) return maxIntervalMs;
     return Math.min(2 * lease.reply.nextReportMs, maxIntervalMs);
   }
 }

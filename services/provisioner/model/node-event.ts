@@ -33,6 +33,8 @@ export interface SightedNode {
   readonly checkIn?: CheckIn | undefined;
   /** The time until the next check-in. An older discovery service does not send it. */
   readonly checkInIntervalMs?: number | undefined;
+  /** Set if discovery accepts an acknowledgement of the check-in. */
+  readonly unacknowledgedSequence?: bigint | undefined;
   /** True if the node checks in, and discovery has verified an ephemeral token of its boot. */
   readonly hasEphemeralToken?: boolean | undefined;
   /** The release and labels that the node reported. Absent if discovery is not the source. */

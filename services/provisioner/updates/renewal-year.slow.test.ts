@@ -45,6 +45,7 @@ test('1,000 nodes keep valid credentials through restarts and a week of outage, 
   const startProvisioner = () => {
     const started = new Updater({
       renewalSite: () => ({ approvedCas: {}, isEnrolmentClosed: false, endsWithCa: () => false }),
+      acknowledger: { add: () => {}, close: () => {} },
       lateFailures: { count: async () => {} },
       profilesLoadedAt: () => 0,
       receivesReports: () => true,

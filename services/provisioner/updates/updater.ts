@@ -22,6 +22,7 @@ import { installedRun, isOpen } from '../model/node-record.js';
 import type { CancelCause } from '../model/outcome.js';
 import type { RenewalSite } from '../model/renewal-cause.js';
 import { ControlError, refuseIfRetired } from '../operator/control-error.js';
+import type { Acknowledger } from './acknowledger.js';
 import type { InstallationTracker } from './installations/tracker.js';
 import { nextRenewal } from './renewals/next-renewal.js';
 import { RenewalPacer } from './renewals/renewal-pacer.js';
@@ -34,6 +35,7 @@ export interface UpdaterOptions extends Omit<UpdateWorkerOptions, 'recordOf' | '
   readonly records: Pick<NodeRecords, 'get' | 'update' | 'flushBriefly' | 'size'>;
   readonly bindingOf: (identity: Identity) => Binding | undefined;
   readonly tracker: Pick<InstallationTracker, 'follow' | 'checkedIn'>;
+  readonly acknowledger: Pick<Acknowledger, 'add' | 'close'>;
   readonly renewalSite: () => RenewalSite;
   readonly lateFailures: Pick<LateFailures, 'count'>;
   /** Returns when the profiles last changed, in Unix milliseconds. */
@@ -152,11 +154,14 @@ export class Updater {
   }
 
   async #checkedIn(node: SightedNode, runId: RunId, checkIn: CheckIn): Promise<void> {
-    const { tracker, records, owns } = this.#options;
+    const { tracker, acknowledger, records, owns } = this.#options;
     const isFollowed = await tracker.checkedIn(node, runId, checkIn);
     const record = records.get(node.identity);
     if (record === undefined || !owns(node.identity)) return;
-    if (isFollowed) this.#renew(record, checkIn);
+    if (isFollowed) {
+      this.#renew(record, checkIn);
+      acknowledger.add(node);
+    }
     // An open run without a worker, as after an internal error, would block every later one.
     this.resume(record);
     this.#settle(node.identity, record.updatedBy);
@@ -191,6 +196,7 @@ export class Updater {
   /** Starts no more runs, and gives those past their point of no return `graceMs` to end. */
   async stop(graceMs: number): Promise<void> {
     this.#isStopped = true;
+    this.#options.acknowledger.close();
     for (const worker of this.#workers.values()) worker.run?.shortenDeadlines(graceMs);
     this.forget(() => true, 'STOPPING');
     await Promise.all(this.#leaving.keys());

@@ -14,10 +14,22 @@ const hourMs = 3_600_000;
 /** Starts a configured node that wants to keep its stream, and a discovery whose pool a test can fill. */
 function start() {
   const clock = new FakeClock();
-  const discovery = { isFull: true, attempts: 0, breakStream: () => {} };
+  const discovery = { isFull: true, attempts: 0, acceptsKeepalives: true, breakStream: () => {} };
+  /** The messages after each stream's Hello. */
+  const sent: string[] = [];
   const open = async (_metadata: unknown, { hello, onEnd }: DiscoveryStreamOptions) => {
     discovery.attempts++;
-    const stream = { close: () => {} } as unknown as DiscoveryStream;
+    const stream = {
+      close: () => {},
+      report: async () => {
+        sent.push('report');
+        return { held: true, nextReportMs: hourMs };
+      },
+      sendKeepalive: () => {
+        if (discovery.acceptsKeepalives) sent.push('keepalive');
+        return discovery.acceptsKeepalives;
+      },
+    } as unknown as DiscoveryStream;
     if (discovery.isFull && hello(Buffer.of(), stream).repeated)
       throw new RpcError(status.RESOURCE_EXHAUSTED, 'full', { retryAfterMs: 200_000 });
     discovery.breakStream = () => onEnd(new RpcError(status.UNAVAILABLE, 'broken'));
@@ -49,7 +61,7 @@ function start() {
       },
       new AbortController().signal,
     );
-  return { clock, discovery, node, report };
+  return { clock, discovery, node, report, sent };
 }
 
 test('a node that does not check in asks for a place every five minutes until it gets one', async () => {
@@ -93,4 +105,37 @@ test('a node that has lost its place stops retrying at its next check-in', async
   await report({ checkIn });
   await clock.advance(hourMs);
   expect(discovery.attempts).toBe(3);
+});
+
+test.each<[Partial<Report>, Partial<Report>, string]>([
+  [{ type: 'STARTUP' }, { type: 'ALIVE' }, 'keepalive'],
+  [{ type: 'PROVISIONED' }, { type: 'PROVISIONED' }, 'keepalive'],
+  [{ type: 'STARTUP' }, { type: 'ALIVE', enrolled: true }, 'report'],
+  [{ type: 'STARTUP' }, { type: 'SHUTDOWN' }, 'report'],
+  [{ type: 'SHUTDOWN' }, { type: 'ALIVE' }, 'report'],
+  [{ checkIn }, { checkIn }, 'report'],
+])('after %j on a held stream, %j is sent as a %s', async (first, second, expected) => {
+  const { discovery, report, sent } = start();
+  discovery.isFull = false;
+  await report(first);
+  expect(await report(second)).toBe(hourMs);
+  expect(sent).toEqual([expected]);
+});
+
+test('a node reports again after five minutes, on a restored stream, and to an older discovery', async () => {
+  const { clock, discovery, report, sent } = start();
+  const renewTwice = async () => {
+    await report({ type: 'ALIVE' });
+    await report({ type: 'ALIVE' });
+    return sent.splice(0);
+  };
+  discovery.isFull = false;
+  await report({ type: 'STARTUP' });
+  await clock.advance(300_000);
+  expect(await renewTwice()).toEqual(['report', 'keepalive']);
+  discovery.breakStream();
+  await clock.advance(1000);
+  expect(await renewTwice()).toEqual(['report', 'keepalive']);
+  discovery.acceptsKeepalives = false;
+  expect(await renewTwice()).toEqual(['report', 'report']);
 });

@@ -1,7 +1,7 @@
 // Adapts an event-driven handler to a bidirectional grpc-js stream, with bounds on unsent messages and on the time
 // that a silent peer can hold it.
 
-import { type handleBidiStreamingCall, type ServerDuplexStream, status } from '@grpc/grpc-js';
+import { type handleBidiStreamingCall, Metadata, type ServerDuplexStream, status } from '@grpc/grpc-js';
 import type { Clock } from '../../async/clock.js';
 import type { Endpoints } from '../../net/connection-limiter.js';
 import type { Logger } from '../../telemetry/logger.js';
@@ -13,6 +13,8 @@ import { connectionOf, streamOf } from './library-hooks.js';
 export interface DuplexCall<Res> {
   readonly context: CallContext;
   connection(): Endpoints;
+  /** Sends the response headers. Call it before the first message. */
+  sendHeaders(headers: Record<string, string>): void;
   /**
    * Queues a message. Fails the call if the peer has left too many bytes unread.
    *
@@ -80,7 +82,9 @@ export function duplexStream<Req, Res>(
         backlogBytes -= bytes + messageOverheadBytes;
       });
     };
-    const handler = start({ context, connection: () => connectionOf(call), send, end });
+    const sendHeaders = (headers: Record<string, string>) =>
+      call.sendMetadata(Metadata.fromHttp2Headers(headers));
+    const handler = start({ context, connection: () => connectionOf(call), sendHeaders, send, end });
     context.signal.addEventListener('abort', () => fail(context.signal.reason));
     call.once('end', () => end());
     call.on('data', (message: Req) => {

@@ -1,20 +1,26 @@
-// Counts a node's reports with the default intervals, and checks that backoff loses no confirmation.
+// Counts a node's reports with the default intervals, and checks that backoff and acknowledgements lose no confirmation.
 
-import { expect, test, vi } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { installedRun } from '../../../services/provisioner/model/node-record.js';
+import { allPartitions } from '../../../services/provisioner/model/partition.js';
+import { PendingUpdates } from '../../../services/provisioner/updates/rollouts/pending-updates.js';
 import type { Report } from '../../../shared/agent/reports/report.js';
 import type { Identity } from '../../../shared/model/identity.js';
 import { Secret } from '../../../shared/trust/secret.js';
+import { memberNames } from '../simulation/cluster.js';
 import { Simulation } from '../simulation/simulation.js';
 import { SimulatedStorage } from '../simulation/storage.js';
 
 const minuteMs = 60_000;
 
-async function open(nodeKeys: boolean) {
+async function open(nodeKeys: boolean, isCluster = false) {
   const reports: Report[] = [];
   const events: string[] = [];
+  const storage = new SimulatedStorage();
   const simulation = await Simulation.open({
     nodeKeys,
-    storage: new SimulatedStorage(),
+    isCluster,
+    storage,
     settings: { server_jwt_validity: 40 * minuteMs, restart_splay: 10_000 },
     mapReport: (report) => {
       reports.push(report);
@@ -29,24 +35,95 @@ async function open(nodeKeys: boolean) {
   const node = simulation.addNode('n1.example.net', new Secret(token));
   node.start();
   const untilRoutine = () => simulation.until(() => reports.at(-1)?.checkIn?.routine === true, 15 * minuteMs);
-  return { simulation, node, reports, events, untilRoutine };
+  return { simulation, storage, node, reports, events, untilRoutine };
+}
+
+/** Returns the seconds between the reports, without the simulation's constant jitter. */
+function intervalsOfLastBoot(reports: readonly Report[]): number[] {
+  const times = reports.filter(({ bootId }) => bootId === reports.at(-1)?.bootId).map(({ time }) => time);
+  return times.slice(1).map((time, index) => Math.round((time - (times[index] ?? 0)) / 1_050));
 }
 
 function requestUpdate(simulation: Simulation, node: { identity: Identity }) {
   const request = { by: 'operator', force: true, revision: '', deadline: simulation.clock.now() + minuteMs };
-  void simulation.provisioner?.updater.request(node.identity, request);
+  void simulation.ownerOf(node.identity)?.updater.request(node.identity, request);
 }
 
-test('a node sends at most ten reports until it only checks in, also for a renewal', async () => {
+test('a node repeats a stored confirmation once, and then reports at the interval of check-ins', async () => {
   const { simulation, node, reports, events, untilRoutine } = await open(true);
   await untilRoutine();
   expect(simulation.confirmed(node)).toBe(true);
-  expect(reports.length).toBeLessThanOrEqual(10);
+  expect(reports).toHaveLength(6);
+  expect(intervalsOfLastBoot(reports)).toEqual([10, 300, 300]);
 
   await simulation.until(() => events.includes('UPDATE_CONFIRMED'), 30 * minuteMs);
   await untilRoutine();
-  expect(reports.length - reports.findIndex(({ checkIn }) => checkIn?.renewalDue)).toBeLessThanOrEqual(10);
+  expect(reports.length - reports.findIndex(({ checkIn }) => checkIn?.renewalDue)).toBeLessThanOrEqual(7);
+  expect(intervalsOfLastBoot(reports)).toEqual([10, 300, 300]);
+
+  requestUpdate(simulation, node);
+  await simulation.advance(minuteMs);
+  await untilRoutine();
+  expect(events.filter((type) => type === 'UPDATE_CONFIRMED')).toHaveLength(2);
+  expect(intervalsOfLastBoot(reports)).toEqual([10, 300, 300]);
 });
+
+test.for(['event', 'record'])('a node keeps repeating until its %s is stored', async (part) => {
+  const { simulation, storage, reports, events } = await open(true);
+  await simulation.until(() => events.includes('RUN_FINISHED'), minuteMs);
+  const writes = part === 'event' ? vi.spyOn(storage, 'flush') : vi.spyOn(storage.records, 'write');
+  writes.mockRejectedValue(new Error('the disk is full'));
+  await simulation.advance(minuteMs);
+  writes.mockRestore();
+  await simulation.advance(8 * minuteMs);
+  expect(intervalsOfLastBoot(reports)).toEqual([10, 20, 40, 80, 300]);
+});
+
+test('a node that a rollout has missed keeps repeating, so that it can be called in', async () => {
+  const missedUpdates = new Map([
+    ['n1.example.net', { rollout: 'r1', at: 0, force: false, catchUpUntil: undefined }],
+  ]);
+  const loads = vi.spyOn(PendingUpdates.prototype, 'load');
+  loads.mockResolvedValue({ missedUpdates, queuedIn: () => undefined });
+  onTestFinished(() => loads.mockRestore());
+  const { simulation, reports } = await open(true);
+  await simulation.advance(2 * minuteMs);
+  expect(intervalsOfLastBoot(reports)).toEqual([10, 20, 40]);
+});
+
+test.for(
+  ['PROVISIONING', 'UPDATE', 'RENEWAL'].flatMap((kind) =>
+    ['provisioner', 'owner in a cluster'].map((killed) => ({ kind, killed })),
+  ),
+)(
+  'a confirmed $kind survives if discovery and the $killed die at its acknowledgement',
+  async ({ kind, killed }) => {
+    const { simulation, storage, node, reports, events } = await open(true, killed !== 'provisioner');
+    if (kind !== 'PROVISIONING') await simulation.advance(minuteMs);
+    if (kind === 'UPDATE') requestUpdate(simulation, node);
+    let stored: ReturnType<typeof storage.records.load> | undefined;
+    vi.spyOn(simulation.discovery?.registry ?? expect.fail(), 'acknowledge').mockImplementation(() => {
+      stored = storage.records.load(allPartitions);
+      const owner = simulation.ownerOf(node.identity)?.membership?.self.name;
+      simulation.crashMember(owner ?? memberNames[0], owner === undefined ? minuteMs : 60 * minuteMs);
+      simulation.crashDiscovery();
+    });
+    await simulation.until(() => stored !== undefined, 35 * minuteMs);
+    const { checkIn, provisioned } = reports.at(-1) ?? expect.fail();
+    const runId = kind === 'PROVISIONING' ? provisioned?.runId : checkIn?.updateRunId;
+    expect((await stored)?.records.map(installedRun)).toEqual([runId ?? expect.fail()]);
+
+    const isAcknowledged = () => {
+      const lease = simulation.discovery?.registry.leaseOf(node.identity);
+      return lease?.checkIn?.routine === false && lease.unacknowledgedSequence === undefined;
+    };
+    await simulation.until(isAcknowledged, 9 * minuteMs);
+    const results = events.filter((type) => /CONFIRM|FAILED/.test(type));
+    expect(results).toEqual(
+      kind === 'PROVISIONING' ? ['NODE_CONFIRMED'] : ['NODE_CONFIRMED', 'UPDATE_CONFIRMED'],
+    );
+  },
+);
 
 test('a node without a key keeps its name across a restart of discovery', async () => {
   const { simulation, node, events } = await open(false);

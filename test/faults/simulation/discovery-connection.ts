@@ -40,6 +40,10 @@ export function connectDiscovery(
         return () => cancel.abort();
       },
       discover: async () => void service?.cycles.discover(),
+      acknowledge: (checkIns) =>
+        proc.during(async () => {
+          for (const checkIn of checkIns) service?.registry.acknowledge(checkIn);
+        }),
       setBindings: (bindings) =>
         proc.during(async () => {
           if (service === undefined || service.proc.hasExited)

@@ -6,6 +6,7 @@ import type { RenewalSite } from '../../model/renewal-cause.js';
 import type { UpdateChecks } from '../../run/run-context.js';
 import { createUpdateRunner } from '../../run/runner.js';
 import { PresenceProbe } from '../../transport/presence.js';
+import { Acknowledger } from '../../updates/acknowledger.js';
 import { CaApproval } from '../../updates/ca-approval.js';
 import { readApprovalFiles } from '../../updates/ca-approval-files.js';
 import { Assessor } from '../../updates/installations/assessor.js';
@@ -32,7 +33,13 @@ export function createUpdater(
     tracker,
     planner,
     caApproval,
-  }: { readonly tracker: InstallationTracker; readonly planner: Planner; readonly caApproval: CaApproval },
+    pending,
+  }: {
+    readonly tracker: InstallationTracker;
+    readonly planner: Planner;
+    readonly caApproval: CaApproval;
+    readonly pending: PendingUpdates;
+  },
   isPaused: () => boolean,
 ): Updater {
   const rollouts = new RolloutStore(base.keyedStore);
@@ -46,7 +53,18 @@ export function createUpdater(
     isEnrolmentClosed: nodeKeys.enrolmentSwitch.isClosed,
     endsWithCa: (credential) => runs.runner.enrolment.issuer?.endsWithCa(credential) ?? false,
   });
+  const acknowledger = new Acknowledger({
+    records: base.records,
+    events: base.recordedEvents,
+    sightings,
+    loadAbsent: async () => (await pending.load()).missedUpdates,
+    renewalSite,
+    owns: runs.owns,
+    clock: base.clock,
+    log: base.log,
+  });
   return new Updater({
+    acknowledger,
     records: base.records,
     tracker,
     renewalSite,
@@ -126,19 +144,24 @@ export function createTracking(
   return { tracker, inspector, assessor };
 }
 
-export function createSiteWatch(
-  base: Base,
-  { refusals, nodeKeys }: Network,
-  isPaused: () => boolean,
-  assessor: () => Assessor,
-): SiteWatch {
-  const { config, keyedStore, profiles, clock } = base;
-  const pending = new PendingUpdates({
+export function createPendingUpdates(base: Base): PendingUpdates {
+  const { config, keyedStore, clock } = base;
+  return new PendingUpdates({
     store: new RolloutStore(keyedStore),
     storeId: () => logIdOf(base),
     catchUpMs: config.update_catch_up,
     clock,
   });
+}
+
+export function createSiteWatch(
+  base: Base,
+  { refusals, nodeKeys }: Network,
+  pending: PendingUpdates,
+  isPaused: () => boolean,
+  assessor: () => Assessor,
+): SiteWatch {
+  const { profiles, clock } = base;
   return new SiteWatch({
     listRefusals: (query) => refusals.list(query),
     assessor,

@@ -89,7 +89,7 @@ function toNode({ node, epoch }: WireEvent, discovery: string, discoveryAddress?
   if (!isIpAndPort(node.address, node.callHome === true)) {
     throw new InvalidEventError(`${quote(node.address)} is not an IP address and port`);
   }
-  const { latestAddress, certificateSha256: hash } = node;
+  const { latestAddress, unacknowledgedSequence, certificateSha256: hash } = node;
   if (hash.length !== 0 && hash.length !== 32) {
     throw new InvalidEventError(`certificate_sha256 has ${hash.length} bytes, not 32`);
   }
@@ -106,6 +106,7 @@ function toNode({ node, epoch }: WireEvent, discovery: string, discoveryAddress?
     ...(node.nodeKey !== undefined && { nodeKey: parseFingerprint(node.nodeKey), enrolled: node.enrolled }),
     ...(node.checkIn && { checkIn: toCheckIn(node.checkIn) }),
     ...(node.checkInInterval && { checkInIntervalMs: fromDuration(node.checkInInterval) }),
+    ...(unacknowledgedSequence !== undefined && { unacknowledgedSequence }),
     ...(node.ephemeralToken && { hasEphemeralToken: true }),
     reported: { version: node.version, labels: node.labels },
   };

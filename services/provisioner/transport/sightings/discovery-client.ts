@@ -19,6 +19,7 @@ import {
 import { callUnary } from '../../../../shared/grpc/client/call.js';
 import { fromServiceError, type RpcError } from '../../../../shared/grpc/errors.js';
 import { toDuration } from '../../../../shared/grpc/time.js';
+import type { AcknowledgedCheckIn } from '../../../../shared/model/check-in.js';
 import type { RevocationKind } from '../../model/revocation.js';
 import { instanceChannelOptions } from './instance-channel.js';
 
@@ -82,6 +83,11 @@ export class DiscoveryClient {
   /** @throws RpcError */
   async discover(timeoutMs: number): Promise<void> {
     await callUnary(this.#client.discover.bind(this.#client), {}, { timeoutMs });
+  }
+
+  /** @throws RpcError */
+  async acknowledge(checkIns: AcknowledgedCheckIn[], timeoutMs: number): Promise<void> {
+    await callUnary(this.#client.acknowledgeCheckIns.bind(this.#client), { checkIns }, { timeoutMs });
   }
 
   /** @throws RpcError; the signal's reason */

@@ -1,6 +1,8 @@
 // Watches every instance of the configured discovery services, once each.
 
+import type { AcknowledgedCheckIn } from '../../../../shared/model/check-in.js';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
+import type { SightedNode } from '../../model/node-event.js';
 import type { RevocationKind } from '../../model/revocation.js';
 import { ServiceWatches, type ServiceWatchesOptions } from './service-watches.js';
 import type { Watch, WatchStatus } from './watch.js';
@@ -17,6 +19,7 @@ export interface RevocationReach {
 }
 
 const discoverTimeoutMs = 10_000;
+const acknowledgeTimeoutMs = 10_000;
 /** Shorter than the timeout of a call between members. */
 const revokeTimeoutMs = 2_000;
 
@@ -71,6 +74,22 @@ export class Sightings {
     );
   }
 
+  /** Acknowledges each node's check-in to the process that received it. Makes one attempt, in the background. */
+  acknowledge(nodes: readonly SightedNode[]): void {
+    for (const watch of this.#watches) {
+      const { discovery, epoch } = watch.status;
+      const checkIns = nodes.filter((node) => node.epoch === epoch).map(acknowledgementOf);
+      watch
+        .acknowledge(checkIns, acknowledgeTimeoutMs)
+        .catch((err: unknown) =>
+          this.#log.debug(
+            { event: 'check_ins_not_acknowledged', discovery, err },
+            'cannot acknowledge check-ins; the nodes repeat them',
+          ),
+        );
+    }
+  }
+
   /** Sends every instance the hashes that it lacks, from an append-only list. Never rejects. */
   async sendRevocations(kind: RevocationKind, hashes: readonly string[]): Promise<RevocationReach> {
     const reach: RevocationReach = { enforcedBy: [], unconfirmed: [] };
@@ -103,4 +122,12 @@ export class Sightings {
   get #watches(): readonly Watch[] {
     return this.#services.flatMap((service) => service.watches);
   }
+}
+
+function acknowledgementOf({
+  identity,
+  bootId,
+  unacknowledgedSequence = 0n,
+}: SightedNode): AcknowledgedCheckIn {
+  return { identity, bootId, sequence: unacknowledgedSequence };
 }

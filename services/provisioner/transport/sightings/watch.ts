@@ -16,6 +16,7 @@ import type {
 import { describeCallFailure } from '../../../../shared/grpc/client/describe-failure.js';
 import { RpcError } from '../../../../shared/grpc/errors.js';
 import { fromDuration } from '../../../../shared/grpc/time.js';
+import { type AcknowledgedCheckIn, maxAcknowledgedCheckIns } from '../../../../shared/model/check-in.js';
 import type { NodeEvent } from '../../model/node-event.js';
 import type { RevocationKind } from '../../model/revocation.js';
 import { InvalidEventError, toNodeEvent } from './convert.js';
@@ -39,7 +40,7 @@ export interface WatchListener {
 
 /** One connection to a discovery service. */
 export type DiscoveryConnection = Pick<DiscoveryClient, 'watch' | 'discover' | 'close'> &
-  Partial<Pick<DiscoveryClient, 'setBindings' | 'addRevocations'>>;
+  Partial<Pick<DiscoveryClient, 'setBindings' | 'addRevocations' | 'acknowledge'>>;
 
 /** Keeps a discovery instance's copy of the bindings current. */
 export interface BindingFeed {
@@ -189,6 +190,12 @@ export class Watch {
    */
   async discover(timeoutMs: number): Promise<void> {
     if (this.#synced) await this.#client?.discover(timeoutMs);
+  }
+
+  /** @throws RpcError */
+  async acknowledge(checkIns: readonly AcknowledgedCheckIn[], timeoutMs: number): Promise<void> {
+    for (let first = 0; first < checkIns.length; first += maxAcknowledgedCheckIns)
+      await this.#client?.acknowledge?.(checkIns.slice(first, first + maxAcknowledgedCheckIns), timeoutMs);
   }
 
   /** Sends the hashes that the connection lacks, from an append-only list. Returns the cause if that fails. */

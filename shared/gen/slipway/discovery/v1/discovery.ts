@@ -189,7 +189,7 @@ export interface Node {
   checkIn?:
     | CheckIn
     | undefined;
-  /** Set with check_in: the time after which discovery asked the node to report again. */
+  /** Set with check_in: the time after which discovery expects the node to report again. */
   checkInInterval?:
     | Duration
     | undefined;
@@ -201,7 +201,11 @@ export interface Node {
    * For a node that calls home, `address` is that of the boot's first report. This is the address of its last report,
    * with port 0, if the two differ.
    */
-  latestAddress?: string | undefined;
+  latestAddress?:
+    | string
+    | undefined;
+  /** Set with a check_in that is not routine, until it is acknowledged: the sequence of the first report with its content. */
+  unacknowledgedSequence?: bigint | undefined;
 }
 
 export interface Node_LabelsEntry {
@@ -270,6 +274,26 @@ export interface DiscoverResponse {
   sighted: number;
   /** The number of static targets that the cycle probes. */
   probed: number;
+}
+
+/** The request for AcknowledgeCheckIns. */
+export interface AcknowledgeCheckInsRequest {
+  /** At most 100 check-ins. */
+  checkIns: AcknowledgedCheckIn[];
+}
+
+/** Names a check-in by the fields of its event's Node. */
+export interface AcknowledgedCheckIn {
+  /** The node's identity. */
+  identity: string;
+  /** The boot ID (UUID). */
+  bootId: string;
+  /** The value of unacknowledged_sequence. */
+  sequence: bigint;
+}
+
+/** The response for AcknowledgeCheckIns. */
+export interface AcknowledgeCheckInsResponse {
 }
 
 function createBaseNodeFilter(): NodeFilter {
@@ -731,6 +755,7 @@ function createBaseNode(): Node {
     checkInInterval: undefined,
     ephemeralToken: undefined,
     latestAddress: undefined,
+    unacknowledgedSequence: undefined,
   };
 }
 
@@ -792,6 +817,12 @@ export const Node: MessageFns<Node> = {
     }
     if (message.latestAddress !== undefined) {
       writer.uint32(338).string(message.latestAddress);
+    }
+    if (message.unacknowledgedSequence !== undefined) {
+      if (BigInt.asUintN(64, message.unacknowledgedSequence) !== message.unacknowledgedSequence) {
+        throw new globalThis.Error("value provided for field message.unacknowledgedSequence of type uint64 too large");
+      }
+      writer.uint32(344).uint64(message.unacknowledgedSequence);
     }
     return writer;
   },
@@ -964,6 +995,14 @@ export const Node: MessageFns<Node> = {
             message.latestAddress = reader.string();
             continue;
           }
+          case 43: {
+            if (tag !== 344) {
+              break;
+            }
+
+            message.unacknowledgedSequence = reader.uint64() as bigint;
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1014,6 +1053,10 @@ export const Node: MessageFns<Node> = {
       : undefined;
     message.ephemeralToken = object.ephemeralToken ?? undefined;
     message.latestAddress = object.latestAddress ?? undefined;
+    message.unacknowledgedSequence =
+      (object.unacknowledgedSequence !== undefined && object.unacknowledgedSequence !== null)
+        ? BigInt(object.unacknowledgedSequence)
+        : undefined;
     return message;
   },
 };
@@ -1496,6 +1539,186 @@ export const DiscoverResponse: MessageFns<DiscoverResponse> = {
   },
 };
 
+function createBaseAcknowledgeCheckInsRequest(): AcknowledgeCheckInsRequest {
+  return { checkIns: [] };
+}
+
+export const AcknowledgeCheckInsRequest: MessageFns<AcknowledgeCheckInsRequest> = {
+  encode(message: AcknowledgeCheckInsRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.checkIns ?? []) {
+      AcknowledgedCheckIn.encode(v!, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): AcknowledgeCheckInsRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseAcknowledgeCheckInsRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.checkIns.push(AcknowledgedCheckIn.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<AcknowledgeCheckInsRequest>): AcknowledgeCheckInsRequest {
+    return AcknowledgeCheckInsRequest.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<AcknowledgeCheckInsRequest>): AcknowledgeCheckInsRequest {
+    const message = createBaseAcknowledgeCheckInsRequest();
+    message.checkIns = object.checkIns?.map((e) => AcknowledgedCheckIn.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseAcknowledgedCheckIn(): AcknowledgedCheckIn {
+  return { identity: "", bootId: "", sequence: 0n };
+}
+
+export const AcknowledgedCheckIn: MessageFns<AcknowledgedCheckIn> = {
+  encode(message: AcknowledgedCheckIn, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.identity !== undefined && message.identity !== "") {
+      writer.uint32(10).string(message.identity);
+    }
+    if (message.bootId !== undefined && message.bootId !== "") {
+      writer.uint32(18).string(message.bootId);
+    }
+    if (message.sequence !== undefined && message.sequence !== 0n) {
+      if (BigInt.asUintN(64, message.sequence) !== message.sequence) {
+        throw new globalThis.Error("value provided for field message.sequence of type uint64 too large");
+      }
+      writer.uint32(24).uint64(message.sequence);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): AcknowledgedCheckIn {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseAcknowledgedCheckIn();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.identity = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.bootId = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.sequence = reader.uint64() as bigint;
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<AcknowledgedCheckIn>): AcknowledgedCheckIn {
+    return AcknowledgedCheckIn.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<AcknowledgedCheckIn>): AcknowledgedCheckIn {
+    const message = createBaseAcknowledgedCheckIn();
+    message.identity = object.identity ?? "";
+    message.bootId = object.bootId ?? "";
+    message.sequence = (object.sequence !== undefined && object.sequence !== null) ? BigInt(object.sequence) : 0n;
+    return message;
+  },
+};
+
+function createBaseAcknowledgeCheckInsResponse(): AcknowledgeCheckInsResponse {
+  return {};
+}
+
+export const AcknowledgeCheckInsResponse: MessageFns<AcknowledgeCheckInsResponse> = {
+  encode(_: AcknowledgeCheckInsResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): AcknowledgeCheckInsResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseAcknowledgeCheckInsResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<AcknowledgeCheckInsResponse>): AcknowledgeCheckInsResponse {
+    return AcknowledgeCheckInsResponse.fromPartial(base ?? {});
+  },
+  fromPartial(_: DeepPartial<AcknowledgeCheckInsResponse>): AcknowledgeCheckInsResponse {
+    const message = createBaseAcknowledgeCheckInsResponse();
+    return message;
+  },
+};
+
 /** Lists the live nodes and streams changes to them. */
 export type NodeDiscoveryServiceService = typeof NodeDiscoveryServiceService;
 export const NodeDiscoveryServiceService = {
@@ -1542,6 +1765,22 @@ export const NodeDiscoveryServiceService = {
     responseSerialize: (value: DiscoverResponse): Buffer => Buffer.from(DiscoverResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): DiscoverResponse => DiscoverResponse.decode(value),
   },
+  /**
+   * Declares that the caller has durably stored the effects of these check-ins, and needs no repeat of them. Discovery
+   * answers each node's next repeat with its check-in interval. It ignores an entry if the node is unknown or has
+   * reported a change since. Requires the provisioner role.
+   */
+  acknowledgeCheckIns: {
+    path: "/slipway.discovery.v1.NodeDiscoveryService/AcknowledgeCheckIns" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: AcknowledgeCheckInsRequest): Buffer =>
+      Buffer.from(AcknowledgeCheckInsRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): AcknowledgeCheckInsRequest => AcknowledgeCheckInsRequest.decode(value),
+    responseSerialize: (value: AcknowledgeCheckInsResponse): Buffer =>
+      Buffer.from(AcknowledgeCheckInsResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): AcknowledgeCheckInsResponse => AcknowledgeCheckInsResponse.decode(value),
+  },
 } as const;
 
 export interface NodeDiscoveryServiceServer extends UntypedServiceImplementation {
@@ -1564,6 +1803,12 @@ export interface NodeDiscoveryServiceServer extends UntypedServiceImplementation
    * target. Requires the operator or provisioner role.
    */
   discover: handleUnaryCall<DiscoverRequest, DiscoverResponse>;
+  /**
+   * Declares that the caller has durably stored the effects of these check-ins, and needs no repeat of them. Discovery
+   * answers each node's next repeat with its check-in interval. It ignores an entry if the node is unknown or has
+   * reported a change since. Requires the provisioner role.
+   */
+  acknowledgeCheckIns: handleUnaryCall<AcknowledgeCheckInsRequest, AcknowledgeCheckInsResponse>;
 }
 
 export interface NodeDiscoveryServiceClient extends Client {
@@ -1618,6 +1863,26 @@ export interface NodeDiscoveryServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: DiscoverResponse) => void,
+  ): ClientUnaryCall;
+  /**
+   * Declares that the caller has durably stored the effects of these check-ins, and needs no repeat of them. Discovery
+   * answers each node's next repeat with its check-in interval. It ignores an entry if the node is unknown or has
+   * reported a change since. Requires the provisioner role.
+   */
+  acknowledgeCheckIns(
+    request: AcknowledgeCheckInsRequest,
+    callback: (error: ServiceError | null, response: AcknowledgeCheckInsResponse) => void,
+  ): ClientUnaryCall;
+  acknowledgeCheckIns(
+    request: AcknowledgeCheckInsRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: AcknowledgeCheckInsResponse) => void,
+  ): ClientUnaryCall;
+  acknowledgeCheckIns(
+    request: AcknowledgeCheckInsRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: AcknowledgeCheckInsResponse) => void,
   ): ClientUnaryCall;
 }
 

@@ -1,0 +1,112 @@
+// Acknowledges check-ins to discovery once their effects are stored, so that the nodes stop repeating them. A lost
+// acknowledgement needs no retry, because the node's next repeat causes another.
+
+import type { Clock, Timer } from '../../../shared/async/clock.js';
+import { messageOf } from '../../../shared/errors.js';
+import type { Identity } from '../../../shared/model/identity.js';
+import type { Logger } from '../../../shared/telemetry/logger.js';
+import type { NodeRecords, RecordedEventSource } from '../history/records/node-records.js';
+import type { SightedNode } from '../model/node-event.js';
+import { installedRun, isOpen } from '../model/node-record.js';
+import type { RenewalSite } from '../model/renewal-cause.js';
+import type { Sightings } from '../transport/sightings/sightings.js';
+import { nextRenewal } from './renewals/next-renewal.js';
+
+export interface AcknowledgerOptions {
+  readonly records: Pick<NodeRecords, 'get' | 'flush' | 'writeError'>;
+  readonly events: Pick<RecordedEventSource, 'committed'>;
+  readonly sightings: Pick<Sightings, 'acknowledge'>;
+  /** Returns the nodes that were absent from a rollout. */
+  readonly loadAbsent: () => Promise<ReadonlyMap<string, unknown>>;
+  readonly renewalSite: () => RenewalSite;
+  readonly owns: (identity: Identity) => boolean;
+  readonly clock: Clock;
+  readonly log: Pick<Logger, 'debug'>;
+}
+
+/** The records are normally written within this time, so a batch causes few additional writes. */
+const lingerMs = 500;
+const absentTtlMs = 5_000;
+
+export class Acknowledger {
+  readonly #options: AcknowledgerOptions;
+  readonly #pending = new Map<Identity, SightedNode>();
+  /** Stays set while a batch is in progress, so that a slow store has only one. */
+  #timer: Timer | undefined;
+  #absent: ReadonlyMap<string, unknown> = new Map();
+  #absentLoadedAt = Number.NEGATIVE_INFINITY;
+  #isClosed = false;
+
+  constructor(options: AcknowledgerOptions) {
+    this.#options = options;
+  }
+
+  /** Call it when the node's record reflects its check-in. */
+  add(node: SightedNode): void {
+    if (node.unacknowledgedSequence === undefined) return;
+    this.#pending.set(node.identity, node);
+    this.#schedule();
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#timer?.cancel();
+  }
+
+  #schedule(): void {
+    if (this.#timer !== undefined || this.#isClosed || this.#pending.size === 0) return;
+    this.#timer = this.#options.clock.setTimer(lingerMs, () => void this.#runBatch());
+  }
+
+  async #runBatch(): Promise<void> {
+    const nodes = [...this.#pending.values()];
+    this.#pending.clear();
+    try {
+      await this.#acknowledge(nodes);
+    } catch (error) {
+      // The stores log their own outages.
+      this.#options.log.debug(
+        { event: 'check_ins_not_acknowledged', why: messageOf(error) },
+        'cannot acknowledge check-ins; the nodes repeat them',
+      );
+    }
+    this.#timer = undefined;
+    this.#schedule();
+  }
+
+  async #acknowledge(nodes: readonly SightedNode[]): Promise<void> {
+    const { records, events, sightings, owns } = this.#options;
+    await this.#refreshAbsent();
+    const settled = nodes.filter((node) => !this.#needsCheckIn(node));
+    if (settled.length === 0 || this.#isClosed) return;
+    await events.committed();
+    await records.flush();
+    if (records.writeError !== undefined) return;
+    // A member that loses a partition discards its unwritten records.
+    sightings.acknowledge(settled.filter(({ identity }) => owns(identity)));
+  }
+
+  async #refreshAbsent(): Promise<void> {
+    const { loadAbsent, clock } = this.#options;
+    if (clock.monotonic() - this.#absentLoadedAt < absentTtlMs) return;
+    this.#absent = await loadAbsent();
+    this.#absentLoadedAt = clock.monotonic();
+  }
+
+  /** Returns true if some work starts, is retried or reaches the node only at a check-in. */
+  #needsCheckIn({ identity, checkIn }: SightedNode): boolean {
+    const { records, renewalSite, clock } = this.#options;
+    const record = records.get(identity);
+    if (checkIn === undefined || record?.state !== 'CONFIRMED') return true;
+    if (installedRun(record) !== (checkIn.updateRunId ?? record.confirmed?.runId)) return true;
+    const { installation } = record;
+    if (installation === undefined || installation.awaitsInspection) return true;
+    if (record.renewal?.state === 'FAILED') return true;
+    if (isOpen(record.update) || isOpen(record.renewal) || this.#absent.has(identity)) return true;
+    if (record.renewalFailures?.length || record.waitingRenewals?.length) return true;
+    return (
+      nextRenewal({ record, node: installation, checkIn, site: renewalSite(), now: clock.now() }) !==
+      undefined
+    );
+  }
+}
