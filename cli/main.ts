@@ -1,9 +1,11 @@
 #!/usr/bin/env node
+
 // Entry point of the `slipway` command. Adapts `process` to the Terminal interface that commands use.
 
 import { isatty } from 'node:tty';
 import { readTextStream } from '../shared/files/text-file.js';
 import { disableDebuggerSignal, exitOnSignals, stopSignals } from '../shared/process/early-signals.js';
+import { DeferredStop } from './deferred-stop.js';
 import { standardOutput } from './output.js';
 import { serviceNames } from './terminal.js';
 
@@ -19,6 +21,7 @@ const { INIT_CWD: calledFrom, npm_lifecycle_event: script } = process.env;
 if (script === 'slipway' && calledFrom !== undefined) process.chdir(calledFrom);
 
 const output = standardOutput(process);
+const deferredStop = new DeferredStop(process);
 
 const { runSlipway } = await import('./slipway.js');
 process.exitCode = await runSlipway(args, {
@@ -28,10 +31,13 @@ process.exitCode = await runSlipway(args, {
   now: () => new Date(),
   env: process.env,
   columns: process.stdout.isTTY ? process.stdout.columns : undefined,
+  errColumns: process.stderr.isTTY ? process.stderr.columns || 80 : undefined,
   timeZone: undefined,
   onStop: (callback) => {
     for (const signal of stopSignals) process.once(signal, callback);
   },
+  deferStop: () => deferredStop.begin(),
   runService: async (name, flags) =>
     (await import('./commands/services/run.js')).runService(name, flags, process),
 });
+if (process.exitCode !== 0) deferredStop.raise();

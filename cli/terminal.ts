@@ -20,10 +20,14 @@ export interface Terminal {
   readonly env: Readonly<Record<string, string | undefined>>;
   /** The terminal width, or undefined if standard output is not a terminal. */
   readonly columns: number | undefined;
+  /** The same for standard error. */
+  readonly errColumns?: number | undefined;
   /** The IANA time zone for displayed times, or undefined for the system's zone. */
   readonly timeZone: string | undefined;
   /** Calls back on the first stop signal, instead of letting that signal end the process. */
   onStop(callback: () => void): void;
+  /** From now on, a stop signal or a hangup aborts the result, and ends the process only once the command has failed. */
+  readonly deferStop?: () => AbortSignal | undefined;
   /** Runs a service, which exits the process when it stops. */
   runService(name: ServiceName, flags: readonly string[]): Promise<void>;
 }

@@ -34,3 +34,13 @@ export function isTar(start: Buffer): boolean {
 export function gunzip(source: Chunks): Gunzip {
   return pipeline(source, createGunzip({ chunkSize: 1 << 20 }), () => {});
 }
+
+/** Passes a stream on, and reports the bytes that its reader has taken. */
+export async function* metered(source: Chunks, report: (bytes: number) => void): Chunks {
+  let bytes = 0;
+  for await (const chunk of source) {
+    yield chunk;
+    bytes += chunk.length;
+    report(bytes);
+  }
+}

@@ -2,12 +2,12 @@
 
 import { readdirSync, realpathSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
-import { loadProfiles, ProfileFiles, readBounded } from '../../services/provisioner/offline/profiles.js';
 import { ignoreErrors } from '../../shared/errors.js';
 import { isWithin } from '../../shared/model/file-rules.js';
 import { splitWords } from '../../shared/process/shell-words.js';
 import { type Service, siteDirectories, siteFiles, sitePaths } from './file-table.js';
 import { layoutOf, placeOf, siteFile, systemDirectory } from './layout.js';
+import { findProfileFiles } from './profile-files.js';
 import { isPublishing, readSettingPaths, readSettings } from './settings.js';
 
 export interface UsedFile {
@@ -96,17 +96,11 @@ async function findFiles(site: string, service: Service, root: string): Promise<
   }
   const profiles = files.find(({ setting }) => setting === 'profiles');
   if (profiles === undefined) return { files, secretsDirectory: undefined, isComplete: true };
-  const profileFiles: ProfileFiles = new ProfileFiles(profiles.servicePath, (path, limit) => {
-    const { secretsDirectory } = profileFiles;
+  const { paths, secretsDirectory, isComplete } = await findProfileFiles(profiles.servicePath, onHost);
+  for (const path of paths) {
     const isInSecretsDir = secretsDirectory ? isWithin(path, secretsDirectory) : false;
-    if (path !== profiles.servicePath) files.push({ ...used('profiles', path), isInSecretsDir });
-    return readBounded(onHost(path), limit);
-  });
-  const isComplete = await loadProfiles(profileFiles).then(
-    () => true,
-    () => false,
-  );
-  const { secretsDirectory } = profileFiles;
+    files.push({ ...used('profiles', path), isInSecretsDir });
+  }
   return { files, secretsDirectory: secretsDirectory ? onHost(secretsDirectory) : undefined, isComplete };
 }
 

@@ -131,6 +131,18 @@ test('replaces a damaged store, and keeps the retirements that are still readabl
   expect(await (await storesOf(site)).keyed.count('bindings')).toBe(1);
 });
 
+test.each([[[]], [['--compose']]])('keeps the retirements of a store in another place: %j', async (flags) => {
+  const { root, site, file, ok } = await siteToBackUp();
+  await ok('backup', file);
+  const settings = join(site, 'provisioner.yaml');
+  writeFileSync(settings, readFileSync(settings, 'utf8').replace(/^data_dir:.*/m, `data_dir: ${root}/moved`));
+  const old = await storesOf(site, join(root, 'moved'));
+  await old.keyed.put('bindings', 'a', { changedAt: 1, retired: { at: 1, by: '' } }, { ifVersion: null });
+  await old.close();
+  await ok('restore', file, site, '--force', ...flags);
+  expect(await (await storesOf(site)).keyed.count('bindings')).toBe(1);
+});
+
 test('a compose site finishes an interrupted load, and is backed up only while it runs', async () => {
   const { site, file, target, ok, run } = await siteToBackUp();
   const old = await storesOf(site);

@@ -1,6 +1,7 @@
 // Tests `slipway backup` and `slipway restore` against one back end, without service processes.
 
-import { appendFileSync, cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { randomBytes } from 'node:crypto';
+import { appendFileSync, cpSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { freePorts } from '../../cli/demo/launch/ports.js';
@@ -10,8 +11,9 @@ import { allPartitions } from '../../services/provisioner/model/partition.js';
 import { openStores, type Stores } from '../../services/provisioner/startup/open-stores.js';
 import { systemClock } from '../../shared/async/clock.js';
 import { silentLogger } from '../../shared/telemetry/logger.js';
+import { snapshot } from './directory-snapshot.js';
 import { slipway } from './fakes/fake-terminal.js';
-import { nodeRecord } from './node-records.js';
+import { checkedInRecord } from './node-records.js';
 import { commit, times } from './store-suite.js';
 import { temporaryDirectory } from './temporary-directory.js';
 
@@ -73,9 +75,15 @@ export function describeBackups(createDatabase: () => Promise<string | undefined
     await put(stores, 'bindings', 'b', retired(1));
     const { logId } = stores.events;
     await stores.records.write({
-      records: [nodeRecord('a')],
+      records: [checkedInRecord('a', 1)],
       position: { logId, sequence: 7 },
       partitions: [3],
+    });
+    await stores.records.write({
+      records: [],
+      touched: [checkedInRecord('a', 2)],
+      position: { logId, sequence: 7 },
+      partitions: [],
     });
     await stores.pause.save(pause);
     const events = await stores.events.read(2_090, 20);
@@ -98,7 +106,7 @@ export function describeBackups(createDatabase: () => Promise<string | undefined
       expect(stores.events.logId).not.toBe(logId);
       expect(await stores.events.read(2_090, 20)).toEqual(events);
       expect(await stores.records.load(allPartitions)).toEqual({
-        records: [nodeRecord('a')],
+        records: [checkedInRecord('a', 2)],
         positions: new Map([[3, { logId: stores.events.logId, sequence: 7 }]]),
       });
       expect([await stores.pause.load(), await stores.keyed.used('c')]).toEqual([pause, 1]);
@@ -154,6 +162,57 @@ export function describeBackups(createDatabase: () => Promise<string | undefined
     const { keyed } = await storesOf(site);
     expect((await keyed.get('bindings', 'a'))?.value).toEqual({ changedAt: 2 });
     expect((await keyed.get('site', 'approved-cas'))?.value).toMatchObject({ TLS_CERTIFICATE: { since: 3 } });
+  });
+
+  test('a stop signal in any step leaves no files and no change', { timeout: 120_000 }, async () => {
+    const { root, site, file, target, ok } = await siteToBackUp(await createDatabase());
+    const stores = await storesOf(site);
+    // Enough to show progress, even after compression.
+    for (let key = 0; key < 26; key++)
+      await put(stores, 'revision-chunks', `${key}`, randomBytes(180_000).toString('base64'));
+    await put(stores, 'bindings', 'a', retired(1));
+    await stores.close();
+    await ok('backup', file);
+    const files = () => [readdirSync(root), Object.keys(snapshot(site))];
+    const before = files();
+    const stopAt = async (step: string, ...argv: string[]) => {
+      const stop = new AbortController();
+      const onErr = (err: string) => {
+        // A crash in these steps would leave nothing either.
+        if (/(Reading the store|Compressing|Verifying).*\n$/.test(err)) expect(files()).toEqual(before);
+        if (err.includes(step)) stop.abort();
+      };
+      const result = await slipway(argv, { stop: stop.signal, onErr, env: { HOME: root } });
+      expect(result).toEqual({ code: 1, out: '', err: expect.stringContaining('slipway: interrupted') });
+      expect(files()).toEqual(before);
+    };
+    await stopAt('Saving', 'backup', `${file}2`, '--site', site);
+    await stopAt('Loading', 'restore', file, target, '--no-cluster');
+    for (const step of ['Unpacking', 'Reading the replaced', 'Comparing', 'Loading'])
+      await stopAt(step, 'restore', file, site, '--force');
+    expect((await storesOf(site)).events.logId).toBe(stores.events.logId);
+  });
+
+  test('a pending restore commits nothing before its last line, and drops the events before a hole', {
+    timeout: 120_000,
+  }, async () => {
+    const { file, target, ok, events } = await backedUp();
+    await ok('restore', file, target, '--compose', '--force');
+    const folder = siteFile(target, 'pending-restore');
+    const rows = [{ space: 'bindings', key: 'a', version: '1', value: JSON.stringify(retired(2)) }];
+    const requestOf040 = { id: 'a', force: true, revocations: { rows, records: [] } };
+    writeFileSync(join(folder, 'request.json'), JSON.stringify(requestOf040));
+    const path = join(folder, 'store.jsonl');
+    // The padding puts the two sides of the hole into different batches.
+    const text = readFileSync(path, 'utf8').replace(/.*"first":2089,.*/, `{${' '.repeat(1 << 20)}}`);
+    const volume = temporaryDirectory();
+    writeFileSync(path, text.replace('{"format":1}\n', ''));
+    await expect(storesOf(target, volume)).rejects.toThrow('incomplete');
+    expect(readdirSync(volume)).toEqual([]);
+    writeFileSync(path, text);
+    const stores = await storesOf(target, volume);
+    expect([stores.events.first, await stores.events.read(2_090, 20)]).toEqual([2_090, events]);
+    expect((await stores.keyed.get('bindings', 'a'))?.value).toEqual(retired(2));
   });
 
   test('a compose site loads its store once, and over data only with --force', {

@@ -5,6 +5,7 @@ import { expandHome } from '../../../shared/files/home.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { count } from '../../../shared/text.js';
 import { addConnectionOptions } from '../../connection/options.js';
+import { withProgress } from '../../site/backup/progress.js';
 import type { Backup, BackupOptions } from '../../site/backup/write-backup.js';
 import { writeBackup } from '../../site/backup/write-backup.js';
 import { nameCas } from '../../site/ca/rotation.js';
@@ -26,7 +27,10 @@ export function defineBackup(backup: Command, terminal: Terminal): void {
     )
     .action(async (name: string, options: Options) => {
       const site = findSite(options, terminal);
-      const written = await writeBackup(site, expandHome(name, terminal.env), options, terminal);
+      const file = expandHome(name, terminal.env);
+      const written = await withProgress(terminal, (output, progress) =>
+        writeBackup(site, file, options, output, progress),
+      );
       for (const line of summaryLines(site, written)) terminal.out(`${printable(line)}\n`);
       const copies = written.keys.site;
       if (copies.length > 0 && !copies.includes(sitePaths.siteCaKey))

@@ -8,6 +8,7 @@ import { StartError } from '../../../shared/process/start-error.js';
 import { loggerTo } from '../../../shared/telemetry/logger.js';
 import { CommandError, UsageError } from '../../command-error.js';
 import { jsonDocument } from '../../presentation/json/print.js';
+import { withProgress } from '../../site/backup/progress.js';
 import type { Terminal } from '../../terminal.js';
 
 interface ImportOptions {
@@ -57,10 +58,12 @@ async function runImport(options: ImportOptions, terminal: Terminal): Promise<vo
     );
   }
   const { importDataDir } = await import('../../../services/provisioner/offline/restore.js');
-  const write = (line: string) => terminal.err(`warning: ${(JSON.parse(line) as { msg: string }).msg}\n`);
-  const log = loggerTo({ write }, { service: 'provisioner', site, level: 'warn' });
   const dataDir = resolve(options.dataDir ?? configured);
-  const result = await importDataDir(member.url, { dataDir, site, clock: systemClock, log });
+  const result = await withProgress(terminal, ({ err }, progress) => {
+    const write = (line: string) => err(`warning: ${(JSON.parse(line) as { msg: string }).msg}\n`);
+    const log = loggerTo({ write }, { service: 'provisioner', site, level: 'warn' });
+    return importDataDir(member.url, { dataDir, site, clock: systemClock, log }, progress);
+  });
   const { database, logId, lastSequence, events, nodeRecords, webhooks, keyedEntries, counters, paused } =
     result;
   if (options.json === true) {

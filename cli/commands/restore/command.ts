@@ -8,9 +8,9 @@ import { expandHome } from '../../../shared/files/home.js';
 import { quoteWord } from '../../../shared/process/shell-words.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { CommandError, UsageError } from '../../command-error.js';
-import type { Manifest } from '../../site/backup/archive.js';
-import { readArchive } from '../../site/backup/read-archive.js';
+import { cancelOnStop, withProgress } from '../../site/backup/progress.js';
 import { isIncidental } from '../../site/backup/site-contents.js';
+import { removeAbandonedStaging } from '../../site/backup/staging.js';
 import { nameCas, readRotations } from '../../site/ca/rotation.js';
 import { contextOf, type SavedContext, saveSiteContext } from '../../site/context.js';
 import { sitePaths } from '../../site/file-table.js';
@@ -50,7 +50,7 @@ export function defineRestore(restore: Command, terminal: Terminal): void {
         throw new UsageError(`${file} is a directory. If it is an unpacked backup, pack it with tar first.`);
       if (!stats?.isFile()) throw new UsageError(`${file} does not exist, or is not a regular file`);
       if (options.systemd) assertSystemdSite(site);
-      const manifest = await readArchive(file);
+      removeAbandonedStaging(site, terminal);
       const present = (existsSync(site) ? readdirSync(site) : []).filter(
         (each) => !isIncidental(each) && resolve(site, each) !== file,
       );
@@ -58,23 +58,25 @@ export function defineRestore(restore: Command, terminal: Terminal): void {
         throw new CommandError(
           `${site} is not empty. Nothing was changed. Choose another directory, or pass --force to replace the site and keep a copy of it.`,
         );
-      const restored = await restoreSite(file, site, options, terminal);
+      const restored = await withProgress(terminal, (output, shown) =>
+        cancelOnStop(output, shown, (progress) => restoreSite(file, site, options, output, progress)),
+      );
       const context = await saveSiteContext(contextOf(site), {
         directory: site,
         wanted: undefined,
         env: terminal.env,
       });
       await installSite(site, restored.runtime, terminal, restored.readers);
-      terminal.out(nextSteps(site, manifest, restored, context));
+      terminal.out(nextSteps(site, restored, context));
     });
 }
 
 function nextSteps(
   site: string,
-  { created, leftOut }: Manifest,
-  { runtime, store, kept, newerCas }: RestoredSite,
+  { manifest, runtime, store, kept, newerCas }: RestoredSite,
   context: SavedContext,
 ): string {
+  const { created, leftOut } = manifest;
   const list = (lines: readonly string[]) => lines.map((line) => `  ${printable(line)}\n`).join('');
   const start = {
     manual: (['discovery', 'provisioner'] as const).map(

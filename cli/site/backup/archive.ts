@@ -1,19 +1,20 @@
 // Defines and writes a backup: a .tar.gz with a manifest, the store's snapshot, and the site's files below site/.
 
-import { createHash } from 'node:crypto';
-import { createReadStream, createWriteStream, statSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { pipeline } from 'node:stream/promises';
+import { pipeline } from 'node:stream';
 import { createGzip } from 'node:zlib';
-import { create } from 'tar';
+import { Header, type HeaderData, Pax } from 'tar';
 import { z } from 'zod';
+import type { ReportBytes } from '../../../services/provisioner/offline/restore.js';
 import { tryParseJson } from '../../../shared/json.js';
 import { CommandError } from '../../command-error.js';
+import type { Spooled } from '../../files/spool.js';
+import { type Chunks, metered } from '../../files/streams.js';
 import { services } from '../file-table.js';
 
 export const archivePaths = { manifest: 'slipway-backup.json', store: 'store.jsonl', site: 'site' } as const;
 
 const format = 1;
+const blockBytes = 512;
 const limits = { files: 20_000, siteBytes: 2 ** 30, storeBytes: 16 * 2 ** 30 };
 
 const isSitePath = (path: string) =>
@@ -48,25 +49,42 @@ export function assertWithinLimits(files: readonly { readonly path: string; read
     throw new CommandError('the store exceeds the limit of 16 GiB');
 }
 
-/** Packs files of `staging` into a new file with mode 0600. */
-export async function writeArchive(
-  file: string,
-  staging: string,
-  entries: readonly Pick<Manifest['files'][number], 'path' | 'readers'>[],
+export type ArchiveEntry = z.output<typeof entrySchema> & Spooled;
+
+/** Returns the bytes of an archive that has the manifest, and then the entries in their order. */
+export function packArchive(
+  entries: readonly ArchiveEntry[],
   about: Omit<Manifest, 'format' | 'files'>,
-): Promise<void> {
-  const files: Manifest['files'] = [];
-  for (const { path, readers } of entries) {
-    const [hash, { size, mode }] = [createHash('sha256'), statSync(join(staging, path))];
-    for await (const chunk of createReadStream(join(staging, path))) hash.update(chunk);
-    files.push({ path, mode: mode & 0o777, readers, size, sha256: hash.digest('hex') });
+  report: ReportBytes,
+): Chunks {
+  const total = entries.reduce((sum, { size }) => sum + size, 0);
+  const tar = metered(tarOf(entries, about), (bytes) => report(Math.min(bytes, total), total));
+  return pipeline(tar, createGzip({ chunkSize: 256 << 10 }), () => {});
+}
+
+async function* tarOf(entries: readonly ArchiveEntry[], about: Omit<Manifest, 'format' | 'files'>): Chunks {
+  const files = entries.map(({ path, mode, readers, size, sha256 }) => ({
+    path,
+    mode,
+    readers,
+    size,
+    sha256,
+  }));
+  const text = Buffer.from(JSON.stringify({ format, ...about, files }, null, 1));
+  const manifest = { path: archivePaths.manifest, mode: 0o644, size: text.length, read: () => [text] };
+  const owner = { uid: process.geteuid?.() ?? 0, gid: process.getegid?.() ?? 0 };
+  for (const { path, mode, size, read } of [manifest, ...entries]) {
+    yield headerOf({ ...owner, path, mode, size, type: 'File', mtime: new Date(about.created) });
+    yield* read();
+    yield Buffer.alloc((blockBytes - (size % blockBytes)) % blockBytes);
   }
-  writeFileSync(join(staging, archivePaths.manifest), JSON.stringify({ format, ...about, files }, null, 1));
-  await pipeline(
-    create({ cwd: staging, strict: true }, [archivePaths.manifest, ...files.map(({ path }) => path)]),
-    createGzip(),
-    createWriteStream(file, { flags: 'wx', mode: 0o600, flush: true }),
-  );
+  yield Buffer.alloc(2 * blockBytes);
+}
+
+function headerOf(entry: HeaderData): Buffer {
+  const block = Buffer.alloc(blockBytes);
+  const needsPax = new Header(entry).encode(block);
+  return needsPax ? Buffer.concat([new Pax(entry).encode(), block]) : block;
 }
 
 /** @throws Error if the archive is invalid */

@@ -1,11 +1,13 @@
 import { execFileSync } from 'node:child_process';
-import { randomBytes } from 'node:crypto';
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { hash, randomBytes } from 'node:crypto';
+import { mkdirSync, readFileSync } from 'node:fs';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { Readable } from 'node:stream';
 import { expect, test } from 'vitest';
 import { temporaryDirectory } from '../../../test/support/temporary-directory.js';
 import { listFiles } from '../restore/move-files.js';
-import { writeArchive } from './archive.js';
+import { packArchive } from './archive.js';
 import { readArchive } from './read-archive.js';
 
 const contents: Record<string, string> = {
@@ -19,10 +21,14 @@ const contents: Record<string, string> = {
 /** Returns a file with the output of shell code, which finds a backup in `backup` and its files in `x/`. */
 async function repacked(code: string): Promise<string> {
   const cwd = temporaryDirectory();
-  mkdirSync(join(cwd, 'x/site'), { recursive: true });
-  for (const [path, text] of Object.entries(contents))
-    writeFileSync(join(cwd, 'x', path), text, { mode: 0o600 });
-  const entries = Object.keys(contents).map((path) => ({ path }));
+  mkdirSync(join(cwd, 'x'));
+  const entries = Object.entries(contents).map(([path, text]) => ({
+    path,
+    mode: 0o600,
+    size: text.length,
+    sha256: hash('sha256', text),
+    read: () => Readable.from([Buffer.from(text)]),
+  }));
   const about = {
     release: '1',
     created: new Date().toISOString(),
@@ -30,7 +36,11 @@ async function repacked(code: string): Promise<string> {
     leftOut: [],
     directories: [],
   };
-  await writeArchive(join(cwd, 'backup'), join(cwd, 'x'), entries, about);
+  await writeFile(
+    join(cwd, 'backup'),
+    packArchive(entries, about, () => {}),
+  );
+  execFileSync('tar', ['-xzf', 'backup', '-C', 'x'], { cwd, stdio: 'pipe' });
   execFileSync('sh', ['-ec', `(${code}) >'any name.zip'`], { cwd, stdio: 'pipe' });
   return join(cwd, 'any name.zip');
 }

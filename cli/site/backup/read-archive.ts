@@ -2,13 +2,16 @@
 
 import { createHash } from 'node:crypto';
 import { appendFileSync, mkdirSync, writeFileSync } from 'node:fs';
+import { open } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import type { ReadEntry } from 'tar';
+import type { ReportBytes } from '../../../services/provisioner/offline/restore.js';
 import { errorCode, messageOf } from '../../../shared/errors.js';
+import { readRange } from '../../../shared/files/chunks.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { CommandError } from '../../command-error.js';
 import { archivePaths, type Manifest, parseManifest } from './archive.js';
-import { readTar, type TarLimits, type TarVisitor } from './tar-file.js';
+import { readTar, type TarLimits, type TarSource, type TarVisitor } from './tar-file.js';
 
 type ListedFile = Manifest['files'][number];
 
@@ -16,6 +19,11 @@ interface FoundManifest {
   /** The enclosing folders with a final slash, or empty. */
   readonly prefix: string;
   readonly text: string;
+}
+
+interface VerifyOptions {
+  readonly into?: string | undefined;
+  readonly report?: ReportBytes | undefined;
 }
 
 /** These leave room for the directories and the metadata files that repacking adds to the largest backup. */
@@ -27,7 +35,7 @@ const desktopMetadata = /^(?:\._.*|\.DS_Store|Thumbs\.db|desktop\.ini)$/s;
 
 /** Returns true if the file has a backup's manifest. */
 export function isArchive(file: string): Promise<boolean> {
-  return findManifest(file).then(
+  return withFile(file, findManifest).then(
     () => true,
     () => false,
   );
@@ -39,12 +47,21 @@ export function isArchive(file: string): Promise<boolean> {
  * @param into an empty directory that receives the files, with mode 0600
  * @throws CommandError, or a system error
  */
-export async function readArchive(file: string, into?: string): Promise<Manifest> {
+export function readArchive(file: string, into?: string, report?: ReportBytes): Promise<Manifest> {
+  return withFile(file, (source) => verifyArchive(file, source, { into, report }));
+}
+
+/** Like {@link readArchive}, for any source. @param file its name in messages */
+export async function verifyArchive(
+  file: string,
+  source: TarSource,
+  options: VerifyOptions,
+): Promise<Manifest> {
   try {
-    const { prefix, text } = await findManifest(file);
+    const { prefix, text } = await findManifest(source);
     const manifest = parseManifest(text);
-    const verifier = new EntryVerifier(manifest, prefix, into);
-    await readTar(file, tarLimits, verifier);
+    const verifier = new EntryVerifier(manifest, prefix, options);
+    await readTar(source, tarLimits, verifier);
     verifier.finish();
     return manifest;
   } catch (cause) {
@@ -56,9 +73,19 @@ export async function readArchive(file: string, into?: string): Promise<Manifest
   }
 }
 
-async function findManifest(file: string): Promise<FoundManifest> {
+async function withFile<T>(path: string, use: (source: TarSource) => Promise<T>): Promise<T> {
+  const file = await open(path);
+  try {
+    const { size } = await file.stat();
+    return await use({ size, read: () => readRange(file, 0, size) });
+  } finally {
+    await file.close();
+  }
+}
+
+async function findManifest(source: TarSource): Promise<FoundManifest> {
   const finder = new ManifestFinder();
-  await readTar(file, tarLimits, finder);
+  await readTar(source, tarLimits, finder);
   if (finder.found !== undefined) return finder.found;
   throw new Error(
     `it lacks ${archivePaths.manifest}, so it is truncated or not a backup; if it contains a backup, extract that first`,
@@ -94,11 +121,16 @@ class EntryVerifier implements TarVisitor {
   readonly #into: string | undefined;
   /** By their paths in the archive. */
   readonly #missing: Map<string, ListedFile>;
+  readonly #report: ReportBytes | undefined;
+  readonly #totalBytes: number;
+  #bytes = 0;
   #hasSeenManifest = false;
 
-  constructor({ files }: Manifest, prefix: string, into: string | undefined) {
+  constructor({ files }: Manifest, prefix: string, { into, report }: VerifyOptions) {
     this.#prefix = prefix;
     this.#into = into;
+    this.#report = report;
+    this.#totalBytes = files.reduce((sum, { size }) => sum + size, 0);
     this.#missing = new Map(files.map((each) => [prefix + each.path, each]));
   }
 
@@ -143,6 +175,8 @@ class EntryVerifier implements TarVisitor {
     entry.on('data', (chunk) => {
       hash.update(chunk);
       if (target !== undefined) appendFileSync(target, chunk);
+      this.#bytes += chunk.length;
+      this.#report?.(this.#bytes, this.#totalBytes);
     });
   }
 }

@@ -1,7 +1,6 @@
 // Gets a snapshot of a site's store from its provisioner or, if that cannot serve one, from data_dir or the database.
 
 import { existsSync } from 'node:fs';
-import { appendFile, writeFile } from 'node:fs/promises';
 import { status } from '@grpc/grpc-js';
 import { SettingsError } from '../../../client/settings-error.js';
 import { pendingRestoreFolder } from '../../../services/provisioner/config.js';
@@ -11,6 +10,11 @@ import {
   exportFromDataDir,
   hasStore,
 } from '../../../services/provisioner/offline/export.js';
+import {
+  type Progress,
+  SnapshotParser,
+  type SnapshotSummary,
+} from '../../../services/provisioner/offline/restore.js';
 import { messageOf } from '../../../shared/errors.js';
 import { RpcError } from '../../../shared/grpc/errors.js';
 import { isWithin } from '../../../shared/model/file-rules.js';
@@ -18,14 +22,16 @@ import { CommandError, exitCodes } from '../../command-error.js';
 import { withProvisioner } from '../../connection/connect.js';
 import { toCommandError } from '../../connection/failure.js';
 import type { ConnectionOptions } from '../../connection/options.js';
+import type { Spool, Spooled } from '../../files/spool.js';
 import type { Terminal } from '../../terminal.js';
 import { contextOf } from '../context.js';
 import { layoutOf, siteFile } from '../layout.js';
 import { readSettings } from '../settings.js';
+import { archivePaths, assertWithinLimits } from './archive.js';
 import { exportStore } from './export-store.js';
 import { storeOf } from './site-store.js';
 
-export interface StoreSource {
+interface StoreSource {
   /** For messages. */
   readonly from: string;
   readonly leftOut: readonly string[];
@@ -33,22 +39,48 @@ export interface StoreSource {
   readonly isAbsent?: boolean;
 }
 
-/** Writes the snapshot to `path`. @throws CommandError */
+export interface SpooledStore extends StoreSource {
+  readonly snapshot: Spooled;
+  readonly summary: SnapshotSummary;
+}
+
+/** Validates the snapshot while it adds it to the spool. @throws CommandError, StartError */
 export async function readStore(
   site: string,
-  path: string,
+  spool: Spool,
   options: ConnectionOptions,
   terminal: Terminal,
-): Promise<StoreSource> {
+  progress: Progress,
+): Promise<SpooledStore> {
+  let parser = new SnapshotParser();
   const newSink = async (): Promise<SnapshotSink> => {
-    await writeFile(path, '', { mode: 0o600 });
-    return (bytes) => appendFile(path, bytes);
+    await spool.discardPart();
+    parser = new SnapshotParser();
+    const report = progress.step('Reading the store');
+    return async (bytes) => {
+      parser.push(bytes);
+      await spool.append(bytes);
+      assertWithinLimits([{ path: archivePaths.store, size: spool.partBytes }]);
+      report(spool.partBytes);
+    };
   };
+  const source = await fromAnySource(site, newSink, options, terminal, progress);
+  return { ...source, snapshot: spool.endPart(), summary: parser.finish() };
+}
+
+async function fromAnySource(
+  site: string,
+  newSink: () => Promise<SnapshotSink>,
+  options: ConnectionOptions,
+  terminal: Terminal,
+  progress: Progress,
+): Promise<StoreSource> {
   try {
     return await fromProvisioner(connectionTo(site, options, terminal), terminal, await newSink());
   } catch (error) {
     if (!isUnserved(error)) throw error;
-    const source = await directly(site, terminal, await newSink()).catch((cause: unknown) => {
+    const source = await directly(site, terminal, await newSink(), progress).catch((cause: unknown) => {
+      if (cause instanceof CommandError) throw cause;
       const message = `no backup was written: ${messageOf(error)}\nThe store cannot be read directly either: ${messageOf(cause)}`;
       throw new CommandError(message, { cause, exitCode: exitCodes.unreachable });
     });
@@ -93,7 +125,12 @@ function fromProvisioner(
   });
 }
 
-async function directly(site: string, terminal: Terminal, sink: SnapshotSink): Promise<StoreSource> {
+async function directly(
+  site: string,
+  terminal: Terminal,
+  sink: SnapshotSink,
+  progress: Progress,
+): Promise<StoreSource> {
   const store = storeOf(site, terminal);
   const { url, dataDir } = store;
   if (url !== undefined)
@@ -103,7 +140,7 @@ async function directly(site: string, terminal: Terminal, sink: SnapshotSink): P
     isWithin(dataDir, site) && ![dataDir, siteFile(site, pendingRestoreFolder)].some(existsSync);
   if (!isAbsent && !hasStore(dataDir))
     throw new Error(`${dataDir} has no store that this user can read. Start the provisioner first.`);
-  const { whyNoEvents } = await exportFromDataDir(store, sink);
+  const { whyNoEvents } = await exportFromDataDir(store, sink, progress);
   if (isAbsent)
     return {
       from: dataDir,

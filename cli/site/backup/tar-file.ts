@@ -1,9 +1,14 @@
 // Reads the entries of a tar file, with or without gzip. The content decides the format, not the file's name.
 
-import { createReadStream, statSync } from 'node:fs';
 import type { Gunzip } from 'node:zlib';
 import { Parser, type ReadEntry } from 'tar';
 import { type Chunks, gunzip, isGzip, isTar, peek } from '../../files/streams.js';
+
+export interface TarSource {
+  readonly size: number;
+  /** Reads from the start. */
+  read(): Chunks;
+}
 
 export interface TarVisitor {
   /** Must consume the entry. `path` has no empty or `.` segments. */
@@ -43,19 +48,13 @@ const otherContainers: readonly (readonly [signature: string, problem: string])[
 ];
 
 /** @throws the errors of the visitor, zlib, tar and the system, or an Error if the file is invalid */
-export async function readTar(file: string, limits: TarLimits, visitor: TarVisitor): Promise<void> {
-  const input = createReadStream(file);
-  try {
-    const { chunks, outerLayer } = await decompress(input);
-    await parse(chunks, limits, visitor);
-    if (visitor.isDone || outerLayer === undefined) return;
-    const compressedBytes = outerLayer.bytesWritten;
-    const paddedBytes = Math.ceil(compressedBytes / recordBytes) * recordBytes;
-    if (![compressedBytes, paddedBytes].includes(statSync(file).size))
-      throw new Error('it has data after its end');
-  } finally {
-    input.destroy();
-  }
+export async function readTar(source: TarSource, limits: TarLimits, visitor: TarVisitor): Promise<void> {
+  const { chunks, outerLayer } = await decompress(source.read());
+  await parse(chunks, limits, visitor);
+  if (visitor.isDone || outerLayer === undefined) return;
+  const compressedBytes = outerLayer.bytesWritten;
+  const paddedBytes = Math.ceil(compressedBytes / recordBytes) * recordBytes;
+  if (![compressedBytes, paddedBytes].includes(source.size)) throw new Error('it has data after its end');
 }
 
 async function decompress(input: Chunks): Promise<{ chunks: Chunks; outerLayer: Gunzip | undefined }> {

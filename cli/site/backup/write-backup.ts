@@ -1,17 +1,9 @@
 // Writes the backup of a site's directory and store.
 
-import {
-  copyFileSync,
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  realpathSync,
-  renameSync,
-  rmSync,
-  statSync,
-} from 'node:fs';
+import { createReadStream, existsSync, realpathSync, renameSync, rmSync, statSync } from 'node:fs';
+import { writeFile } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
-import { readSnapshot } from '../../../services/provisioner/offline/restore.js';
+import type { Progress } from '../../../services/provisioner/offline/restore.js';
 import { errorCode } from '../../../shared/errors.js';
 import { syncFolder } from '../../../shared/files/replace-file.js';
 import { isWithin } from '../../../shared/model/file-rules.js';
@@ -19,16 +11,20 @@ import { printable } from '../../../shared/telemetry/printable.js';
 import { productVersion } from '../../../shared/telemetry/version.js';
 import { CommandError, UsageError } from '../../command-error.js';
 import type { ConnectionOptions } from '../../connection/options.js';
+import { Spool, type Spooled } from '../../files/spool.js';
+import { metered } from '../../files/streams.js';
 import { assertNoneExist } from '../../files/write.js';
 import type { Terminal } from '../../terminal.js';
 import { findReaders } from '../access/grant.js';
 import { sitePaths } from '../file-table.js';
 import { layoutOf, mounts, stagingPrefix } from '../layout.js';
-import { archivePaths, assertWithinLimits, writeArchive } from './archive.js';
+import { type ArchiveEntry, archivePaths, assertWithinLimits, packArchive } from './archive.js';
 import { findKeys, type HeldKeys } from './held-keys.js';
-import { isArchive, readArchive } from './read-archive.js';
+import { cancelOnStop } from './progress.js';
+import { isArchive, verifyArchive } from './read-archive.js';
 import { readStore } from './read-store.js';
 import { listSite } from './site-contents.js';
+import { createStaging, removeAbandonedStaging } from './staging.js';
 
 export interface BackupOptions extends ConnectionOptions {
   readonly force?: true;
@@ -44,20 +40,36 @@ export interface Backup {
   readonly leftOut: readonly string[];
 }
 
-/** The file appears only after it has been verified. @throws CommandError */
+interface BackupJob {
+  readonly site: string;
+  readonly file: string;
+  readonly options: BackupOptions;
+  readonly terminal: Terminal;
+  readonly progress: Progress;
+}
+
+/**
+ * Builds and verifies the archive in files without names, so that not even a crash leaves their keys behind.
+ *
+ * @throws CommandError
+ */
 export async function writeBackup(
   site: string,
   destination: string,
   options: BackupOptions,
   terminal: Terminal,
+  progress: Progress,
 ): Promise<Backup> {
   const file = await checkDestination(destination, site, options);
-  const staging = mkdtempSync(join(dirname(file), stagingPrefix));
-  try {
-    return await writeStaged({ site, file, staging }, options, terminal);
-  } finally {
-    rmSync(staging, { recursive: true, force: true });
-  }
+  const job: BackupJob = { site, file, options, terminal, progress };
+  removeAbandonedStaging(dirname(file), terminal);
+  const prefix = join(dirname(file), stagingPrefix);
+  return Spool.use(prefix, async (output) => {
+    const { archive, backup } = await Spool.use(prefix, (input) => pack(job, input, output));
+    await verifyArchive(file, archive, { report: progress.step('Verifying the archive') });
+    await cancelOnStop(terminal, progress, (cancellable) => save(archive, { ...job, progress: cancellable }));
+    return backup;
+  });
 }
 
 /** Returns the real path. */
@@ -77,11 +89,11 @@ async function checkDestination(name: string, site: string, { force }: BackupOpt
   return file;
 }
 
-async function writeStaged(
-  { site, file, staging }: Record<'site' | 'file' | 'staging', string>,
-  options: BackupOptions,
-  terminal: Terminal,
-): Promise<Backup> {
+async function pack(
+  { site, file, options, terminal, progress }: BackupJob,
+  input: Spool,
+  output: Spool,
+): Promise<{ archive: Spooled; backup: Backup }> {
   const created = terminal.now().toISOString();
   const contents = await listSite(site);
   const readers = findReaders(site, [...contents.files, ...contents.directories]);
@@ -101,36 +113,43 @@ async function writeStaged(
     .map(({ path, mode, readers }) => ({ path, mode, readers }));
   assertWithinLimits(files);
   // The copies cannot change between their checksums and the packing.
-  for (const { name, path } of files) copy(join(site, name), join(staging, path));
-  const snapshot = join(staging, archivePaths.store);
-  const source = await readStore(site, snapshot, options, terminal);
+  const copies: ArchiveEntry[] = [];
+  for (const each of files) copies.push({ ...each, ...(await copy(join(site, each.name), input)) });
+  const source = await readStore(site, input, options, terminal, progress);
   if (source.isAbsent && existsSync(file))
     throw new CommandError(`${file} was kept, because the site has no store: ${source.from} does not exist`);
-  const { records, rows, last, removed } = await readSnapshot(snapshot);
+  const { records, rows, last, removed } = source.summary;
   const keys = findKeys(site, contents.files);
   const leftOut = [...source.leftOut, ...contents.leftOut];
   if (keys.site.length === 0 && !contents.files.includes(sitePaths.siteCaKey))
     leftOut.push(`${sitePaths.siteCaKey}: the site CA's key is not in the backup`);
-  const packed = join(staging, 'backup.tar.gz');
   const about = { release: productVersion(), created, directory: site, leftOut, directories };
-  await writeArchive(packed, staging, [...files, { path: archivePaths.store }], about);
-  await readArchive(packed);
-  if (!options.force) await assertNoneExist([file]);
-  renameSync(packed, file);
-  await syncFolder(dirname(file));
-  const counts = {
-    files: files.length,
-    records: records.length,
-    keyedEntries: rows.length,
-    events: last - removed,
-  };
-  return { file, counts, source: source.from, keys, leftOut };
+  // The keys come last, so that an interrupted copy or restore has most likely not reached them.
+  const entries = [{ ...source.snapshot, path: archivePaths.store, mode: 0o600 }, ...copies];
+  const archive = await output.add(packArchive(entries, about, progress.step('Compressing')));
+  const counts = { files: files.length, records, keyedEntries: rows, events: last - removed };
+  return { archive, backup: { file, counts, source: source.from, keys, leftOut } };
 }
 
-function copy(from: string, to: string): void {
+/** Copies the archive, because Node.js cannot give a name to an open file. */
+async function save(archive: Spooled, { file, options, progress }: BackupJob): Promise<void> {
+  const report = progress.step('Saving the archive');
+  const staging = createStaging(dirname(file));
   try {
-    mkdirSync(dirname(to), { recursive: true });
-    copyFileSync(from, to);
+    const staged = join(staging, 'backup.tar.gz');
+    const chunks = metered(archive.read(), (bytes) => report(bytes, archive.size));
+    await writeFile(staged, chunks, { flag: 'wx', mode: 0o600, flush: true });
+    if (!options.force) await assertNoneExist([file]);
+    renameSync(staged, file);
+  } finally {
+    rmSync(staging, { recursive: true, force: true });
+  }
+  await syncFolder(dirname(file));
+}
+
+async function copy(from: string, to: Spool): Promise<Spooled> {
+  try {
+    return await to.add(createReadStream(from));
   } catch (cause) {
     if (errorCode(cause) !== 'EACCES') throw cause;
     throw new CommandError(

@@ -5,8 +5,8 @@ import { copyFileSync, existsSync, lstatSync, rmSync, statSync, writeFileSync } 
 import { connect } from 'node:net';
 import { dirname, join } from 'node:path';
 import { pendingRestoreFolder } from '../../../services/provisioner/config.js';
-import type { Entries } from '../../../services/provisioner/offline/restore.js';
-import { survivorsOf, withOldStores } from '../../../services/provisioner/offline/restore.js';
+import type { RestoreTarget } from '../../../services/provisioner/offline/restore.js';
+import { withOldStores } from '../../../services/provisioner/offline/restore.js';
 import { ConfigError } from '../../../shared/config-error.js';
 import { ignoreErrors } from '../../../shared/errors.js';
 import { readTextFile } from '../../../shared/files/text-file.js';
@@ -26,14 +26,15 @@ import { isSite, layoutOf, placeOf, siteFile } from '../layout.js';
 import { holdersOf } from '../operators.js';
 import { readSettings } from '../settings.js';
 
-/** Returns the surviving entries of the site's data_dir, if it is on this host. @throws if the provisioner is running */
-export async function inspectReplacedSite(site: string, terminal: Terminal): Promise<Entries | undefined> {
+/** Returns the site's store, if it is a used data_dir on this host. @throws if the provisioner is running */
+export async function inspectReplacedSite(
+  site: string,
+  terminal: Terminal,
+): Promise<RestoreTarget | undefined> {
   try {
     const store = storeOf(site, terminal);
     if (layoutOf(site) === 'flat' && store.url === undefined)
-      return await withOldStores(store, async (found) =>
-        found === undefined ? undefined : survivorsOf(found),
-      );
+      return await withOldStores(store, async (isUsed) => (isUsed ? store : undefined));
   } catch (error) {
     // Damaged settings are a reason to restore.
     if (!(error instanceof ConfigError)) throw error;

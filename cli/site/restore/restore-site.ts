@@ -1,28 +1,34 @@
 // Unpacks a backup into a site's directory and loads its store. A failure puts everything back.
 
 import { randomBytes } from 'node:crypto';
-import { chmodSync, existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { parseDocument } from 'yaml';
 import { pendingRestoreFolder } from '../../../services/provisioner/config.js';
 import {
   loadPendingRestore,
+  mergeIntoSnapshot,
+  type Progress,
   pendingFiles,
   type Restored,
   type RestoreRequest,
-  readSnapshot,
+  type RestoreTarget,
   readUrlFile,
+  SnapshotFile,
 } from '../../../services/provisioner/offline/restore.js';
+import { ignoreErrors } from '../../../shared/errors.js';
 import { maxFileBytes, readTextFile } from '../../../shared/files/text-file.js';
+import { isWithin } from '../../../shared/model/file-rules.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { CommandError, UsageError } from '../../command-error.js';
 import type { Terminal } from '../../terminal.js';
 import type { Readers } from '../access/grant.js';
-import { archivePaths } from '../backup/archive.js';
+import { archivePaths, type Manifest } from '../backup/archive.js';
 import { readArchive } from '../backup/read-archive.js';
 import { storeOf } from '../backup/site-store.js';
+import { createStaging } from '../backup/staging.js';
 import { type Service, services, siteDirectories, sitePaths } from '../file-table.js';
-import { isSite, layoutOf, placeOf, siteFile, stagingPrefix } from '../layout.js';
+import { isSite, layoutOf, placeOf, siteFile } from '../layout.js';
 import { adoptProject } from '../runtime/compose-project.js';
 import type { Runtime } from '../runtime/runtime.js';
 import { FileSwap } from './file-swap.js';
@@ -46,6 +52,7 @@ export interface RestoreOptions {
 }
 
 export interface RestoredSite {
+  readonly manifest: Manifest;
   readonly runtime: Runtime;
   /** The access that the services had in the original, by the files' new paths. */
   readonly readers: Readers;
@@ -56,6 +63,18 @@ export interface RestoredSite {
   readonly kept: readonly string[];
 }
 
+interface RestoreJob {
+  readonly id: string;
+  readonly file: string;
+  readonly site: string;
+  readonly staging: string;
+  /** Receives the replaced files. */
+  readonly aside: string;
+  readonly options: RestoreOptions;
+  readonly terminal: Terminal;
+  readonly progress: Progress;
+}
+
 type StagedFiles = Pick<RestoredSite, 'runtime' | 'readers'>;
 
 /** @param site an absolute path */
@@ -64,61 +83,90 @@ export async function restoreSite(
   site: string,
   options: RestoreOptions,
   terminal: Terminal,
+  progress: Progress,
 ): Promise<RestoredSite> {
   const variable = ['SLIPWAY_CLUSTER_URL', 'SLIPWAY_CLUSTER_URL_FILE'].find((name) => terminal.env[name]);
   if (variable !== undefined && choosesStore(options))
     throw new UsageError(`${variable} would override the chosen store; unset it`);
   const id = `${terminal.now().toISOString().replace(/\D/g, '').slice(0, 14)}_${randomBytes(3).toString('hex')}`;
 
-  const revocations = isSite(site) ? await inspectReplacedSite(site, terminal) : undefined;
-  const oldFiles = await replacedEntries(site);
   const aside = join(site, siteDirectories.replaced, id);
-  const [creation, swap] = [new FileSwap(site, aside), new FileSwap(site, aside)];
-  creation.makeDirectory(site, 0o755);
-  // Renames need the site's own file system.
-  const staging = mkdtempSync(join(site, stagingPrefix));
+  const creation = new FileSwap(site, aside);
+  try {
+    creation.makeDirectory(site, 0o755);
+    // Renames need the site's own file system.
+    const staging = createStaging(site);
+    const job: RestoreJob = { id, file, site, staging, aside, options, terminal, progress };
+    return await restoreStaged(job).finally(() => rmSync(staging, { recursive: true, force: true }));
+  } catch (error) {
+    creation.undo();
+    throw error;
+  }
+}
+
+async function restoreStaged(job: RestoreJob): Promise<RestoredSite> {
+  const { id, file, site, staging, aside, options, terminal, progress } = job;
+  const manifest = await readArchive(file, staging, progress.step('Unpacking the archive'));
+  const oldStore = isSite(site) ? await inspectReplacedSite(site, terminal) : undefined;
+  const oldFiles = await replacedEntries(site);
   const staged = join(staging, archivePaths.site);
-  let files: StagedFiles;
-  let newerCas: NewerCas;
+  const files = await stageFiles(job, manifest);
+  const newerCas = await keepNewerCas(site, staged, terminal.now());
+  await keepOperators(site, staged, terminal.err);
+  await prepareSnapshot(job, files.runtime, oldStore);
+  const pending = stageStore(staging, { id, force: options.force === true });
+  const swap = new FileSwap(site, aside);
   let loaded: Restored | undefined;
   try {
-    files = await stageFiles(file, staging, site, options, terminal);
-    newerCas = await keepNewerCas(site, staged, terminal.now());
-    await keepOperators(site, staged, terminal.err);
-    const pending = stageStore(staging, { id, force: options.force === true, revocations });
     if (existsSync(siteFile(site, siteDirectories.certificates)) || isSite(site)) swap.adoptOwners(staged);
     for (const name of oldFiles) swap.remove(name);
     // The store comes first, so that a crash cannot leave a site that starts without it.
     swap.makeDirectory(join(site, pending, '..'), 0o755);
     await swap.install(staged, pending);
     await swap.install(staged);
-    if (files.runtime === 'compose') await readSnapshot(join(site, pending, pendingFiles.snapshot));
-    else loaded = await loadPendingRestore(join(site, pending), storeOf(site, terminal));
+    if (files.runtime !== 'compose')
+      loaded = await loadPendingRestore(join(site, pending), storeOf(site, terminal), progress);
   } catch (error) {
     swap.undo();
-    rmSync(staging, { recursive: true });
-    creation.undo();
     throw error;
   }
-  rmSync(staging, { recursive: true });
   if (loaded !== undefined) rmSync(join(site, pendingRestoreFolder), { recursive: true });
   return {
     ...files,
+    manifest,
     newerCas,
     store: loaded?.store,
     kept: [aside].filter(existsSync).concat(loaded?.replaced ?? []),
   };
 }
 
-/** Unpacks the archive, and adapts its site to the new place. */
+/** Merges an old store that the load will not see into the snapshot, and validates a snapshot that is loaded later. */
+async function prepareSnapshot(
+  job: RestoreJob,
+  runtime: Runtime,
+  old: RestoreTarget | undefined,
+): Promise<void> {
+  const { staging, progress } = job;
+  const path = join(staging, archivePaths.store);
+  const isLoadedLater = runtime === 'compose';
+  if (old !== undefined && (isLoadedLater || newDataDir(job) !== old.dataDir))
+    await mergeIntoSnapshot(path, old, progress);
+  else if (isLoadedLater) await new SnapshotFile(path).validate(progress.step('Checking the store'));
+}
+
+/** Returns the place of the restored site's embedded store, if it has one and its settings can be read. */
+function newDataDir({ site, staging, terminal }: RestoreJob): string | undefined {
+  const staged = join(staging, archivePaths.site);
+  const store = ignoreErrors(() => storeOf(staged, terminal));
+  if (store === undefined || store.url !== undefined) return undefined;
+  return isWithin(store.dataDir, staged) ? join(site, relative(staged, store.dataDir)) : store.dataDir;
+}
+
+/** Adapts the unpacked site to its new place. */
 async function stageFiles(
-  file: string,
-  staging: string,
-  site: string,
-  options: RestoreOptions,
-  terminal: Terminal,
+  { file, staging, site, options, terminal }: RestoreJob,
+  { directory: from, directories, files }: Manifest,
 ): Promise<StagedFiles> {
-  const { directory: from, directories, files } = await readArchive(file, staging);
   for (const { path, mode } of directories) {
     mkdirSync(join(staging, path), { recursive: true });
     chmodSync(join(staging, path), mode | 0o700);

@@ -2,13 +2,14 @@
 
 import { messageOf } from '../../../shared/errors.js';
 import type { RestoreTarget } from '../restore/pending-restore.js';
-import { hasKeyedJournal, openKeyedJournal } from '../store/local/keyed-journal.js';
+import { hasKeyedJournal } from '../store/local/keyed-journal.js';
 import { hasEmbeddedLog, LogInUseError, openExistingStore } from '../store/local/open.js';
 import { PauseFile } from '../store/local/pause-file.js';
-import { openRecordJournal } from '../store/local/record-journal.js';
+import { withJournals } from '../store/local/scan-journals.js';
 import { Database } from '../store/postgres/database.js';
-import { exportDatabase, exportEmbedded } from '../store/snapshot/export.js';
+import { exportDatabase, exportJournals } from '../store/snapshot/export.js';
 import type { SnapshotSink } from '../store/snapshot/format.js';
+import type { Progress } from '../store/transfer.js';
 
 export type { SnapshotSink };
 
@@ -32,6 +33,7 @@ export function hasStore(dataDir: string): boolean {
 export async function exportFromDataDir(
   store: RestoreTarget,
   sink: SnapshotSink,
+  progress: Progress,
 ): Promise<{ readonly whyNoEvents: string | undefined }> {
   const { dataDir } = store;
   let whyNoEvents: string | undefined;
@@ -42,9 +44,8 @@ export async function exportFromDataDir(
   });
   try {
     // The journals are only appended to or replaced, so they can be read without the log's lock.
-    const records = await openRecordJournal(dataDir, store.log);
-    const keyed = await openKeyedJournal(dataDir, store.log);
-    await exportEmbedded({ log, records, keyed, pause: new PauseFile(dataDir) }, sink);
+    const pause = new PauseFile(dataDir);
+    await withJournals(store, progress, (journals) => exportJournals({ log, pause }, journals, sink));
     return { whyNoEvents };
   } finally {
     await log?.close();

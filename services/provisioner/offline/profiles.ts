@@ -7,7 +7,7 @@ export {
   PublishableFiles,
 } from '../configuration/profiles/bundle.js';
 export { columnName, columnProblem } from '../configuration/profiles/data-table.js';
-export { ProfileFiles, readBounded } from '../configuration/profiles/files.js';
+export { type FileKind, ProfileFiles, readBounded } from '../configuration/profiles/files.js';
 export { type LoadedProfiles, type LoadOptions, loadProfiles } from '../configuration/profiles/load.js';
 export {
   type Evaluation,

@@ -1,8 +1,8 @@
 // Lets commands validate a snapshot, and load it or a data directory into a store that is not in use.
 
-export { survivorsOf } from '../restore/merge.js';
 export {
   loadPendingRestore,
+  mergeIntoSnapshot,
   pendingFiles,
   type Restored,
   type RestoreRequest,
@@ -10,5 +10,6 @@ export {
 } from '../restore/pending-restore.js';
 export { readUrlFile } from '../settings/cluster.js';
 export { importDataDir } from '../store/import-data-dir.js';
-export { type Entries, readSnapshot } from '../store/snapshot/format.js';
+export { SnapshotFile, SnapshotParser, type SnapshotSummary } from '../store/snapshot/read.js';
 export { storeFiles, withOldStores } from '../store/snapshot/replace-data-dir.js';
+export type { Progress, ReportBytes } from '../store/transfer.js';

@@ -1,14 +1,17 @@
+import { Readable } from 'node:stream';
 import { expect, expectTypeOf, test } from 'vitest';
 import { nodeRecord } from '../../../test/support/node-records.js';
 import { type Approvals, sshAuthorityOf } from '../model/ca-approvals.js';
 import { newRow, toEntry } from '../store/keyed-rows.js';
 import type { KeyedStore, SiteKey, SpaceName } from '../store/keyed-store.js';
 import { MemoryKeyedStore } from '../store/local/memory-keyed-store.js';
-import type { Entries } from '../store/snapshot/format.js';
-import { mergeForRestore, survivorsOf } from './merge.js';
+import { noProgress, type StoreBatch, type StoreReader } from '../store/transfer.js';
+import { mergeForRestore, mergeStores } from './merge.js';
 
 /** Values by `space/key`. */
 type Values = Record<string, unknown>;
+
+type Entries = Required<Pick<StoreBatch, 'rows' | 'records'>>;
 
 const marks: Values = { 'site/enrolment': { logId: '' }, 'site/restore': 'id' };
 
@@ -24,11 +27,29 @@ function valuesOf({ rows }: Entries): Values {
   return Object.fromEntries(rows.map((row) => [`${row.space}/${row.key}`, toEntry(row).value]));
 }
 
-/** Also checks that the survivors of the replaced store give the same result as all of it. */
-function restore(backup: Values, replaced: Values): Values {
-  const over = (store: Entries) => valuesOf(mergeForRestore(storeWith(backup), [store], 'id'));
-  const result = over(storeWith(replaced));
-  expect(over(survivorsOf(storeWith(replaced)))).toEqual(result);
+/** Yields each entry in a batch of its own. */
+function readerOf({ rows, records }: Entries): StoreReader {
+  return () => Readable.from([...rows.map((row) => ({ rows: [row] })), { records }]);
+}
+
+async function merge(backup: StoreReader, ...replaced: StoreReader[]): Promise<Entries> {
+  const batches: StoreBatch[] = await Readable.from(
+    mergeForRestore(backup, replaced, 'id', noProgress),
+  ).toArray();
+  return {
+    rows: batches.flatMap(({ rows = [] }) => rows),
+    records: batches.flatMap(({ records = [] }) => records),
+  };
+}
+
+/** Also checks that no entry is repeated, and that a backup which was merged beforehand gives the same result. */
+async function restore(backupValues: Values, replacedValues: Values): Promise<Values> {
+  const backup = readerOf(storeWith(backupValues));
+  const replaced = readerOf(storeWith(replacedValues));
+  const entries = await merge(backup, replaced);
+  const result = valuesOf(entries);
+  expect(entries.rows).toHaveLength(Object.keys(result).length);
+  expect(valuesOf(await merge(await mergeStores(backup, replaced, noProgress), replaced))).toEqual(result);
   return result;
 }
 
@@ -40,38 +61,38 @@ test('the store accepts writes only to the declared spaces and site keys', () =>
     .toEqualTypeOf<SiteKey>();
 });
 
-test("closes enrolment, and keeps the backup's other entries, even those of a later release", () => {
+test("closes enrolment, and keeps the backup's other entries, even those of a later release", async () => {
   const backup = { 'site/digest-key': 'a', 'site/constructor': 1, 'later/a': 1 };
   const open = { 'site/enrolment': { logId: 'log' } };
   const replaced = { ...open, 'site/digest-key': 'b', 'later/b': 2, 'rollouts/b': {} };
-  expect(restore({ ...backup, ...open }, replaced)).toEqual({ ...backup, ...marks });
+  expect(await restore({ ...backup, ...open }, replaced)).toEqual({ ...backup, ...marks });
 });
 
-test('takes all of a name from the replaced store only after a later retirement', () => {
+test('takes all of a name from the replaced store only after a later retirement', async () => {
   const retired = { changedAt: 2, retired: { at: 2, by: '' } };
   const kept = { 'bindings/b': { changedAt: 3 }, 'deliveries/b': 'old', 'bindings/c': { changedAt: 1 } };
   const backup = { ...kept, 'bindings/a': { changedAt: 1 }, 'deliveries/a': 'old' };
   const replaced = { 'bindings/a': retired, 'bindings/b': retired, 'bindings/c': { changedAt: 2 } };
-  expect(restore(backup, replaced)).toEqual({ ...kept, 'bindings/a': retired, ...marks });
+  expect(await restore(backup, replaced)).toEqual({ ...kept, 'bindings/a': retired, ...marks });
 });
 
-test('keeps a retirement that only a record has', () => {
+test('keeps a retirement that only a record has', async () => {
   const records = [{ ...nodeRecord('a'), retiredAt: 2 }];
   const backup = { ...storeWith({ 'bindings/a': { changedAt: 1 } }), records: [nodeRecord('a')] };
-  expect(mergeForRestore(backup, [{ rows: [], records }], 'id').records).toEqual(records);
+  expect((await merge(readerOf(backup), readerOf({ rows: [], records }))).records).toEqual(records);
 });
 
-test('ignores invalid values of the replaced store, except revocations', () => {
+test('ignores invalid values of the replaced store, except revocations', async () => {
   const backup = { 'bindings/a': { changedAt: 1 }, 'site/approved-cas': { sshTrusted: [] } };
   const replaced = { 'forgotten/a': { changedAt: '9' }, 'site/approved-cas': 7, 'revoked-operators/k': null };
-  expect(restore(backup, replaced)).toEqual({
+  expect(await restore(backup, replaced)).toEqual({
     ...backup,
     ...marks,
     'revoked-operators/k': expect.anything(),
   });
 });
 
-test('keeps the later of any two steps of CA rotations', () => {
+test('keeps the later of any two steps of CA rotations', async () => {
   const keyOf = (ca: number) => `ssh-ed25519 ${Buffer.of(ca).toString('base64')}`;
   const step = (node: number, ssh: number, trusted: number[]): Approvals => ({
     TLS_CERTIFICATE: { authority: `node${node}`, since: node },
@@ -89,5 +110,7 @@ test('keeps the later of any two steps of CA rotations', () => {
   const path = 'site/approved-cas';
   for (const [first, backup] of steps.entries())
     for (const [second, replaced] of steps.entries())
-      expect(restore({ [path]: backup }, { [path]: replaced })[path]).toEqual(steps[Math.max(first, second)]);
+      expect((await restore({ [path]: backup }, { [path]: replaced }))[path]).toEqual(
+        steps[Math.max(first, second)],
+      );
 });

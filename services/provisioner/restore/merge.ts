@@ -1,86 +1,113 @@
-// Computes the entries and records of a restored store from the backup and the stores that it replaces. It does no I/O.
+// Streams the content of a restored store from the backup and the stores that it replaces. It keeps only the retired
+// names and the entries of the merged spaces in memory.
 
 import { type KeyedRow, newRow } from '../store/keyed-rows.js';
 import { siteSpace } from '../store/keyed-store.js';
-import type { Entries } from '../store/snapshot/format.js';
+import type { Progress, StoreBatch, StoreReader } from '../store/transfer.js';
 import type { NameChange } from './rules.js';
 import { ruleOf, siteRules } from './spaces.js';
 
+/** The part of a replaced store that can outlast a restore. */
+interface Survivors {
+  /** The time at which each name's retirement last began or ended. */
+  readonly retirements: Map<string, number>;
+  /** By {@link idOf}. */
+  readonly mergedRows: Map<string, KeyedRow>;
+}
+
 /**
- * Applies the rule of each space. The caller adds the backup's counters, and gives the event log a new ID.
+ * Applies the rule of each space. The caller gives the event log a new ID.
  *
- * @param replaced whole stores, or their {@link survivorsOf}. It is empty on a new host.
+ * @param replaced is empty on a new host
  */
-export function mergeForRestore(backup: Entries, replaced: readonly Entries[], restoreId: string): Entries {
-  const { rows, records } = replaced.reduce(mergeStores, backup);
-  const kept = rows.filter((row) => ruleOf(row).kind !== 'RESET');
-  return { rows: [...kept, ...resetRows(restoreId)], records };
+export async function* mergeForRestore(
+  backup: StoreReader,
+  replaced: readonly StoreReader[],
+  restoreId: string,
+  progress: Progress,
+): AsyncGenerator<StoreBatch> {
+  let merged = backup;
+  for (const store of replaced) merged = await mergeStores(merged, store, progress);
+  for await (const { rows = [], ...rest } of merged(progress.step('Loading the store')))
+    yield { ...rest, rows: rows.filter((row) => ruleOf(row).kind !== 'RESET') };
+  yield { rows: resetRows(restoreId) };
 }
 
-/** Returns the part of a store that can outlast a restore. */
-export function survivorsOf(store: Entries): Entries {
-  const retirements = retirementTimes(store);
-  const { rows, records } = entriesOfNames(store, (name) => retirements.has(name));
-  const mergedRows = store.rows.filter((row) => ruleOf(row).kind === 'MERGED');
-  return { rows: [...rows, ...mergedRows], records };
-}
-
-function mergeStores(backup: Entries, replaced: Entries): Entries {
-  const backupTimes = latestTimes(backup, () => true);
-  const replacedTimes = retirementTimes(replaced);
-  const isNewer = (name: string) => (replacedTimes.get(name) ?? -1) > (backupTimes.get(name) ?? -1);
-  const kept = entriesOfNames(backup, (name) => !isNewer(name));
-  const taken = entriesOfNames(replaced, isNewer);
-  return {
-    rows: [...kept.rows, ...taken.rows, ...mergeOtherRows(backup.rows, replaced.rows)],
-    records: [...kept.records, ...taken.records],
+/** Returns the backup with the entries and records of `replaced` that outlast a restore. */
+export async function mergeStores(
+  backup: StoreReader,
+  replaced: StoreReader,
+  progress: Progress,
+): Promise<StoreReader> {
+  const { retirements, mergedRows } = await findSurvivors(
+    replaced(progress.step('Reading the replaced store')),
+  );
+  if (retirements.size > 0) await dropSuperseded(retirements, backup(progress.step('Comparing retirements')));
+  const isTaken = (row: KeyedRow) => ruleOf(row).kind === 'FOLLOWS_NAME' && retirements.has(row.key);
+  return async function* (report) {
+    const ofBackup = new Map<string, KeyedRow>();
+    for await (const { rows = [], records = [], ...rest } of backup(report)) {
+      const kept: KeyedRow[] = [];
+      for (const row of rows) {
+        if (mergedRows.has(idOf(row))) ofBackup.set(idOf(row), row);
+        else if (!isTaken(row)) kept.push(row);
+      }
+      yield { ...rest, rows: kept, records: records.filter(({ identity }) => !retirements.has(identity)) };
+    }
+    yield { rows: [...mergedRows].flatMap(([id, row]) => mergeRow(ofBackup.get(id), row) ?? []) };
+    if (retirements.size === 0) return;
+    for await (const { rows = [], records = [] } of replaced(progress.step('Keeping later retirements')))
+      yield {
+        rows: rows.filter(isTaken),
+        records: records.filter(({ identity }) => retirements.has(identity)),
+      };
   };
 }
 
-/** Returns the rows that do not follow a name. */
-function mergeOtherRows(backup: readonly KeyedRow[], replaced: readonly KeyedRow[]): KeyedRow[] {
-  const idOf = ({ space, key }: KeyedRow) => `${space}\0${key}`;
-  const others = backup.filter((row) => ruleOf(row).kind !== 'FOLLOWS_NAME');
-  const rows = new Map(others.map((row) => [idOf(row), row]));
-  for (const row of replaced) {
-    const rule = ruleOf(row);
-    if (rule.kind !== 'MERGED') continue;
-    const value = rule.merge(rows.get(idOf(row))?.value, row.value);
-    if (value !== undefined) rows.set(idOf(row), newRow(row.space, row.key, value, { ifVersion: null }));
+async function findSurvivors(replaced: AsyncIterable<StoreBatch>): Promise<Survivors> {
+  const retirements = new Map<string, number>();
+  const mergedRows = new Map<string, KeyedRow>();
+  for await (const batch of replaced) {
+    for (const row of batch.rows ?? []) if (ruleOf(row).kind === 'MERGED') mergedRows.set(idOf(row), row);
+    for (const [name, { at, concernsRetirement }] of changesIn(batch))
+      if (concernsRetirement) retirements.set(name, Math.max(at, retirements.get(name) ?? 0));
   }
-  return [...rows.values()];
+  return { retirements, mergedRows };
+}
+
+/** Deletes the names that the backup has changed at the same time or later. */
+async function dropSuperseded(
+  retirements: Map<string, number>,
+  backup: AsyncIterable<StoreBatch>,
+): Promise<void> {
+  for await (const batch of backup) {
+    for (const [name, { at }] of changesIn(batch))
+      if (at >= (retirements.get(name) ?? 0)) retirements.delete(name);
+  }
+}
+
+function* changesIn({ rows = [], records = [] }: StoreBatch): Generator<[name: string, NameChange]> {
+  for (const { identity, retiredAt } of records)
+    if (retiredAt !== undefined) yield [identity, { at: retiredAt, concernsRetirement: true }];
+  for (const row of rows) {
+    const rule = ruleOf(row);
+    const change = rule.kind === 'FOLLOWS_NAME' ? rule.changeOf(row.value) : undefined;
+    if (change !== undefined) yield [row.key, change];
+  }
+}
+
+function mergeRow(backup: KeyedRow | undefined, replaced: KeyedRow): KeyedRow | undefined {
+  const rule = ruleOf(replaced);
+  const value = rule.kind === 'MERGED' ? rule.merge(backup?.value, replaced.value) : undefined;
+  return value === undefined ? backup : newRow(replaced.space, replaced.key, value, { ifVersion: null });
+}
+
+function idOf({ space, key }: KeyedRow): string {
+  return `${space}\0${key}`;
 }
 
 function resetRows(restoreId: string): KeyedRow[] {
   return Object.entries(siteRules).flatMap(([key, rule]) =>
     rule.kind === 'RESET' ? newRow(siteSpace, key, rule.valueFor(restoreId), { ifVersion: null }) : [],
   );
-}
-
-function entriesOfNames({ rows, records }: Entries, isWanted: (name: string) => boolean): Entries {
-  return {
-    rows: rows.filter((row) => ruleOf(row).kind === 'FOLLOWS_NAME' && isWanted(row.key)),
-    records: records.filter(({ identity }) => isWanted(identity)),
-  };
-}
-
-function retirementTimes(store: Entries): Map<string, number> {
-  return latestTimes(store, (change) => change.concernsRetirement);
-}
-
-/** Returns the time of each name's latest change that counts. A record's retirement always does. */
-function latestTimes(
-  { rows, records }: Entries,
-  counts: (change: NameChange) => boolean,
-): Map<string, number> {
-  const times = new Map<string, number>();
-  for (const { identity, retiredAt } of records) if (retiredAt !== undefined) times.set(identity, retiredAt);
-  for (const row of rows) {
-    const rule = ruleOf(row);
-    if (rule.kind !== 'FOLLOWS_NAME') continue;
-    const change = rule.changeOf(row.value);
-    if (change !== undefined && counts(change))
-      times.set(row.key, Math.max(change.at, times.get(row.key) ?? 0));
-  }
-  return times;
 }

@@ -2,22 +2,26 @@
 // store, and the provisioner at start. The provisioner cannot delete the request, so the store records its ID.
 
 import { randomUUID } from 'node:crypto';
-import { readFile, writeFile } from 'node:fs/promises';
+import { existsSync } from 'node:fs';
+import { readFile, rmdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { Readable } from 'node:stream';
 import { z } from 'zod';
 import { messageOf } from '../../../shared/errors.js';
+import { withStagedFile } from '../../../shared/files/replace-file.js';
 import { StartError } from '../../../shared/process/start-error.js';
 import type { Secret } from '../../../shared/trust/secret.js';
-import type { KeyedRow } from '../store/keyed-rows.js';
 import { type SiteKey, siteSpace } from '../store/keyed-store.js';
 import { prepareDataDir } from '../store/local/data-dir.js';
 import type { OpenOptions } from '../store/local/open.js';
+import { withJournals } from '../store/local/scan-journals.js';
 import { Database, DatabaseError, type Queryable } from '../store/postgres/database.js';
-import { copyInto, type ImportSource, inBulkTransaction, lockSchema } from '../store/postgres/import.js';
+import { copyInto, inBulkTransaction, lockSchema } from '../store/postgres/import.js';
 import { checkServer, migrate, toStartError } from '../store/postgres/open-database.js';
 import { hasKeyedData } from '../store/postgres/postgres-keyed.js';
-import { parseStored } from '../store/postgres/record-format.js';
-import { type Entries, entriesSchema, readEvents, readSnapshot } from '../store/snapshot/format.js';
+import { readEntries } from '../store/snapshot/export.js';
+import { entriesSchema, writeSnapshot } from '../store/snapshot/format.js';
+import { SnapshotFile } from '../store/snapshot/read.js';
 import {
   buildStores,
   installStores,
@@ -25,7 +29,8 @@ import {
   restoreMarker,
   withOldStores,
 } from '../store/snapshot/replace-data-dir.js';
-import { mergeForRestore } from './merge.js';
+import { type ImportSource, noProgress, type Progress, type StoreReader } from '../store/transfer.js';
+import { mergeForRestore, mergeStores } from './merge.js';
 
 /** The files in the folder of a pending restore. */
 export const pendingFiles = { request: 'request.json', snapshot: 'store.jsonl' } as const;
@@ -35,7 +40,7 @@ const requestSchema = z.object({
   id: z.string().regex(/^[0-9a-z_]{1,40}$/),
   /** Allows replacing a store that has data. */
   force: z.boolean().default(false),
-  /** The surviving entries of the replaced site's store, which may be in another place than the new one. */
+  /** The surviving entries of the replaced site's store, in a request of 0.4.0. */
   revocations: entriesSchema.optional(),
 });
 
@@ -54,8 +59,10 @@ export interface Restored {
   readonly replaced: string | undefined;
 }
 
-/** Returns the new store's content. `old` is undefined if the present store is empty. */
-type Prepare = (store: string, old: Entries | undefined) => Promise<ImportSource>;
+interface PendingRestore extends RestoreRequest {
+  readonly snapshot: SnapshotFile;
+  readonly progress: Progress;
+}
 
 /**
  * Returns undefined if the restore was loaded before.
@@ -65,23 +72,20 @@ type Prepare = (store: string, old: Entries | undefined) => Promise<ImportSource
 export async function loadPendingRestore(
   folder: string,
   target: RestoreTarget,
+  progress: Progress = noProgress,
 ): Promise<Restored | undefined> {
   try {
-    const { id, force, revocations } = await readRequest(folder);
-    const prepare: Prepare = (store, old) => {
-      if (old !== undefined && !force)
-        throw new StartError(
-          `${store} already has a store; to replace it and keep a copy, repeat "slipway restore" with --force`,
-        );
-      const replaced = [revocations, old].filter((each) => each !== undefined);
-      return sourceOf(join(folder, pendingFiles.snapshot), id, replaced);
-    };
+    const snapshot = new SnapshotFile(join(folder, pendingFiles.snapshot));
+    const restore: PendingRestore = { ...(await readRequest(folder)), snapshot, progress };
+    const { id } = restore;
     await installStores(target.dataDir);
     if (restoreIdIn(target.dataDir) === id) return undefined;
-    if (target.url === undefined) return await intoDataDir(target, id, prepare);
+    if (target.url === undefined) return await intoDataDir(target, restore);
     const database = await Database.create(target.url, target.site);
     const restored = await checkServer(database)
-      .then(() => inBulkTransaction(database, (each) => intoSchema(each, database.address, id, prepare)))
+      .then(() =>
+        inBulkTransaction(database, (each) => intoSchema(each, database.address, restore), progress.signal),
+      )
       .finally(() => database.close());
     // The database's own record of the ID would not survive a later restore. It suffices if this write fails.
     await writeFile(join(target.dataDir, restoreMarker), id).catch(() => {});
@@ -93,6 +97,26 @@ export async function loadPendingRestore(
   }
 }
 
+/**
+ * Rewrites a snapshot with the entries of a data_dir that outlast a restore, for a new store in another place.
+ *
+ * @throws StartError, or a system error
+ */
+export async function mergeIntoSnapshot(
+  path: string,
+  replaced: OpenOptions,
+  progress: Progress,
+): Promise<void> {
+  const snapshot = new SnapshotFile(path);
+  await withJournals({ ...replaced, salvages: true }, progress, async ({ read }) => {
+    const merged = await mergeStores((report) => snapshot.read(report), read, progress);
+    await withStagedFile(path, { mode: 0o600 }, async (file, commit) => {
+      await writeSnapshot(merged(progress.step('Merging the stores')), (bytes) => file.appendFile(bytes));
+      await commit();
+    });
+  });
+}
+
 async function readRequest(folder: string): Promise<RestoreRequest> {
   const text = await readFile(join(folder, pendingFiles.request), 'utf8');
   const request = requestSchema.safeParse(JSON.parse(text)).data;
@@ -100,42 +124,59 @@ async function readRequest(folder: string): Promise<RestoreRequest> {
   return request;
 }
 
-async function sourceOf(path: string, id: string, replaced: readonly Entries[]): Promise<ImportSource> {
-  const { removed, last, counters, pause, positions, ...entries } = await readSnapshot(path);
-  const { rows, records } = mergeForRestore(entries, replaced, id);
+function assertForced({ force }: RestoreRequest, store: string): void {
+  if (force) return;
+  throw new StartError(
+    `${store} already has a store; to replace it and keep a copy, repeat "slipway restore" with --force`,
+  );
+}
+
+/** Returns the new store's content. */
+function sourceOf({ id, snapshot, revocations, progress }: PendingRestore, old?: StoreReader): ImportSource {
+  const replaced: StoreReader[] = [];
+  if (revocations !== undefined) replaced.push(() => Readable.from([revocations]));
+  if (old !== undefined) replaced.push(old);
   const logId = randomUUID();
   return {
-    log: { logId, removed, last, batches: readEvents(path, removed) },
-    records: {
-      records,
-      positions: new Map(
-        [...positions].map(([partition, at]) => [partition, { logId, sequence: Math.min(at, last) }]),
-      ),
-    },
-    keyed: { rows, counters },
-    pause,
+    logId,
+    batches: mergeForRestore((report) => snapshot.read(report), replaced, id, progress),
     // A webhook without a cursor starts at the end of the log.
     webhooks: new Map(),
+    head: () => {
+      const { removed, last, pause, positions: sequences } = snapshot.summary;
+      const positions = new Map(
+        [...sequences].map(([partition, at]) => [partition, { logId, sequence: Math.min(at, last) }]),
+      );
+      return { removed, last, pause, positions };
+    },
   };
 }
 
-async function intoDataDir(target: OpenOptions, id: string, prepare: Prepare): Promise<Restored> {
+async function intoDataDir(target: OpenOptions, restore: PendingRestore): Promise<Restored> {
   const { dataDir } = target;
-  await withOldStores(target, async (old) => {
-    const source = await prepare(dataDir, old);
-    await prepareDataDir(dataDir);
-    await buildStores(target, source, id);
-  });
+  const isNew = !existsSync(dataDir);
+  try {
+    await withOldStores(target, async (isUsed) => {
+      if (isUsed) assertForced(restore, dataDir);
+      await prepareDataDir(dataDir);
+      await withJournals({ ...target, salvages: true }, restore.progress, ({ read }) =>
+        buildStores(target, sourceOf(restore, read), restore.id),
+      );
+    });
+  } catch (error) {
+    if (isNew) await rmdir(dataDir).catch(() => {});
+    throw error;
+  }
   return { store: dataDir, replaced: await installStores(dataDir) };
 }
 
 async function intoSchema(
   transaction: Queryable,
   address: string,
-  id: string,
-  prepare: Prepare,
+  restore: PendingRestore,
 ): Promise<Restored | undefined> {
   const { schema } = transaction;
+  const { id } = restore;
   // The migration's lock also makes members that start together take turns.
   await migrate(transaction, { excludeReleased: false });
   const marker = `select from ${schema}.keyed where space = $1 and key = $2 and value = $3`;
@@ -143,20 +184,16 @@ async function intoSchema(
   if (markers.length > 0) return undefined;
   const { used, live } = await lockSchema(transaction);
   if (live !== null) throw new StartError(`the cluster has running members: ${live}; stop them first`);
-  const old = used || (await hasKeyedData(transaction)) ? await entriesOf(transaction) : undefined;
   const store = `the schema ${schema} at ${address}`;
-  const aside = `slipway_replaced_${id}`;
-  const source = await prepare(store, old);
-  if (old !== undefined) {
-    await transaction.query(`alter schema ${schema} rename to ${aside}`);
-    await migrate(transaction, { excludeReleased: false });
+  if (!used && !(await hasKeyedData(transaction))) {
+    await copyInto(transaction, sourceOf(restore));
+    return { store, replaced: undefined };
   }
-  await copyInto(transaction, source);
-  return { store, replaced: old && `the schema ${aside}` };
-}
-
-async function entriesOf({ schema, query }: Queryable): Promise<Entries> {
-  const rows = await query<KeyedRow>(`select space, key, version, value from ${schema}.keyed`);
-  const records = await query<{ record: string }>(`select record from ${schema}.node_records`);
-  return { rows, records: records.map(({ record }) => parseStored(record)) };
+  assertForced(restore, store);
+  const aside = `slipway_replaced_${id}`;
+  await transaction.query(`alter schema ${schema} rename to ${aside}`);
+  await migrate(transaction, { excludeReleased: false });
+  const old: StoreReader = (report) => readEntries({ ...transaction, schema: aside }, report);
+  await copyInto(transaction, sourceOf(restore, old));
+  return { store, replaced: `the schema ${aside}` };
 }

@@ -8,6 +8,7 @@ import { EventLog } from '../history/events/log/event-log.js';
 import { type EventStore, flushBeforeRead } from '../history/events/log/event-store.js';
 import { SharedEventLog } from '../history/events/log/shared-event-log.js';
 import { SilentMemberGaps } from '../history/events/log/shared-gaps.js';
+import { loggedProgress } from '../restore/logged-progress.js';
 import { loadPendingRestore } from '../restore/pending-restore.js';
 import type { MemberConfig } from '../settings/cluster.js';
 import type { DatabaseHealth } from '../store/database-health.js';
@@ -62,9 +63,10 @@ type StoreConfig = Pick<ProvisionerConfig, 'data_dir' | 'site' | 'events' | 'mem
 /** @throws StartError if the storage is in use by another process, or cannot be opened */
 export async function openStores(config: StoreConfig, context: StoreContext): Promise<Stores> {
   const { pendingRestore, data_dir: dataDir, site, member } = config;
+  const progress = loggedProgress(context.clock, context.log);
   const restored =
     pendingRestore &&
-    (await loadPendingRestore(pendingRestore, { ...context, dataDir, site, url: member?.url }));
+    (await loadPendingRestore(pendingRestore, { ...context, dataDir, site, url: member?.url }, progress));
   if (restored) context.log.warn({ event: 'store_restored', ...restored }, 'loaded the store from a backup');
   return config.member === undefined
     ? openEmbedded(config, context)

@@ -7,7 +7,7 @@ import { allPartitions } from '../../../services/provisioner/model/partition.js'
 import { loadPendingRestore, pendingFiles } from '../../../services/provisioner/restore/pending-restore.js';
 import {
   createKeyedJournal,
-  salvageKeyedJournal,
+  openKeyedJournal,
 } from '../../../services/provisioner/store/local/keyed-journal.js';
 import {
   createRecordJournal,
@@ -58,7 +58,7 @@ export async function restoreStores(
   const storage = await backup.storage.copy(records);
   // A backup that directly follows a restore has no positions, and then any new ID will do.
   storage.logId = position?.logId ?? randomUUID();
-  return { keyedStore: CopyableKeyedStore.of(await salvageKeyedJournal(dataDir)), storage };
+  return { keyedStore: CopyableKeyedStore.of((await openKeyedJournal(dataDir, log)).contents()), storage };
 }
 
 async function writeRequest(folder: string, { keyedStore, storage }: Stores): Promise<void> {

@@ -55,6 +55,7 @@ export async function slipway(argv: readonly string[], options: SlipwayOptions =
     columns: options.columns,
     timeZone: 'UTC',
     onStop: (callback) => options.stop?.addEventListener('abort', callback),
+    deferStop: () => options.stop,
     runService: async (name, flags) => options.onService?.(name, flags),
   });
   return { code, out, err };

@@ -1,10 +1,11 @@
 // An append-only file that can be rewritten atomically. Each line is a CRC-32 in hex, a space and a JSON entry.
 
 import { createReadStream } from 'node:fs';
-import { type FileHandle, open } from 'node:fs/promises';
+import { appendFile, type FileHandle, open } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { crc32 } from 'node:zlib';
 import { errorCode } from '../../../../shared/errors.js';
+import { LineSplitter } from '../../../../shared/files/chunks.js';
 import { syncFolder, withStagedFile } from '../../../../shared/files/replace-file.js';
 
 const checksumLength = 8;
@@ -26,14 +27,12 @@ export class JournalFile<Entry> {
 
   /** Visits each complete line, with undefined for a damaged one. Lines count from 1. A missing file is empty. */
   async read(visit: (entry: Entry | undefined, line: number) => void): Promise<void> {
-    for await (const chunk of wholeLines(this.path)) {
-      for (let start = 0; start < chunk.length; ) {
-        const end = chunk.indexOf('\n', start);
+    for await (const lines of readLines(this.path)) {
+      for (const line of lines) {
         this.lines += 1;
-        visit(parseLine(chunk.subarray(start, end)) as Entry | undefined, this.lines);
-        start = end + 1;
+        this.bytes += line.length + 1;
+        visit(parseLine(line) as Entry | undefined, this.lines);
       }
-      this.bytes += chunk.length;
     }
     this.needsRewrite = this.lines === 0;
   }
@@ -73,18 +72,16 @@ export class JournalFile<Entry> {
   }
 }
 
-/** Yields the file in chunks that end with a line feed. */
-async function* wholeLines(path: string): AsyncGenerator<Buffer> {
-  let rest: Buffer[] = [];
+/** Adds entries to a journal that is still being built. The caller syncs the file after the last ones. */
+export async function extendJournal(path: string, entries: readonly unknown[]): Promise<void> {
+  if (entries.length > 0) await appendFile(path, entries.map(formatLine).join(''));
+}
+
+/** Yields the complete lines, in batches. */
+async function* readLines(path: string): AsyncGenerator<Buffer[]> {
+  const splitter = new LineSplitter();
   try {
-    for await (const chunk of createReadStream(path, { highWaterMark: 1 << 20 }) as AsyncIterable<Buffer>) {
-      const end = chunk.lastIndexOf('\n') + 1;
-      if (end > 0) {
-        yield Buffer.concat([...rest, chunk.subarray(0, end)]);
-        rest = [];
-      }
-      rest.push(chunk.subarray(end));
-    }
+    for await (const chunk of createReadStream(path, { highWaterMark: 1 << 20 })) yield splitter.push(chunk);
   } catch (error) {
     if (errorCode(error) !== 'ENOENT') throw error;
   }
@@ -115,7 +112,7 @@ function formatLine(entry: unknown): string {
 }
 
 /** Returns undefined if the line is damaged. */
-function parseLine(line: Buffer): unknown {
+export function parseLine(line: Buffer): unknown {
   const json = line.subarray(checksumLength + 1);
   const isIntact = json.length > 0 && line.toString('latin1', 0, checksumLength) === checksumOf(json);
   return isIntact ? JSON.parse(json.toString()) : undefined;

@@ -9,12 +9,12 @@ import type { Logger } from '../../../../shared/telemetry/logger.js';
 import type { KeyedContents, KeyedRow } from '../keyed-rows.js';
 import { StoreError } from '../log-store.js';
 import { describeWriteError } from './disk.js';
-import { JournalFile } from './journal-file.js';
+import { extendJournal, JournalFile } from './journal-file.js';
 import { type KeyedChange, MemoryKeyedStore } from './memory-keyed-store.js';
 
-type Entry = { readonly format: number } | KeyedChange;
+export type Entry = { readonly format: number } | KeyedChange;
 
-const fileName = 'keyed.journal';
+export const fileName = 'keyed.journal';
 const format = 1;
 /** A small file is not worth compacting. */
 const minObsoleteBytes = 256 * 1_024;
@@ -33,9 +33,7 @@ export async function openKeyedJournal(
   const path = join(dataDir, fileName);
   const journal = new KeyedJournal(path);
   await journal.read(log).catch((error: unknown) => {
-    if (error instanceof StartError) throw error;
-    const advice = 'fix the file, or restore it from a backup';
-    throw new StartError(`cannot read ${path}: ${messageOf(error)}; ${advice}`, { cause: error });
+    throw readError(path, error);
   });
   if (convert !== undefined) journal.convertRows(convert);
   return journal;
@@ -51,13 +49,55 @@ export function createKeyedJournal(dataDir: string, contents: KeyedContents): Pr
   return new JournalFile(join(dataDir, fileName)).rewrite(entriesOf(contents));
 }
 
-/** Returns the result of the intact lines of a journal that may be damaged. */
-export function salvageKeyedJournal(dataDir: string): Promise<KeyedContents> {
-  return new KeyedJournal(join(dataDir, fileName)).salvage();
+/** Adds to a journal that {@link createKeyedJournal} has begun, without syncing it. */
+export function extendKeyedJournal(dataDir: string, contents: KeyedContents): Promise<void> {
+  return extendJournal(join(dataDir, fileName), changesOf(contents));
 }
 
-function entriesOf({ rows, counters }: KeyedContents): Entry[] {
-  return [{ format }, ...rows.map((entry) => ({ entry })), ...counters.map((counter) => ({ counter }))];
+function entriesOf(contents: KeyedContents): Entry[] {
+  return [{ format }, ...changesOf(contents)];
+}
+
+function changesOf({ rows, counters }: KeyedContents): KeyedChange[] {
+  return [...rows.map((entry) => ({ entry })), ...counters.map((counter) => ({ counter }))];
+}
+
+/** Adds advice to an error that occurred while the journal was read. */
+export function readError(path: string, cause: unknown): StartError {
+  if (cause instanceof StartError) return cause;
+  const advice = 'fix the file, or restore it from a backup';
+  return new StartError(`cannot read ${path}: ${messageOf(cause)}; ${advice}`, { cause });
+}
+
+/** @throws StartError if the line is damaged or misplaced, or declares a later format */
+export function checkLine(path: string, entry: Entry | undefined, line: number): asserts entry is Entry {
+  if (entry === undefined || 'format' in entry !== (line === 1)) throw damageError(path, line);
+  if ('format' in entry && entry.format !== format) {
+    throw new StartError(
+      `line 1 of ${path} has format ${entry.format}, but this version reads format ${format}; upgrade Slipway`,
+    );
+  }
+}
+
+/** Warns about an incomplete last line of a file that has been read. @throws StartError if it is the only line */
+export function checkEnd(
+  { path, lines, bytes }: Pick<JournalFile<Entry>, 'path' | 'lines' | 'bytes'>,
+  log: Pick<Logger, 'warn'>,
+): void {
+  if (!existsSync(path)) return;
+  // The file is created by a rename, so a crash cannot leave it without a complete line.
+  if (lines === 0) throw damageError(path, 1);
+  if (statSync(path).size === bytes) return;
+  log.warn(
+    { event: 'keyed_journal_torn', path, line: lines + 1 },
+    'dropped the incomplete last line of the keyed store, which a crash during a write can leave',
+  );
+}
+
+function damageError(path: string, line: number): StartError {
+  return new StartError(
+    `line ${line} of ${path} is damaged; restore the file from a backup, or remove ${line === 1 ? 'the file and lose all its entries' : 'the line and lose the write that it records'}`,
+  );
 }
 
 class KeyedJournal extends MemoryKeyedStore {
@@ -71,28 +111,11 @@ class KeyedJournal extends MemoryKeyedStore {
   }
 
   async read(log: Pick<Logger, 'warn'>): Promise<void> {
-    const { path } = this.#file;
-    const damaged = (line: number) =>
-      new StartError(
-        `line ${line} of ${path} is damaged; restore the file from a backup, or remove ${line === 1 ? 'the file and lose all its entries' : 'the line and lose the write that it records'}`,
-      );
     await this.#file.read((entry, line) => {
-      if (entry === undefined || 'format' in entry !== (line === 1)) throw damaged(line);
+      checkLine(this.#file.path, entry, line);
       if (!('format' in entry)) this.apply(entry);
-      else if (entry.format !== format) {
-        throw new StartError(
-          `line 1 of ${path} has format ${entry.format}, but this version reads format ${format}; upgrade Slipway`,
-        );
-      }
     });
-    if (!existsSync(path)) return;
-    // The file is created by a rename, so a crash cannot leave it without a complete line.
-    if (this.#file.lines === 0) throw damaged(1);
-    if (statSync(path).size === this.#file.bytes) return;
-    log.warn(
-      { event: 'keyed_journal_torn', path, line: this.#file.lines + 1 },
-      'dropped the incomplete last line of the keyed store, which a crash during a write can leave',
-    );
+    checkEnd(this.#file, log);
   }
 
   convertRows(convert: (row: KeyedRow) => KeyedRow): void {
@@ -100,13 +123,6 @@ class KeyedJournal extends MemoryKeyedStore {
       const entry = convert(row);
       if (entry !== row) this.apply({ entry });
     }
-  }
-
-  async salvage(): Promise<KeyedContents> {
-    await this.#file.read((entry) => {
-      if (entry !== undefined && !('format' in entry)) this.apply(entry);
-    });
-    return this.contents();
   }
 
   protected override apply(change: KeyedChange) {

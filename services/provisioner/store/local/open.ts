@@ -36,7 +36,7 @@ export class LogInUseError extends StartError {}
 type CopyPolicy = 'RESTORED' | 'CURRENT';
 
 /** Enough space for a new log and its first events. */
-const newLogBytes = 256 * 1024;
+export const newLogBytes = 256 * 1024;
 
 /** @throws StartError if another process has the log open, or it cannot be read or created */
 export async function openStore(options: OpenOptions): Promise<LogStore> {

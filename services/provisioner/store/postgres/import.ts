@@ -1,12 +1,9 @@
-// Copies a single provisioner's stores into an empty PostgreSQL schema, in one transaction.
+// Copies a store into an empty PostgreSQL schema, in one transaction.
 
+import { raceAbort } from '../../../../shared/async/clock.js';
 import { StartError } from '../../../../shared/process/start-error.js';
-import type { WebhookCursor } from '../../model/webhook.js';
-import type { KeyedContents } from '../keyed-rows.js';
-import type { LogStore } from '../log-store.js';
-import type { LoadedRecords } from '../node-record-store.js';
-import type { PauseRecord } from '../pause-store.js';
 import { lastOf, type StoredRecord } from '../record.js';
+import type { ImportSource, StoreHead } from '../transfer.js';
 import type { Database, Queryable } from './database.js';
 import { toColumns, withoutNumber } from './event-rows.js';
 import { hasKeyedData, insertKeyed } from './postgres-keyed.js';
@@ -14,37 +11,42 @@ import { savePause } from './postgres-pause.js';
 import { writeRecords } from './postgres-records.js';
 import { PostgresWebhookStore } from './postgres-webhooks.js';
 
-export interface ImportSource {
-  readonly log: Pick<LogStore, 'logId' | 'removed' | 'last'> & {
-    readonly batches: Iterable<StoredRecord[]> | AsyncIterable<StoredRecord[]>;
-  };
-  readonly records: LoadedRecords;
-  readonly pause: PauseRecord | undefined;
-  readonly webhooks: ReadonlyMap<string, WebhookCursor>;
-  readonly keyed: KeyedContents;
+export interface CopiedCounts {
+  /** Gaps do not count. */
+  events: number;
+  nodeRecords: number;
+  keyedEntries: number;
+  counters: number;
 }
 
 const bulkLimits = { connections: 1, timeoutMs: 60_000 };
 
 /**
- * Returns the number of events copied, not counting gaps. If it fails, the database stays empty.
+ * If it fails, the database stays empty.
  *
  * @throws StartError if the schema has data or live members; DatabaseError
  */
-export function importInto(database: Database, source: ImportSource): Promise<number> {
+export function importInto(database: Database, source: ImportSource): Promise<CopiedCounts> {
   return inBulkTransaction(database, async (transaction) => {
     await lockEmpty(transaction, database.address);
     return copyInto(transaction, source);
   });
 }
 
-/** Runs a long transaction on a connection of its own. */
+/** Runs a long transaction on a connection of its own. The signal rolls it back, unless the commit has begun. */
 export async function inBulkTransaction<T>(
   database: Database,
   work: (transaction: Queryable) => Promise<T>,
+  signal?: AbortSignal,
 ): Promise<T> {
   const pool = await database.separatePool(bulkLimits);
-  return pool.transaction(work).finally(() => pool.close());
+  return pool
+    .transaction((transaction) => work(signal === undefined ? transaction : abortable(transaction, signal)))
+    .finally(() => pool.close());
+}
+
+function abortable({ schema, query }: Queryable, signal: AbortSignal): Queryable {
+  return { schema, query: (text, values) => raceAbort(query(text, values), signal) };
 }
 
 /**
@@ -80,45 +82,69 @@ async function lockEmpty(transaction: Queryable, address: string): Promise<void>
   }
 }
 
-/** Fills a schema that is locked and empty, and returns the number of events. */
-export async function copyInto(transaction: Queryable, source: ImportSource): Promise<number> {
+/** Fills a schema that is locked and empty. */
+export async function copyInto(transaction: Queryable, source: ImportSource): Promise<CopiedCounts> {
   const { schema } = transaction;
+  // A source can read gigabytes of obsolete lines or of a replaced store between two statements.
+  await transaction.query(`set local idle_in_transaction_session_timeout = '15min'`);
   // Members that were killed may still hold partitions, which would exclude their records from the import.
   await transaction.query(`delete from ${schema}.partitions`);
   // They would also cause a gap in the imported log.
   await transaction.query(`delete from ${schema}.members`);
   // Only the members' problems can be left in these tables.
   for (const table of ['events', 'keyed']) await transaction.query(`delete from ${schema}.${table}`);
-  const events = await copyLog(transaction, source.log);
-  await copyRecords(transaction, source.records);
+  // A check-in that raced with the deletion of its record can be left here.
+  await transaction.query(`delete from ${schema}.node_activity`);
+  const counts = await copyBatches(transaction, source.batches);
+  await writeHead(transaction, source.logId, source.head());
   await copyWebhooks(transaction, source.webhooks);
-  await insertKeyed(transaction, source.keyed);
-  if (source.pause !== undefined) await savePause(transaction, source.pause);
-  return events;
+  // Otherwise the members' first queries are planned for empty tables.
+  for (const table of ['events', 'keyed', 'counters', 'node_records', 'node_columns'])
+    await transaction.query(`analyze ${schema}.${table}`);
+  return counts;
 }
 
-async function copyLog(transaction: Queryable, log: ImportSource['log']): Promise<number> {
-  const { schema } = transaction;
-  let [copied, lastAt, after] = [0, 0, log.removed];
-  for await (const records of log.batches) {
-    await transaction.query(
-      `insert into ${schema}.events select * from unnest(
-         $1::bigint[], $2::bigint[], $3::float8[], $4::text[], $5::text[], $6::text[], $7::text[], $8::text[], $9::bytea[])`,
-      [records.map(({ item }) => lastOf(item)), ...toColumns(records.map(withoutNumber))],
-    );
-    copied += records.filter(({ item }) => item.kind === 'EVENT').length;
-    const newest = records.at(-1);
-    if (newest !== undefined) [after, lastAt] = [lastOf(newest.item), newest.at];
+async function copyBatches(transaction: Queryable, batches: ImportSource['batches']): Promise<CopiedCounts> {
+  const counts: CopiedCounts = { events: 0, nodeRecords: 0, keyedEntries: 0, counters: 0 };
+  for await (const { events = [], rows = [], counters = [], records = [] } of batches) {
+    if (events.length > 0) await insertEvents(transaction, events);
+    if (records.length > 0)
+      await writeRecords(transaction, '', { records, position: { logId: '', sequence: 0 }, partitions: [] });
+    await insertKeyed(transaction, { rows, counters });
+    counts.events += events.filter(({ item }) => item.kind === 'EVENT').length;
+    counts.nodeRecords += records.length;
+    counts.keyedEntries += rows.length;
+    counts.counters += counters.length;
   }
-  if (after !== log.last) throw new StartError(`the event log ends at ${after} instead of ${log.last}`);
+  return counts;
+}
+
+async function insertEvents(transaction: Queryable, events: readonly StoredRecord[]): Promise<void> {
+  await transaction.query(
+    `insert into ${transaction.schema}.events select * from unnest(
+       $1::bigint[], $2::bigint[], $3::float8[], $4::text[], $5::text[], $6::text[], $7::text[], $8::text[], $9::bytea[])`,
+    [events.map(({ item }) => lastOf(item)), ...toColumns(events.map(withoutNumber))],
+  );
+}
+
+async function writeHead(transaction: Queryable, logId: string, head: StoreHead): Promise<void> {
+  const { schema } = transaction;
+  const { removed, last, positions, pause } = head;
+  await transaction.query(`delete from ${schema}.events where sequence <= $1`, [removed]);
+  const [newest] = await transaction.query<{ sequence: number; at: number }>(
+    `select sequence, at from ${schema}.events order by sequence desc limit 1`,
+  );
+  const end = newest?.sequence ?? removed;
+  if (end !== last) throw new StartError(`the event log ends at ${end} instead of ${last}`);
   await transaction.query(
     `update ${schema}.log_head set log_id = $1, removed = $2, last = $3, last_at = $4, written_by = default,
             server_started = default, system_id = s.system_id, timeline = s.timeline
      from ${schema}.server_identity s`,
-    [log.logId, log.removed, log.last, lastAt],
+    [logId, removed, last, newest?.at ?? 0],
   );
-  await transaction.query(`analyze ${schema}.events`);
-  return copied;
+  for (const [partition, position] of positions)
+    await writeRecords(transaction, '', { records: [], position, partitions: [partition] });
+  if (pause !== undefined) await savePause(transaction, pause);
 }
 
 async function copyWebhooks(transaction: Queryable, cursors: ImportSource['webhooks']): Promise<void> {
@@ -126,11 +152,4 @@ async function copyWebhooks(transaction: Queryable, cursors: ImportSource['webho
   await transaction.query(`delete from ${transaction.schema}.webhook_cursors`);
   const store = new PostgresWebhookStore(transaction);
   for (const [name, cursor] of cursors) await store.create([name], cursor);
-}
-
-async function copyRecords(transaction: Queryable, { records, positions }: LoadedRecords): Promise<void> {
-  await writeRecords(transaction, '', { records, position: { logId: '', sequence: 0 }, partitions: [] });
-  for (const [partition, position] of positions) {
-    await writeRecords(transaction, '', { records: [], position, partitions: [partition] });
-  }
 }

@@ -126,7 +126,7 @@ export async function hasKeyedData(database: Queryable): Promise<boolean> {
   return (await database.query(text)).length > 0;
 }
 
-/** Inserts entries, with their versions, and counters into an empty store. */
+/** Inserts entries, with their versions, and counters that the store does not have. */
 export async function insertKeyed(transaction: Queryable, { rows, counters }: KeyedContents): Promise<void> {
   const { schema } = transaction;
   for (const group of chunks(rows, 500)) {
@@ -139,6 +139,7 @@ export async function insertKeyed(transaction: Queryable, { rows, counters }: Ke
       [...columns, group.map(({ key }) => partitionOf(key))],
     );
   }
+  if (counters.length === 0) return;
   await transaction.query(`insert into ${schema}.counters select * from unnest($1::text[], $2::bigint[])`, [
     counters.map(({ key }) => key),
     counters.map(({ used }) => used),

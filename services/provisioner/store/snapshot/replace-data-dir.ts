@@ -5,17 +5,23 @@ import { chown, mkdir, readdir, rename, rm, rmdir, stat } from 'node:fs/promises
 import { join } from 'node:path';
 import { replaceFile, syncFolder } from '../../../../shared/files/replace-file.js';
 import { StartError } from '../../../../shared/process/start-error.js';
-import { allPartitions } from '../../model/partition.js';
-import { createKeyedJournal, salvageKeyedJournal } from '../local/keyed-journal.js';
+import { makeLockFile, tryToWrite } from '../local/disk.js';
+import { createKeyedJournal, extendKeyedJournal } from '../local/keyed-journal.js';
 import { LmdbFile } from '../local/lmdb-file.js';
 import { LmdbStore } from '../local/lmdb-store.js';
-import { LogInUseError, type OpenOptions, openExistingStore } from '../local/open.js';
-import { format } from '../local/origin.js';
+import {
+  LogInUseError,
+  logFolderOf,
+  newLogBytes,
+  type OpenOptions,
+  openExistingStore,
+} from '../local/open.js';
+import { format, type LogOrigin } from '../local/origin.js';
 import { PauseFile } from '../local/pause-file.js';
-import { createRecordJournal, openRecordJournal } from '../local/record-journal.js';
-import type { ImportSource } from '../postgres/import.js';
-import { toLogRecord } from '../record.js';
-import type { Entries } from './format.js';
+import { createRecordJournal } from '../local/record-journal.js';
+import { extendRecordJournal } from '../local/record-scan.js';
+import { firstOf, toLogRecord } from '../record.js';
+import type { ImportSource } from '../transfer.js';
 
 /** Holds the ID of the last restore that was loaded. */
 export const restoreMarker = 'restore.id';
@@ -35,14 +41,14 @@ export const storeFiles: readonly string[] = [
 const phases = { building: 'restore.new', committed: 'restore.ready', cleared: 'restore.moving' };
 
 /**
- * Locks data_dir if its log is intact, and reads as much as it can of stores that may be damaged.
+ * Locks data_dir if its log is intact. The stores may be damaged.
  *
- * @param use receives undefined if the stores are empty
+ * @param use receives false if the stores are empty
  * @throws StartError if a provisioner is running
  */
 export async function withOldStores<T>(
   options: OpenOptions,
-  use: (old: Entries | undefined) => Promise<T>,
+  use: (isUsed: boolean) => Promise<T>,
 ): Promise<T> {
   const { dataDir } = options;
   const log = await openExistingStore(options).catch((error: unknown) => {
@@ -51,11 +57,9 @@ export async function withOldStores<T>(
     return undefined;
   });
   try {
-    const { rows } = await salvageKeyedJournal(dataDir);
-    const { records } = await (await openRecordJournal(dataDir, options.log)).load(allPartitions);
     const used = ['keyed.journal', 'nodes.journal', 'paused.json', ...(log?.last === 0 ? [] : ['events'])];
     const isUsed = used.some((name) => existsSync(join(dataDir, name)));
-    return await use(isUsed ? { rows, records } : undefined);
+    return await use(isUsed);
   } finally {
     await log?.close();
   }
@@ -70,11 +74,8 @@ export async function buildStores(
   const folder = join(dataDir, phases.building);
   await rm(folder, { recursive: true, force: true });
   try {
-    await mkdir(join(folder, 'events'), { recursive: true });
-    await createKeyedJournal(folder, source.keyed);
-    await createRecordJournal(folder, source.records);
-    await createLog(join(folder, 'events'), site, source.log);
-    if (source.pause !== undefined) await new PauseFile(folder).save(source.pause);
+    await mkdir(folder);
+    await fillStores(folder, site, source);
     await replaceFile(join(folder, restoreMarker), id, { mode: 0o644 });
     // Root may restore for a provisioner that runs as the owner of data_dir.
     const { uid, gid } = await stat(dataDir);
@@ -88,20 +89,42 @@ export async function buildStores(
   }
 }
 
-async function createLog(
-  folder: string,
-  site: string,
-  { logId, removed, batches }: ImportSource['log'],
-): Promise<void> {
-  const file = new LmdbFile(folder);
-  await file.writeOrigin({ format, logId, site });
-  const store = await LmdbStore.startingAfter(removed, file, logId);
+async function fillStores(folder: string, site: string, source: ImportSource): Promise<void> {
+  const origin: LogOrigin = { format, logId: source.logId, site };
+  await createKeyedJournal(folder, { rows: [], counters: [] });
+  await createRecordJournal(folder, { records: [], positions: new Map() });
+  let log = await createLog(logFolderOf(folder), origin, 0);
   try {
-    for await (const events of batches) await store.write({ added: events.map(toLogRecord), removed: [] });
+    for await (const { events = [], rows = [], counters = [], records = [] } of source.batches) {
+      await extendKeyedJournal(folder, { rows, counters });
+      await extendRecordJournal(folder, { records, positions: new Map() });
+      if (events[0] === undefined) continue;
+      const previous = firstOf(events[0].item) - 1;
+      if (previous !== log.last) {
+        await log.close();
+        log = await createLog(logFolderOf(folder), origin, previous);
+      }
+      await log.write({ added: events.map(toLogRecord), removed: [] });
+    }
   } finally {
-    await store.close();
+    await log.close();
   }
-  await syncFolder(folder);
+  const { positions, pause } = source.head();
+  await extendRecordJournal(folder, { records: [], positions });
+  if (pause !== undefined) await new PauseFile(folder).save(pause);
+  // This syncs the journals too.
+  for (const name of await readdir(folder)) await syncFolder(join(folder, name));
+}
+
+/** Creates an empty log in place of any other. */
+async function createLog(folder: string, origin: LogOrigin, removed: number): Promise<LmdbStore> {
+  await rm(folder, { recursive: true, force: true });
+  // LMDB can crash the process if the disk has no room for its new files.
+  await makeLockFile(folder);
+  await tryToWrite(folder, newLogBytes);
+  const file = new LmdbFile(folder);
+  await file.writeOrigin(origin);
+  return LmdbStore.startingAfter(removed, file, origin.logId);
 }
 
 /** Returns the ID of the restore that created the stores in a folder, if one did. */

@@ -1,0 +1,103 @@
+// Shows the progress of a backup, a restore or an import on standard error, and lets a stop signal cancel one.
+
+import type { Progress, ReportBytes } from '../../../services/provisioner/offline/restore.js';
+import { CommandError } from '../../command-error.js';
+import type { Terminal } from '../../terminal.js';
+
+const mebibyte = 2 ** 20;
+/** A smaller step ends too soon to need a line. */
+const minBytes = 4 * mebibyte;
+const intervalsMs = { terminal: 200, log: 10_000 };
+const eraseLine = '\r\x1b[K';
+
+/**
+ * A terminal gets one line, which is redrawn and finally erased. A log gets a line for each step, and more in a long one.
+ *
+ * @param work must write to the terminal that it receives, which erases the line first
+ */
+export async function withProgress<T>(
+  terminal: Terminal,
+  work: (terminal: Terminal, progress: Progress) => Promise<T>,
+): Promise<T> {
+  const display = new ProgressDisplay(terminal);
+  const err = (text: string) => {
+    display.erase();
+    terminal.err(text);
+  };
+  try {
+    return await work({ ...terminal, err }, display);
+  } finally {
+    display.erase();
+  }
+}
+
+/**
+ * Makes a stop signal fail `work` at its next report, so that it can undo its changes. After its last report, the
+ * command runs to its end.
+ */
+export async function cancelOnStop<T>(
+  terminal: Terminal,
+  progress: Progress,
+  work: (progress: Progress) => Promise<T>,
+): Promise<T> {
+  const signal = terminal.deferStop?.();
+  const step = (name: string): ReportBytes => {
+    const report = progress.step(name);
+    return (done, total) => {
+      signal?.throwIfAborted();
+      report(done, total);
+    };
+  };
+  try {
+    return await work({ step, signal });
+  } catch (cause) {
+    if (!signal?.aborted || !isCausedBy(cause, signal.reason)) throw cause;
+    throw new CommandError('interrupted. Nothing was changed.', { cause });
+  }
+}
+
+function isCausedBy(error: unknown, reason: unknown): boolean {
+  return error === reason || (error instanceof Error && isCausedBy(error.cause, reason));
+}
+
+class ProgressDisplay implements Progress {
+  readonly #terminal: Terminal;
+  /** Undefined if lines cannot be redrawn. */
+  readonly #columns: number | undefined;
+  #isDrawn = false;
+
+  constructor(terminal: Terminal) {
+    this.#terminal = terminal;
+    this.#columns = terminal.env.TERM === 'dumb' ? undefined : terminal.errColumns;
+  }
+
+  step(name: string): ReportBytes {
+    const intervalMs = this.#columns === undefined ? intervalsMs.log : intervalsMs.terminal;
+    let shownAt = Number.NEGATIVE_INFINITY;
+    let shownBytes = 0;
+    return (done, total) => {
+      if ((total ?? done) < minBytes || done === shownBytes) return;
+      const now = this.#terminal.now().getTime();
+      if (done !== total && Math.abs(now - shownAt) < intervalMs) return;
+      shownAt = now;
+      shownBytes = done;
+      this.#show(`${name}: ${describeAmount(done, total)}`);
+    };
+  }
+
+  erase(): void {
+    if (this.#isDrawn) this.#terminal.err(eraseLine);
+    this.#isDrawn = false;
+  }
+
+  #show(line: string): void {
+    const columns = this.#columns;
+    this.#isDrawn = columns !== undefined;
+    this.#terminal.err(columns === undefined ? `${line}\n` : eraseLine + line.slice(0, columns - 1));
+  }
+}
+
+function describeAmount(done: number, total: number | undefined): string {
+  const size = `${Math.round((total ?? done) / mebibyte).toLocaleString('en')} MiB`;
+  return total === undefined ? size : `${Math.floor((100 * done) / total)}% of ${size}`;
+}

@@ -1,0 +1,22 @@
+// Logs the progress of a restore that the provisioner loads at its start.
+
+import type { Clock } from '../../../shared/async/clock.js';
+import type { Logger } from '../../../shared/telemetry/logger.js';
+import type { Progress } from '../store/transfer.js';
+
+const intervalMs = 10_000;
+
+/** Logs a line every ten seconds, and so nothing for a small store. */
+export function loggedProgress(clock: Clock, log: Pick<Logger, 'info'>): Progress {
+  let loggedAt = clock.monotonic();
+  return {
+    step: (step) => (bytes, total) => {
+      if (clock.monotonic() - loggedAt < intervalMs) return;
+      loggedAt = clock.monotonic();
+      log.info(
+        { event: 'store_restoring', step, bytes, total_bytes: total },
+        'loading the store from a backup',
+      );
+    },
+  };
+}

@@ -1,0 +1,50 @@
+// Streams the current entries and counters of keyed.journal.
+
+import { join } from 'node:path';
+import type { Logger } from '../../../../shared/telemetry/logger.js';
+import type { KeyedRow } from '../keyed-rows.js';
+import type { ReportBytes, StoreBatch } from '../transfer.js';
+import { JournalScan } from './journal-scan.js';
+import { checkEnd, checkLine, type Entry, fileName, readError } from './keyed-journal.js';
+
+interface IndexOptions {
+  readonly log: Pick<Logger, 'warn'>;
+  /** Skips damaged lines, instead of failing. */
+  readonly salvages: boolean;
+}
+
+export class KeyedScan extends JournalScan<Entry> {
+  readonly #counters = new Map<string, number>();
+
+  constructor(dataDir: string) {
+    super(join(dataDir, fileName));
+  }
+
+  /** Finds the last line of each entry. @throws StartError */
+  async index({ log, salvages }: IndexOptions, report: ReportBytes): Promise<void> {
+    const linesBySpace = new Map<string, Map<string, number>>();
+    const visit = (change: Entry | undefined, line: number) => {
+      if (!salvages) checkLine(this.path, change, line);
+      if (change === undefined || 'format' in change) return;
+      const { entry, counter } = change;
+      if (counter?.used === 0) this.#counters.delete(counter.key);
+      else if (counter !== undefined) this.#counters.set(counter.key, counter.used);
+      if (entry === undefined) return;
+      const lines = linesBySpace.get(entry.space) ?? new Map<string, number>();
+      linesBySpace.set(entry.space, lines);
+      if ('value' in entry) lines.set(entry.key, line);
+      else lines.delete(entry.key);
+    };
+    await this.read(visit, report).catch((error: unknown) => {
+      throw readError(this.path, error);
+    });
+    if (!salvages) checkEnd(this, log);
+    for (const lines of linesBySpace.values()) this.select(lines.values());
+  }
+
+  async *batches(report: ReportBytes): AsyncGenerator<StoreBatch> {
+    for await (const changes of this.selected<{ readonly entry: KeyedRow }>(report))
+      yield { rows: changes.map(({ entry }) => entry) };
+    yield { counters: [...this.#counters].map(([key, used]) => ({ key, used })) };
+  }
+}
