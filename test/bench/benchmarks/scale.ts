@@ -3,6 +3,7 @@
 import { chmodSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { sitePaths } from '../../../cli/site/file-table.js';
+import { messageOf } from '../../../shared/errors.js';
 import { PostgresServer } from '../../support/postgres/server.js';
 import type { BenchOptions } from '../options.js';
 import { type Components, descendantsOf, UsageMeter } from '../process/usage.js';
@@ -11,7 +12,7 @@ import { Site } from '../site/site.js';
 import { addRows, storeNodes } from '../site/stored-nodes.js';
 import { rounded } from '../statistics.js';
 
-type Figures = Readonly<Record<string, number>>;
+type Figures = Readonly<Record<string, number | string>>;
 
 /** Runs and measures one step. `work` can return further figures. */
 type Step = (name: string, work: () => Promise<unknown>) => Promise<void>;
@@ -131,8 +132,9 @@ function databaseOf(postgres: PostgresServer | undefined): Components {
 async function measure(components: Components, work: () => Promise<unknown>): Promise<Figures> {
   const meter = new UsageMeter(components);
   const began = performance.now();
-  const own = await work();
-  const figures: Record<string, number> = {
+  // A large run takes an hour, so a failed step does not end it.
+  const own = await work().catch((error: unknown) => ({ failed: messageOf(error) }));
+  const figures: Record<string, number | string> = {
     seconds: rounded((performance.now() - began) / 1_000),
     ...Object(own),
   };
