@@ -48,6 +48,7 @@ import { resolveSettings } from './settings.js';
 import { SettingsError } from './settings-error.js';
 import { SlipwayError, type StatusCode } from './slipway-error.js';
 import { takeSnapshot } from './snapshot.js';
+import { startRollout } from './start-rollout.js';
 import { tokenRequest } from './token-request.js';
 import { type Method, Transport } from './transport.js';
 import { inOrder, type Start, watchEvents } from './watch.js';
@@ -291,11 +292,14 @@ export function connect(options: ConnectOptions = {}): Client {
       if (!Array.isArray(given)) throw new SettingsError('startRollout takes a list of identities');
       const request = { ...options, operation: RolloutOperation[operation], identities: given };
       const duration = wait === undefined ? undefined : toDuration(wait);
-      return await call(
-        rollouts.startRollout,
+      const rollout = await startRollout(
+        {
+          startRollout: (whole) => call(rollouts.startRollout, whole, slow),
+          uploadRollout: (part) => call(rollouts.uploadRollout, part, slow),
+        },
         { ...StartRolloutRequest.create(request as object), wait: duration },
-        slow,
       );
+      return { rollout };
     },
     rollouts: () => call(rollouts.listRollouts, {}),
     rollout: (id, offset = 0) => call(rollouts.getRollout, { id, offset }),

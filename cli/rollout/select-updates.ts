@@ -1,13 +1,7 @@
 // Finds the nodes that the provisioner's plan selects for `slipway update`, and reports the others.
 
 import { kindOfPart } from '../../services/provisioner/offline/codes.js';
-import { NodeHealth } from '../../shared/gen/slipway/provisioner/v1/findings.js';
-import {
-  NodeCondition,
-  type NodeFilter,
-  type NodeRecord,
-  NodeState,
-} from '../../shared/gen/slipway/provisioner/v1/fleet.js';
+import { type NodeFilter, NodeState } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { NodePlan, PlanResult } from '../../shared/gen/slipway/provisioner/v1/plan.js';
 import { printable } from '../../shared/telemetry/printable.js';
 import { count } from '../../shared/text.js';
@@ -17,9 +11,10 @@ import { failedElsewhere, fetchPlan, planApiOf } from '../connection/plan.js';
 import { filterOf } from '../options/node-filter.js';
 import { movesToHelperWithoutDryRun, sectionOf } from '../presentation/plan/groups.js';
 import type { Terminal } from '../terminal.js';
+import type { MatchedNode } from './matched-node.js';
 
 export interface UpdateSelection {
-  readonly selected: readonly NodeRecord[];
+  readonly selected: readonly MatchedNode[];
   readonly revision: string;
   /** In the order of `selected`. */
   readonly fingerprints: string[];
@@ -29,7 +24,7 @@ export interface UpdateSelection {
 
 export interface UpdateOptions {
   readonly filter: NodeFilter;
-  readonly matching: readonly NodeRecord[];
+  readonly matching: readonly MatchedNode[];
   /** True if the command names one node, which is never left out. */
   readonly isOneUpdate: boolean;
   /** False if the filter matches the whole fleet. */
@@ -83,7 +78,7 @@ export async function selectUpdates(
   }
   const plans = new Map(plan.nodes.map((node) => [node.identity, node]));
   const leftOut = { unchanged: 0, modified: 0, refused: 0, unconfirmed: 0, profileLost: 0, secretMissing: 0 };
-  const selected: NodeRecord[] = [];
+  const selected: MatchedNode[] = [];
   for (const record of matching) {
     const node = plans.get(record.identity);
     if (isOneUpdate || node?.selected) selected.push(asPlanned(record, node));
@@ -129,10 +124,8 @@ function leftOutKey({ leftOutReason }: NodePlan): keyof typeof reasons {
 }
 
 /** The records were read before the plan, which may have waited for an edit to be loaded. */
-function asPlanned(record: NodeRecord, plan: NodePlan | undefined): NodeRecord {
-  if (record.installation === undefined || plan?.result !== PlanResult.CHANGED) return record;
-  const health = record.health === NodeHealth.WELL ? NodeHealth.OUTDATED : record.health;
-  return { ...record, health, installation: { ...record.installation, condition: NodeCondition.OUTDATED } };
+function asPlanned(node: MatchedNode, plan: NodePlan | undefined): MatchedNode {
+  return plan?.result === PlanResult.CHANGED ? { ...node, isOutdated: true } : node;
 }
 
 function warnAbout(text: string, identities: readonly string[], terminal: Terminal): void {
@@ -142,12 +135,12 @@ function warnAbout(text: string, identities: readonly string[], terminal: Termin
 }
 
 function warnAboutNodes(
-  selected: readonly NodeRecord[],
-  matching: readonly NodeRecord[],
+  selected: readonly MatchedNode[],
+  matching: readonly MatchedNode[],
   plans: ReadonlyMap<string, NodePlan>,
   terminal: Terminal,
 ): void {
-  const warn = (text: string, nodes: readonly NodeRecord[]) =>
+  const warn = (text: string, nodes: readonly MatchedNode[]) =>
     warnAbout(
       text,
       nodes.map(({ identity }) => identity),
@@ -155,9 +148,9 @@ function warnAboutNodes(
     );
   warn(
     'an update that is forced or has other changes overwrites the local edits on',
-    selected.filter(({ installation }) => installation?.modifiedCount),
+    selected.filter(({ hasLocalEdits }) => hasLocalEdits),
   );
-  const planned = (nodes: readonly NodeRecord[], test: (plan: NodePlan) => boolean) =>
+  const planned = (nodes: readonly MatchedNode[], test: (plan: NodePlan) => boolean) =>
     nodes.filter(({ identity }) => test(plans.get(identity) ?? NodePlan.create()));
 
   warn(
@@ -194,6 +187,6 @@ function warnAboutNodes(
   );
   warn(
     'an update reaches only one machine for each of these cloned nodes:',
-    matching.filter(({ clone }) => clone),
+    matching.filter(({ isCloned }) => isCloned),
   );
 }

@@ -2,17 +2,19 @@
 // confirmation.
 
 import { type Command, InvalidArgumentError, Option } from 'commander';
+import { pageSize } from '../../client/pages.js';
+import { startRollout } from '../../client/start-rollout.js';
 import { durationMs } from '../../shared/config/durations.js';
 import {
   FleetServiceService,
   type NodeFilter,
-  type NodeRecord,
   NodeState,
 } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
 import type { ProvisionerServiceService } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { Rollout, RolloutServiceService } from '../../shared/gen/slipway/provisioner/v1/rollouts.js';
 import { toDuration } from '../../shared/grpc/time.js';
 import { parseIdentity } from '../../shared/model/identity.js';
+import { olderMaxRolloutNodes, rolloutSizeProblem } from '../../shared/model/rollout-limits.js';
 import { printable } from '../../shared/telemetry/printable.js';
 import { count } from '../../shared/text.js';
 import { CommandError, exitCodes, UsageError } from '../command-error.js';
@@ -22,7 +24,7 @@ import { checkFilter, suggestName } from '../connection/names.js';
 import { warnAboutObstacle } from '../connection/obstacle.js';
 import type { ConnectionOptions } from '../connection/options.js';
 import { planApiOf } from '../connection/plan.js';
-import { allRecords } from '../connection/records.js';
+import { recordPages } from '../connection/records.js';
 import {
   addFilterOptions,
   type FilterOptions,
@@ -38,6 +40,7 @@ import type { View } from '../presentation/text/view.js';
 import type { Terminal } from '../terminal.js';
 import { type BatchSize, nodesAtOnce, parseBatchSize } from './batch-size.js';
 import { checkEnd, follow, interruptOf, printDetached, textOutput, withRollouts } from './follow.js';
+import { type MatchedNode, matchedNode, recordOf } from './matched-node.js';
 import { selectUpdates, type UpdateSelection } from './select-updates.js';
 
 export type Provisioner = Connection<ProvisionerServiceService>;
@@ -149,15 +152,35 @@ export async function findNodes(
   filter: NodeFilter,
   { from = '' }: RolloutFlags,
   terminal: Pick<Terminal, 'err'>,
-): Promise<NodeRecord[]> {
-  const found = await allRecords({ ...provisioner, client: FleetServiceService }, filter);
+): Promise<MatchedNode[]> {
+  const matching: MatchedNode[] = [];
+  let retired = 0;
+  for await (const page of recordPages({ ...provisioner, client: FleetServiceService }, filter)) {
+    for (const record of page.filter(({ identity }) => identity >= from)) {
+      if (record.reason === 'NODE_RETIRED') retired += 1;
+      else matching.push(matchedNode(record));
+    }
+  }
   for (const warning of await checkFilter(planApiOf(provisioner), filter))
     terminal.err(`warning: ${warning}\n`);
-  const inRange = found.filter((record) => record.identity >= from);
-  const matching = inRange.filter((record) => record.reason !== 'NODE_RETIRED');
-  const retired = inRange.length - matching.length;
   if (retired > 0) terminal.err(`Left out ${count(retired, 'retired node')}.\n`);
+  await warnAboutSize(provisioner, matching.length, terminal);
   return matching;
+}
+
+/** This is no error, because a plan may select fewer nodes. */
+async function warnAboutSize(
+  { client, call }: Provisioner,
+  nodes: number,
+  terminal: Pick<Terminal, 'err'>,
+): Promise<void> {
+  if (nodes <= olderMaxRolloutNodes) return;
+  const { version, cluster } = await call(client.getStatus, {});
+  const problem = rolloutSizeProblem(nodes, [
+    version,
+    ...(cluster?.members ?? []).map((each) => each.version),
+  ]);
+  if (problem !== undefined) terminal.err(`warning: ${nodes} nodes match, but ${printable(problem)}\n`);
 }
 
 async function selectAndRoll(
@@ -226,7 +249,8 @@ export async function roll(
     return printUnstarted();
   }
   if (!isOneUpdate || flags.dryRun)
-    write(selectionText(selected, flags.dryRun ? selected.length : previewRows, view));
+    for (const text of selectionText(selected, flags.dryRun ? selected.length : previewRows, view))
+      write(text);
   const pace = paceOf(flags, selected.length);
   const plan = `${name === 'shutdown' ? 'shut down' : name} ${count(selected.length, 'node')}`;
   if (flags.dryRun) {
@@ -254,9 +278,17 @@ export async function roll(
     // An update by ID or with --force uses the node's current facts, even if the plan had older ones.
     followFacts: isOneUpdate || force,
   };
-  const { rollout = Rollout.create() } = await call(RolloutServiceService.startRollout, request).catch(
-    warnIfUnanswered,
-  );
+  const started = await startRollout(
+    {
+      startRollout: (whole) => call(RolloutServiceService.startRollout, whole),
+      uploadRollout: (part) => {
+        if (interrupt.aborted) throw new CommandError('interrupted; no rollout was started');
+        return call(RolloutServiceService.uploadRollout, part);
+      },
+    },
+    request,
+  ).catch(warnIfUnanswered);
+  const rollout = started ?? Rollout.create();
   if (flags.detach && !interrupt.aborted) return printDetached(rollout, json, terminal, invocation.extra);
   write(`Started rollout ${rollout.id}. It continues if this terminal is closed; Ctrl-C stops it.\n`);
   const report = await follow(call, rollout, { json, interrupt, args, connection: flags, extra }, terminal);
@@ -282,17 +314,20 @@ export function warnIfUnanswered(error: unknown): never {
   throw new CommandError(`${error.message}\n${advice}`, { exitCode: error.exitCode });
 }
 
-function selectionText(selected: readonly NodeRecord[], maxRows: number, view: View): string {
+function* selectionText(selected: readonly MatchedNode[], maxRows: number, view: View): Generator<string> {
+  const table = new RecordTable(view);
+  const shown = selected.slice(0, maxRows);
+  for (let first = 0; first < shown.length; first += pageSize)
+    yield `${table.lines(shown.slice(first, first + pageSize).map(recordOf)).join('\n')}\n`;
   const states = Object.values(NodeState).map((state) => ({
     state,
     count: selected.filter((record) => record.state === state).length,
   }));
   const lines = [
-    ...new RecordTable(view).lines(selected.slice(0, maxRows)),
     ...(selected.length > maxRows ? [`${selected.length - maxRows} more; --dry-run lists all`] : []),
     `Selected ${totalsLine({ total: selected.length, states }, view)}`,
   ];
-  return `${lines.join('\n')}\n`;
+  yield `${lines.join('\n')}\n`;
 }
 
 function parseFrom(text: string): string {

@@ -8,6 +8,7 @@ export function size(
     | 'FLEET_NODES'
     | 'FLEET_KILLS'
     | 'FLEET_SUBSCRIBERS'
+    | 'ROLLOUT_INSTANCES'
     | 'ROLLOUT_NODES',
   fallback: number,
 ): number {

@@ -131,6 +131,7 @@ const table: Readonly<Record<string, Requirement>> = {
   [`${provisioner}/ReprovisionHost`]: operators,
   [`${provisioner}/ReleaseHost`]: operators,
   [`${provisioner}/TestHelper`]: operators,
+  [`${rollouts}/UploadRollout`]: operators,
   [`${rollouts}/StartRollout`]: operators,
   [`${rollouts}/GetRollout`]: readers,
   [`${rollouts}/ListRollouts`]: readers,

@@ -105,3 +105,23 @@ it('stops a rollout if the whole data_dir is restored from a copy', async () => 
     reason: 'RESTORED',
   });
 });
+
+it('starts a rollout that needs several requests, and keeps it across a restart', {
+  timeout: 120_000,
+}, async () => {
+  const site = new Site();
+  const discovery = await startDiscovery();
+  const app = await site.start([discovery.address]);
+  const address = app.addresses.api ?? '';
+  const client = connect({ provisioner: address, insecure: true, env: {} });
+  onTestFinished(() => client.close());
+  await client.pause();
+  const names = Array.from({ length: 200_001 }, (_, index) => `N${900_000 - index}`);
+  const { rollout } = await client.startRollout('REPROVISION', [...names, 'n900000']);
+  expect(rollout).toMatchObject({ state: 'RUNNING', nodes: 200_001 });
+  await app.stop();
+  await site.start([discovery.address], { listen: address });
+  await expect
+    .poll(() => client.untouchedNodes(rollout?.id ?? '', 199_999), { timeout: 30_000 })
+    .toEqual({ identities: ['n899999', 'n900000'] });
+});

@@ -10,7 +10,7 @@ import {
   rowMatcherOf,
 } from '../../../services/provisioner/offline/profiles.js';
 import { expandHome } from '../../../shared/files/home.js';
-import { NodeFilter, type NodeRecord } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
+import { NodeFilter } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
 import type { Identity } from '../../../shared/model/identity.js';
 import { withoutSecrets } from '../../../shared/model/profiles-revision.js';
 import { printable } from '../../../shared/telemetry/printable.js';
@@ -23,6 +23,7 @@ import { fetchBundle, findRevision, revisionTimeout, withRevisions } from '../..
 import { filterOf, hasFilter } from '../../options/node-filter.js';
 import { jsonDocument } from '../../presentation/json/print.js';
 import { textOutput } from '../../rollout/follow.js';
+import type { MatchedNode } from '../../rollout/matched-node.js';
 import { selectUpdates } from '../../rollout/select-updates.js';
 import {
   addRolloutOptions,
@@ -109,7 +110,11 @@ async function readStored(provisioner: Provisioner, typed: string | undefined): 
 }
 
 /** @param matching the nodes that the filters select */
-async function apply(candidate: Candidate, matching: readonly NodeRecord[], context: Context): Promise<void> {
+async function apply(
+  candidate: Candidate,
+  matching: readonly MatchedNode[],
+  context: Context,
+): Promise<void> {
   const { flags, provisioner, terminal } = context;
   const { write, view } = textOutput(terminal, (flags.json ?? flags.detach) === true);
   const proposal = await Proposal.open(provisioner.call, candidate.bundle);
@@ -176,7 +181,7 @@ async function apply(candidate: Candidate, matching: readonly NodeRecord[], cont
 async function findMatching(
   { data }: ProfileSet,
   { flags, provisioner, terminal }: Context,
-): Promise<NodeRecord[]> {
+): Promise<MatchedNode[]> {
   const filter = filterOf(flags);
   for (const { column } of filter.data) {
     const problem = columnProblem(columnName(column), data?.columns);
@@ -195,10 +200,10 @@ async function findMatching(
  * @param isApproved returns true if the admin has already agreed to update the node
  */
 async function update(
-  matching: readonly NodeRecord[],
+  matching: readonly MatchedNode[],
   extra: { readonly revision: string; readonly previousRevision: string; readonly published: boolean },
   { flags, args, provisioner, terminal }: Context,
-  isApproved: (node: NodeRecord) => boolean = () => false,
+  isApproved: (node: MatchedNode) => boolean = () => false,
 ): Promise<void> {
   const { force = false, allowRemoval, match = '' } = flags;
   // Publishing changes the result of the other filters.

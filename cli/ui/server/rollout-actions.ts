@@ -1,6 +1,7 @@
 // Starts rollouts, from a plan or from a selection of nodes.
 
 import { pageSize } from '../../../client/pages.js';
+import { startRollout } from '../../../client/start-rollout.js';
 import { type NodeRecord, NodeState } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { StartRolloutRequest } from '../../../shared/gen/slipway/provisioner/v1/rollouts.js';
 import { counted } from '../../../shared/text.js';
@@ -42,8 +43,9 @@ export async function roll(
   const isUpdate = request.operation === 'update';
   const site = isUpdate ? await currentSite(api) : undefined;
   if (site?.updatesEnabled === false) throw new HttpError(409, 'updates need node_keys, which is off');
-  const records: NodeRecord[] = [];
-  for await (const page of selections.pages(request.selection)) records.push(...page);
+  const records: Pick<NodeRecord, 'identity' | 'state' | 'reason'>[] = [];
+  for await (const page of selections.pages(request.selection))
+    for (const { identity, state, reason } of page) records.push({ identity, state, reason });
   const identities = records
     .filter(({ state, reason }) => (isUpdate ? state === NodeState.CONFIRMED : reason !== retired))
     .map(({ identity }) => identity);
@@ -108,7 +110,7 @@ async function start(
         fingerprints: identities.map((identity) => fingerprints.get(identity) ?? ''),
       }),
   });
-  const { rollout } = await api.startRollout(request).catch(warnIfUnanswered);
+  const rollout = await startRollout(api, request).catch(warnIfUnanswered);
   return {
     message: `Started a rollout for ${counted(identities.length, 'node')}`,
     rollout: rollout?.id ?? '',

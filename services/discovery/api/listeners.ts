@@ -162,7 +162,11 @@ export class Listeners {
         refusalService(discovery.recentRefusals, log),
         {
           definition: NodeTunnelServiceService,
-          implementation: tunnelService(switchboard, log, clock),
+          implementation: tunnelService(
+            { switchboard, registry: discovery.registry, config: this.#config },
+            log,
+            clock,
+          ),
           access: tunnelAccess,
           limits: {
             OpenTunnel: { maxRequestBytes: maxMessageBytes },

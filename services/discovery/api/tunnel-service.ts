@@ -4,6 +4,7 @@ import { status } from '@grpc/grpc-js';
 import type { Clock } from '../../../shared/async/clock.js';
 import type {
   CallInNodesRequest,
+  CallInNodesResponse,
   NodeTunnelServiceServer,
   OpenTunnelRequest,
   OpenTunnelResponse,
@@ -17,8 +18,8 @@ import {
   duplexStream,
 } from '../../../shared/grpc/server/duplex-call.js';
 import { unary } from '../../../shared/grpc/server/handler.js';
-import { fromDuration } from '../../../shared/grpc/time.js';
-import { parseBootId, parseIdentity } from '../../../shared/model/identity.js';
+import { fromDuration, toDuration } from '../../../shared/grpc/time.js';
+import { type Identity, parseBootId, parseIdentity } from '../../../shared/model/identity.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
 import {
   maxFrameBytes,
@@ -30,6 +31,16 @@ import {
 } from '../../../shared/tunnel/protocol.js';
 import type { Tunnel } from '../call-home/node-stream.js';
 import type { Switchboard, Target } from '../call-home/switchboard.js';
+import type { DiscoveryConfig } from '../config.js';
+import type { Registry } from '../registry/registry.js';
+
+export interface TunnelSources {
+  readonly switchboard: Switchboard;
+  readonly registry: Pick<Registry, 'liveCount' | 'configuredCount'>;
+  readonly config: Pick<DiscoveryConfig, 'check_in_interval' | 'max_nodes'>;
+}
+
+const maxUint32 = 2 ** 32 - 1;
 
 /** Flow control keeps a correct node below this. */
 const maxBacklogBytes = 2 * windowBytes;
@@ -46,7 +57,8 @@ const refusals: Readonly<Record<TunnelRefusal, readonly [code: status, explanati
 };
 
 /** Creates the service's handlers. */
-export function tunnelService(switchboard: Switchboard, log: Logger, clock: Clock): NodeTunnelServiceServer {
+export function tunnelService(sources: TunnelSources, log: Logger, clock: Clock): NodeTunnelServiceServer {
+  const { switchboard } = sources;
   return {
     openTunnel: duplexStream({ log, clock }, maxBacklogBytes, (call) => relay(switchboard, call)),
     releaseStream: unary(log, ({ target, idleFor }: ReleaseStreamRequest) => {
@@ -57,14 +69,33 @@ export function tunnelService(switchboard: Switchboard, log: Logger, clock: Cloc
     }),
     callInNodes: unary(log, ({ nodes }: CallInNodesRequest) => {
       if (nodes.length > maxWantedNodes) throw invalidField('nodes', `has more than ${maxWantedNodes} items`);
-      const found: Record<Presence, string[]> = { CONNECTED: [], EXPECTED: [], OVERDUE: [] };
-      for (const node of nodes) {
+      const wanted = nodes.map((node) => {
         const identity = parseIdentity(node.identity);
         if (identity === undefined) throw invalidField('nodes.identity', 'is not a valid identity');
-        found[switchboard.callIn(identity, fromDuration(node.silentFor))].push(identity);
-      }
-      return { connected: found.CONNECTED, expected: found.EXPECTED };
+        return { identity, silentMs: fromDuration(node.silentFor) };
+      });
+      return callInNodes(sources, wanted);
     }),
+  };
+}
+
+/** Answers a valid CallInNodes request. */
+export function callInNodes(
+  { switchboard, registry, config }: TunnelSources,
+  nodes: readonly { readonly identity: Identity; readonly silentMs: number }[],
+): CallInNodesResponse {
+  const found: Record<Presence, Identity[]> = { CONNECTED: [], EXPECTED: [], OVERDUE: [] };
+  for (const { identity, silentMs } of nodes) found[switchboard.callIn(identity, silentMs)].push(identity);
+  return {
+    connected: found.CONNECTED,
+    expected: found.EXPECTED,
+    waiting: found.EXPECTED.filter((identity) => switchboard.lacksPlace(identity)),
+    capacity: {
+      callInStreams: switchboard.callInStreams,
+      checkInInterval: toDuration(config.check_in_interval),
+      nodes: Math.max(registry.liveCount, registry.configuredCount),
+      maxNodes: Math.min(config.max_nodes, maxUint32),
+    },
   };
 }
 

@@ -22,6 +22,12 @@ export interface Caller extends Boot {
   idleUntil: number;
   /** A provisioner has tried to reach the configured node, which may therefore hold a stream until this time. */
   wantedUntil: number;
+  /** When a provisioner last asked for the node. */
+  wantedAt: number;
+  /** True if the node's last report asked for a renewal. */
+  needsRenewal: boolean;
+  /** True if the node was wanted, and has found no place or has lost its place since its last report. */
+  lacksPlace: boolean;
   /** Ticks skip the node until this time, unless it reports or its lease has an event. */
   dormantUntil: number;
   /** True if the node is configured, and so gives its place to any node that waits to be provisioned. */
@@ -49,6 +55,9 @@ export function newCaller(
     usedAt: 0,
     idleUntil: 0,
     wantedUntil: 0,
+    wantedAt: 0,
+    needsRenewal: false,
+    lacksPlace: false,
     dormantUntil: 0,
     isConfigured: false,
     withheld: undefined,

@@ -40,6 +40,11 @@ export class StreamPool<Member> {
     return this.#held.size;
   }
 
+  /** The members with a place that do not give way. */
+  get busy(): number {
+    return this.#held.size - this.#idle.size;
+  }
+
   get waiting(): number {
     return this.#line.size;
   }
@@ -69,6 +74,18 @@ export class StreamPool<Member> {
     this.#line.delete(member);
     if (this.free > this.waiting) this.#held.add(member);
     return this.has(member);
+  }
+
+  /** Like {@link requestSpare}, but evicts the first idle member that `givesWay` accepts if there is no spare place. */
+  displace(member: Member, givesWay: (idle: Member) => boolean): boolean {
+    if (this.requestSpare(member)) return true;
+    for (const idle of this.#idle) {
+      if (!givesWay(idle)) continue;
+      this.remove(idle);
+      this.#onEvicted(idle);
+      return this.requestSpare(member);
+    }
+    return false;
   }
 
   /** Records when a waiting member will try again. */

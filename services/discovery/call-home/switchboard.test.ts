@@ -181,6 +181,52 @@ test('calling in tells a node that is due from one that is overdue, and its stre
   expect(presence()).toEqual(['OVERDUE', 'OVERDUE']);
 });
 
+test('a node that was called in waits for a place, and takes one that is no longer needed', async () => {
+  const { switchboard, boot, pass } = await start({ max_streams: 1 });
+  const first = boot('n1');
+  const second = boot('n2');
+  for (const node of [first, second]) {
+    await node.report('PROVISIONED', checkingIn());
+    switchboard.callIn(node.identity, 0);
+    expect(switchboard.lacksPlace(node.identity)).toBe(false);
+    await node.report('PROVISIONED', checkingIn());
+  }
+  expect([first.isHeld(), second.isHeld(), switchboard.lacksPlace(second.identity)]).toEqual([
+    true,
+    false,
+    true,
+  ]);
+  await pass(50);
+  await second.report('PROVISIONED', checkingIn());
+  expect([first.isHeld(), second.isHeld(), switchboard.lacksPlace(second.identity)]).toEqual([
+    false,
+    true,
+    false,
+  ]);
+});
+
+test('a node that was called in takes the place of a released machine, and gives way to a renewal', async () => {
+  const { switchboard, boot, pass } = await start({ max_streams: 1 });
+  const deferred = boot('n1');
+  const called = boot('n2');
+  const renewing = boot('n3');
+  await deferred.report();
+  expect(switchboard.callInStreams).toBe(0);
+  switchboard.release(deferred, 60_000);
+  expect(switchboard.callInStreams).toBe(1);
+  await called.report('PROVISIONED', checkingIn());
+  switchboard.callIn(called.identity, 0);
+  await called.report('PROVISIONED', checkingIn());
+  expect([deferred.isHeld(), called.isHeld()]).toEqual([false, true]);
+  await pass(10);
+  await renewing.report('PROVISIONED', checkingIn({ renewalDue: true }));
+  expect([renewing.isHeld(), called.isHeld(), switchboard.lacksPlace(called.identity)]).toEqual([
+    true,
+    false,
+    true,
+  ]);
+});
+
 test('a new instance expects an unknown node that last checked in before its start, for two intervals', async () => {
   const { switchboard, boot, pass } = await start({});
   const presence = () =>

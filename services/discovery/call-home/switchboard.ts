@@ -60,6 +60,11 @@ const wantedMs = 30_000;
 /** How long a report that asks for a renewal holds a spare place. A tunnel extends it. */
 const renewalMs = 60_000;
 
+/** A configured node's stream gives way to another's if no provisioner has used it or asked for it for this long. */
+const unneededMs = 45_000;
+/** The share of the pool that rollouts should fill. The rest is for new machines and renewals. */
+const callInShare = 0.75;
+
 /** Most configured nodes have no place, and then need a tick only to be forgotten after their lease. */
 const dormantMs = 60_000;
 
@@ -83,6 +88,7 @@ export class Switchboard {
     this.#startedAt = clock.monotonic();
     this.#pool = new StreamPool(options.maxStreams, clock, (caller) => {
       this.#metrics.streamEvicted();
+      caller.lacksPlace = !this.#isUnneeded(caller);
       this.#dismiss(caller);
     });
     this.#keptOpen = new StreamPool(options.maxKeepOpenStreams, clock, () => {});
@@ -147,10 +153,12 @@ export class Switchboard {
     caller.reports++;
     caller.dormantUntil = 0;
     caller.isConfigured = lease.phase === 'CONFIGURED';
-    if (report.checkIn?.renewalDue)
-      caller.wantedUntil = Math.max(caller.wantedUntil, this.#now() + renewalMs);
+    caller.needsRenewal = report.checkIn?.renewalDue === true;
+    caller.lacksPlace = false;
+    if (caller.needsRenewal) caller.wantedUntil = Math.max(caller.wantedUntil, this.#now() + renewalMs);
     const hadPlace = this.#pool.has(caller);
     if (!this.#takePlace(caller, lease, keepOpen)) {
+      caller.lacksPlace = this.#now() < caller.wantedUntil;
       if (caller.stream === stream) caller.stream = undefined;
       // An earlier stream of the boot must not stay open outside the pools.
       else this.#dismiss(caller);
@@ -232,6 +240,17 @@ export class Switchboard {
     return this.#now() <= caller.dueAt ? 'EXPECTED' : 'OVERDUE';
   }
 
+  /** True if the node would hold a stream if the pool had room. */
+  lacksPlace(identity: Identity): boolean {
+    return this.#callers.get(identity)?.lacksPlace ?? false;
+  }
+
+  /** The number of nodes that provisioners should call in at once. */
+  get callInStreams(): number {
+    const share = Math.ceil(this.#options.maxStreams * callInShare);
+    return Math.max(share - this.#pool.busy - this.#pool.waiting, 0);
+  }
+
   /** Lets a node's stream give way for `idleMs`. */
   release(target: Target, idleMs: number): void {
     const caller = this.#callerOf(target);
@@ -273,6 +292,7 @@ export class Switchboard {
   #want(caller: Caller): void {
     const lease = this.#options.registry.leaseOf(caller.identity);
     caller.idleUntil = 0;
+    caller.wantedAt = this.#now();
     if (lease?.phase === 'CONFIGURED')
       caller.wantedUntil = this.#now() + lateBy(lease.reply.nextReportMs) + wantedMs;
   }
@@ -289,12 +309,31 @@ export class Switchboard {
     if (phase === 'GONE') return this.#hasPlace(caller) || this.#pool.requestSpare(caller);
     if (phase === 'CONFIGURED') {
       const isKeptOpen = keepOpen && this.mayKeepOpen(caller) && this.#keptOpen.requestSpare(caller);
-      if (!isKeptOpen && this.#now() < caller.wantedUntil) return this.#pool.requestSpare(caller);
+      if (!isKeptOpen && this.#now() < caller.wantedUntil) return this.#takeSparePlace(caller);
       this.#pool.remove(caller);
       return isKeptOpen;
     }
     this.#keptOpen.remove(caller);
     return this.#isReleased(caller) ? this.#pool.requestSpare(caller) : this.#pool.request(caller);
+  }
+
+  /** A rollout can wait for another check-in, so its nodes give way to a renewal, unless their run has begun. */
+  #takeSparePlace(caller: Caller): boolean {
+    if (this.#pool.displace(caller, (other) => this.#isUnneeded(other))) return true;
+    if (!caller.needsRenewal) return false;
+    return this.#pool.displace(
+      caller,
+      ({ isConfigured, needsRenewal, usedAt, placedAt }) =>
+        isConfigured && !needsRenewal && usedAt === placedAt,
+    );
+  }
+
+  #isUnneeded(caller: Caller): boolean {
+    if (this.#isReleased(caller)) return true;
+    if (!caller.isConfigured) return false;
+    return (
+      this.#now() - Math.max(caller.wantedAt, caller.usedAt) > (caller.needsRenewal ? renewalMs : unneededMs)
+    );
   }
 
   #refuse(caller: Caller, { phase }: Lease, reply: Reply): Admission {

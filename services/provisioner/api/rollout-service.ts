@@ -18,6 +18,7 @@ import { maxPageSize } from '../../../shared/grpc/pages.js';
 import { unary } from '../../../shared/grpc/server/handler.js';
 import type { ServedService } from '../../../shared/grpc/server/server.js';
 import { fromDuration, optionalTimestamp, toDuration, toTimestamp } from '../../../shared/grpc/time.js';
+import { nodesPerPart } from '../../../shared/model/rollout-limits.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
 import type { ProfileSource } from '../configuration/profiles/profile-source.js';
 import { asEstimate } from '../model/fingerprint.js';
@@ -33,7 +34,7 @@ import {
   untouchedPositions,
 } from '../updates/rollouts/rollout.js';
 import { entriesPerPage } from '../updates/rollouts/rollout-store.js';
-import { Rollouts } from '../updates/rollouts/rollouts.js';
+import { type RolloutRequest, Rollouts } from '../updates/rollouts/rollouts.js';
 import { describeWait } from '../updates/rollouts/waits.js';
 import { choices, fingerprintArgument, identityArgument, parseRequest } from './arguments.js';
 import { callerOf, withRpcErrors } from './control-status.js';
@@ -48,13 +49,16 @@ export interface RolloutServiceOptions extends Pick<RolloutContext, 'membership'
   readonly log: Logger;
 }
 
+/** Bounds the validation of one request. */
+const maxNodesPerRequest = 1_000_000;
+
 const startSchema = z
   .object({
     operation: z
       .number()
       .transform((number) => operationNames.find((name) => RolloutOperation[name] === number))
       .pipe(z.enum(operationNames)),
-    identities: choices(identityArgument, 200_000).refine((list) => list.length > 0, 'is empty'),
+    identities: choices(identityArgument, maxNodesPerRequest).refine((list) => list.length > 0, 'is empty'),
     batchSize: z
       .number()
       .min(0)
@@ -70,13 +74,33 @@ const startSchema = z
       .refine((ms) => ms > 0, 'must be greater than zero'),
     force: z.boolean(),
     revision: z.string(),
-    fingerprints: choices(fingerprintArgument, 200_000),
+    fingerprints: choices(fingerprintArgument, maxNodesPerRequest),
     followFacts: z.boolean().optional(),
     allowRemoval: z.boolean().optional(),
   })
   .refine(({ fingerprints, identities }) => [0, identities.length].includes(fingerprints.length), {
     path: ['fingerprints'],
     error: 'must be empty, or have one item for each identity',
+  });
+
+const uploadSchema = z
+  .object({
+    part: startSchema,
+    nodes: z.number().min(1),
+    offset: z.number().min(0).multipleOf(nodesPerPart),
+    id: z.literal('').or(z.guid().toLowerCase()),
+  })
+  .refine(({ id, offset }) => (id === '') === (offset === 0), {
+    path: ['id'],
+    error: 'must be empty in the first part, and set in the others',
+  })
+  .refine(({ part, nodes, offset }) => part.identities.length === Math.min(nodes - offset, nodesPerPart), {
+    path: ['part', 'identities'],
+    error: `must have the next ${nodesPerPart} nodes, or all remaining ones`,
+  })
+  .refine(({ part }) => part.identities.every((each, index, all) => each > (all[index - 1] ?? '')), {
+    path: ['part', 'identities'],
+    error: 'must be in ascending order, without repeats',
   });
 
 /** A follower polls five times a second. */
@@ -115,10 +139,14 @@ export function rolloutService(
       return withRpcErrors(() => handle(args, callerOf(context))).catch(throwUnavailable);
     });
   const implementation: RolloutServiceServer = {
-    startRollout: handler(startSchema, async ({ wait, followFacts, ...request }, by) => {
-      const fingerprints = followFacts ? request.fingerprints.map(asEstimate) : request.fingerprints;
+    startRollout: handler(startSchema, async (request, by) => {
       if (request.operation === 'UPDATE') await options.profiles?.awaitReload();
-      return { rollout: toWire(await rollouts.start({ ...request, fingerprints, waitMs: wait }, by)) };
+      return { rollout: toWire(await rollouts.start(requestOf(request), by)) };
+    }),
+    uploadRollout: handler(uploadSchema, async ({ part, ...place }, by) => {
+      if (part.operation === 'UPDATE') await options.profiles?.awaitReload();
+      const rollout = await rollouts.upload({ ...requestOf(part), ...place }, by);
+      return { id: rollout.id, rollout: rollout.state === 'HIDDEN' ? undefined : toWire(rollout) };
     }),
     getRollout: handler(pageSchema, async ({ id, offset }) => {
       const rollout = found(id, await store.get(id));
@@ -150,6 +178,11 @@ export function rolloutService(
     })),
   };
   return { ...served(RolloutServiceService, implementation), rollouts, attention };
+}
+
+function requestOf({ wait, followFacts, ...request }: z.infer<typeof startSchema>): RolloutRequest {
+  const fingerprints = followFacts ? request.fingerprints.map(asEstimate) : request.fingerprints;
+  return { ...request, fingerprints, waitMs: wait };
 }
 
 function found(id: string, rollout: Rollout | undefined): Rollout {

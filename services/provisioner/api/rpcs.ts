@@ -19,6 +19,7 @@ import { WebhookServiceService } from '../../../shared/gen/slipway/provisioner/v
 import type { Access } from '../../../shared/grpc/server/access.js';
 import type { MethodLimits } from '../../../shared/grpc/server/call-limits.js';
 import type { ServedService } from '../../../shared/grpc/server/server.js';
+import { maxRolloutRequestBytes } from '../../../shared/model/rollout-limits.js';
 import { refusalReaders } from '../../../shared/refusals/refusal-service.js';
 
 export type Route<Request, Response = unknown> =
@@ -135,7 +136,12 @@ export const rpcs: ReadonlyMap<string, Rpc> = new Map([
     approveAuthorities: { access: operators, limits: dialling, route: any },
   }),
   ...declare(RolloutServiceService, {
-    startRollout: { access: operators, limits: { maxCalls: 64, maxRequestBytes: 16 << 20 }, route: any },
+    startRollout: {
+      access: operators,
+      limits: { maxCalls: 64, maxRequestBytes: maxRolloutRequestBytes },
+      route: any,
+    },
+    uploadRollout: { access: operators, limits: { maxCalls: 64 }, route: any },
     getRollout: { access: readers, limits: paged, route: any },
     listRollouts: { access: readers, limits: paged, route: any },
     listUntouchedNodes: { access: readers, limits: paged, route: any },

@@ -14,7 +14,8 @@ import { chunkSchema, historySchema } from '../publishing/revision-store.js';
 import type { KeyedRow } from '../store/keyed-rows.js';
 import { type SiteKey, type SpaceName, siteSpace } from '../store/keyed-store.js';
 import { deliveryEntrySchema } from '../updates/deliveries/delivery-entry.js';
-import { claimSchema, entriesSchema, rolloutSchema } from '../updates/rollouts/rollout.js';
+import { absencePageSchema, headSchema } from '../updates/rollouts/head-format.js';
+import { claimSchema, entriesSchema } from '../updates/rollouts/rollout.js';
 import { selectionPageSchema } from '../updates/rollouts/rollout-store.js';
 import { followsName, fromBackup, merged, reset, type SpaceRule } from './rules.js';
 
@@ -33,8 +34,8 @@ const spaceRules: Readonly<Record<Exclude<SpaceName, typeof siteSpace>, SpaceRul
   'issued-tokens': merged(issuedTokenSchema, (backup) => backup),
   'revision-chunks': fromBackup(chunkSchema),
   // A rollout names the old log, which stops it.
-  rollouts: fromBackup(rolloutSchema),
-  'rollout-pages': fromBackup(z.union([selectionPageSchema, entriesSchema])),
+  rollouts: fromBackup(headSchema),
+  'rollout-pages': fromBackup(z.union([selectionPageSchema, entriesSchema, absencePageSchema])),
   'rollout-claims': fromBackup(claimSchema),
 };
 

@@ -13,7 +13,7 @@ import {
 import { callUnary } from '../../../shared/grpc/client/call.js';
 import { describeCallFailure } from '../../../shared/grpc/client/describe-failure.js';
 import { fromServiceError, RpcError } from '../../../shared/grpc/errors.js';
-import { toDuration } from '../../../shared/grpc/time.js';
+import { fromDuration, toDuration } from '../../../shared/grpc/time.js';
 import { ClientPool } from '../../../shared/tunnel/client-pool.js';
 import { TunnelSocket } from '../../../shared/tunnel/tunnel-socket.js';
 import type { NodeAddress } from '../model/node-agent.js';
@@ -31,6 +31,24 @@ export interface WantedNode {
   readonly identity: string;
   /** The time since its last check-in. */
   readonly silentMs: number;
+}
+
+export interface InstanceCapacity {
+  readonly address: string;
+  /** The number of nodes that rollouts should call in at once. */
+  readonly callInStreams: number;
+  readonly checkInIntervalMs: number;
+  readonly nodes: number;
+  readonly maxNodes: number;
+}
+
+/** An instance of release 0.4.0 reports neither the waiting nodes nor its capacity. */
+export interface CallInAnswer {
+  readonly connected: readonly string[];
+  readonly expected: readonly string[];
+  /** The expected nodes for which the pool of streams had no place. */
+  readonly waiting?: readonly string[];
+  readonly capacity?: InstanceCapacity;
 }
 
 export interface TunnelsOptions {
@@ -98,7 +116,7 @@ export class Tunnels {
   }
 
   /** Asks every instance to hold the nodes' streams. Returns each instance's answer, or undefined if it gave none. */
-  callIn(nodes: readonly WantedNode[]): Promise<(CallInNodesResponse | undefined)[]> {
+  callIn(nodes: readonly WantedNode[]): Promise<(CallInAnswer | undefined)[]> {
     const ask = async (instance: DiscoveryInstance) => {
       const { client, release } = this.#poolOf(instance).acquire();
       try {
@@ -108,7 +126,7 @@ export class Tunnels {
           { timeoutMs: callTimeoutMs },
         );
         release(false);
-        return response;
+        return answerOf(instance.address ?? instance.discovery, response);
       } catch (error) {
         const isOlder = error instanceof RpcError && error.code === status.UNIMPLEMENTED;
         release(!isOlder);
@@ -217,6 +235,13 @@ export class Tunnels {
     }
     return pool;
   }
+}
+
+/** Converts the response of the instance at this address. */
+export function answerOf(address: string, { capacity, ...nodes }: CallInNodesResponse): CallInAnswer {
+  if (capacity === undefined) return nodes;
+  const { checkInInterval, ...counts } = capacity;
+  return { ...nodes, capacity: { ...counts, address, checkInIntervalMs: fromDuration(checkInInterval) } };
 }
 
 function targetOf({ identity = '', bootId = '', anyBoot = false }: NodeAddress): TunnelTarget {

@@ -102,7 +102,8 @@ const tunnels: NodeTunnelServiceServer = {
       call.end();
     });
   },
-  callInNodes: (_call, callback) => callback(null, { connected: [], expected: [] }),
+  callInNodes: (_call, callback) =>
+    callback(null, { connected: [], expected: [], waiting: [], capacity: undefined }),
   releaseStream: (_call, callback) => callback(null, {}),
 };
 

@@ -1,85 +1,70 @@
-// Rolls an update over a large fleet on the fake clock, with the real rollout engine and discovery and their default
-// settings. An update is modelled as 3 s of work that needs the node's stream. ROLLOUT_NODES sets the size.
+// Rolls an update over a large fleet on the fake clock, with the real rollout engine and discovery. An update is modelled
+// as 3 s of work that needs the node's stream. ROLLOUT_NODES sets the size.
 
 import { expect, test } from 'vitest';
-import { PresenceProbe } from '../../../services/provisioner/transport/presence.js';
-import { absentPositions } from '../../../services/provisioner/updates/rollouts/rollout.js';
-import type { Identity } from '../../../shared/model/identity.js';
-import { keyFingerprint } from '../../../shared/trust/node-key.js';
-import { seededRandom } from '../../fleets/personas/seeded-random.js';
 import { size } from '../../fleets/sizes.js';
-import { RolloutSite, refusal } from '../../support/harnesses/rollout-harness.js';
-import { startSwitchboard } from '../../support/harnesses/switchboard-harness.js';
+import { type PaceOptions, PaceSite } from '../../support/harnesses/rollout-pace-harness.js';
 
 const count = size('ROLLOUT_NODES', 3_000);
-/** Two hours for 12,000 nodes. */
-const maxSeconds = count * 0.6;
-const checkIn = { updateRunId: undefined, renewalDue: false, routine: true, trustedCas: [], caStatement: 0 };
-const extra = { nodeKey: keyFingerprint(Buffer.alloc(32)), checkIn };
+const timeout = Math.max(600_000, count * 50);
+
+async function expectPace(options: PaceOptions, batchSize: number, maxSeconds: number): Promise<PaceSite> {
+  const site = await PaceSite.start(options);
+  const seconds = await site.update([site.names], batchSize, maxSeconds);
+  const written = Math.round(site.writtenBytes / 2 ** 20);
+  process.stdout.write(
+    `${options.nodes} nodes took ${Math.round(seconds / 60)} simulated minutes, and wrote ${written} MiB\n`,
+  );
+  return site;
+}
 
 test.each([
   ['spread evenly', (index: number) => index % 12 < 5],
   ['sorted last', (index: number) => index < (count * 5) / 12],
-])(
-  `updates ${count} nodes in time if those without a stream are %s`,
-  { timeout: 600_000 },
-  async (_, keepsOpen) => {
-    const random = seededRandom(1);
-    const names = Array.from({ length: count }, (_, index) => `n${100_000 + index}`);
-    const site = new RolloutSite(names);
-    const { clock } = site;
-    const { switchboard, boot, events } = await startSwitchboard({}, clock);
-    const nodes = names.map((name, index) => ({
-      ...boot(name),
-      keepOpen: keepsOpen(index),
-      dueAt: random() * 300_000,
-    }));
-    const passSecond = async () => {
-      await clock.advance(1_000);
-      const now = clock.monotonic();
-      events.length = 0;
-      for (const node of nodes.filter(({ dueAt }) => dueAt <= now)) {
-        const { nextReportMs } = await node.report('PROVISIONED', { keepOpen: node.keepOpen, extra });
-        node.dueAt = now + nextReportMs * (0.9 + random() * 0.2);
-        site.change(node.identity, { address: '192.0.2.1:0', checkIn: { ...checkIn, at: clock.now() } });
-      }
-    };
-    site.workMs = 3_000;
-    site.probe = new PresenceProbe({
-      tunnels: {
-        callIn: async (wanted) => {
-          const found = { CONNECTED: [] as string[], EXPECTED: [] as string[], OVERDUE: [] as string[] };
-          for (const { identity, silentMs } of wanted)
-            found[switchboard.callIn(identity as Identity, silentMs)].push(identity);
-          return [{ connected: found.CONNECTED, expected: found.EXPECTED }];
-        },
-      },
-      ...{ dial: () => expect.fail(), identifyTimeoutMs: 0, clock },
-    });
-    for (const { identity, isHeld } of nodes)
-      site.answers[identity] = () => (isHeld() ? undefined : refusal('UNREACHABLE'));
-    for (let second = 0; second < 600; second++) await passSecond();
-    expect(nodes.filter((node) => !node.isHeld())).toHaveLength((count * 7) / 12);
-    const off = nodes.filter((_, index) => index % 20 === 0);
-    for (const node of off) {
-      node.dueAt = Number.POSITIVE_INFINITY;
-      if (node.isHeld()) node.lose();
-    }
+])(`updates ${count} nodes in time if those without a stream are %s`, { timeout }, async (_, keepsOpen) => {
+  // Two hours for 12,000 nodes.
+  const site = await expectPace({ nodes: count, keepsOpen }, 10, count * 0.6);
+  expect(site.withoutStream).toBe((count * 7) / 12);
+  expect(site.mostAtOnce).toBe(10);
+});
 
-    const id = await site.member().start('UPDATE', { batchSize: 10, waitMs: 600_000 });
-    let seconds = 0;
-    for (; seconds < maxSeconds && (await site.store.get(id))?.state === 'RUNNING'; seconds++)
-      await passSecond();
-    const rollout = (await site.store.get(id)) ?? expect.fail();
-    expect(rollout).toMatchObject({
-      state: 'FINISHED',
-      counts: { SUCCEEDED: count - off.length, FAILED: 0 },
-    });
-    expect(absentPositions(rollout).map((position) => names[position])).toEqual(
-      off.map(({ identity }) => identity),
+test(`updates ${count} nodes within twelve hours with the sizing guide's settings`, { timeout }, async () => {
+  const options: PaceOptions = {
+    nodes: count,
+    instances: size('ROLLOUT_INSTANCES', Math.ceil(count / 50_000)),
+    settings: { check_in_interval: '30m' },
+    keepsOpen: (index) => index % 10 === 3,
+  };
+  await expectPace(options, 100, 12 * 3_600);
+});
+
+test('calls in every node at once if the instances have room', { timeout }, async () => {
+  const site = await PaceSite.start({ nodes: 3_000, instances: 2 });
+  // One check-in interval, with its jitter and the time between probes.
+  await site.update([site.names], 1_000, 400);
+});
+
+test.each([
+  ['one rollout', 1, false],
+  ['two rollouts', 2, false],
+  ['a discovery of release 0.4.0', 1, true],
+])(
+  'counts no node as absent while it waits for a stream, with %s',
+  { timeout },
+  async (_, rollouts, isOlder) => {
+    const site = await PaceSite.start({ nodes: 40, settings: { max_streams: 4 }, isOlder });
+    site.occupyStreams(4, 1_500);
+    const selections = Array.from({ length: rollouts }, (_, part) =>
+      site.names.filter((_, index) => index % rollouts === part),
     );
-    let changing = 0;
-    expect(Math.max(...site.effects.map((effect) => (changing += effect.startsWith('+') ? 1 : -1)))).toBe(10);
-    process.stdout.write(`${count} nodes took ${Math.round(seconds / 60)} simulated minutes\n`);
+    expect(await site.update(selections, 10, 3_600)).toBeGreaterThan(1_500);
   },
 );
+
+test('waits for the next check-in of the nodes of an instance that has left', {
+  timeout,
+}, async () => {
+  const site = await PaceSite.start({ nodes: 200, instances: 2, settings: { check_in_interval: '30m' } });
+  await site.removeInstance();
+  await site.update([site.names], 10, 3 * 3_600);
+});

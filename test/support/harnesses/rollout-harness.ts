@@ -5,7 +5,7 @@ import { parseFingerprint } from '../../../services/provisioner/model/fingerprin
 import type { Member } from '../../../services/provisioner/model/member.js';
 import type { NodeRecord, RecordedUpdate } from '../../../services/provisioner/model/node-record.js';
 import { MemoryKeyedStore } from '../../../services/provisioner/store/local/memory-keyed-store.js';
-import type { PresenceProbe } from '../../../services/provisioner/transport/presence.js';
+import type { NodePresence, PresenceProbe } from '../../../services/provisioner/transport/presence.js';
 import { RolloutAttention } from '../../../services/provisioner/updates/rollouts/attention.js';
 import type {
   NodeRequest,
@@ -17,7 +17,6 @@ import { RolloutStore } from '../../../services/provisioner/updates/rollouts/rol
 import { type RolloutRequest, Rollouts } from '../../../services/provisioner/updates/rollouts/rollouts.js';
 import type { Obstacle } from '../../../shared/grpc/obstacle.js';
 import { newBootId, newRunId } from '../../../shared/model/identity.js';
-import type { Presence } from '../../../shared/tunnel/protocol.js';
 import { FakeClock } from '../fakes/fake-clock.js';
 import { nodeRecord } from '../node-records.js';
 
@@ -40,8 +39,10 @@ export class RolloutSite {
   /** By node: the end of its work, instead of success. */
   readonly ends: Record<string, Partial<NodeRecord> | Partial<RecordedUpdate> | 'NEVER'> = {};
   /** By node. The others are connected. */
-  readonly presence: Record<string, Presence> = {};
-  probe: Pick<PresenceProbe, 'probe'> = {
+  readonly presence: Record<string, NodePresence> = {};
+  probe: Pick<PresenceProbe, 'probe' | 'room' | 'haveAllAnswered'> = {
+    room: 0,
+    haveAllAnswered: true,
     probe: async (records, listener) => {
       for (const record of records) listener(record, this.presence[record.identity] ?? 'CONNECTED');
     },

@@ -12,8 +12,9 @@ import { FakeClock } from '../fakes/fake-clock.js';
 import { FakeProber } from '../fakes/fake-prober.js';
 
 export async function startSwitchboard(settings: Readonly<Record<string, unknown>>, clock = new FakeClock()) {
+  const config = discoverySchema.parse({ tls: { mode: 'insecure' }, ...settings });
   const discovery = new Discovery(
-    discoverySchema.parse({ tls: { mode: 'insecure' }, ...settings }),
+    config,
     {
       clock,
       prober: new FakeProber(),
@@ -94,5 +95,5 @@ export async function startSwitchboard(settings: Readonly<Record<string, unknown
     }
   };
   const snapshot = () => [...switchboard.offered(registry.live())].map(({ identity }) => identity);
-  return { clock, events, switchboard, registry, boot, pass, snapshot };
+  return { clock, config, events, switchboard, registry, boot, pass, snapshot };
 }

@@ -22,6 +22,15 @@ export interface ListedRollout extends Rollout {
   readonly advice: string | undefined;
 }
 
+interface Failures {
+  /** The rollout's count of failures when they were read. */
+  readonly count: number;
+  /** The nodes whose failure concerns their content, oldest first. */
+  readonly identities: readonly string[];
+  /** A sample of them, with their planned fingerprints. */
+  readonly sampled: ReadonlyMap<string, string | undefined>;
+}
+
 const followUpMs = 7 * 86_400_000;
 /** Bounds the records that each poll reads for a rollout. */
 const sampleSize = 50;
@@ -31,7 +40,7 @@ export class RolloutAttention {
   /** The latest result of {@link list}. */
   lastListed: readonly ListedRollout[] = [];
   readonly #site: RolloutSite;
-  readonly #failures = new LRUCache<string, ReadonlyMap<string, string | undefined>>({ max: 300 });
+  readonly #failures = new LRUCache<string, Failures>({ max: 300 });
 
   constructor(site: RolloutSite) {
     this.#site = site;
@@ -102,8 +111,7 @@ export class RolloutAttention {
     // After an edit, the new plan may select fewer nodes.
     const minNodes = stop?.reason === 'PROFILES_CHANGED' ? 0 : untouchedCount(rollout);
     if (later.some((each) => each.operation === operation && each.nodes >= minNodes)) return false;
-    const left = [...untouchedPositions(rollout, 0, rollout.nodes), ...absentPositions(rollout)];
-    const remaining = await this.#records(await store.identities(id, sample(left)));
+    const remaining = await this.#records(await store.identities(id, sampleOfRemaining(rollout)));
     if (operation !== 'UPDATE' || force) return remaining.some(({ retiredAt }) => retiredAt === undefined);
     return remaining.some((record) => record.state === 'CONFIRMED' && !hasCurrentProfile(record));
   }
@@ -125,16 +133,24 @@ export class RolloutAttention {
   async #failuresOf(rollout: Rollout): Promise<ReadonlyMap<string, string | undefined>> {
     const { store } = this.#site;
     if (rollout.counts.FAILED === 0) return new Map();
-    const key = `${rollout.id} ${rollout.counts.FAILED}`;
+    const count = rollout.counts.FAILED;
+    const key = `${rollout.id} ${this.#site.storeId()}`;
     const cached = this.#failures.get(key);
-    if (cached) return cached;
-    const found: string[] = [];
-    for await (const { identity, result, reason } of store.results(rollout))
-      if (result === 'FAILED' && concernsContent(reason)) found.push(identity);
-    const failures = new Map<string, string | undefined>();
-    for (const name of sample(found)) failures.set(name, await store.fingerprintOf(rollout, name));
-    this.#failures.set(key, failures);
-    return failures;
+    if (cached !== undefined && cached.count >= count) return cached.sampled;
+    const added: string[] = [];
+    let unread = count - (cached?.count ?? 0);
+    for await (const { identity, result, reason } of store.latestResults(rollout)) {
+      if (result !== 'FAILED') continue;
+      if (concernsContent(reason)) added.push(identity);
+      unread -= 1;
+      if (unread === 0) break;
+    }
+    const identities = [...(cached?.identities ?? []), ...added.reverse()];
+    const sampled = new Map<string, string | undefined>();
+    for (const name of sample(identities))
+      sampled.set(name, cached?.sampled.get(name) ?? (await store.fingerprintOf(rollout, name)));
+    this.#failures.set(key, { count, identities, sampled });
+    return sampled;
   }
 
   /** A node that a stop has left unfinished has its result only in its record. */
@@ -184,6 +200,15 @@ function hasWorkedWith(record: NodeRecord, revisionId: string): boolean {
 
 function sample<T>(items: readonly T[]): T[] {
   return items.filter((_, index) => index % Math.ceil(items.length / sampleSize) === 0);
+}
+
+/** Returns a sample of the positions of the untouched and the absent nodes. */
+function sampleOfRemaining(rollout: Rollout): number[] {
+  const untouched = untouchedCount(rollout);
+  const positions = sample(absentPositions(rollout));
+  for (let offset = 0; offset < untouched; offset += Math.ceil(untouched / sampleSize))
+    positions.push(...untouchedPositions(rollout, offset, 1));
+  return positions;
 }
 
 function concernsContent(reason: string): boolean {

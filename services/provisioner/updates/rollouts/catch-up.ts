@@ -10,15 +10,9 @@ import {
 } from '../../model/fingerprint.js';
 import { isOpen, type NodeRecord } from '../../model/node-record.js';
 import type { RolloutContext } from './context.js';
-import { lookaheadSize } from './lookahead.js';
+import { maxLookahead } from './lookahead-size.js';
 import { missedUpdateOf } from './pending-updates.js';
-import {
-  absentPositions,
-  catchUpDeadline,
-  type NodeResult,
-  type Rollout,
-  untouchedCount,
-} from './rollout.js';
+import { catchUpDeadline, type NodeResult, type Rollout, untouchedCount } from './rollout.js';
 import { type SelectedNode, withAbsenceEnded } from './transitions.js';
 
 /** A node is probed for this long after each check-in. The probe makes discovery hold the stream of the next one. */
@@ -31,8 +25,6 @@ const refusals = {
 
 export class CatchUp {
   readonly #context: RolloutContext;
-  /** Each rollout's absent nodes, so that a scan reads no pages until they change. */
-  #cache = new Map<string, readonly SelectedNode[]>();
 
   constructor(context: RolloutContext) {
     this.#context = context;
@@ -44,12 +36,8 @@ export class CatchUp {
    * @throws the store's error
    */
   async scan(rollouts: readonly Rollout[], onReopened: (id: string) => void): Promise<void> {
-    const previous = this.#cache;
-    this.#cache = new Map();
     for (const rollout of rollouts.filter((each) => this.#isWaiting(each))) {
-      const key = `${rollout.id} ${rollout.absent}`;
-      const absent = previous.get(key) ?? (await this.#absentNodes(rollout));
-      this.#cache.set(key, absent);
+      const absent = await this.#context.store.absentNodes(rollout);
       const later = rollouts
         .slice(0, rollouts.indexOf(rollout))
         .filter(({ operation, state }) => operation === 'UPDATE' && state !== 'HIDDEN');
@@ -81,13 +69,7 @@ export class CatchUp {
   }
 
   #isWaiting(rollout: Rollout): boolean {
-    return catchUpDeadline(rollout, this.#context) !== undefined && rollout.returned.length < lookaheadSize;
-  }
-
-  async #absentNodes(rollout: Rollout): Promise<SelectedNode[]> {
-    const positions = absentPositions(rollout);
-    const identities = await this.#context.store.identities(rollout.id, positions);
-    return positions.map((position, index) => ({ position, identity: identities[index] ?? '' }));
+    return catchUpDeadline(rollout, this.#context) !== undefined && rollout.returned.length < maxLookahead;
   }
 
   async #reachable(absent: readonly SelectedNode[]): Promise<Map<NodeRecord, SelectedNode>> {

@@ -21,7 +21,7 @@ export interface RolloutSite {
   isGone(identity: string): boolean;
   /** Records for an own node that no rollout will deliver its missed update. */
   noteMissed(identity: string, missed: MissedUpdate): void;
-  readonly presence: Pick<PresenceProbe, 'probe'>;
+  readonly presence: Pick<PresenceProbe, 'probe' | 'room' | 'haveAllAnswered'>;
   readonly planner: Pick<Evaluator, 'fingerprint'>;
   /** Returns the revision of the profiles, which is empty if there are none. */
   revision(): string;

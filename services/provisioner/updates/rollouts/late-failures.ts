@@ -65,8 +65,9 @@ export class LateFailures {
   }
 
   async #lastResult(rollout: Rollout, identity: string): Promise<NodeResult['result'] | undefined> {
-    let last: NodeResult | undefined;
-    for await (const node of this.#store.results(rollout)) if (node.identity === identity) last = node;
-    return last?.result;
+    if ((await this.#store.fingerprintOf(rollout, identity)) === undefined) return undefined;
+    for await (const node of this.#store.latestResults(rollout))
+      if (node.identity === identity) return node.result;
+    return undefined;
   }
 }

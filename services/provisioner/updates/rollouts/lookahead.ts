@@ -3,10 +3,11 @@
 import { waitAtMost } from '../../../../shared/async/clock.js';
 import { formatDuration } from '../../../../shared/config/durations.js';
 import { isCallHome } from '../../../../shared/model/route.js';
-import type { Presence } from '../../../../shared/tunnel/protocol.js';
 import type { NodeRecord } from '../../model/node-record.js';
+import type { NodePresence } from '../../transport/presence.js';
 import type { RolloutSite } from './context.js';
 import type { Ending } from './endings.js';
+import { lookaheadSize, minLookahead } from './lookahead-size.js';
 import { canBeAbsent } from './operations.js';
 import { type Rollout, untouchedPositions } from './rollout.js';
 import type { SelectedNode } from './transitions.js';
@@ -14,7 +15,7 @@ import type { SelectedNode } from './transitions.js';
 /** Times are monotonic. */
 interface Candidate extends SelectedNode {
   record?: NodeRecord | undefined;
-  state: 'NEW' | Presence;
+  state: 'NEW' | NodePresence;
   /** When the node entered this state, and when a probe last confirmed it. */
   since: number;
   probedAt: number;
@@ -22,11 +23,16 @@ interface Candidate extends SelectedNode {
   dueAt: number;
   /** When the node was added, or was last connected. */
   missingSince: number;
+  /** True if the node has checked in without getting a stream. */
+  isWaiting: boolean;
+  isDialled: boolean;
 }
 
-/** With check-ins every five minutes, about three of these nodes connect each second. It is half of the default `max_streams`. */
-export const lookaheadSize = 1_000;
 const probeIntervalMs = 1_000;
+/** Every discovery instance answers every probe, so a larger lookahead probes each node less often. */
+const probesPerInterval = 1_000;
+const maxProbesAtOnce = 2_000;
+const othersTtlMs = 30_000;
 /** A node keeps its turn for this long while its first probe runs. */
 const firstProbeMs = 3_000;
 const firstProbeWaitMs = 250;
@@ -35,10 +41,13 @@ const overdueMs = 10_000;
 
 export class Lookahead {
   readonly #site: RolloutSite;
-  /** By position, in ascending order. */
-  #candidates = new Map<number, Candidate>();
+  /** In ascending order of position. */
+  #candidates: Candidate[] = [];
   readonly #retries = new Map<number, { readonly kinds: readonly Ending['kind'][]; readonly at: number }>();
-  #lastTakenAt = Number.NEGATIVE_INFINITY;
+  /** When a node last began, or was found to be waiting for a stream. */
+  #activeAt = Number.NEGATIVE_INFINITY;
+  #others: readonly Rollout[] = [];
+  #othersReadAt = Number.NEGATIVE_INFINITY;
 
   constructor(site: RolloutSite) {
     this.#site = site;
@@ -46,51 +55,51 @@ export class Lookahead {
 
   /** Follows the rollout's untouched nodes, and starts the probes that are due. @throws the store's error */
   async refresh(rollout: Rollout): Promise<void> {
-    const { store, clock } = this.#site;
-    const positions = untouchedPositions(rollout, 0, lookaheadSize);
-    const added = positions.filter((position) => !this.#candidates.has(position));
-    const identities = await store.identities(rollout.id, added);
+    const { clock } = this.#site;
+    const added = await this.#follow(rollout);
     const now = clock.monotonic();
-    const times = { since: now, probedAt: now, dueAt: now, missingSince: now };
-    for (const [index, position] of added.entries())
-      this.#candidates.set(position, { position, identity: identities[index] ?? '', state: 'NEW', ...times });
-    const current = positions.flatMap((position) => this.#candidates.get(position) ?? []);
-    this.#candidates = new Map(current.map((each) => [each.position, each]));
-
-    const due = current.filter(({ dueAt }) => dueAt <= now);
+    const due = this.#candidates
+      .filter(({ dueAt }) => dueAt <= now)
+      .sort((a, b) => a.dueAt - b.dueAt)
+      .slice(0, maxProbesAtOnce);
     // An overdue node may have a new address or state.
     await this.#readRecords(
       due.filter(({ state, record }) => state === 'NEW' || state === 'OVERDUE' || isActivating(record)),
     );
     const probing = this.#probe(rollout, due);
-    if (rollout.open.length === 0 && added.length > 0) await waitAtMost(clock, firstProbeWaitMs, probing);
+    if (rollout.open.length === 0 && added > 0) await waitAtMost(clock, firstProbeWaitMs, probing);
   }
 
-  /** Returns up to `limit` nodes that can begin now, and the remaining candidates. */
+  /** Returns up to `limit` nodes that can begin now, and the next candidates. */
   take(limit: number): { readonly ready: SelectedNode[]; readonly others: SelectedNode[] } {
     const now = this.#site.clock.monotonic();
-    const ready: SelectedNode[] = [];
-    for (const candidate of this.#candidates.values()) {
+    const ready: Candidate[] = [];
+    for (const candidate of this.#candidates) {
       const { position, state, since } = candidate;
       if (ready.length >= limit || (state === 'NEW' && now - since < firstProbeMs)) break;
       if (state !== 'CONNECTED' || now < (this.#retries.get(position)?.at ?? now)) continue;
       ready.push(candidate);
-      this.#candidates.delete(position);
-      this.#lastTakenAt = now;
+      this.#activeAt = now;
     }
-    return { ready, others: [...this.#candidates.values()] };
+    this.#remove(ready);
+    return { ready, others: this.#candidates.slice(0, minLookahead) };
   }
 
-  /** Removes and returns up to `limit` nodes that are not worth waiting for. */
-  takeAbsent({ waitMs }: Rollout, limit: number): (SelectedNode & { readonly message: string })[] {
+  /** Removes and returns up to `limit` nodes that are not worth waiting for. @throws the store's error */
+  async takeAbsent(
+    { waitMs }: Rollout,
+    limit: number,
+  ): Promise<(SelectedNode & { readonly message: string })[]> {
     const isAbsent = ({ state, since, probedAt, missingSince }: Candidate) => {
       if (state === 'NEW' || state === 'CONNECTED') return false;
       if (state === 'OVERDUE' && probedAt - since >= overdueMs) return true;
-      // While other nodes begin, this one may only be waiting for a place in discovery's pool.
-      return probedAt - Math.max(missingSince, this.#lastTakenAt) >= waitMs;
+      // While the rollout has other work, waiting for this node's check-in costs nothing.
+      return probedAt - Math.max(missingSince, this.#activeAt) >= waitMs;
     };
-    const absent = [...this.#candidates.values()].filter(isAbsent).slice(0, limit);
-    for (const { position } of absent) this.#candidates.delete(position);
+    const late = this.#candidates.filter(isAbsent).slice(0, limit);
+    await this.#findWaiting(late.filter(({ state }) => state === 'EXPECTED'));
+    const absent = late.filter(isAbsent);
+    this.#remove(absent);
     return absent.map(({ position, identity, state, record }) => {
       const cause =
         state === 'OVERDUE'
@@ -112,18 +121,82 @@ export class Lookahead {
 
   /** Starts every node's wait again. Call it while the site itself keeps nodes from being reached. */
   reset(): void {
-    this.#candidates.clear();
+    this.#candidates = [];
+  }
+
+  /** Makes the first untouched nodes the candidates, and returns how many are new. */
+  async #follow(rollout: Rollout): Promise<number> {
+    const { store, clock } = this.#site;
+    const positions = untouchedPositions(rollout, 0, await this.#size(rollout));
+    const known = this.#candidates;
+    const kept: Candidate[] = [];
+    const added: number[] = [];
+    let cursor = 0;
+    for (const position of positions) {
+      while ((known[cursor]?.position ?? position) < position) cursor += 1;
+      const candidate = known[cursor];
+      if (candidate?.position === position) kept.push(candidate);
+      else added.push(position);
+    }
+    const identities = await store.identities(rollout.id, added);
+    const now = clock.monotonic();
+    const fresh = added.map((position, index) => newCandidate(position, identities[index] ?? '', now));
+    this.#candidates = kept.concat(fresh);
+    const hasReturned = added.some((position) => position < (kept.at(-1)?.position ?? 0));
+    if (hasReturned) this.#candidates.sort((a, b) => a.position - b.position);
+    return added.length;
+  }
+
+  /** The lookahead grows in steps, and shrinks only as its nodes leave, because they have already been called in. */
+  async #size({ id, nodes }: Rollout): Promise<number> {
+    if (nodes <= minLookahead) return nodes;
+    const { store, presence, clock } = this.#site;
+    if (clock.monotonic() - this.#othersReadAt >= othersTtlMs) {
+      this.#others = (await store.list()).filter((other) => other.id !== id);
+      this.#othersReadAt = clock.monotonic();
+    }
+    const { length } = this.#candidates;
+    const dialled = this.#candidates.filter((each) => each.isDialled).length;
+    // Dialled nodes gain nothing from an earlier probe.
+    const target = Math.min(lookaheadSize(presence.room, this.#others), length + minLookahead - dialled);
+    return Math.max(target, length);
+  }
+
+  /** @param taken in the order of the candidates */
+  #remove(taken: readonly Candidate[]): void {
+    let index = 0;
+    for (const candidate of taken) {
+      index = this.#candidates.indexOf(candidate, index);
+      this.#candidates.splice(index, 1);
+    }
+  }
+
+  /** A discovery of release 0.4.0 does not report its waiting nodes, but their records show that they check in. */
+  async #findWaiting(expected: readonly Candidate[]): Promise<void> {
+    if (!this.#site.presence.haveAllAnswered) return;
+    const before = expected.map(({ record }) => record?.checkIn?.at ?? 0);
+    await this.#readRecords(expected);
+    for (const [index, candidate] of expected.entries()) {
+      const { record, isDialled } = candidate;
+      if (isDialled || isActivating(record) || (record?.checkIn?.at ?? 0) <= (before[index] ?? 0)) continue;
+      candidate.isWaiting = true;
+      this.#activeAt = this.#site.clock.monotonic();
+    }
   }
 
   async #readRecords(candidates: readonly Candidate[]): Promise<void> {
     if (candidates.length === 0) return;
     const found = await this.#site.records(candidates.map(({ identity }) => identity));
     const records = new Map<string, NodeRecord>(found.map((record) => [record.identity, record]));
-    for (const candidate of candidates) candidate.record = records.get(candidate.identity);
+    for (const candidate of candidates) {
+      candidate.record = records.get(candidate.identity);
+      candidate.isDialled = candidate.record !== undefined && !isCallHome(candidate.record.address);
+    }
   }
 
   #probe({ operation }: Rollout, due: readonly Candidate[]): Promise<void> {
     const { presence, clock } = this.#site;
+    const intervalMs = probeIntervalMs * Math.max(this.#candidates.length / probesPerInterval, 1);
     const probed = new Map<NodeRecord, Candidate>();
     for (const candidate of due) {
       candidate.dueAt = Number.POSITIVE_INFINITY;
@@ -137,12 +210,31 @@ export class Lookahead {
       const state = found === 'OVERDUE' && isActivating(record) ? 'EXPECTED' : found;
       if (state !== candidate.state) candidate.since = now;
       if (state === 'CONNECTED') candidate.missingSince = now;
+      if (state !== 'EXPECTED') candidate.isWaiting = state === 'WAITING';
+      // The node may be cut off together with a silent instance, so the rollout's wait then applies.
+      if (state === 'WAITING' || (candidate.isWaiting && presence.haveAllAnswered)) this.#activeAt = now;
       candidate.state = state;
       candidate.probedAt = now;
       // Discovery holds a stream only while it is asked to.
-      if (state !== 'CONNECTED' || isCallHome(record.address)) candidate.dueAt = now + probeIntervalMs;
+      if (state !== 'CONNECTED' || !candidate.isDialled) candidate.dueAt = now + intervalMs;
     });
   }
+}
+
+/** Its probe comes before those of the other candidates. */
+function newCandidate(position: number, identity: string, now: number): Candidate {
+  return {
+    position,
+    identity,
+    record: undefined,
+    state: 'NEW',
+    since: now,
+    probedAt: now,
+    dueAt: 0,
+    missingSince: now,
+    isWaiting: false,
+    isDialled: false,
+  };
 }
 
 /** An agent does not answer while its hooks run. */

@@ -4,7 +4,7 @@ import type { RolloutState } from '../../diagnosis/site-watch.js';
 import type { AbsentUpdate } from '../../diagnosis/subject.js';
 import type { MissedUpdate } from '../../model/node-record.js';
 import type { RolloutSite } from './context.js';
-import { absentPositions, catchUpDeadline, type Rollout } from './rollout.js';
+import { catchUpDeadline, type Rollout } from './rollout.js';
 
 type Site = Pick<RolloutSite, 'store' | 'storeId' | 'catchUpMs' | 'clock'>;
 type Positions = ReadonlyMap<string, number>;
@@ -36,7 +36,7 @@ export class PendingUpdates {
     const updates = new Map<string, AbsentUpdate>();
     for (const [index, rollout] of newestFirst.entries()) {
       const missed = { ...missedUpdateOf(rollout), catchUpUntil: deadlines[index] };
-      for (const identity of await this.#site.store.identities(rollout.id, absentPositions(rollout)))
+      for (const { identity } of await this.#site.store.absentNodes(rollout))
         if (!updates.has(identity)) updates.set(identity, missed);
     }
     this.#missed = { key, updates };
@@ -61,7 +61,9 @@ export class PendingUpdates {
       id,
       Array.from({ length: nodes }, (_, position) => position),
     );
-    return new Map(identities.map((identity, position) => [identity, position]));
+    const positions = new Map<string, number>();
+    for (const [position, identity] of identities.entries()) positions.set(identity, position);
+    return positions;
   }
 }
 

@@ -1,8 +1,11 @@
 // Keeps rollouts in the keyed store. Only a small head changes; the selection and older entries are immutable pages.
 
+import { LRUCache } from 'lru-cache';
 import { z } from 'zod';
-import type { KeyedStore } from '../../store/keyed-store.js';
+import type { KeyedEntry, KeyedStore } from '../../store/keyed-store.js';
+import { absencePageSchema, type Head, HeadFormat, headSchema } from './head-format.js';
 import {
+  absentPositions,
   type Claim,
   claimSchema,
   type Entry,
@@ -10,8 +13,8 @@ import {
   isActive,
   isRestored,
   type Rollout,
-  rolloutSchema,
 } from './rollout.js';
+import type { SelectedNode } from './transitions.js';
 
 export interface StoredClaim {
   readonly claim: Claim;
@@ -31,17 +34,31 @@ export const selectionPageSchema = z.array(z.string());
 const identitiesPerPage = 500;
 export const entriesPerPage = 40;
 
-const maxEnded = { rollouts: 100, nodes: 500_000 };
+/** A large site keeps as many nodes as its largest rollout has, times `ofLargest`. */
+const maxEnded = { rollouts: 100, nodes: 500_000, ofLargest: 3 };
 /** A rollout that is hidden for longer was left by a crash during its creation. */
-const creationMs = 3_600_000;
+export const creationMs = 3_600_000;
 const maxListed = 1_000;
 
 /** Methods reject if the store fails, or if a value has an unknown format. */
 export class RolloutStore {
   readonly #store: Store;
+  readonly #format: HeadFormat;
+  /** Decoded heads, by ID. Each read still compares the version with the store's. */
+  readonly #heads = new LRUCache<string, Head & { readonly version: string }>({ max: 300 });
+  readonly #selectionPages = new LRUCache<string, readonly string[]>({ max: 400 });
+  /** By rollout: the latest result of {@link absentNodes}. */
+  readonly #absentNodes = new LRUCache<
+    string,
+    Pick<Rollout, 'absent'> & { readonly nodes: readonly SelectedNode[] }
+  >({ max: 300 });
 
   constructor(store: Store) {
     this.#store = store;
+    this.#format = new HeadFormat({
+      read: (key) => this.#page(key, absencePageSchema),
+      write: (key, positions) => store.put(pages, key, positions, { ifVersion: null }),
+    });
   }
 
   /** Writes the head first, so that `prune` finds the pages after a crash. */
@@ -50,14 +67,42 @@ export class RolloutStore {
     identities: readonly string[],
     fingerprints: readonly string[] = [],
   ): Promise<void> {
-    await this.#store.put(heads, rollout.id, { ...rollout, state: 'HIDDEN' }, { ifVersion: null });
-    for (const [kind, list] of Object.entries({ nodes: identities, fingerprints })) {
+    await this.createHidden(rollout);
+    await this.addNodes(rollout.id, 0, identities, fingerprints);
+    await this.change(rollout.id, () => rollout);
+  }
+
+  async createHidden(rollout: Rollout): Promise<void> {
+    const head = await this.#format.encode({ ...rollout, state: 'HIDDEN' });
+    await this.#store.put(heads, rollout.id, head, { ifVersion: null });
+  }
+
+  /**
+   * Stores a part of the selection. Returns false if one of its pages exists.
+   *
+   * @param offset the position of its first node, which must be the first of a page
+   */
+  async addNodes(
+    id: string,
+    offset: number,
+    identities: readonly string[],
+    fingerprints: readonly string[],
+  ): Promise<boolean> {
+    // The names come last, so that the last name shows that the part is complete.
+    for (const [kind, list] of Object.entries({ fingerprints, nodes: identities })) {
       for (let first = 0; first < list.length; first += identitiesPerPage) {
-        const key = `${rollout.id}/${kind}/${first / identitiesPerPage}`;
-        await this.#store.put(pages, key, list.slice(first, first + identitiesPerPage), { ifVersion: null });
+        const key = `${id}/${kind}/${(offset + first) / identitiesPerPage}`;
+        const page = list.slice(first, first + identitiesPerPage);
+        if ((await this.#store.put(pages, key, page, { ifVersion: null })).status !== 'OK') return false;
       }
     }
-    await this.change(rollout.id, () => rollout);
+    return true;
+  }
+
+  /** Returns the name before a part's offset, or undefined if it is not stored. */
+  async identityBefore(id: string, offset: number): Promise<string | undefined> {
+    const entry = await this.#store.get(pages, `${id}/nodes/${offset / identitiesPerPage - 1}`);
+    return selectionPageSchema.parse(entry?.value ?? []).at(-1);
   }
 
   async get(id: string): Promise<Rollout | undefined> {
@@ -68,7 +113,8 @@ export class RolloutStore {
   /** Returns the rollouts, hidden ones included, newest first. */
   async list(): Promise<Rollout[]> {
     const entries = await this.#store.list(heads, '', maxListed);
-    return entries.flatMap(({ value }) => rolloutSchema.safeParse(value).data ?? []).reverse();
+    const decoded = await Promise.all(entries.map((entry) => this.#decode(entry)));
+    return decoded.flatMap((head) => head?.rollout ?? []).reverse();
   }
 
   /**
@@ -80,7 +126,9 @@ export class RolloutStore {
     for (;;) {
       const entry = await this.#store.get(heads, id);
       if (entry === undefined) return undefined;
-      const current = rolloutSchema.parse(entry.value);
+      const head = await this.#decode(entry);
+      if (head === undefined) throw new Error(`the rollout ${id} has an unknown format`);
+      const current = head.rollout;
       let next = edit(current);
       if (next === current) return current;
       if (current.recent.length >= entriesPerPage) {
@@ -89,8 +137,21 @@ export class RolloutStore {
         await this.#store.put(pages, `${id}/entries/${current.pages}`, page, { ifVersion: null });
         next = { ...next, pages: current.pages + 1, recent: next.recent.slice(entriesPerPage) };
       }
-      if ((await this.#store.put(heads, id, next, { ifVersion: entry.version })).status === 'OK') return next;
+      const stored = await this.#format.encode(next, head);
+      if ((await this.#store.put(heads, id, stored, { ifVersion: entry.version })).status === 'OK')
+        return next;
     }
+  }
+
+  /** Returns undefined if the head has an unknown format. */
+  async #decode({ key, value, version }: KeyedEntry): Promise<Head | undefined> {
+    const cached = this.#heads.get(key);
+    if (cached?.version === version) return cached;
+    const stored = headSchema.safeParse(value).data;
+    if (stored === undefined) return undefined;
+    const head = await this.#format.decode(stored);
+    this.#heads.set(key, { ...head, version });
+    return head;
   }
 
   /** Returns up to ten pages of entries from the offset. */
@@ -102,14 +163,32 @@ export class RolloutStore {
     return [...found, ...rollout.recent].slice(offset - first * entriesPerPage, 10 * entriesPerPage);
   }
 
-  /** Yields the results of the nodes, oldest first. A node's later result replaces its earlier one. */
-  async *results(rollout: Rollout): AsyncGenerator<NonNullable<Entry['node']>> {
-    for (let offset = 0; ; ) {
-      const entries = await this.entries(rollout, offset);
-      if (entries.length === 0) return;
-      offset += entries.length;
-      yield* entries.flatMap(({ node }) => node ?? []);
+  /** Yields the results of the nodes, newest first. A node's later result replaces its earlier one. */
+  async *latestResults(rollout: Rollout): AsyncGenerator<NonNullable<Entry['node']>> {
+    for (let page = rollout.pages; page >= 0; page -= 1) {
+      const entries =
+        page === rollout.pages
+          ? rollout.recent
+          : await this.#page(`${rollout.id}/entries/${page}`, entriesSchema);
+      yield* entries.flatMap(({ node }) => node ?? []).reverse();
     }
+  }
+
+  /** Returns the absent nodes in order. It reads only the names that the previous call did not return. */
+  async absentNodes(rollout: Rollout): Promise<readonly SelectedNode[]> {
+    const { id, absent } = rollout;
+    const cached = this.#absentNodes.get(id);
+    if (cached !== undefined && cached.absent === absent) return cached.nodes;
+    const known = new Map<number, SelectedNode>();
+    for (const node of cached?.nodes ?? []) known.set(node.position, node);
+    const positions = absentPositions(rollout);
+    const added = positions.filter((position) => !known.has(position));
+    const identities = await this.identities(id, added);
+    for (const [index, position] of added.entries())
+      known.set(position, { position, identity: identities[index] ?? '' });
+    const nodes = positions.map((position) => known.get(position) ?? { position, identity: '' });
+    this.#absentNodes.set(id, { absent, nodes });
+    return nodes;
   }
 
   /** Returns the identities at these positions of the selection. */
@@ -127,7 +206,7 @@ export class RolloutStore {
     let [low, high] = [0, Math.ceil(rollout.nodes / identitiesPerPage) - 1];
     while (low <= high) {
       const middle = (low + high) >> 1;
-      const names = await this.#page(`${rollout.id}/nodes/${middle}`, selectionPageSchema);
+      const names = await this.#selectionPage(`${rollout.id}/nodes/${middle}`);
       const index = names.indexOf(identity);
       if (index >= 0)
         return (await this.fingerprints(rollout, [middle * identitiesPerPage + index]))[0] ?? '';
@@ -147,10 +226,16 @@ export class RolloutStore {
 
   async #itemsAt(prefix: string, positions: readonly number[]): Promise<string[]> {
     const pageOf = (position: number) => Math.floor(position / identitiesPerPage);
-    const loaded = new Map<number, string[]>();
+    const loaded = new Map<number, readonly string[]>();
     for (const page of new Set(positions.map(pageOf)))
-      loaded.set(page, await this.#page(`${prefix}/${page}`, selectionPageSchema));
+      loaded.set(page, await this.#selectionPage(`${prefix}/${page}`));
     return positions.map((position) => loaded.get(pageOf(position))?.[position % identitiesPerPage] ?? '');
+  }
+
+  async #selectionPage(key: string): Promise<readonly string[]> {
+    const page = this.#selectionPages.get(key) ?? (await this.#page(key, selectionPageSchema));
+    this.#selectionPages.set(key, page);
+    return page;
   }
 
   async claimOf(identity: string): Promise<StoredClaim | undefined> {
@@ -193,17 +278,20 @@ export class RolloutStore {
   }
 
   async #deleteExcess(ended: readonly Rollout[]): Promise<void> {
+    for (const { id, state } of ended) if (state === 'HIDDEN') await this.#delete(id);
+    const listed = ended.filter(({ state }) => state !== 'HIDDEN');
+    const maxNodes = Math.max(maxEnded.nodes, ...listed.map(({ nodes }) => nodes * maxEnded.ofLargest));
     let nodes = 0;
-    for (const [index, rollout] of ended.entries()) {
+    for (const [index, rollout] of listed.entries()) {
       nodes += rollout.nodes;
-      if (rollout.state === 'HIDDEN' || index >= maxEnded.rollouts || nodes > maxEnded.nodes)
-        await this.#delete(rollout.id);
+      if (index >= maxEnded.rollouts || nodes > maxNodes) await this.#delete(rollout.id);
     }
   }
 
   async #delete(id: string): Promise<void> {
     const hidden = await this.change(id, (it) => (isActive(it) ? it : { ...it, state: 'HIDDEN' }));
     if (hidden?.state !== 'HIDDEN') return;
+    this.#absentNodes.delete(id);
     for (;;) {
       const own = (await this.#store.list(pages, id, 20)).filter(({ key }) => key.startsWith(id));
       if (own.length === 0) break;

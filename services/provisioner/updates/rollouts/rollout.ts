@@ -109,9 +109,17 @@ export function isRestored({ storeId }: Rollout, currentId: string): boolean {
 
 export function absentPositions({ absent = '' }: Rollout): number[] {
   const positions: number[] = [];
-  for (const [index, byte] of Buffer.from(absent, 'base64').entries())
+  const bits = Buffer.from(absent, 'base64');
+  for (let index = 0; index < bits.length; index++) {
+    const byte = bits[index] ?? 0;
     for (let bit = 0; byte >> bit > 0; bit++) if ((byte >> bit) & 1) positions.push(index * 8 + bit);
+  }
   return positions;
+}
+
+export function hasAbsentNodes({ absent = '' }: Rollout): boolean {
+  // In base64, zero bytes consist of these characters.
+  return /[^A=]/.test(absent);
 }
 
 /** Returns until when a returning node receives the rollout's update, or undefined if none would. */
@@ -122,7 +130,7 @@ export function catchUpDeadline(
   const { state, stop, startedAt, catchUpUntil = 0 } = rollout;
   if (state === 'HIDDEN' || stop || isRestored(rollout, site.storeId())) return undefined;
   const deadline = Math.min(catchUpUntil, startedAt + site.catchUpMs);
-  return site.clock.now() < deadline && absentPositions(rollout).length > 0 ? deadline : undefined;
+  return site.clock.now() < deadline && hasAbsentNodes(rollout) ? deadline : undefined;
 }
 
 export function untouchedCount({ returned, nodes, next }: Rollout): number {
@@ -132,8 +140,9 @@ export function untouchedCount({ returned, nodes, next }: Rollout): number {
 /** Returns the positions of up to `limit` untouched nodes, in ascending order. */
 export function untouchedPositions(rollout: Rollout, offset: number, limit: number): number[] {
   const { returned, next } = rollout;
-  return Array.from(
-    { length: Math.min(limit, untouchedCount(rollout) - offset) },
-    (_, index) => returned[offset + index] ?? next + offset + index - returned.length,
-  );
+  const end = Math.min(offset + limit, untouchedCount(rollout));
+  const positions = returned.slice(offset, end);
+  for (let index = offset + positions.length; index < end; index++)
+    positions.push(next + index - returned.length);
+  return positions;
 }

@@ -386,6 +386,41 @@ describe('storage', () => {
     expect(found).toEqual(['of n0', 'of n1999', 'of n999', undefined, undefined]);
   });
 
+  it('takes the parts of a selection at any member, and refuses one that does not follow the last', async () => {
+    const site = new RolloutSite([]);
+    const names = Array.from({ length: 1_001 }, (_, index) => `n${1_000 + index}`);
+    const options = {
+      operation: 'UPDATE',
+      batchSize: 1,
+      maxFailures: 1,
+      waitMs: 1,
+      force: false,
+      revision: '',
+    } as const;
+    const send = (id: string, offset: number, identities = names.slice(offset, offset + 500)) =>
+      site
+        .member()
+        .rollouts.upload(
+          { ...options, id, offset, nodes: 1_001, identities, fingerprints: identities },
+          'ann',
+        );
+    const mismatch = { reason: 'UPLOAD_MISMATCH' };
+    const { id } = await send('', 0);
+    await expect(send(id, 1_000)).rejects.toMatchObject(mismatch);
+    await send(id, 500);
+    await expect(send(id, 500)).rejects.toMatchObject(mismatch);
+    await expect(send(id, 1_000, ['a'])).rejects.toMatchObject(mismatch);
+    expect(await site.store.get(id)).toBeUndefined();
+    expect(await site.store.fingerprintOf(await send(id, 1_000), 'n1700')).toBe('n1700');
+    await expect(send(id, 1_000)).rejects.toMatchObject(mismatch);
+    expect(site.events).toMatchObject([{ action: 'START', nodes: 1_001 }]);
+
+    const { context, rollouts } = site.member();
+    Object.assign(context.membership.self, { version: '0.4.0' });
+    const large = { ...options, id: '', offset: 0, nodes: 200_001, identities: names };
+    await expect(rollouts.upload(large, 'ann')).rejects.toMatchObject({ reason: 'MEMBER_TOO_OLD' });
+  });
+
   it('runs at most 100 rollouts, and keeps the 100 that ended last', async () => {
     const site = new RolloutSite([]);
     const member = site.member();

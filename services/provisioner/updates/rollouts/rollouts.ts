@@ -3,6 +3,7 @@
 import { v7 } from 'uuid';
 import { sleep, waitAtMost } from '../../../../shared/async/clock.js';
 import { messageOf } from '../../../../shared/errors.js';
+import { rolloutSizeProblem } from '../../../../shared/model/rollout-limits.js';
 import { ThrottledWarning } from '../../../../shared/telemetry/throttled-warning.js';
 import { ControlError } from '../../operator/control-error.js';
 import { CatchUp } from './catch-up.js';
@@ -17,6 +18,7 @@ import {
   type Rollout,
   type Stop,
 } from './rollout.js';
+import { creationMs } from './rollout-store.js';
 import { stopping } from './transitions.js';
 
 export interface RolloutRequest
@@ -29,7 +31,18 @@ export interface RolloutRequest
   readonly fingerprints?: readonly string[];
 }
 
+/** A part of a selection whose identities are in ascending order. */
+export interface RolloutPart extends RolloutRequest {
+  /** Empty in the first part. */
+  readonly id: string;
+  readonly offset: number;
+  /** The size of the whole selection. */
+  readonly nodes: number;
+}
+
 const maxActive = 100;
+/** An upload ends well before any member may delete its pages. */
+const maxUploadMs = creationMs / 2;
 const membersCheckMs = 1_000;
 /** The store is also scanned whenever the members change. */
 const scanIntervalMs = 30_000;
@@ -47,16 +60,86 @@ export class Rollouts {
     this.#context = { ...context, signal: this.#closed.signal };
   }
 
-  async start(
-    { identities: given, fingerprints: planned = [], ...request }: RolloutRequest,
-    by: string,
-  ): Promise<Rollout> {
-    const { store, membership, catchUpMs, clock } = this.#context;
-    const isUpdate = request.operation === 'UPDATE';
-    const revision = isUpdate ? request.revision || this.#context.revision() : '';
-    const selection = new Map(given.map((identity, index) => [identity, planned[index]]));
+  async start(request: RolloutRequest, by: string): Promise<Rollout> {
+    const selection = new Map(
+      request.identities.map((identity, index) => [identity, request.fingerprints?.[index]]),
+    );
     const identities = [...selection.keys()].sort();
     const fingerprints = identities.flatMap((identity) => selection.get(identity) ?? []);
+    const rollout = await this.#prepare({ ...request, identities, fingerprints }, identities.length, by);
+    await this.#context.store.create(rollout, identities, fingerprints);
+    this.#audit('START', rollout, by);
+    this.#drive(rollout.id, true);
+    return rollout;
+  }
+
+  /** Stores a part of a selection. The returned rollout is HIDDEN until the last part starts it. */
+  async upload(part: RolloutPart, by: string): Promise<Rollout> {
+    const { store, membership } = this.#context;
+    const { offset, identities, fingerprints = [] } = part;
+    const draft = offset === 0 ? await this.#beginUpload(part, by) : await this.#continueUpload(part);
+    if (!(await store.addNodes(draft.id, offset, identities, fingerprints)))
+      throw uploadError('it was already sent');
+    if (offset + identities.length < draft.nodes) return draft;
+    await this.#checkMayRun(await hasEditedNextNode(this.#context, draft));
+    const rollout: Rollout = { ...draft, state: 'RUNNING', driver: membership.self.instance, startedBy: by };
+    await store.change(rollout.id, () => rollout);
+    this.#audit('START', rollout, by);
+    this.#drive(rollout.id, true);
+    return rollout;
+  }
+
+  async #beginUpload(
+    { id: _id, offset: _offset, nodes, ...request }: RolloutPart,
+    by: string,
+  ): Promise<Rollout> {
+    const { store, clock } = this.#context;
+    await store.prune(clock.now(), (it) => this.#isWaiting(it));
+    if ((await store.list()).filter(isDraft).length >= maxActive) {
+      const message = `${maxActive} uploads of rollouts are unfinished; each is deleted after an hour`;
+      throw new ControlError('QUEUE_FULL', 'ROLLOUTS_LIMIT', message);
+    }
+    const rollout = await this.#prepare(request, nodes, by);
+    await store.createHidden(rollout);
+    return { ...rollout, state: 'HIDDEN' };
+  }
+
+  async #continueUpload({
+    id,
+    offset,
+    nodes,
+    operation,
+    identities,
+    fingerprints = [],
+  }: RolloutPart): Promise<Rollout> {
+    const { store, clock } = this.#context;
+    const draft = await store.change(id, (it) => it);
+    if (draft === undefined || !isDraft(draft) || clock.now() - draft.startedAt > maxUploadMs)
+      throw uploadError('its upload is unknown, complete or expired');
+    const hasFingerprints = fingerprints.length > 0;
+    if (draft.nodes !== nodes || draft.operation !== operation || draft.hasFingerprints !== hasFingerprints)
+      throw uploadError('its options differ from those of the first part');
+    const previous = await store.identityBefore(id, offset);
+    if (previous === undefined || previous >= (identities[0] ?? ''))
+      throw uploadError('it does not follow the previous part');
+    return draft;
+  }
+
+  /** Returns a new rollout if it may run. The request has at least its first node. */
+  async #prepare(
+    { identities, fingerprints = [], ...request }: RolloutRequest,
+    nodes: number,
+    by: string,
+  ): Promise<Rollout> {
+    const { membership, catchUpMs, clock } = this.#context;
+    const live = membership.view.members.filter(({ state }) => state !== 'DOWN');
+    const problem = rolloutSizeProblem(
+      nodes,
+      live.map(({ version }) => version),
+    );
+    if (problem !== undefined) throw new ControlError('NOT_NOW', 'MEMBER_TOO_OLD', problem);
+    const isUpdate = request.operation === 'UPDATE';
+    const revision = isUpdate ? request.revision || this.#context.revision() : '';
     const rollout: Rollout = {
       ...request,
       id: v7(),
@@ -69,7 +152,7 @@ export class Rollouts {
       hasFingerprints: fingerprints.length > 0,
       storeId: this.#context.storeId(),
       catchUpUntil: isUpdate && catchUpMs > 0 ? clock.now() + catchUpMs : undefined,
-      nodes: identities.length,
+      nodes,
       counts: { SUCCEEDED: 0, FAILED: 0, SKIPPED: 0, UNFINISHED: 0 },
       failures: 0,
       batch: 0,
@@ -80,9 +163,6 @@ export class Rollouts {
       recent: [],
     };
     await this.#checkMayRun(await isEdited(this.#context, rollout, identities[0], fingerprints[0]));
-    await store.create(rollout, identities, fingerprints);
-    this.#audit('START', rollout, by);
-    this.#drive(rollout.id, true);
     return rollout;
   }
 
@@ -224,4 +304,17 @@ export class Rollouts {
     const fields = { event: `rollout_${change}`, rollout: id, operation, nodes, by };
     this.#context.log.info(fields, `rollout ${change} by an operator`);
   }
+}
+
+/** A hidden rollout that has ended is being deleted. */
+function isDraft({ state, endedAt }: Rollout): boolean {
+  return state === 'HIDDEN' && endedAt === undefined;
+}
+
+function uploadError(why: string): ControlError {
+  return new ControlError(
+    'NOT_NOW',
+    'UPLOAD_MISMATCH',
+    `cannot add a part to the rollout: ${why}; check "slipway rollout list", and start it again`,
+  );
 }

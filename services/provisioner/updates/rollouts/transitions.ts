@@ -2,7 +2,7 @@
 
 import { printable } from '../../../../shared/telemetry/printable.js';
 import { clip, count } from '../../../../shared/text.js';
-import { absentPositions, type NodeResult, type Rollout, type Stop, untouchedCount } from './rollout.js';
+import { hasAbsentNodes, type NodeResult, type Rollout, type Stop, untouchedCount } from './rollout.js';
 
 export interface SelectedNode {
   readonly position: number;
@@ -36,7 +36,7 @@ export function ended(rollout: Rollout, now: number): Rollout {
   const { open, stop, state, catchUpUntil } = rollout;
   const hasUntouched = untouchedCount(rollout) > 0;
   if (open.length > 0 || (hasUntouched && !stop)) return rollout;
-  const hasMissed = catchUpUntil !== undefined && absentPositions(rollout).length > 0;
+  const hasMissed = catchUpUntil !== undefined && hasAbsentNodes(rollout);
   if (stop && (hasUntouched || hasMissed || state === 'STOPPING'))
     return { ...rollout, state: 'STOPPED', endedAt: now };
   return { ...rollout, state: 'FINISHED', stop: undefined, endedAt: now };
@@ -145,7 +145,7 @@ function withoutUntouched(rollout: Rollout, nodes: readonly SelectedNode[]): Rol
   const taken = new Set(nodes.map(({ position }) => position));
   const next = Math.max(rollout.next, Math.max(...taken) + 1);
   const passed = Array.from({ length: next - rollout.next }, (_, index) => rollout.next + index);
-  return { ...rollout, next, returned: [...rollout.returned, ...passed].filter((each) => !taken.has(each)) };
+  return { ...rollout, next, returned: rollout.returned.concat(passed).filter((each) => !taken.has(each)) };
 }
 
 function withAbsentBit(rollout: Rollout, position: number, isSet: boolean): Rollout {

@@ -8,14 +8,7 @@ import { activeDownload, isProving } from '../../model/agent-upgrade.js';
 import type { RolloutContext } from './context.js';
 import { operations } from './operations.js';
 import { missedUpdateOf } from './pending-updates.js';
-import {
-  absentPositions,
-  catchUpDeadline,
-  isActive,
-  type Rollout,
-  untouchedCount,
-  untouchedPositions,
-} from './rollout.js';
+import { catchUpDeadline, isActive, type Rollout, untouchedCount, untouchedPositions } from './rollout.js';
 import { widthOf } from './transitions.js';
 
 export type WaitSources = Pick<
@@ -48,7 +41,7 @@ export async function describeWait(sources: WaitSources, rollout: Rollout): Prom
     await sources.store.identities(id, untouchedPositions(rollout, 0, shownNames)),
     untouched,
   );
-  return `${count(untouched, 'node')} to check in: ${next}. A node counts as absent after ${formatDuration(waitMs)}`;
+  return `${count(untouched, 'node')} to check in: ${next}. A node counts as absent after ${formatDuration(waitMs)}, unless nodes wait for a stream (max_streams)`;
 }
 
 async function describeChanging(
@@ -76,12 +69,12 @@ async function obstacleOf({ fleet, clock }: WaitSources, operation: Rollout['ope
 
 async function describeAbsent(sources: WaitSources, rollout: Rollout): Promise<string | undefined> {
   if (catchUpDeadline(rollout, sources) === undefined) return undefined;
-  const positions = absentPositions(rollout);
-  const checked = await sources.store.identities(rollout.id, positions.slice(0, maxChecked));
+  const absent = await sources.store.absentNodes(rollout);
+  const checked = absent.slice(0, maxChecked).map(({ identity }) => identity);
   const missing = (await sources.records(checked))
     .filter((record) => record.retiredAt === undefined && isStillMissed(record, missedUpdateOf(rollout)))
     .map(({ identity }) => identity);
-  const total = missing.length + positions.length - checked.length;
+  const total = missing.length + absent.length - checked.length;
   return missing.length === 0
     ? undefined
     : `${count(total, 'absent node')} to return: ${listOf(missing, total)}`;

@@ -205,7 +205,7 @@ export interface ReleaseStreamResponse {
 
 /** The request for CallInNodes. */
 export interface CallInNodesRequest {
-  /** At most 200 nodes. */
+  /** At most 200 nodes. Without any, the call only reads the capacity. */
   nodes: WantedNode[];
 }
 
@@ -223,6 +223,24 @@ export interface CallInNodesResponse {
   connected: string[];
   /** The nodes whose next check-in is still to come. */
   expected: string[];
+  /** The expected nodes that have checked in, but have found no place in the pool of streams or have lost theirs. */
+  waiting: string[];
+  /** Not set by release 0.4.0. */
+  capacity: InstanceCapacity | undefined;
+}
+
+/** The capacity of a discovery instance. */
+export interface InstanceCapacity {
+  /** The number of nodes that provisioners should call in at once, including those that are connected. */
+  callInStreams: number;
+  /** The setting check_in_interval. */
+  checkInInterval:
+    | Duration
+    | undefined;
+  /** The number of configured nodes, or of nodes in provisioning mode if that is higher. */
+  nodes: number;
+  /** The setting max_nodes, which limits `nodes`. */
+  maxNodes: number;
 }
 
 function createBaseCallHomeRequest(): CallHomeRequest {
@@ -1334,7 +1352,7 @@ export const WantedNode: MessageFns<WantedNode> = {
 };
 
 function createBaseCallInNodesResponse(): CallInNodesResponse {
-  return { connected: [], expected: [] };
+  return { connected: [], expected: [], waiting: [], capacity: undefined };
 }
 
 export const CallInNodesResponse: MessageFns<CallInNodesResponse> = {
@@ -1344,6 +1362,12 @@ export const CallInNodesResponse: MessageFns<CallInNodesResponse> = {
     }
     for (const v of message.expected ?? []) {
       writer.uint32(18).string(v!);
+    }
+    for (const v of message.waiting ?? []) {
+      writer.uint32(26).string(v!);
+    }
+    if (message.capacity !== undefined) {
+      InstanceCapacity.encode(message.capacity, writer.uint32(34).fork()).join();
     }
     return writer;
   },
@@ -1377,6 +1401,22 @@ export const CallInNodesResponse: MessageFns<CallInNodesResponse> = {
             message.expected.push(reader.string());
             continue;
           }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.waiting.push(reader.string());
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.capacity = InstanceCapacity.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1396,6 +1436,103 @@ export const CallInNodesResponse: MessageFns<CallInNodesResponse> = {
     const message = createBaseCallInNodesResponse();
     message.connected = object.connected?.map((e) => e) || [];
     message.expected = object.expected?.map((e) => e) || [];
+    message.waiting = object.waiting?.map((e) => e) || [];
+    message.capacity = (object.capacity !== undefined && object.capacity !== null)
+      ? InstanceCapacity.fromPartial(object.capacity)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseInstanceCapacity(): InstanceCapacity {
+  return { callInStreams: 0, checkInInterval: undefined, nodes: 0, maxNodes: 0 };
+}
+
+export const InstanceCapacity: MessageFns<InstanceCapacity> = {
+  encode(message: InstanceCapacity, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.callInStreams !== undefined && message.callInStreams !== 0) {
+      writer.uint32(8).uint32(message.callInStreams);
+    }
+    if (message.checkInInterval !== undefined) {
+      Duration.encode(message.checkInInterval, writer.uint32(18).fork()).join();
+    }
+    if (message.nodes !== undefined && message.nodes !== 0) {
+      writer.uint32(24).uint32(message.nodes);
+    }
+    if (message.maxNodes !== undefined && message.maxNodes !== 0) {
+      writer.uint32(32).uint32(message.maxNodes);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): InstanceCapacity {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseInstanceCapacity();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.callInStreams = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.checkInInterval = Duration.decode(reader, reader.uint32());
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.nodes = reader.uint32();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.maxNodes = reader.uint32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<InstanceCapacity>): InstanceCapacity {
+    return InstanceCapacity.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<InstanceCapacity>): InstanceCapacity {
+    const message = createBaseInstanceCapacity();
+    message.callInStreams = object.callInStreams ?? 0;
+    message.checkInInterval = (object.checkInInterval !== undefined && object.checkInInterval !== null)
+      ? Duration.fromPartial(object.checkInInterval)
+      : undefined;
+    message.nodes = object.nodes ?? 0;
+    message.maxNodes = object.maxNodes ?? 0;
     return message;
   },
 };
@@ -1498,7 +1635,7 @@ export const NodeTunnelServiceService = {
   },
   /**
    * Reports which configured nodes hold a stream. Each of the others gets a spare place at its next check-in, and
-   * keeps it for at least 30 s after the last call that names it.
+   * keeps it for at least 30 s after the last call that names it, unless a new machine or a renewal needs it.
    */
   callInNodes: {
     path: "/slipway.discovery.v1.NodeTunnelService/CallInNodes" as const,
@@ -1533,7 +1670,7 @@ export interface NodeTunnelServiceServer extends UntypedServiceImplementation {
   releaseStream: handleUnaryCall<ReleaseStreamRequest, ReleaseStreamResponse>;
   /**
    * Reports which configured nodes hold a stream. Each of the others gets a spare place at its next check-in, and
-   * keeps it for at least 30 s after the last call that names it.
+   * keeps it for at least 30 s after the last call that names it, unless a new machine or a renewal needs it.
    */
   callInNodes: handleUnaryCall<CallInNodesRequest, CallInNodesResponse>;
 }
@@ -1579,7 +1716,7 @@ export interface NodeTunnelServiceClient extends Client {
   ): ClientUnaryCall;
   /**
    * Reports which configured nodes hold a stream. Each of the others gets a spare place at its next check-in, and
-   * keeps it for at least 30 s after the last call that names it.
+   * keeps it for at least 30 s after the last call that names it, unless a new machine or a renewal needs it.
    */
   callInNodes(
     request: CallInNodesRequest,

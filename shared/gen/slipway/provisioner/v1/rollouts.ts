@@ -258,7 +258,10 @@ export interface RolloutNode {
 export interface StartRolloutRequest {
   /** The operation. */
   operation: RolloutOperation;
-  /** From 1 to 200,000 nodes. The rollout takes each once, and the reachable ones in the order of their identities. */
+  /**
+   * From 1 to 1,000,000 nodes, in a request of at most 16 MiB; UploadRollout takes more.
+   * The rollout takes each once, and the reachable ones in the order of their identities.
+   */
   identities: string[];
   /** The number of nodes that change at once, at most 1,000. 0 means 10. */
   batchSize: number;
@@ -291,6 +294,31 @@ export interface StartRolloutRequest {
 /** The response of StartRollout. */
 export interface StartRolloutResponse {
   /** The new rollout. */
+  rollout: Rollout | undefined;
+}
+
+/** The request for UploadRollout. */
+export interface UploadRolloutRequest {
+  /**
+   * The next 10,000 nodes, or all remaining ones if there are fewer. Identities must ascend in lower case through all
+   * parts, without repeats. The other fields must be the same in each part.
+   */
+  part:
+    | StartRolloutRequest
+    | undefined;
+  /** The number of nodes in all parts. */
+  nodes: number;
+  /** The number of nodes in the earlier parts. */
+  offset: number;
+  /** The ID from the previous response. Empty in the first part. */
+  id: string;
+}
+
+/** The response of UploadRollout. */
+export interface UploadRolloutResponse {
+  /** The rollout's ID. */
+  id: string;
+  /** The new rollout. Set after the last part. */
   rollout: Rollout | undefined;
 }
 
@@ -1291,6 +1319,168 @@ export const StartRolloutResponse: MessageFns<StartRolloutResponse> = {
   },
 };
 
+function createBaseUploadRolloutRequest(): UploadRolloutRequest {
+  return { part: undefined, nodes: 0, offset: 0, id: "" };
+}
+
+export const UploadRolloutRequest: MessageFns<UploadRolloutRequest> = {
+  encode(message: UploadRolloutRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.part !== undefined) {
+      StartRolloutRequest.encode(message.part, writer.uint32(10).fork()).join();
+    }
+    if (message.nodes !== undefined && message.nodes !== 0) {
+      writer.uint32(16).int32(message.nodes);
+    }
+    if (message.offset !== undefined && message.offset !== 0) {
+      writer.uint32(24).int32(message.offset);
+    }
+    if (message.id !== undefined && message.id !== "") {
+      writer.uint32(34).string(message.id);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): UploadRolloutRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseUploadRolloutRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.part = StartRolloutRequest.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.nodes = reader.int32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.offset = reader.int32();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.id = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<UploadRolloutRequest>): UploadRolloutRequest {
+    return UploadRolloutRequest.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<UploadRolloutRequest>): UploadRolloutRequest {
+    const message = createBaseUploadRolloutRequest();
+    message.part = (object.part !== undefined && object.part !== null)
+      ? StartRolloutRequest.fromPartial(object.part)
+      : undefined;
+    message.nodes = object.nodes ?? 0;
+    message.offset = object.offset ?? 0;
+    message.id = object.id ?? "";
+    return message;
+  },
+};
+
+function createBaseUploadRolloutResponse(): UploadRolloutResponse {
+  return { id: "", rollout: undefined };
+}
+
+export const UploadRolloutResponse: MessageFns<UploadRolloutResponse> = {
+  encode(message: UploadRolloutResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.id !== undefined && message.id !== "") {
+      writer.uint32(10).string(message.id);
+    }
+    if (message.rollout !== undefined) {
+      Rollout.encode(message.rollout, writer.uint32(18).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): UploadRolloutResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseUploadRolloutResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.id = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.rollout = Rollout.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<UploadRolloutResponse>): UploadRolloutResponse {
+    return UploadRolloutResponse.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<UploadRolloutResponse>): UploadRolloutResponse {
+    const message = createBaseUploadRolloutResponse();
+    message.id = object.id ?? "";
+    message.rollout = (object.rollout !== undefined && object.rollout !== null)
+      ? Rollout.fromPartial(object.rollout)
+      : undefined;
+    return message;
+  },
+};
+
 function createBaseGetRolloutRequest(): GetRolloutRequest {
   return { id: "", offset: 0 };
 }
@@ -1877,7 +2067,10 @@ export const ResumeRolloutResponse: MessageFns<ResumeRolloutResponse> = {
  */
 export type RolloutServiceService = typeof RolloutServiceService;
 export const RolloutServiceService = {
-  /** Stores a rollout and returns at once. Fails with RESOURCE_EXHAUSTED if 100 rollouts are running. */
+  /**
+   * Stores a rollout and returns at once. Fails with RESOURCE_EXHAUSTED if 100 rollouts are running, and with
+   * FAILED_PRECONDITION and the reason MEMBER_TOO_OLD if it has over 200,000 nodes and a member is older than 0.5.0.
+   */
   startRollout: {
     path: "/slipway.provisioner.v1.RolloutService/StartRollout" as const,
     requestStream: false as const,
@@ -1887,6 +2080,22 @@ export const RolloutServiceService = {
     responseSerialize: (value: StartRolloutResponse): Buffer =>
       Buffer.from(StartRolloutResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): StartRolloutResponse => StartRolloutResponse.decode(value),
+  },
+  /**
+   * Like StartRollout, for a selection of any size. Send its parts in order, to any members, within 30 minutes. The last
+   * part starts the rollout. If a call fails, begin again with the first part.
+   *
+   * Fails with FAILED_PRECONDITION and the reason UPLOAD_MISMATCH if the part does not continue an upload.
+   */
+  uploadRollout: {
+    path: "/slipway.provisioner.v1.RolloutService/UploadRollout" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: UploadRolloutRequest): Buffer => Buffer.from(UploadRolloutRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): UploadRolloutRequest => UploadRolloutRequest.decode(value),
+    responseSerialize: (value: UploadRolloutResponse): Buffer =>
+      Buffer.from(UploadRolloutResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): UploadRolloutResponse => UploadRolloutResponse.decode(value),
   },
   /** Returns a rollout and a page of its entries. */
   getRollout: {
@@ -1949,8 +2158,18 @@ export const RolloutServiceService = {
 } as const;
 
 export interface RolloutServiceServer extends UntypedServiceImplementation {
-  /** Stores a rollout and returns at once. Fails with RESOURCE_EXHAUSTED if 100 rollouts are running. */
+  /**
+   * Stores a rollout and returns at once. Fails with RESOURCE_EXHAUSTED if 100 rollouts are running, and with
+   * FAILED_PRECONDITION and the reason MEMBER_TOO_OLD if it has over 200,000 nodes and a member is older than 0.5.0.
+   */
   startRollout: handleUnaryCall<StartRolloutRequest, StartRolloutResponse>;
+  /**
+   * Like StartRollout, for a selection of any size. Send its parts in order, to any members, within 30 minutes. The last
+   * part starts the rollout. If a call fails, begin again with the first part.
+   *
+   * Fails with FAILED_PRECONDITION and the reason UPLOAD_MISMATCH if the part does not continue an upload.
+   */
+  uploadRollout: handleUnaryCall<UploadRolloutRequest, UploadRolloutResponse>;
   /** Returns a rollout and a page of its entries. */
   getRollout: handleUnaryCall<GetRolloutRequest, GetRolloutResponse>;
   /** Lists the stored rollouts. */
@@ -1968,7 +2187,10 @@ export interface RolloutServiceServer extends UntypedServiceImplementation {
 }
 
 export interface RolloutServiceClient extends Client {
-  /** Stores a rollout and returns at once. Fails with RESOURCE_EXHAUSTED if 100 rollouts are running. */
+  /**
+   * Stores a rollout and returns at once. Fails with RESOURCE_EXHAUSTED if 100 rollouts are running, and with
+   * FAILED_PRECONDITION and the reason MEMBER_TOO_OLD if it has over 200,000 nodes and a member is older than 0.5.0.
+   */
   startRollout(
     request: StartRolloutRequest,
     callback: (error: ServiceError | null, response: StartRolloutResponse) => void,
@@ -1983,6 +2205,27 @@ export interface RolloutServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: StartRolloutResponse) => void,
+  ): ClientUnaryCall;
+  /**
+   * Like StartRollout, for a selection of any size. Send its parts in order, to any members, within 30 minutes. The last
+   * part starts the rollout. If a call fails, begin again with the first part.
+   *
+   * Fails with FAILED_PRECONDITION and the reason UPLOAD_MISMATCH if the part does not continue an upload.
+   */
+  uploadRollout(
+    request: UploadRolloutRequest,
+    callback: (error: ServiceError | null, response: UploadRolloutResponse) => void,
+  ): ClientUnaryCall;
+  uploadRollout(
+    request: UploadRolloutRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: UploadRolloutResponse) => void,
+  ): ClientUnaryCall;
+  uploadRollout(
+    request: UploadRolloutRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: UploadRolloutResponse) => void,
   ): ClientUnaryCall;
   /** Returns a rollout and a page of its entries. */
   getRollout(

@@ -240,7 +240,10 @@ export interface RolloutNode {
 export interface StartRolloutRequest {
   /** The operation. */
   operation: RolloutOperation;
-  /** From 1 to 200,000 nodes. The rollout takes each once, and the reachable ones in the order of their identities. */
+  /**
+   * From 1 to 1,000,000 nodes, in a request of at most 16 MiB; UploadRollout takes more.
+   * The rollout takes each once, and the reachable ones in the order of their identities.
+   */
   identities: string[];
   /** The number of nodes that change at once, at most 1,000. 0 means 10. */
   batchSize: number;
@@ -273,6 +276,31 @@ export interface StartRolloutRequest {
 /** The response of StartRollout. */
 export interface StartRolloutResponse {
   /** The new rollout. */
+  rollout?: Rollout | undefined;
+}
+
+/** The request for UploadRollout. */
+export interface UploadRolloutRequest {
+  /**
+   * The next 10,000 nodes, or all remaining ones if there are fewer. Identities must ascend in lower case through all
+   * parts, without repeats. The other fields must be the same in each part.
+   */
+  part?:
+    | StartRolloutRequest
+    | undefined;
+  /** The number of nodes in all parts. */
+  nodes: number;
+  /** The number of nodes in the earlier parts. */
+  offset: number;
+  /** The ID from the previous response. Empty in the first part. */
+  id: string;
+}
+
+/** The response of UploadRollout. */
+export interface UploadRolloutResponse {
+  /** The rollout's ID. */
+  id: string;
+  /** The new rollout. Set after the last part. */
   rollout?: Rollout | undefined;
 }
 
