@@ -41,7 +41,7 @@ import { openStores } from './startup/open-stores.js';
 import { openPublishedProfiles } from './startup/published-profiles.js';
 import { openTrust } from './startup/trust.js';
 import { waitForDatabase } from './startup/wait-for-database.js';
-import { watchProblems } from './startup/watch-problems.js';
+import { measureSite, watchProblems } from './startup/watch-problems.js';
 import { prepareDataDir } from './store/local/data-dir.js';
 import { storedDigestKey } from './updates/deliveries/digest-key.js';
 import type { RolloutAttention } from './updates/rollouts/attention.js';
@@ -141,7 +141,11 @@ export async function createApp(
       surveyPeers: cluster.surveyPeers,
       planPeers: membership.isShared ? cluster.planPeers : undefined,
       subscribers,
-      problemSources: () => ({ ...probes, rollouts: attention?.lastListed ?? [] }),
+      problemSources: () => ({
+        ...probes,
+        rollouts: attention?.lastListed ?? [],
+        sizes: measureSite(config, provisioner, profiles, membership),
+      }),
       onReadinessChange,
     },
     overrides,

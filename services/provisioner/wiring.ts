@@ -40,6 +40,7 @@ import {
   createTracking,
   createUpdater,
 } from './startup/wiring/updates.js';
+import type { PresenceProbe } from './transport/presence.js';
 import type { SiteRefusals } from './transport/sightings/site-refusals.js';
 import type { CaApproval } from './updates/ca-approval.js';
 import type { StoredDeliveries } from './updates/deliveries/deliveries.js';
@@ -60,7 +61,7 @@ export interface Provisioner {
   readonly site: SiteWatch;
   readonly nodes: NodeSelector;
   readonly caApproval: CaApproval;
-  readonly rolloutSite: RolloutSite;
+  readonly rolloutSite: RolloutSite & { readonly presence: PresenceProbe };
   readonly refusals: SiteRefusals;
   readonly nodeKeys: NodeKeys;
   readonly bindingCommands: BindingCommands;

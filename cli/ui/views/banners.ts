@@ -33,6 +33,7 @@ const titles: Readonly<Record<string, string>> = {
   PROFILES_INVALID: 'The profiles are invalid.',
   NO_REVISION: 'No profiles are in use.',
   HELPER_FAILING: "The helper's circuit breaker is open.",
+  SIZE_LIMIT: 'The site is close to a limit on its size.',
   DISCOVERY_UNREACHABLE: 'Discovery is unreachable.',
 };
 

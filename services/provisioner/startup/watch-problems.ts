@@ -3,19 +3,38 @@
 import { type Clock, sleep } from '../../../shared/async/clock.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
 import type { ProvisionerConfig } from '../config.js';
+import type { ProfileSource } from '../configuration/profiles/profile-source.js';
 import type { SiteWatch } from '../diagnosis/site-watch.js';
+import type { NodeRecords } from '../history/records/node-records.js';
+import type { NodeKeys } from '../identity/bindings/node-keys.js';
+import { type IssuedTokens, maxIssuedTokens } from '../identity/tokens/issued-tokens.js';
 import type { EventSink } from '../model/event.js';
+import { partitionCount } from '../model/partition.js';
 import { ProblemAnnouncer } from '../monitoring/problems/announcer.js';
 import type { ExpiryProbe } from '../monitoring/problems/expiry-probe.js';
+import { type SizeLimit, sizeLimits } from '../monitoring/problems/size-limits.js';
 import type { StoreProbe } from '../monitoring/problems/store-probe.js';
 import type { Overview } from '../monitoring/status/overview.js';
 import type { Webhooks } from '../monitoring/webhooks/webhooks.js';
+import type { Revocations } from '../operator/revocations.js';
 import { StoreError } from '../store/log-store.js';
+import type { PresenceProbe } from '../transport/presence.js';
 import type { OpenCluster } from './open-cluster.js';
 import type { Trust } from './trust.js';
 
+interface WatchedProvisioner {
+  readonly overview: Overview;
+  readonly events: EventSink;
+  readonly site: SiteWatch;
+  readonly records: NodeRecords;
+  readonly nodeKeys: NodeKeys;
+  readonly issuedTokens: IssuedTokens;
+  readonly revocations: { readonly tokens: Revocations };
+  readonly rolloutSite: { readonly presence: PresenceProbe };
+}
+
 export interface ProblemContext {
-  readonly provisioner: { readonly overview: Overview; readonly events: EventSink; readonly site: SiteWatch };
+  readonly provisioner: WatchedProvisioner;
   readonly expiries: ExpiryProbe;
   readonly storeProbe: StoreProbe;
   readonly webhooks: Webhooks;
@@ -53,6 +72,8 @@ export function watchProblems(config: ProvisionerConfig, context: ProblemContext
     void every(15_000, () => expiries.readDiscoveries(overview.status().discoveries, tls.files.current));
   void every(5_000, () => expiries.readFiles(files, log));
   void every(2_000, () => storeProbe.poll());
+  void every(15_000, () => provisioner.rolloutSite.presence.poll());
+  void every(60_000, () => provisioner.issuedTokens.count());
   // A scrape of the metrics cannot wait for this.
   void every(5_000, () => provisioner.site.current());
   void every(5_000, () => announcer.announce());
@@ -64,5 +85,26 @@ export function watchProblems(config: ProvisionerConfig, context: ProblemContext
     await Promise.all(
       webhooks.all.map((each) => each.postDirectly(failures, assigned.includes(each), signal)),
     );
+  });
+}
+
+/** Returns the site's current sizes, and the polled ones as of the last poll. */
+export function measureSite(
+  config: ProvisionerConfig,
+  { records, nodeKeys, issuedTokens, revocations, rolloutSite }: WatchedProvisioner,
+  profiles: Pick<ProfileSource, 'status'> | undefined,
+  { view, self }: OpenCluster['membership'],
+): SizeLimit[] {
+  const owned = [...view.owners.values()].filter((name) => name === self.name);
+  return sizeLimits({
+    member: config.member?.name,
+    share: owned.length / partitionCount,
+    maxCount: config.records.max_count,
+    records: records.size,
+    bindings: nodeKeys.bindings.all.size,
+    profiles: profiles?.status.sizes ?? [],
+    discoveries: rolloutSite.presence.capacities,
+    issuedTokens: { used: issuedTokens.lastCount, limit: maxIssuedTokens },
+    revokedTokens: revocations.tokens.all.size,
   });
 }

@@ -67,6 +67,8 @@ const pageSize = 1_000;
 const pruneIntervalMs = 3_600_000;
 
 export class IssuedTokens {
+  /** The latest result of {@link count}. */
+  lastCount = 0;
   readonly #options: IssuedTokensOptions;
   /** Monotonic milliseconds. */
   #pruneAt = Number.NEGATIVE_INFINITY;
@@ -123,6 +125,14 @@ export class IssuedTokens {
       });
     }
     return listed;
+  }
+
+  /** Counts the tokens that occupy the list. @throws the store's error */
+  async count(): Promise<number> {
+    let count = 0;
+    for await (const entry of this.#entries('')) if (this.#current(entry) !== undefined) count += 1;
+    this.lastCount = count;
+    return count;
   }
 
   /** Only issuing adds entries, so pruning here needs no timer. */

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { findProblems, type ProblemSources, readinessOf } from './problems.js';
+import { type SizeSources, sizeLimits } from './size-limits.js';
 
 const healthy = {
   credentials: [],
@@ -72,4 +73,34 @@ test('an expired CA does not hide the error in its new file', () => {
     'CREDENTIAL_EXPIRY',
     'FILE_INVALID',
   ]);
+});
+
+const roomy: SizeSources = {
+  member: undefined,
+  share: 1,
+  maxCount: 1_000,
+  records: 799,
+  bindings: 0,
+  profiles: [],
+  discoveries: [],
+  issuedTokens: { used: 0, limit: 10 },
+  revokedTokens: 0,
+};
+
+test.each<[Partial<SizeSources>, string[]]>([
+  [{}, []],
+  [{ member: 'standby', share: 0 }, []],
+  [{ records: 800 }, ['WARNING records.max_count']],
+  [{ bindings: 950 }, ['URGENT records.max_count']],
+  [{ member: 'a', share: 0.5, records: 400 }, ['WARNING records.max_count']],
+  [{ maxCount: 4_000_000, bindings: 1_600_000 }, ['WARNING bindings']],
+  [{ profiles: [{ name: 'rows in a.csv', used: 9, limit: 10 }] }, ['WARNING rows in a.csv']],
+  [{ discoveries: [{ address: 'd:1', nodes: 10, maxNodes: 10 }] }, ['URGENT max_nodes of d:1']],
+  [
+    { issuedTokens: { used: 8, limit: 10 }, revokedTokens: 8_000 },
+    ['WARNING issued tokens', 'WARNING revoked tokens'],
+  ],
+])('with the sizes %j, warns of the limits %j', (changes, expected) => {
+  const problems = problemsOf({ sizes: sizeLimits({ ...roomy, ...changes }) });
+  expect(problems.map(({ severity, subject }) => `${severity} ${subject}`)).toEqual(expected);
 });

@@ -17,12 +17,14 @@ import type { Sightings } from '../../transport/sightings/sightings.js';
 import type { CredentialState, StaleFile } from '../status/credentials.js';
 import type { Webhooks } from '../webhooks/webhooks.js';
 import { type ProblemKind, problemKinds } from './kinds.js';
+import type { SizeLimit } from './size-limits.js';
 
 /** The sources that need I/O, which the fault simulation omits. */
 export interface PolledSources {
   readonly expiries?: { readonly validities: readonly Validity[]; readonly invalid: readonly StaleFile[] };
   readonly storeProbe?: { readonly error: string | undefined };
   readonly peerSettings?: Pick<PeerSettings, 'differences'>;
+  readonly sizes?: readonly SizeLimit[];
   readonly webhooks?: Pick<Webhooks, 'all'>;
   readonly rollouts?: readonly {
     readonly id: string;
@@ -65,6 +67,9 @@ const applyBeforeOpening = {
 /** A webhook's retries cover a shorter outage. */
 const maxWebhookLagMs = 5 * 60_000;
 
+/** The use of a limit from which a problem has each severity. */
+const sizePercents = { WARNING: 80, URGENT: 95 } as const;
+
 /** Returns the problems that this process sees, at most one for each kind and subject. */
 export function findProblems(sources: ProblemSources, now: number): FoundProblem[] {
   const { certificate, database, membership, sightings } = sources;
@@ -81,6 +86,7 @@ export function findProblems(sources: ProblemSources, now: number): FoundProblem
     ...provisioningProblems(sources),
     ...secretProblems(sources),
     ...peerProblems(sources),
+    ...sizeProblems(sources),
   ];
   return all.filter(
     (each) => each === all.find(({ kind, subject }) => kind === each.kind && subject === each.subject),
@@ -247,6 +253,21 @@ function peerProblems({ sightings, membership, peerSettings, webhooks }: Problem
       return problem('WEBHOOK_FAILING', name, isFailing && `webhook ${name} fails`);
     }),
   ];
+}
+
+/** The message has no exact count, so that the status of a cluster can merge the members' problems. */
+function sizeProblems({ sizes = [] }: ProblemSources): FoundProblem[] {
+  return sizes.flatMap(({ subject, name, used, limit, advice = problemKinds.SIZE_LIMIT[1] }) => {
+    const percent = Math.floor((100 * used) / limit);
+    if (percent < sizePercents.WARNING) return [];
+    const severity = percent < sizePercents.URGENT ? 'WARNING' : 'URGENT';
+    return problem(
+      'SIZE_LIMIT',
+      subject,
+      `the site has reached ${percent}% of the limit of ${limit} ${name}`,
+      { severity, advice },
+    );
+  });
 }
 
 /** Returns no problem if there is no message. */

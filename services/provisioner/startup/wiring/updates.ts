@@ -92,7 +92,7 @@ export function createRolloutSite(
   base: Base,
   { dial, tunnels, timeouts }: Network,
   planner: Planner,
-): RolloutSite {
+): RolloutSite & { readonly presence: PresenceProbe } {
   const { config, records, profiles, clock } = base;
   return {
     store: new RolloutStore(base.keyedStore),
