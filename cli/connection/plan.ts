@@ -21,6 +21,7 @@ import { whyLeftOut } from '../../shared/model/plan-selection.js';
 import { withoutSecrets } from '../../shared/model/profiles-revision.js';
 import { CommandError } from '../command-error.js';
 import { enumName } from '../presentation/text/enum-name.js';
+import type { ReportNodes } from '../presentation/text/progress.js';
 import type { Connection } from './connect.js';
 import { extra } from './extra.js';
 import { checked } from './records.js';
@@ -33,7 +34,7 @@ export interface Plan extends PlanNodesResponse {
   readonly revisionChanged: boolean;
 }
 
-export type PlanOptions = Pick<PlanNodesRequest, 'allowRemoval' | 'force'>;
+export type PlanOptions = Pick<PlanNodesRequest, 'allowRemoval' | 'force' | 'reuseAssessments'>;
 
 /** The RPCs that a plan uses. They reject with a CommandError. */
 export interface PlanApi {
@@ -59,10 +60,15 @@ export async function fetchPlan(
   api: Pick<PlanApi, 'planNodes'>,
   filter: NodeFilter,
   options: PlanOptions = {},
+  report?: ReportNodes,
 ): Promise<Plan> {
   const pages: PlanNodesResponse[] = [];
-  for await (const page of pagesOf((pageToken) => api.planNodes({ ...options, filter, pageSize, pageToken })))
+  for await (const page of pagesOf((pageToken) =>
+    api.planNodes({ ...options, filter, pageSize, pageToken }),
+  )) {
     pages.push(checked(filter, page, ignoredFields));
+    report?.(page.nodes.length, page.total);
+  }
   const last = pages.at(-1) ?? PlanNodesResponse.create();
   const revisionChanged = pages.some(
     ({ revision }) => withoutSecrets(revision) !== withoutSecrets(last.revision),

@@ -10,6 +10,7 @@ import type { Connection } from '../connection/connect.js';
 import { failedElsewhere, fetchPlan, planApiOf } from '../connection/plan.js';
 import { filterOf } from '../options/node-filter.js';
 import { movesToHelperWithoutDryRun, sectionOf } from '../presentation/plan/groups.js';
+import { withNodeProgress } from '../presentation/text/progress.js';
 import type { Terminal } from '../terminal.js';
 import type { MatchedNode } from './matched-node.js';
 
@@ -31,6 +32,7 @@ export interface UpdateOptions {
   readonly isPartial: boolean;
   readonly force: boolean;
   readonly allowRemoval: boolean | undefined;
+  readonly reuseAssessments?: boolean;
 }
 
 const reasons = {
@@ -61,11 +63,13 @@ export const noPlannedNodes: NodeFilter = filterOf({ state: [NodeState.SHUT_DOWN
  */
 export async function selectUpdates(
   provisioner: Connection<unknown>,
-  { filter, matching, isOneUpdate, isPartial, force, allowRemoval }: UpdateOptions,
+  { filter, matching, isOneUpdate, isPartial, force, allowRemoval, reuseAssessments }: UpdateOptions,
   terminal: Terminal,
 ): Promise<UpdateSelection> {
   const api = planApiOf(provisioner);
-  const plan = await fetchPlan(api, filter, { allowRemoval, force });
+  const plan = await withNodeProgress(terminal, 'Planning', (report) =>
+    fetchPlan(api, filter, { allowRemoval, force, reuseAssessments }, report),
+  );
   if (!plan.updatesEnabled)
     throw new CommandError('updates need node_keys, which is off; use slipway reprovision');
   if (plan.revisionChanged)

@@ -36,6 +36,7 @@ import { parseTimeout, wholeNumberParser } from '../options/parsers.js';
 import { type OperationName, operations } from '../presentation/describe/rollouts.js';
 import { RecordTable, totalsLine } from '../presentation/fleet/lines.js';
 import { jsonDocument } from '../presentation/json/print.js';
+import { type ProgressTerminal, withNodeProgress } from '../presentation/text/progress.js';
 import type { View } from '../presentation/text/view.js';
 import type { Terminal } from '../terminal.js';
 import { type BatchSize, nodesAtOnce, parseBatchSize } from './batch-size.js';
@@ -151,16 +152,19 @@ export async function findNodes(
   provisioner: Provisioner,
   filter: NodeFilter,
   { from = '' }: RolloutFlags,
-  terminal: Pick<Terminal, 'err'>,
+  terminal: ProgressTerminal,
 ): Promise<MatchedNode[]> {
   const matching: MatchedNode[] = [];
   let retired = 0;
-  for await (const page of recordPages({ ...provisioner, client: FleetServiceService }, filter)) {
-    for (const record of page.filter(({ identity }) => identity >= from)) {
-      if (record.reason === 'NODE_RETIRED') retired += 1;
-      else matching.push(matchedNode(record));
+  await withNodeProgress(terminal, 'Selecting', async (report) => {
+    for await (const page of recordPages({ ...provisioner, client: FleetServiceService }, filter)) {
+      for (const record of page.filter(({ identity }) => identity >= from)) {
+        if (record.reason === 'NODE_RETIRED') retired += 1;
+        else matching.push(matchedNode(record));
+      }
+      report(page.length);
     }
-  }
+  });
   for (const warning of await checkFilter(planApiOf(provisioner), filter))
     terminal.err(`warning: ${warning}\n`);
   if (retired > 0) terminal.err(`Left out ${count(retired, 'retired node')}.\n`);

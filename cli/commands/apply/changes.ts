@@ -1,8 +1,10 @@
 // Compares a candidate with the current revision: their files, and the text that each gives the nodes.
 
+import { pageSize } from '../../../client/pages.js';
 import { type Bundle, loadBundle, type ProfileSet } from '../../../services/provisioner/offline/profiles.js';
 import { ConfigError } from '../../../shared/config-error.js';
 import { NodeFilter, NodeState } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
+import { type NodePlan, PlanResult } from '../../../shared/gen/slipway/provisioner/v1/plan.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { count } from '../../../shared/text.js';
 import { CommandError } from '../../command-error.js';
@@ -17,7 +19,11 @@ import {
   defaultLimits,
   reportText,
 } from '../../presentation/diff/report.js';
-import type { Terminal } from '../../terminal.js';
+import {
+  type ProgressTerminal,
+  type ReportNodes,
+  withNodeProgress,
+} from '../../presentation/text/progress.js';
 
 export interface FileChange {
   readonly path: string;
@@ -43,8 +49,8 @@ const diffLimits = { ...defaultLimits, groups: 1_000 };
 export async function compareWithCurrent(
   connection: Connection<unknown>,
   currentId: string,
-  candidate: { readonly bundle: Bundle; readonly set: ProfileSet },
-  terminal: Pick<Terminal, 'err'>,
+  candidate: { readonly bundle: Bundle; readonly set: ProfileSet; readonly plans: readonly NodePlan[] },
+  terminal: ProgressTerminal,
 ): Promise<Changes> {
   let files = changedFiles([], candidate.bundle.files);
   if (currentId === '') return { files, diff: undefined };
@@ -52,7 +58,11 @@ export async function compareWithCurrent(
     const current = await fetchBundle(connection, currentId);
     files = changedFiles(current.files, candidate.bundle.files);
     const { set } = await loadBundle(current);
-    return { files, diff: await compareNodes(set, candidate.set, confirmedInputs(connection), diffLimits) };
+    const affected = candidate.plans.filter(wasEvaluated).map(({ identity }) => identity);
+    const diff = await withNodeProgress(terminal, 'Comparing the text', (report) =>
+      compareNodes(set, candidate.set, inputsOf(connection, affected, report), diffLimits),
+    );
+    return { files, diff: { ...diff, unchanged: diff.unchanged + candidate.plans.length - affected.length } };
   } catch (error) {
     if (!(error instanceof CommandError || error instanceof ConfigError)) throw error;
     const why = error instanceof DiffLimitError ? `it exceeds its limit of ${error.limit}` : error.message;
@@ -94,7 +104,20 @@ function changedFiles(old: Bundle['files'], next: Bundle['files']): FileChange[]
   });
 }
 
-async function* confirmedInputs(connection: Connection<unknown>): AsyncGenerator<DiffInput> {
-  const filter = NodeFilter.create({ states: [NodeState.CONFIRMED] });
-  for await (const page of profileInputPages(connection, filter)) yield* page;
+/** The plan skips the current nodes whose inputs the candidate does not change, and gives them no fingerprint. */
+function wasEvaluated({ result, fingerprint }: NodePlan): boolean {
+  return result !== PlanResult.UNCHANGED || fingerprint !== undefined;
+}
+
+async function* inputsOf(
+  connection: Connection<unknown>,
+  names: readonly string[],
+  report: ReportNodes,
+): AsyncGenerator<DiffInput> {
+  for (let first = 0; first < names.length; first += pageSize) {
+    const identities = names.slice(first, first + pageSize);
+    const filter = NodeFilter.create({ states: [NodeState.CONFIRMED], identities });
+    for await (const page of profileInputPages(connection, filter)) yield* page;
+    report(identities.length, names.length);
+  }
 }

@@ -22,6 +22,7 @@ import { addConnectionOptions } from '../../connection/options.js';
 import { fetchBundle, findRevision, revisionTimeout, withRevisions } from '../../connection/revisions.js';
 import { filterOf, hasFilter } from '../../options/node-filter.js';
 import { jsonDocument } from '../../presentation/json/print.js';
+import { withNodeProgress } from '../../presentation/text/progress.js';
 import { textOutput } from '../../rollout/follow.js';
 import type { MatchedNode } from '../../rollout/matched-node.js';
 import { selectUpdates } from '../../rollout/select-updates.js';
@@ -126,12 +127,17 @@ async function apply(
   }
 
   const { site, profiles } = await provisioner.call(provisioner.client.getStatus, {});
-  const planned = await proposal.plan(flags);
+  const planned = await withNodeProgress(terminal, 'Planning', (report) => proposal.plan(flags, report));
   const names = new Set(matching.map(({ identity }) => identity));
   const updates = planned.plan.nodes.filter(({ identity, selected }) => selected && names.has(identity));
   const review: Review = {
     ...planned,
-    ...(await compareWithCurrent(provisioner, currentId, candidate, terminal)),
+    ...(await compareWithCurrent(
+      provisioner,
+      currentId,
+      { ...candidate, plans: planned.plan.nodes },
+      terminal,
+    )),
     proposal: proposal.response,
     commit: candidate.commit,
     publication: profiles?.publication,
@@ -164,9 +170,9 @@ async function apply(
     );
   if (!review.plan.updatesEnabled) return flags.json && printWithoutRollout(review, context, true);
   // Nodes may have been provisioned or updated with the previous revision since the plan.
-  const current = await findNodes(provisioner, filterOf({}), flags, { err: () => {} });
+  const current = await findNodes(provisioner, filterOf({}), flags, { ...terminal, err: () => {} });
   const nodes = hasFilter(flags) ? current.filter(({ identity }) => names.has(identity)) : current;
-  // Only the answering member's secrets were reviewed, and a node's owner can have one that it lacks.
+  // A secret can appear after the review, and nobody has then seen the plans of its nodes.
   const waiting = review.plan.nodes.filter(({ leftOutReason }) => leftOutReason === 'SECRET_MISSING');
   const unreviewed = new Set(waiting.map(({ identity }) => identity));
   await update(
@@ -209,13 +215,13 @@ async function update(
   // Publishing changes the result of the other filters.
   const filter = NodeFilter.create({ match });
   const options = { filter, matching, isOneUpdate: false, isPartial: hasFilter(flags), force, allowRemoval };
-  const selection = await selectUpdates(provisioner, options, terminal);
+  const selection = await selectUpdates(provisioner, { ...options, reuseAssessments: true }, terminal);
   if (withoutSecrets(selection.revision) !== extra.revision)
     throw new CommandError('no rollout was started, because someone else has published another revision');
   const rollFlags: Flags = selection.selected.every(isApproved) ? { ...flags, yes: true } : flags;
   if (extra.published && !rollFlags.yes)
     terminal.err(
-      'Some nodes that the plan left out can be updated, because their members have the missing secret.\n',
+      'Some nodes that the plan left out can be updated, because their secret is now available.\n',
     );
   const outcomeIfDeclined = extra.published ? 'the revision is current, but no node was updated' : undefined;
   await roll(

@@ -14,6 +14,7 @@ import { RpcError } from '../../../shared/grpc/errors.js';
 import { CommandError, exitCodes } from '../../command-error.js';
 import type { Connection } from '../../connection/connect.js';
 import type { PlanOptions } from '../../connection/plan.js';
+import type { ReportNodes } from '../../presentation/text/progress.js';
 
 export interface CandidatePlan {
   /** Covers every confirmed node. */
@@ -40,12 +41,16 @@ export class Proposal {
     this.response = response;
   }
 
-  async plan({ allowRemoval = false, force = false }: PlanOptions): Promise<CandidatePlan> {
+  async plan(
+    { allowRemoval = false, force = false }: PlanOptions,
+    report: ReportNodes,
+  ): Promise<CandidatePlan> {
     const request = { id: this.response.id, pageSize, allowRemoval, force };
     const fetchPage = async (pageToken: string) => {
       const { plan = PlanNodesResponse.create(), broken } = await this.#withCandidate(() =>
         this.#call(revisions.planCandidate, { ...request, pageToken }),
       );
+      report(plan.nodes.length, plan.total);
       return { ...plan, broken };
     };
     const pages = [];

@@ -20,6 +20,7 @@ import {
 import { printJson } from '../../presentation/json/print.js';
 import { planLines } from '../../presentation/plan/lines.js';
 import { listed } from '../../presentation/status/extras.js';
+import { withNodeProgress } from '../../presentation/text/progress.js';
 import { viewOf } from '../../presentation/text/view.js';
 import type { Terminal } from '../../terminal.js';
 
@@ -44,7 +45,9 @@ async function showPlan(identity: string | undefined, options: Options, terminal
     const api = planApiOf(connection);
     const filter = filterOf(options, identity === undefined ? [] : [identity]);
     for (const warning of await checkFilter(api, filter)) terminal.err(`warning: ${warning}\n`);
-    const plan = await fetchPlan(api, filter, { allowRemoval: options.allowRemoval });
+    const plan = await withNodeProgress(terminal, 'Planning', (report) =>
+      fetchPlan(api, filter, { allowRemoval: options.allowRemoval }, report),
+    );
     if (identity !== undefined && plan.nodes.length === 0) {
       const hint = (await suggestName(api, identity)) || `; "slipway why" shows a node's state`;
       throw new CommandError(`no confirmed node matches ${identity}${hint}`, {

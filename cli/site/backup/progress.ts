@@ -2,13 +2,12 @@
 
 import type { Progress, ReportBytes } from '../../../services/provisioner/offline/restore.js';
 import { CommandError } from '../../command-error.js';
+import { ProgressLine } from '../../presentation/text/progress.js';
 import type { Terminal } from '../../terminal.js';
 
 const mebibyte = 2 ** 20;
 /** A smaller step ends too soon to need a line. */
 const minBytes = 4 * mebibyte;
-const intervalsMs = { terminal: 200, log: 10_000 };
-const eraseLine = '\r\x1b[K';
 
 /**
  * A terminal gets one line, which is redrawn and finally erased. A log gets a line for each step, and more in a long one.
@@ -19,15 +18,15 @@ export async function withProgress<T>(
   terminal: Terminal,
   work: (terminal: Terminal, progress: Progress) => Promise<T>,
 ): Promise<T> {
-  const display = new ProgressDisplay(terminal);
+  const line = new ProgressLine(terminal);
   const err = (text: string) => {
-    display.erase();
+    line.erase();
     terminal.err(text);
   };
   try {
-    return await work({ ...terminal, err }, display);
+    return await work({ ...terminal, err }, { step: (name) => stepOn(line, name, terminal) });
   } finally {
-    display.erase();
+    line.erase();
   }
 }
 
@@ -60,41 +59,17 @@ function isCausedBy(error: unknown, reason: unknown): boolean {
   return error === reason || (error instanceof Error && isCausedBy(error.cause, reason));
 }
 
-class ProgressDisplay implements Progress {
-  readonly #terminal: Terminal;
-  /** Undefined if lines cannot be redrawn. */
-  readonly #columns: number | undefined;
-  #isDrawn = false;
-
-  constructor(terminal: Terminal) {
-    this.#terminal = terminal;
-    this.#columns = terminal.env.TERM === 'dumb' ? undefined : terminal.errColumns;
-  }
-
-  step(name: string): ReportBytes {
-    const intervalMs = this.#columns === undefined ? intervalsMs.log : intervalsMs.terminal;
-    let shownAt = Number.NEGATIVE_INFINITY;
-    let shownBytes = 0;
-    return (done, total) => {
-      if ((total ?? done) < minBytes || done === shownBytes) return;
-      const now = this.#terminal.now().getTime();
-      if (done !== total && Math.abs(now - shownAt) < intervalMs) return;
-      shownAt = now;
-      shownBytes = done;
-      this.#show(`${name}: ${describeAmount(done, total)}`);
-    };
-  }
-
-  erase(): void {
-    if (this.#isDrawn) this.#terminal.err(eraseLine);
-    this.#isDrawn = false;
-  }
-
-  #show(line: string): void {
-    const columns = this.#columns;
-    this.#isDrawn = columns !== undefined;
-    this.#terminal.err(columns === undefined ? `${line}\n` : eraseLine + line.slice(0, columns - 1));
-  }
+function stepOn(line: ProgressLine, name: string, terminal: Terminal): ReportBytes {
+  let shownAt = Number.NEGATIVE_INFINITY;
+  let shownBytes = 0;
+  return (done, total) => {
+    if ((total ?? done) < minBytes || done === shownBytes) return;
+    const now = terminal.now().getTime();
+    if (done !== total && Math.abs(now - shownAt) < line.intervalMs) return;
+    shownAt = now;
+    shownBytes = done;
+    line.show(`${name}: ${describeAmount(done, total)}`);
+  };
 }
 
 function describeAmount(done: number, total: number | undefined): string {
