@@ -102,6 +102,8 @@ export class Acknowledger {
     const { installation } = record;
     if (installation === undefined || installation.awaitsInspection) return true;
     if (record.renewal?.state === 'FAILED') return true;
+    // The rotation's next step usually follows, and needs another renewal.
+    if (record.renewal?.cause === 'CA_ROTATED' && record.renewal.runId === checkIn.updateRunId) return true;
     if (isOpen(record.update) || isOpen(record.renewal) || this.#absent.has(identity)) return true;
     if (record.renewalFailures?.length || record.waitingRenewals?.length) return true;
     return (
