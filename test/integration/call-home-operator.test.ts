@@ -1,6 +1,8 @@
-// Tests operator commands for call-home nodes, with discovery, a provisioner and mock nodes in this process.
+// Tests operator commands and keepalives of call-home nodes, with discovery, a provisioner and mock nodes in this process.
 
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { Registry } from '../../services/discovery/registry/registry.js';
+import { CallHomeClient } from '../../shared/agent/call-home/call-home-client.js';
 import { slipway } from '../support/fakes/fake-terminal.js';
 import { startDiscovery } from './discovery-support.js';
 import { startMockNode } from './mock-node-support.js';
@@ -39,4 +41,14 @@ test('does not record a node as shut down if it crashed before it handled the ca
   const flags = ['--call-home-keep-open', '--fault=shutdown:crash-before:x1', '--down-time=3s'];
   const { site } = await start(flags, '{"shutdown": true}');
   expect(await site.line(({ event }) => event === 'run_finished')).toMatchObject({ outcome: 'SUPERSEDED' });
+});
+
+test('a node without enrolment makes three connections, and then sends keepalives', async () => {
+  onTestFinished(() => void vi.restoreAllMocks());
+  const connections = vi.spyOn(CallHomeClient.prototype, 'open');
+  const { site } = await start(['--call-home']);
+  await site.line(({ event }) => event === 'node_confirmed');
+  const keepalives = vi.spyOn(Registry.prototype, 'receiveKeepalive');
+  await expect.poll(() => keepalives.mock.calls.length, { timeout: 30_000 }).toBeGreaterThan(1);
+  expect(connections).toHaveBeenCalledTimes(3);
 });

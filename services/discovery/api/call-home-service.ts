@@ -124,7 +124,7 @@ class CallHomeCall implements DuplexHandler<CallHomeRequest> {
       isResent: repeated,
       screen: (report) => {
         // Otherwise each attempt of a node that finds no place would announce its old configuration again.
-        if (repeated && report.type === 'PROVISIONED' && !switchboard.mayKeepOpen(report))
+        if (repeated && keepOpen && report.type === 'PROVISIONED' && !switchboard.mayKeepOpen(report))
           throw keepOpenLimit();
       },
     });

@@ -32,6 +32,8 @@ export interface Caller extends Boot {
   dormantUntil: number;
   /** True if the node is configured, and so gives its place to any node that waits to be provisioned. */
   isConfigured: boolean;
+  /** True if the node repeats its report to protect its name, and may hold a spare place for that. */
+  isRepeating: boolean;
   /** The sighting to emit when the node next holds a stream. */
   withheld: Sighting['type'] | undefined;
   /** True if watchers have received a sighting of this boot. */
@@ -60,6 +62,7 @@ export function newCaller(
     lacksPlace: false,
     dormantUntil: 0,
     isConfigured: false,
+    isRepeating: false,
     withheld: undefined,
     offered: false,
     stopping: false,

@@ -9,6 +9,7 @@ import type { Metrics } from '../../../shared/telemetry/metrics.js';
 import { maxTunnelsPerStream, type Presence, type TunnelRefusal } from '../../../shared/tunnel/protocol.js';
 import type { Reply, Report } from '../model/announcement.js';
 import { type Boot, isSameBoot } from '../model/boot.js';
+import { isNameRepeat } from '../model/name-repeat.js';
 import type { NodeEvent } from '../model/node-event.js';
 import { type Lease, nodeOf } from '../registry/lease.js';
 import type { Registry } from '../registry/registry.js';
@@ -64,6 +65,8 @@ const renewalMs = 60_000;
 const unneededMs = 45_000;
 /** The share of the pool that rollouts should fill. The rest is for new machines and renewals. */
 const callInShare = 0.75;
+/** A node gets a place for its repeats only while the pool is below this share. */
+const repeatShare = 0.75;
 
 /** Most configured nodes have no place, and then need a tick only to be forgotten after their lease. */
 const dormantMs = 60_000;
@@ -153,6 +156,7 @@ export class Switchboard {
     caller.reports++;
     caller.dormantUntil = 0;
     caller.isConfigured = lease.phase === 'CONFIGURED';
+    caller.isRepeating = isNameRepeat(report, reply);
     caller.needsRenewal = report.checkIn?.renewalDue === true;
     caller.lacksPlace = false;
     if (caller.needsRenewal) caller.wantedUntil = Math.max(caller.wantedUntil, this.#now() + renewalMs);
@@ -276,10 +280,10 @@ export class Switchboard {
       } else if (stream !== undefined) {
         if (isBusy) caller.usedAt = this.#now();
         // A configured node reports rarely or not at all. Its heartbeats show that it is alive.
-        if (lease?.phase === 'CONFIGURED') registry.keepAlive(lease);
+        if (lease?.phase === 'CONFIGURED' && !this.#onlyRepeats(caller)) registry.keepAlive(lease);
         this.#updateIdle(caller);
         stream.tick();
-        if (lease?.phase === 'CONFIGURED' && !isBusy) this.#dismissIfUnwanted(caller);
+        if (lease?.phase === 'CONFIGURED' && !isBusy) this.#dismissIfUnwanted(caller, lease);
       } else if (this.#hasPlace(caller)) {
         if (now > caller.dueAt) this.#vacate(caller);
       } else if (lease?.phase === 'CONFIGURED') {
@@ -297,7 +301,8 @@ export class Switchboard {
       caller.wantedUntil = this.#now() + lateBy(lease.reply.nextReportMs) + wantedMs;
   }
 
-  #dismissIfUnwanted(caller: Caller): void {
+  #dismissIfUnwanted(caller: Caller, { lastSeen, reply }: Lease): void {
+    if (caller.isRepeating && this.#options.clock.now() - lastSeen < reply.leaseMs) return;
     if (!this.#pool.has(caller) || this.#now() < caller.wantedUntil) return;
     this.#vacate(caller);
     this.#dismiss(caller);
@@ -310,6 +315,7 @@ export class Switchboard {
     if (phase === 'CONFIGURED') {
       const isKeptOpen = keepOpen && this.mayKeepOpen(caller) && this.#keptOpen.requestSpare(caller);
       if (!isKeptOpen && this.#now() < caller.wantedUntil) return this.#takeSparePlace(caller);
+      if (!isKeptOpen && caller.isRepeating) return this.#takeRepeatPlace(caller);
       this.#pool.remove(caller);
       return isKeptOpen;
     }
@@ -328,8 +334,19 @@ export class Switchboard {
     );
   }
 
+  #takeRepeatPlace(caller: Caller): boolean {
+    if (this.#pool.held >= this.#options.maxStreams * repeatShare) return this.#pool.has(caller);
+    return this.#pool.requestSpare(caller);
+  }
+
+  /** True if the node has its place only for its repeats. They alone renew its lease, so the stream ends after them. */
+  #onlyRepeats(caller: Caller): boolean {
+    if (!caller.isRepeating || !this.#pool.has(caller)) return false;
+    return this.#now() >= caller.wantedUntil && (caller.stream?.tunnels ?? 0) === 0;
+  }
+
   #isUnneeded(caller: Caller): boolean {
-    if (this.#isReleased(caller)) return true;
+    if (this.#isReleased(caller) || this.#onlyRepeats(caller)) return true;
     if (!caller.isConfigured) return false;
     return (
       this.#now() - Math.max(caller.wantedAt, caller.usedAt) > (caller.needsRenewal ? renewalMs : unneededMs)
