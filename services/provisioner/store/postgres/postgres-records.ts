@@ -18,7 +18,7 @@ import { hasOlderMember, isBackfilling } from './record-side-tables.js';
 import { foldActivity } from './record-upkeep.js';
 
 /** Keeps each statement far below the timeout, whatever the size of the fleet. */
-export const perStatement = { records: 2_000, partitions: 16 } as const;
+export const perStatement = { records: 500, partitions: 16 } as const;
 /** A partition of a site with 500,000 nodes has 6 MB of records. */
 const partitionsPerLoad = 4;
 
@@ -122,9 +122,12 @@ export class PostgresRecordStore implements NodeRecordStore {
   }
 
   async prune(partitions: readonly number[], maxCount: number): Promise<Identity[]> {
+    const nodes = await this.#columns({});
+    // With a limit instead of an offset, the sort keeps only the excess rows.
     const rows = await this.#database.query<{ identity: Identity }>(
-      `select identity from ${await this.#columns({})} left join ${this.#database.schema}.node_activity a using (identity)
-       where partition = any($1) order by confirmed desc, coalesce(a.updated_at, nodes.updated_at) desc offset $2`,
+      `select identity from ${nodes} left join ${this.#database.schema}.node_activity a using (identity)
+       where partition = any($1) order by confirmed, coalesce(a.updated_at, nodes.updated_at)
+       limit (select greatest(count(*) - $2, 0) from ${nodes} where partition = any($1))`,
       [partitions, maxCount],
     );
     const excess = rows.map(({ identity }) => identity);

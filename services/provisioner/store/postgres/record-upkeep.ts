@@ -9,7 +9,7 @@ import { migrate } from './open-database.js';
 import { parseRow, type RecordRow, toStored, wholeRecord } from './record-format.js';
 import { hasOlderMember, isBackfilling } from './record-side-tables.js';
 
-const batchSize = 1_000;
+const batchSize = 500;
 const pauseMs = { busy: 20, idle: 2_000 } as const;
 
 /** Runs until the signal aborts. Never rejects. */
