@@ -41,6 +41,7 @@ export class JournalScan<Entry> {
     this.#selected = new Uint8Array(this.lines + 1);
   }
 
+  /** Lines count from 1, so 0 selects nothing. */
   select(lines: Iterable<number>): void {
     for (const line of lines) this.#selected[line] = 1;
   }

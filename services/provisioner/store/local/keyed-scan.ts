@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
 import type { KeyedRow } from '../keyed-rows.js';
 import type { ReportBytes, StoreBatch } from '../transfer.js';
+import { DigestTable } from './digest-table.js';
 import { JournalScan } from './journal-scan.js';
 import { checkEnd, checkLine, type Entry, fileName, readError } from './keyed-journal.js';
 
@@ -22,7 +23,7 @@ export class KeyedScan extends JournalScan<Entry> {
 
   /** Finds the last line of each entry. @throws StartError */
   async index({ log, salvages }: IndexOptions, report: ReportBytes): Promise<void> {
-    const linesBySpace = new Map<string, Map<string, number>>();
+    const lines = new DigestTable(1);
     const visit = (change: Entry | undefined, line: number) => {
       if (!salvages) checkLine(this.path, change, line);
       if (change === undefined || 'format' in change) return;
@@ -30,16 +31,13 @@ export class KeyedScan extends JournalScan<Entry> {
       if (counter?.used === 0) this.#counters.delete(counter.key);
       else if (counter !== undefined) this.#counters.set(counter.key, counter.used);
       if (entry === undefined) return;
-      const lines = linesBySpace.get(entry.space) ?? new Map<string, number>();
-      linesBySpace.set(entry.space, lines);
-      if ('value' in entry) lines.set(entry.key, line);
-      else lines.delete(entry.key);
+      lines.row(`${entry.space}\0${entry.key}`)[0] = 'value' in entry ? line : 0;
     };
     await this.read(visit, report).catch((error: unknown) => {
       throw readError(this.path, error);
     });
     if (!salvages) checkEnd(this, log);
-    for (const lines of linesBySpace.values()) this.select(lines.values());
+    this.select(lines.firstValues());
   }
 
   async *batches(report: ReportBytes): AsyncGenerator<StoreBatch> {

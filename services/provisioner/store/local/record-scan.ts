@@ -10,6 +10,7 @@ import type { NodeRecord } from '../../model/node-record.js';
 import type { LoadedRecords, LogPosition } from '../node-record-store.js';
 import { type Activity, withActivity } from '../record-activity.js';
 import type { ReportBytes, StoreBatch } from '../transfer.js';
+import { DigestTable } from './digest-table.js';
 import { extendJournal } from './journal-file.js';
 import { JournalScan } from './journal-scan.js';
 
@@ -22,6 +23,7 @@ type Entry =
 
 const fileName = 'nodes.journal';
 const format = 1;
+const noActivity = [Number.NaN, Number.NaN, Number.NaN, Number.NaN] as const satisfies Activity;
 
 /** Adds to a journal that `createRecordJournal` has begun, without syncing it. */
 export function extendRecordJournal(dataDir: string, { records, positions }: LoadedRecords): Promise<void> {
@@ -33,8 +35,8 @@ export function extendRecordJournal(dataDir: string, { records, positions }: Loa
 export class RecordScan extends JournalScan<Entry> {
   /** Empty if the file is damaged, so that the whole event log is replayed. */
   readonly positions = new Map<number, LogPosition>();
-  /** The last activity after each record. */
-  readonly #activities = new Map<Identity, Activity>();
+  /** Each record's line, and then the last activity after it, with NaN for a missing value. */
+  readonly #index = new DigestTable(1 + noActivity.length);
   #damaged = 0;
 
   constructor(dataDir: string) {
@@ -44,16 +46,15 @@ export class RecordScan extends JournalScan<Entry> {
   /** Finds the last intact line of each record. @throws StartError if the file cannot be read or has a later format */
   async index(log: Pick<Logger, 'warn'>, report: ReportBytes): Promise<void> {
     const { path } = this;
-    const lines = new Map<Identity, number>();
     try {
-      await this.read((entry, line) => this.#visit(entry, line, lines), report);
+      await this.read((entry, line) => this.#visit(entry, line), report);
     } catch (cause) {
       const advice = 'fix the file, or remove it to rebuild the records from the event log';
       throw new StartError(`cannot read the node records in ${path}: ${messageOf(cause)}; ${advice}`, {
         cause,
       });
     }
-    this.select(lines.values());
+    this.select(this.#index.firstValues());
     if (this.lines === 0 && existsSync(path)) this.#damaged += 1;
     if (this.#damaged === 0) return;
     this.positions.clear();
@@ -68,16 +69,18 @@ export class RecordScan extends JournalScan<Entry> {
       yield { records: entries.map(({ record }) => this.#withLastActivity(record)) };
   }
 
-  #visit(entry: Entry | undefined, line: number, lines: Map<Identity, number>): void {
+  #visit(entry: Entry | undefined, line: number): void {
     if (entry === undefined) {
       this.#damaged += 1;
     } else if ('record' in entry) {
-      lines.set(entry.record.identity, line);
-      this.#activities.delete(entry.record.identity);
+      this.#index.row(entry.record.identity).set([line, ...noActivity]);
     } else if ('activity' in entry) {
-      for (const [identity, activity] of entry.activity) this.#activities.set(identity, activity);
+      for (const [identity, activity] of entry.activity) {
+        const values = activity.map((value) => value ?? Number.NaN);
+        this.#index.row(identity).set(values, 1);
+      }
     } else if ('deleted' in entry) {
-      lines.delete(entry.deleted);
+      this.#index.row(entry.deleted)[0] = 0;
     } else if ('position' in entry) {
       for (const partition of entry.partitions) this.positions.set(partition, entry.position);
     } else if (entry.format !== format) {
@@ -86,9 +89,10 @@ export class RecordScan extends JournalScan<Entry> {
   }
 
   #withLastActivity(record: NodeRecord): NodeRecord {
-    const activity = this.#activities.get(record.identity);
-    if (activity === undefined) return record;
-    const current = withActivity(record, activity);
+    const values = [...this.#index.row(record.identity)].map((value) => (Number.isNaN(value) ? null : value));
+    const [, updatedAt = null, checkInAt = null, intervalMs = null, silenceMs = null] = values;
+    if (updatedAt === null) return record;
+    const current = withActivity(record, [updatedAt, checkInAt, intervalMs, silenceMs]);
     // The activity may belong to a lost version of the record, and replay skips the events before `updatedAt`.
     return this.#damaged === 0 ? current : { ...current, updatedAt: record.updatedAt };
   }
