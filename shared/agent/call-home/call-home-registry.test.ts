@@ -110,6 +110,7 @@ test('a node that has lost its place stops retrying at its next check-in', async
 test.each<[Partial<Report>, Partial<Report>, string]>([
   [{ type: 'STARTUP' }, { type: 'ALIVE' }, 'keepalive'],
   [{ type: 'PROVISIONED' }, { type: 'PROVISIONED' }, 'keepalive'],
+  [{ type: 'STARTUP' }, { type: 'ALIVE', enrolled: false }, 'keepalive'],
   [{ type: 'STARTUP' }, { type: 'ALIVE', enrolled: true }, 'report'],
   [{ type: 'STARTUP' }, { type: 'SHUTDOWN' }, 'report'],
   [{ type: 'SHUTDOWN' }, { type: 'ALIVE' }, 'report'],

@@ -19,6 +19,7 @@ export function isRedundant(report: Report, accepted: AcceptedReport, now: numbe
   if (now - accepted.at >= Math.min(maxAge.intervals * accepted.nextReportMs, maxAge.ms)) return false;
   // Provisioners act on each check-in.
   if (report.checkIn !== undefined || last.checkIn !== undefined) return false;
-  if (report.enrolled !== last.enrolled || last.type === 'SHUTDOWN') return false;
+  if (Boolean(report.enrolled) !== Boolean(last.enrolled)) return false;
+  if (last.type === 'SHUTDOWN') return false;
   return report.type === 'ALIVE' || report.type === 'PROVISIONED';
 }
