@@ -48,6 +48,17 @@ describe('the published origin', () => {
     ]);
   });
 
+  it('measures the current revision against the limits of a revision', async () => {
+    const { origin, publish } = open();
+    const yaml = oneProfile('refuse: a');
+    await publish('a', yaml);
+    await origin.poll();
+    expect(origin.sizes).toMatchObject([
+      { name: 'files in the published revision', used: 1 },
+      { name: 'bytes in the published revision', used: `p.yaml${yaml}`.length, limit: 64 * 2 ** 20 },
+    ]);
+  });
+
   it('keeps its revision while the store fails, and then catches up', async () => {
     const { keyed, origin, log, publish, inUse } = open();
     await publish('a');

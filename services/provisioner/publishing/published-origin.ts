@@ -4,10 +4,11 @@ import { type Clock, waitAtMost } from '../../../shared/async/clock.js';
 import { ConfigError } from '../../../shared/config-error.js';
 import { messageOf } from '../../../shared/errors.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
-import { loadBundle } from '../configuration/profiles/bundle.js';
+import { bundleSizes, loadBundle } from '../configuration/profiles/bundle.js';
 import { describeLoadError } from '../configuration/profiles/file-origin.js';
 import type { LoadedProfiles } from '../configuration/profiles/load.js';
 import type { ProfileOrigin, PublicationStatus } from '../configuration/profiles/profile-origin.js';
+import type { ProfileSize } from '../configuration/profiles/sizes.js';
 import type { SiteFeatures } from '../configuration/profiles/warnings.js';
 import { isRestoredSince } from '../model/restored.js';
 import { DamagedRevisionError } from './archive.js';
@@ -30,6 +31,7 @@ const maxCheckMs = 500;
 export class PublishedOrigin implements ProfileOrigin {
   /** An invalid revision is never published, and one that no longer loads leaves the site without any. */
   readonly problem = undefined;
+  sizes: readonly ProfileSize[] = [];
   readonly #options: PublishedOriginOptions;
   #current = withoutRevision('the store has not been read yet');
   #history: History | undefined;
@@ -89,7 +91,9 @@ export class PublishedOrigin implements ProfileOrigin {
   async #load(publication: Publication): Promise<LoadedProfiles> {
     const { store, features, secretsDirectory, log } = this.#options;
     try {
-      const loaded = await loadBundle(await store.read(publication), features, { isLogged: true });
+      const bundle = await store.read(publication);
+      this.sizes = bundleSizes(bundle);
+      const loaded = await loadBundle(bundle, features, { isLogged: true });
       return { ...loaded, secretsDirectory };
     } catch (error) {
       if (!(error instanceof ConfigError || error instanceof DamagedRevisionError)) throw error;

@@ -8,6 +8,7 @@ import { ProfileError } from '../../model/profile.js';
 import { type FileKind, ProfileFiles } from './files.js';
 import { type LoadedProfiles, type LoadOptions, loadProfiles } from './load.js';
 import { invalid } from './profiles-file.js';
+import type { ProfileSize } from './sizes.js';
 import type { SiteFeatures } from './warnings.js';
 
 export interface BundleFile {
@@ -85,7 +86,7 @@ export async function loadBundle(
 export function bundleProblem({ profilesFile, files }: Bundle): string | undefined {
   if (files.length > bundleLimits.files)
     return `the revision has ${files.length} files; the limit is ${bundleLimits.files}`;
-  const bytes = files.reduce((sum, { path, content }) => sum + Buffer.byteLength(path) + content.length, 0);
+  const bytes = bytesOf(files);
   if (bytes > bundleLimits.bytes)
     return `the revision has ${Math.ceil(bytes / 2 ** 20)} MiB; the limit is 64 MiB`;
   const paths = files.map(({ path }) => path);
@@ -94,6 +95,18 @@ export function bundleProblem({ profilesFile, files }: Bundle): string | undefin
     return `${quote(wrong)} is not a relative path of at most ${bundleLimits.pathBytes} bytes without ".", ".." or control characters`;
   if (profilesFile.includes('/')) return `the profiles file ${quote(profilesFile)} is in a subdirectory`;
   return new Set(paths).size < paths.length ? 'two files have the same path' : undefined;
+}
+
+/** Measures a bundle against its limits. */
+export function bundleSizes({ files }: Bundle): ProfileSize[] {
+  return [
+    { name: 'files in the published revision', used: files.length, limit: bundleLimits.files },
+    { name: 'bytes in the published revision', used: bytesOf(files), limit: bundleLimits.bytes },
+  ];
+}
+
+function bytesOf(files: readonly BundleFile[]): number {
+  return files.reduce((sum, { path, content }) => sum + Buffer.byteLength(path) + content.length, 0);
 }
 
 function isBundlePath(path: string): boolean {

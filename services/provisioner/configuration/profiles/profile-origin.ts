@@ -1,6 +1,7 @@
 // Defines where a ProfileSource gets its profiles from.
 
 import type { LoadedProfiles } from './load.js';
+import type { ProfileSize } from './sizes.js';
 
 export interface PublicationStatus {
   readonly publishedBy: string;
@@ -13,6 +14,8 @@ export interface PublicationStatus {
 export interface ProfileOrigin {
   /** Set if the profiles are published. */
   readonly publication?: PublicationStatus;
+  /** The sizes to which this origin has its own limits. */
+  readonly sizes?: readonly ProfileSize[];
   /** The last valid set, loaded without the values of its secrets. It is the same object until another is loaded. */
   readonly current: LoadedProfiles;
   /** Why the origin's latest profiles are not in use, or undefined if they are. */

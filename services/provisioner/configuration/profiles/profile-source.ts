@@ -95,7 +95,7 @@ export class ProfileSource extends FilePoller {
     return {
       revision,
       ...counts,
-      sizes: sizesOf(this.#set),
+      sizes: [...sizesOf(this.#set), ...(this.#origin.sizes ?? [])],
       loadedAt: this.#loadedAt,
       problem: this.problem ?? '',
       ...(publication && { publication: { ...publication, whyNone } }),
