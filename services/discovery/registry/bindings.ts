@@ -2,6 +2,7 @@
 
 import type { Clock } from '../../../shared/async/clock.js';
 import { TtlCache } from '../../../shared/async/ttl-cache.js';
+import { maxDiscoveryBindings } from '../../../shared/model/binding-limit.js';
 import type { Identity } from '../../../shared/model/identity.js';
 import type { KeyFingerprint } from '../../../shared/trust/node-key.js';
 import type { Refused } from '../model/announcement.js';
@@ -34,7 +35,7 @@ interface Entry extends Pick<NameBinding, 'nodeKey' | 'retired'> {
 }
 
 /** The provisioner repeats every binding six times within the TTL. Expiry removes those that it has lost. */
-const cacheOptions = { maxEntries: 2_000_000, ttlMs: 3_600_000 };
+const cacheOptions = { maxEntries: maxDiscoveryBindings, ttlMs: 3_600_000 };
 
 export class Bindings {
   readonly #clock: Clock;

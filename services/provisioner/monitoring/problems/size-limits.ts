@@ -1,5 +1,6 @@
 // Measures the site against the limits that it can outgrow.
 
+import { maxDiscoveryBindings } from '../../../../shared/model/binding-limit.js';
 import { maxRevocations } from '../../../../shared/trust/stored-revocations.js';
 import type { ProfileSize } from '../../configuration/profiles/sizes.js';
 import type { InstanceCapacity } from '../../transport/tunnels.js';
@@ -24,9 +25,6 @@ export interface SizeSources {
   readonly issuedTokens: Pick<ProfileSize, 'used' | 'limit'>;
   readonly revokedTokens: number;
 }
-
-/** The size of each discovery instance's cache. */
-const maxDiscoveryBindings = 2_000_000;
 
 export function sizeLimits(sources: SizeSources): SizeLimit[] {
   return [

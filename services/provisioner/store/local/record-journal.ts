@@ -3,26 +3,23 @@
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { messageOf } from '../../../../shared/errors.js';
 import type { Identity } from '../../../../shared/model/identity.js';
-import { StartError } from '../../../../shared/process/start-error.js';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
-import type { NodeRecord } from '../../model/node-record.js';
-import type { LoadedRecords, LogPosition, NodeRecordStore, RecordBatch } from '../node-record-store.js';
-import { type Activity, activityOf, withActivity } from '../record-activity.js';
+import type { LoadedRecords, NodeRecordStore, RecordBatch } from '../node-record-store.js';
+import { type Activity, activityOf } from '../record-activity.js';
 import { JournalFile } from './journal-file.js';
 import { MemoryRecordStore } from './memory-record-store.js';
+import {
+  checkFormat,
+  type Entry,
+  entriesOf,
+  fileName,
+  format,
+  readError,
+  warnOfDamage,
+  withLastActivity,
+} from './record-lines.js';
 
-type Entry =
-  | { readonly format: number }
-  // Older releases take this for the format line, and skip it.
-  | { readonly format: number; readonly activity: readonly (readonly [Identity, Activity])[] }
-  | { readonly record: NodeRecord }
-  | { readonly deleted: Identity }
-  | { readonly position: LogPosition; readonly partitions: readonly number[] };
-
-const fileName = 'nodes.journal';
-const format = 1;
 /** The file is rewritten when it has this many lines more than twice the number of records. */
 const spareLines = 2_000;
 /** This many activities count as one line, because they are about as long as a record. */
@@ -45,15 +42,11 @@ export async function openRecordJournal(
 
 /** Writes a new journal. */
 export function createRecordJournal(dataDir: string, contents: LoadedRecords): Promise<void> {
-  return new JournalFile(join(dataDir, fileName)).rewrite(entriesOf(contents));
+  return new JournalFile(join(dataDir, fileName)).rewrite(wholeFile(contents));
 }
 
-function entriesOf({ records, positions }: LoadedRecords): Entry[] {
-  return [
-    { format },
-    ...records.map((record) => ({ record })),
-    ...[...positions].map(([partition, position]) => ({ position, partitions: [partition] })),
-  ];
+function wholeFile(contents: LoadedRecords): Entry[] {
+  return [{ format }, ...entriesOf(contents)];
 }
 
 /** Memory is updated first, so reads stay current while the disk fails. */
@@ -79,28 +72,19 @@ class RecordJournal extends MemoryRecordStore {
         else this.#apply(entry, activities);
       });
     } catch (cause) {
-      if (cause instanceof StartError) throw cause;
-      const advice = 'fix the file, or remove it to rebuild the records from the event log';
-      throw new StartError(`cannot read the node records in ${path}: ${messageOf(cause)}; ${advice}`, {
-        cause,
-      });
+      throw readError(path, cause);
     }
     // The file is created by a rename, so a crash cannot leave it without a complete line.
     if (this.#file.lines === 0 && existsSync(path)) damaged += 1;
     for (const [identity, activity] of activities) {
       const record = this.records.get(identity);
       if (record === undefined) continue;
-      const current = withActivity(record, activity);
-      // The activity may belong to a lost version of the record, and replay skips the events before `updatedAt`.
-      this.records.set(identity, damaged === 0 ? current : { ...current, updatedAt: record.updatedAt });
+      this.records.set(identity, withLastActivity(record, activity, damaged));
     }
     if (damaged === 0) return;
     this.#file.needsRewrite = true;
     this.positions.clear();
-    log.warn(
-      { event: 'node_records_damaged', path, lines: damaged },
-      'skipped damaged lines of the node records; the records are rebuilt as far as the event log allows',
-    );
+    warnOfDamage(log, path, damaged);
   }
 
   override async write(batch: RecordBatch): Promise<void> {
@@ -139,10 +123,8 @@ class RecordJournal extends MemoryRecordStore {
       this.records.delete(entry.deleted);
     } else if ('position' in entry) {
       for (const partition of entry.partitions) this.positions.set(partition, entry.position);
-    } else if (entry.format !== format) {
-      throw new StartError(
-        `${this.#file.path} has format ${entry.format}, but this version reads format ${format}; upgrade Slipway, or remove the file to rebuild the records from the event log`,
-      );
+    } else {
+      checkFormat(this.#file.path, entry.format);
     }
   }
 
@@ -150,7 +132,7 @@ class RecordJournal extends MemoryRecordStore {
     const file = this.#file;
     const lines = file.lines - this.#activity.lines + this.#activity.count / activitiesPerLine;
     if (file.needsRewrite || lines > 2 * this.records.size + spareLines) {
-      await file.rewrite(entriesOf({ records: this.records.valuesArray(), positions: this.positions }));
+      await file.rewrite(wholeFile({ records: this.records.valuesArray(), positions: this.positions }));
       this.#activity = { lines: 0, count: 0 };
     } else {
       await file.append([...this.#deleted.map((deleted) => ({ deleted })), ...entries]);

@@ -2,34 +2,29 @@
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { messageOf } from '../../../../shared/errors.js';
-import type { Identity } from '../../../../shared/model/identity.js';
-import { StartError } from '../../../../shared/process/start-error.js';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
 import type { NodeRecord } from '../../model/node-record.js';
 import type { LoadedRecords, LogPosition } from '../node-record-store.js';
-import { type Activity, withActivity } from '../record-activity.js';
+import type { Activity } from '../record-activity.js';
 import type { ReportBytes, StoreBatch } from '../transfer.js';
 import { DigestTable } from './digest-table.js';
 import { extendJournal } from './journal-file.js';
 import { JournalScan } from './journal-scan.js';
+import {
+  checkFormat,
+  type Entry,
+  entriesOf,
+  fileName,
+  readError,
+  warnOfDamage,
+  withLastActivity,
+} from './record-lines.js';
 
-type Entry =
-  | { readonly format: number }
-  | { readonly format: number; readonly activity: readonly (readonly [Identity, Activity])[] }
-  | { readonly record: NodeRecord }
-  | { readonly deleted: Identity }
-  | { readonly position: LogPosition; readonly partitions: readonly number[] };
-
-const fileName = 'nodes.journal';
-const format = 1;
 const noActivity = [Number.NaN, Number.NaN, Number.NaN, Number.NaN] as const satisfies Activity;
 
 /** Adds to a journal that `createRecordJournal` has begun, without syncing it. */
-export function extendRecordJournal(dataDir: string, { records, positions }: LoadedRecords): Promise<void> {
-  const entries: Entry[] = records.map((record) => ({ record }));
-  for (const [partition, position] of positions) entries.push({ position, partitions: [partition] });
-  return extendJournal(join(dataDir, fileName), entries);
+export function extendRecordJournal(dataDir: string, contents: LoadedRecords): Promise<void> {
+  return extendJournal(join(dataDir, fileName), entriesOf(contents));
 }
 
 export class RecordScan extends JournalScan<Entry> {
@@ -49,19 +44,13 @@ export class RecordScan extends JournalScan<Entry> {
     try {
       await this.read((entry, line) => this.#visit(entry, line), report);
     } catch (cause) {
-      const advice = 'fix the file, or remove it to rebuild the records from the event log';
-      throw new StartError(`cannot read the node records in ${path}: ${messageOf(cause)}; ${advice}`, {
-        cause,
-      });
+      throw readError(path, cause);
     }
     this.select(this.#index.firstValues());
     if (this.lines === 0 && existsSync(path)) this.#damaged += 1;
     if (this.#damaged === 0) return;
     this.positions.clear();
-    log.warn(
-      { event: 'node_records_damaged', path, lines: this.#damaged },
-      'skipped damaged lines of the node records; the records are rebuilt as far as the event log allows',
-    );
+    warnOfDamage(log, path, this.#damaged);
   }
 
   async *batches(report: ReportBytes): AsyncGenerator<StoreBatch> {
@@ -83,8 +72,8 @@ export class RecordScan extends JournalScan<Entry> {
       this.#index.row(entry.deleted)[0] = 0;
     } else if ('position' in entry) {
       for (const partition of entry.partitions) this.positions.set(partition, entry.position);
-    } else if (entry.format !== format) {
-      throw new Error(`it has format ${entry.format}, which needs a later release of Slipway`);
+    } else {
+      checkFormat(this.path, entry.format);
     }
   }
 
@@ -92,8 +81,6 @@ export class RecordScan extends JournalScan<Entry> {
     const values = [...this.#index.row(record.identity)].map((value) => (Number.isNaN(value) ? null : value));
     const [, updatedAt = null, checkInAt = null, intervalMs = null, silenceMs = null] = values;
     if (updatedAt === null) return record;
-    const current = withActivity(record, [updatedAt, checkInAt, intervalMs, silenceMs]);
-    // The activity may belong to a lost version of the record, and replay skips the events before `updatedAt`.
-    return this.#damaged === 0 ? current : { ...current, updatedAt: record.updatedAt };
+    return withLastActivity(record, [updatedAt, checkInAt, intervalMs, silenceMs], this.#damaged);
   }
 }
