@@ -122,7 +122,8 @@ export interface Hello {
   keepOpen: boolean;
   /**
    * True if the report was accepted on an earlier stream. If discovery cannot hold the stream of such a
-   * PROVISIONED report, it refuses it with RESOURCE_EXHAUSTED, the reason STREAMS_LIMIT and a retry delay.
+   * PROVISIONED report with keep_open, it refuses it with RESOURCE_EXHAUSTED, the reason STREAMS_LIMIT and a
+   * retry delay.
    */
   repeated: boolean;
 }
@@ -139,7 +140,10 @@ export interface ReportAccepted {
 
 /** Shows that the stream is alive. It is a message, because proxies do not forward HTTP/2 pings. */
 export interface Heartbeat {
-  /** Increases with each heartbeat of a stream. The echo has the same number. */
+  /**
+   * Increases with each heartbeat of a stream. The echo has the same number. If the response has the header
+   * slipway-keepalive, a node may send 0, which renews its lease and has no answer.
+   */
   number: number;
 }
 
