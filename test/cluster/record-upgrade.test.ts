@@ -5,10 +5,12 @@ import type { NodeRecord } from '../../services/provisioner/model/node-record.js
 import { allPartitions, partitionOf } from '../../services/provisioner/model/partition.js';
 import { DatabaseUnavailableError } from '../../services/provisioner/store/database-health.js';
 import type { Database, Queryable } from '../../services/provisioner/store/postgres/database.js';
+import { inBulkTransaction } from '../../services/provisioner/store/postgres/import.js';
 import { PostgresOwnershipStore } from '../../services/provisioner/store/postgres/ownership.js';
 import { PostgresRecordStore } from '../../services/provisioner/store/postgres/postgres-records.js';
 import { isBackfilling } from '../../services/provisioner/store/postgres/record-side-tables.js';
 import { upkeepStep } from '../../services/provisioner/store/postgres/record-upkeep.js';
+import { readEntries } from '../../services/provisioner/store/snapshot/export.js';
 import { checkedInRecord, nodeRecord } from '../support/node-records.js';
 import { openTestDatabase, sharedPostgres } from '../support/postgres/fixture.js';
 
@@ -119,6 +121,15 @@ it('filters, sorts and counts before, during and after the backfill, while 0.4.0
   expect(await view()).toEqual(['abd', 'badf', 4]);
   await released.write(database, expiring('a', 10));
   expect(await view()).toEqual(['bd', 'bdfa', 4]);
+});
+
+it('exports the records of a schema that has not been upgraded', async () => {
+  const { database } = await olderSite(nodeRecord('a'), nodeRecord('b'));
+  const exported: NodeRecord[] = [];
+  await inBulkTransaction(database, async (transaction) => {
+    for await (const { records = [] } of readEntries(transaction)) exported.push(...records);
+  });
+  expect(exported).toEqual([nodeRecord('a'), nodeRecord('b')]);
 });
 
 it('does not backfill a record that is being deleted', async () => {

@@ -34,7 +34,7 @@ const statements: readonly string[] = [
   'lock table node_records in share row exclusive mode',
   // These are left, and out of date, if a dump without them has replaced node_records.
   `drop table if exists ${tables}`,
-  // A row is later than its record. A page has room for a new version of all its rows, so updates leave the index alone.
+  // A row overrides the times in its record. A page has room for a new version of all its rows, so updates skip the index.
   `create table node_activity (
      updated_at double precision not null,
      check_in_at double precision,
@@ -121,14 +121,20 @@ const statements: readonly string[] = [
  * @throws DatabaseError, which is transient if a writer holds node_records for long
  */
 export async function createRecordSideTables(transaction: Queryable): Promise<void> {
-  const [missing] = await transaction.query<{ usual_timeout: string }>(
-    `select current_setting('lock_timeout') as usual_timeout
-     where not exists (select from pg_trigger where tgrelid = 'node_records'::regclass and tgname = 'follow_rows')`,
-  );
-  if (missing === undefined) return;
+  if (await hasRecordSideTables(transaction)) return;
+  const [usual] = await transaction.query<{ lock_timeout: string }>('show lock_timeout');
   await transaction.query(`set local lock_timeout = ${lockTimeoutMs}`);
   for (const statement of statements) await transaction.query(statement);
-  await transaction.query(`select set_config('lock_timeout', $1, true)`, [missing.usual_timeout]);
+  await transaction.query(`select set_config('lock_timeout', $1, true)`, [usual?.lock_timeout]);
+}
+
+/** Returns false if the tables are missing, or out of date because node_records lacks their trigger. */
+export async function hasRecordSideTables(database: Queryable): Promise<boolean> {
+  const triggers = await database.query(
+    `select from pg_trigger where tgrelid = $1::regclass and tgname = 'follow_rows'`,
+    [`${database.schema}.node_records`],
+  );
+  return triggers.length > 0;
 }
 
 /** Returns true while node_columns may lack rows. */

@@ -12,6 +12,7 @@ import { type EventRow, fromRow } from '../postgres/event-rows.js';
 import { inBulkTransaction } from '../postgres/import.js';
 import { PostgresPauseStore } from '../postgres/postgres-pause.js';
 import { parseRow, type RecordRow, wholeRecord } from '../postgres/record-format.js';
+import { hasRecordSideTables } from '../postgres/record-side-tables.js';
 import type { ReportBytes, StoreBatch, StoreHead } from '../transfer.js';
 import { type SnapshotSink, writeSnapshot } from './format.js';
 
@@ -86,10 +87,9 @@ export async function* readEntries(transaction: Queryable, report?: ReportBytes)
     for (const { value } of rows) bytes += value.length;
     report?.(bytes);
   }
-  for await (const rows of select<RecordRow>(
-    transaction,
-    `${wholeRecord(schema)} from ${schema}.node_records`,
-  )) {
+  // A backup does not upgrade the schema of an older release.
+  const columns = (await hasRecordSideTables(transaction)) ? wholeRecord(schema) : 'record, null as activity';
+  for await (const rows of select<RecordRow>(transaction, `${columns} from ${schema}.node_records`)) {
     yield { records: rows.map(parseRow) };
     for (const { record } of rows) bytes += record.length;
     report?.(bytes);
