@@ -91,7 +91,7 @@ export function openCluster(config: ProvisionerConfig, context: ClusterContext):
     membership,
     webhooks,
     peerSettings,
-    surveyPeers: peerSurveyor(membership, peers),
+    surveyPeers: peerSurveyor(membership, peers, clock),
     planPeers: new ClusterPlanPeers({ membership, peers, clock }),
     serve: (services, parts) =>
       membership.isShared

@@ -11,6 +11,7 @@ import type { Bundle } from '../../configuration/profiles/bundle.js';
 import type { PlanPeers, Share, ShareRequest } from '../../updates/plan/shares.js';
 import type { Peers } from './peers.js';
 import { livePeers } from './routed-call.js';
+import { SlowMembers } from './slow-members.js';
 
 /** It rejects the options of a later release. */
 const requestSchema = z.strictObject({
@@ -24,8 +25,8 @@ const requestSchema = z.strictObject({
 } satisfies Record<keyof ShareRequest, unknown>);
 
 const maxWaitMs = 10_000;
-/** A member that hangs must not delay every page. */
-const skipAfterTimeoutMs = 30_000;
+/** A healthy member can miss a shorter deadline. */
+const minSlowMs = 2_000;
 const loadTimeoutMs = 60_000;
 
 /** @throws RpcError UNIMPLEMENTED */
@@ -45,23 +46,22 @@ export interface ClusterPlanOptions {
 
 export class ClusterPlanPeers implements PlanPeers {
   readonly #options: ClusterPlanOptions;
-  /** Monotonic milliseconds, by the member's name. */
-  readonly #skippedUntil = new Map<string, number>();
+  readonly #slow: SlowMembers;
 
   constructor(options: ClusterPlanOptions) {
     this.#options = options;
+    this.#slow = new SlowMembers(options.clock);
   }
 
   ownerOf(identity: Identity): string | undefined {
-    const { membership, clock } = this.#options;
+    const { membership } = this.#options;
     const owner = membership.ownerOf(identity);
     if (owner === undefined || owner.name === membership.self.name) return undefined;
-    const skippedUntil = this.#skippedUntil.get(owner.name) ?? Number.NEGATIVE_INFINITY;
-    return clock.monotonic() < skippedUntil ? undefined : owner.name;
+    return this.#slow.has(owner.name) ? undefined : owner.name;
   }
 
   async plan(owner: string, request: ShareRequest, signal: AbortSignal): Promise<Share | undefined> {
-    const { membership, peers, clock } = this.#options;
+    const { membership, peers } = this.#options;
     const member = livePeers(membership).find(({ name }) => name === owner);
     if (member === undefined) return undefined;
     // The caller needs the rest of the time to plan the nodes itself.
@@ -71,9 +71,7 @@ export class ClusterPlanPeers implements PlanPeers {
         await peers.planShare(member, JSON.stringify(request), { timeoutMs, signal }),
       ) as Share;
     } catch (error) {
-      const hasTimedOut = error instanceof RpcError && error.code === status.DEADLINE_EXCEEDED;
-      if (hasTimedOut && timeoutMs === maxWaitMs)
-        this.#skippedUntil.set(owner, clock.monotonic() + skipAfterTimeoutMs);
+      if (timeoutMs >= minSlowMs) this.#slow.noteFailure(owner, error);
       return undefined;
     }
   }

@@ -2,6 +2,7 @@
 
 import { status } from '@grpc/grpc-js';
 import { z } from 'zod';
+import type { Clock } from '../../../../shared/async/clock.js';
 import { messageOf } from '../../../../shared/errors.js';
 import { describeCallFailure } from '../../../../shared/grpc/client/describe-failure.js';
 import { RpcError } from '../../../../shared/grpc/errors.js';
@@ -12,6 +13,7 @@ import type { Query, Survey } from '../../selection/own-nodes.js';
 import type { SurveyPeers } from '../../selection/selector.js';
 import type { Peers } from './peers.js';
 import { livePeers } from './routed-call.js';
+import { SlowMembers } from './slow-members.js';
 
 const anyValue = z.unknown().optional();
 
@@ -44,13 +46,22 @@ export function parseQuery(json: string): Query {
   }
 }
 
-export function peerSurveyor(membership: Membership, peers: Pick<Peers, 'survey'>): SurveyPeers {
-  return (query, timeoutMs) =>
-    Promise.all(
-      livePeers(membership).map(async (member) => {
+export function peerSurveyor(
+  membership: Pick<Membership, 'view' | 'self'>,
+  peers: Pick<Peers, 'survey'>,
+  clock: Clock,
+): SurveyPeers {
+  const slow = new SlowMembers(clock);
+  return (query, timeoutMs) => {
+    // Each page of a list asks about conditions, and can do without the answer.
+    const isOptional = query.conditions !== undefined;
+    const members = livePeers(membership).filter(({ name }) => !(isOptional && slow.has(name)));
+    return Promise.all(
+      members.map(async (member) => {
         try {
           return JSON.parse(await peers.survey(member, JSON.stringify(query), timeoutMs)) as Survey;
         } catch (error) {
+          if (isOptional) slow.noteFailure(member.name, error);
           const isTooOld = error instanceof RpcError && error.code === status.UNIMPLEMENTED;
           const cause = isTooOld
             ? 'runs an older release; upgrade it'
@@ -59,4 +70,5 @@ export function peerSurveyor(membership: Membership, peers: Pick<Peers, 'survey'
         }
       }),
     );
+  };
 }
