@@ -97,3 +97,21 @@ test('applies the limit on lists to a shared result, too', async () => {
     'memory alloc limit',
   );
 });
+
+test('makes a rendering that is near the limit on lists depend on the whole table', async () => {
+  const reader = readRows(await tableOf(Array(1_000).fill('web,r1,4,no')), 'text');
+  const template = '{% for i in (1..2600) %}{% assign others = rows | reject: "role", "web" %}{% endfor %}';
+  expect(render(template, reader.list, {})).toBe('');
+  expect(reader.usedChains).toEqual([[]]);
+});
+
+test('evaluates the other conditions only for the rows that an equality selects', async () => {
+  const table = await tableOf(['web,r1,,no', 'db,r1,8,no']);
+  const count = (role: string) =>
+    render(
+      `{{ rows | where_exp: "r", "r.role == '${role}' and r.cores > 4" | size }}`,
+      readRows(table, 'text').list,
+      {},
+    );
+  expect([count('db'), count('web')]).toEqual(['1', undefined]);
+});

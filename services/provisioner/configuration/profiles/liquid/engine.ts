@@ -19,7 +19,7 @@ import { memoizeLast } from '../../../../../shared/memoize-last.js';
 import { maxFilesBytes } from '../../../../../shared/model/node-files.js';
 import { pathKey } from './filter-call.js';
 import { adaptFilters, notANumber } from './filters.js';
-import type { RenderBudget } from './render-budget.js';
+import { maxAllocation, type RenderBudget } from './render-budget.js';
 import { type Chain, shareFilters } from './shared-list.js';
 import { EmptyNumber, MaskedSecret, rules, TemplateError, TrustedText, trusted, type Use } from './values.js';
 
@@ -44,7 +44,6 @@ export interface ParsedTemplate {
  * The characters and list items that one template's filters and ranges may allocate. A node's facts can set their
  * size.
  */
-const maxAllocation = 5_000_000;
 
 /** Counts inserted and captured text, which may be larger. */
 function countText(context: Context, text: string): void {

@@ -4,6 +4,7 @@ import { type Context, createContext, Script } from 'node:vm';
 import { maxFilesBytes } from '../../../../../shared/model/node-files.js';
 import { TemplateError } from './values.js';
 
+export const maxAllocation = 5_000_000;
 const maxMs = 500;
 /** The process's time includes its other threads, so a small template gets more room. */
 const small = { steps: 1_000, maxMs: 1_500 };

@@ -4,6 +4,7 @@ import { type Liquid, toValueSync } from 'liquidjs';
 import { ignoreErrors } from '../../../../../shared/errors.js';
 import { describeCall, equalitiesOf, type FilterCall, type FilterSite } from './filter-call.js';
 import type { ListCache } from './list-cache.js';
+import { maxAllocation } from './render-budget.js';
 
 type List = readonly unknown[];
 
@@ -38,6 +39,7 @@ export class ListReader {
   readonly list: List;
   readonly #cache: ListCache;
   readonly #steps: Step[] = [];
+  #isNearLimit = false;
 
   constructor(items: List, cache: ListCache) {
     this.#cache = cache;
@@ -46,6 +48,8 @@ export class ListReader {
 
   /** The rendering has the same result with any list for which these chains do. An unused chain counts, because it can fail. */
   get usedChains(): Chain[] {
+    // Any further item could make such a rendering fail.
+    if (this.#isNearLimit) return [[]];
     return this.#steps
       .filter(({ chain, isRead, isExtended }) => isRead || (chain.length > 0 && !isExtended))
       .map(({ chain }) => chain);
@@ -64,10 +68,11 @@ export class ListReader {
     const value = this.#cached(items, JSON.stringify(call), site, () =>
       this.#runOnCandidates(items, site, args, run),
     );
+    this.#isNearLimit ||= site.context.getRegister('allocated', 0) > maxAllocation / 2;
     return Array.isArray(value) ? this.#watch(value, next) : value;
   }
 
-  /** The index only narrows the input, so Liquid's own comparison still decides. */
+  /** The index only narrows the input, so Liquid's own comparison still decides. The other items cannot cause an error. */
   #runOnCandidates(items: List, site: FilterSite, args: List, run: (input: List) => unknown): unknown {
     const positions = this.#cache.candidates(items, equalitiesOf(site, args));
     if (positions === undefined) return toValueSync(run(items));
