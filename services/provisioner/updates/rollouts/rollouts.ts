@@ -132,11 +132,9 @@ export class Rollouts {
     by: string,
   ): Promise<Rollout> {
     const { membership, catchUpMs, clock } = this.#context;
-    const live = membership.view.members.filter(({ state }) => state !== 'DOWN');
-    const problem = rolloutSizeProblem(
-      nodes,
-      live.map(({ version }) => version),
-    );
+    // A member that is down counts, because it may restart.
+    const versions = membership.view.members.map(({ version }) => version);
+    const problem = rolloutSizeProblem(nodes, versions);
     if (problem !== undefined) throw new ControlError('NOT_NOW', 'MEMBER_TOO_OLD', problem);
     const isUpdate = request.operation === 'UPDATE';
     const revision = isUpdate ? request.revision || this.#context.revision() : '';
