@@ -50,7 +50,7 @@ export function withRollouts(
     const cause = error instanceof CommandError && error.cause;
     if (!(cause instanceof RpcError) || cause.code !== status.UNIMPLEMENTED) throw error;
     throw new CommandError(
-      "the provisioner is too old to run rollouts, or one of this size; upgrade it, or use the slipway command of the provisioner's version",
+      "the provisioner is too old to run rollouts, or to run one of more than 200000 nodes; upgrade it, or use the slipway command of the provisioner's version",
     );
   });
 }

@@ -25,7 +25,7 @@ export interface SiteWatchOptions {
 const ttlMs = 500;
 /** Views must stay usable while discovery or the database hangs. They then use the previous state. */
 const maxWaitMs = 1_000;
-/** A view that follows a change must not show its nodes as well. This covers the scan of about 20,000 nodes. */
+/** A view that follows a change must not report stale nodes as WELL. This covers the scan of about 20,000 nodes. */
 const maxScanWaitMs = 250;
 /** Discovery keeps no more for one reason. */
 const maxClaims = 1_000;

@@ -86,7 +86,7 @@ export class RolloutSite {
       isGone: (identity) => !this.records.has(identity),
       noteMissed: (identity, missedUpdate) => this.change(identity, { missedUpdate }),
       presence: this.probe,
-      planner: { fingerprint: async () => parseFingerprint(this.fingerprint) },
+      evaluator: { fingerprint: async () => parseFingerprint(this.fingerprint) },
       revision: () => this.revision,
       storeId: () => 'log',
       catchUpMs: 0,

@@ -104,7 +104,7 @@ export function createRolloutSite(
     },
     noteMissed: (identity, missedUpdate) => records.update(identity as Identity, () => ({ missedUpdate })),
     presence: new PresenceProbe({ ...timeouts, dial, tunnels, clock }),
-    planner: planner.evaluator,
+    evaluator: planner.evaluator,
     revision: () => profiles?.current.revision ?? '',
     undoCandidates: () => profiles?.status.publication?.undoCandidates ?? [],
     storeId: () => logIdOf(base),

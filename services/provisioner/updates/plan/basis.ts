@@ -66,7 +66,7 @@ function isSame(one: SiteInputs, other: SiteInputs): boolean {
   );
 }
 
-/** The site's side of all assessments at one moment. */
+/** A snapshot of the site-wide inputs of assessments. */
 export class Basis {
   readonly site: SiteInputs;
   readonly #profiles: ProfileDigests | undefined;
@@ -78,7 +78,7 @@ export class Basis {
     this.#bindingOf = bindingOf;
   }
 
-  /** Returns true if an evaluation would repeat the record's assessment. Only the node's owner can find that. */
+  /** Returns true if an evaluation would repeat the record's assessment. Call it only on the node's owner, which has its binding. */
   supports(record: NodeRecord): boolean {
     const inputs = record.assessment?.inputs;
     return inputs !== undefined && inputs.digest === this.#digest(record, inputs);

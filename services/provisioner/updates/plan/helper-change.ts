@@ -15,15 +15,15 @@ const repeatAfterMs = 1_000;
  * @throws the store's error
  */
 export async function recheckHelper(
-  planner: Pick<Evaluator, 'fingerprint'>,
+  evaluator: Pick<Evaluator, 'fingerprint'>,
   clock: Clock,
   record: NodeRecord,
   planned: Fingerprint,
 ): Promise<Comparison> {
-  const first = await planner.fingerprint(record, true);
+  const first = await evaluator.fingerprint(record, true);
   const comparison = first?.digest ? comparePlans(planned, first) : 'UNCERTAIN';
   if (comparison !== 'EDITED') return comparison;
   await sleep(clock, repeatAfterMs);
-  const varies = comparePlans(first, await planner.fingerprint(record, true)) === 'EDITED';
+  const varies = comparePlans(first, await evaluator.fingerprint(record, true)) === 'EDITED';
   return varies ? 'PLANNED' : 'EDITED';
 }

@@ -91,14 +91,14 @@ export class CatchUp {
     { position }: SelectedNode,
     record: NodeRecord,
   ): Promise<'UPDATE' | 'WAIT' | keyof typeof refusals> {
-    const { store, planner } = this.#context;
+    const { store, evaluator } = this.#context;
     const { identity, update } = record;
     const isOther = update?.rollout !== rollout.id && update?.reason !== 'UNREACHABLE';
     if (isOther && (update?.requestedAt ?? 0) > rollout.startedAt) return 'SUPERSEDED';
     const planned = parseFingerprint((await store.fingerprints(rollout, [position]))[0]);
     if (await this.#isRepeated(later, identity, planned)) return 'SUPERSEDED';
     if (planned?.digest === '' || planned?.digest === failedDryRun.digest) return 'PLAN_CHANGED';
-    const actual = await planner.fingerprint(record, planned?.source === 'helper');
+    const actual = await evaluator.fingerprint(record, planned?.source === 'helper');
     if (!actual?.digest) return 'PLAN_CHANGED';
     if (actual.digest === failedDryRun.digest || actual.digest === withoutSecret.digest) return 'WAIT';
     const isSame = planned ? isPlanned(planned, actual) : rollout.revision === this.#context.revision();

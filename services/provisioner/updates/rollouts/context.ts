@@ -22,7 +22,7 @@ export interface RolloutSite {
   /** Records for an own node that no rollout will deliver its missed update. */
   noteMissed(identity: string, missed: MissedUpdate): void;
   readonly presence: Pick<PresenceProbe, 'probe' | 'room' | 'haveAllAnswered'>;
-  readonly planner: Pick<Evaluator, 'fingerprint'>;
+  readonly evaluator: Pick<Evaluator, 'fingerprint'>;
   /** Returns the revision of the profiles, which is empty if there are none. */
   revision(): string;
   /** Returns the IDs of the published revisions that an undo can go back to, newest first. */

@@ -1,5 +1,6 @@
 // Converts a rollout to its stored head and back. A plain head is the rollout itself, and grows with the selection. A
-// compact head does not, but release 0.4.0 cannot read it, so it is used only if that release could not run the rollout.
+// compact head does not, but release 0.4.0 cannot read it, so it is used only above 200,000 nodes, or if the plain
+// head exceeds the limit on a value.
 
 import { hash } from 'node:crypto';
 import { deflateRawSync, inflateRawSync } from 'node:zlib';

@@ -22,7 +22,7 @@ export async function checkProfiles(
   const planned = parseFingerprint(fingerprint);
   // The owner refuses the update of a node that is not confirmed.
   if (planned && record?.state !== 'CONFIRMED') return 'PLANNED';
-  const actual = record && (await site.planner.fingerprint(record, false));
+  const actual = record && (await site.evaluator.fingerprint(record, false));
   if ([planned?.digest, actual?.digest].includes(withoutSecret.digest)) return 'UNCHECKED';
   return comparePlans(planned, actual);
 }

@@ -164,9 +164,9 @@ describe('the plan', () => {
       };
       await site.edit({ password: 'planned' });
       await start({ batchSize: 1 });
-      const { planner } = operator().provisioner.rolloutSite;
-      const fingerprint = planner.fingerprint.bind(planner);
-      planner.fingerprint = async (record, mayCallHelper) =>
+      const { evaluator } = operator().provisioner.rolloutSite;
+      const fingerprint = evaluator.fingerprint.bind(evaluator);
+      evaluator.fingerprint = async (record, mayCallHelper) =>
         record.identity === n3 ? withoutSecret : await fingerprint(record, mayCallHelper);
       await site.edit({ password });
       expect(await end()).toMatchObject(expected);
