@@ -142,7 +142,7 @@ class EntryVerifier implements TarVisitor {
 
   finish(): void {
     const [missing] = this.#missing.values();
-    if (missing !== undefined) throw new Error(`it lacks ${missing.path}`);
+    if (missing !== undefined) throw new Error(`it lacks ${missing.path}, so it is truncated or was edited`);
   }
 
   /** Returns the file that an entry holds, or undefined if the entry is to be skipped. */

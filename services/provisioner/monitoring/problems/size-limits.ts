@@ -35,7 +35,7 @@ export function sizeLimits(sources: SizeSources): SizeLimit[] {
       name: `nodes at discovery ${address} (max_nodes)`,
       used: nodes,
       limit: maxNodes,
-      advice: 'Raise `max_nodes`, or add a discovery instance. At the limit, it refuses further nodes.',
+      advice: 'Raise `max_nodes` and restart discovery, or add an instance. At the limit, it refuses further nodes.',
     })),
     {
       ...sources.issuedTokens,
@@ -72,7 +72,7 @@ function nameLimits({ member, share, maxCount, records, bindings }: SizeSources)
       name: `names (${owner}discovery's bindings)`,
       used: bindings,
       limit: Math.ceil(maxDiscoveryBindings * share),
-      advice: 'Run `slipway identity forget` for unused names, or divide the site.',
+      advice: 'Run `slipway identity forget` for unused names, or put further nodes in a second site.',
     },
   ];
 }

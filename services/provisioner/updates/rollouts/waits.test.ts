@@ -18,7 +18,7 @@ test('names the nodes that have yet to check in, then the one that is changing, 
   };
 
   expect(await describeAfter(1)).toBe(
-    '5 nodes to check in: a, b, c and 2 more. A node counts as absent after 20s, or later if discovery has no free stream (max_streams)',
+    '5 nodes to check in: a, b, c and 2 more. A node counts as absent within 20s, unless it is waiting for a free stream',
   );
   delete site.presence.b;
   expect(await describeAfter(10)).toBe('1 node to finish: b');

@@ -41,7 +41,7 @@ export async function describeWait(sources: WaitSources, rollout: Rollout): Prom
     await sources.store.identities(id, untouchedPositions(rollout, 0, shownNames)),
     untouched,
   );
-  return `${count(untouched, 'node')} to check in: ${next}. A node counts as absent after ${formatDuration(waitMs)}, or later if discovery has no free stream (max_streams)`;
+  return `${count(untouched, 'node')} to check in: ${next}. A node counts as absent within ${formatDuration(waitMs)}, unless it is waiting for a free stream`;
 }
 
 async function describeChanging(
