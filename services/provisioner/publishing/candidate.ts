@@ -93,9 +93,9 @@ export class Candidate implements PlannedCandidate {
   }
 
   async #check(rollout: Rollout, endsAt: number): Promise<keyof AffectedRollouts | 'unaffected'> {
-    const site = {
+    const site: RolloutSite = {
       ...this.#site.rolloutSite,
-      planner: this.planner.evaluator,
+      evaluator: this.planner.evaluator,
       revision: () => this.#set.revision,
     };
     for (let offset = 0; offset < untouchedCount(rollout); offset += positionsPerRead) {
