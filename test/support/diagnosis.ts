@@ -40,6 +40,7 @@ export function sourcesOf(
     partitions: Array.from({ length: partitionCount }, (_, index) => index),
     flush: async () => {},
     writeError: undefined,
+    size: 0,
   };
   const site = watchOf(clock);
   const logPosition = () => ({ logId: 'log', sequence: 0 });

@@ -25,11 +25,12 @@ function memberWith(...answers: (Survey | PeerFailure)[]) {
   const records = Object.assign(new MemoryRecordStore(), {
     get: (name: string) => (name === 'b' ? nodeRecord('b') : undefined),
     all: () => [nodeRecord('b')].values(),
+    size: 1,
     partitions: [0],
     flush: vi.fn(async () => {}),
     writeError: undefined as string | undefined,
   });
-  const surveyPeers = async () => (answers.length > 1 ? answers.splice(0, 1) : answers);
+  const surveyPeers = vi.fn(async () => (answers.length > 1 ? answers.splice(0, 1) : answers));
   const log = { logId: 'log', sequence: 7 };
   const logPosition = () => ({ ...log });
   const selector = new NodeSelector({ records, site: watchOf(clock), clock, surveyPeers, logPosition });
@@ -43,7 +44,7 @@ function memberWith(...answers: (Survey | PeerFailure)[]) {
     await clock.advance(10_000);
     return (await result)[0];
   };
-  return { selector, records, log, list, beginSnapshot };
+  return { selector, surveyPeers, records, log, list, beginSnapshot };
 }
 
 it("merges the members' nodes in order", async () => {
@@ -61,6 +62,17 @@ it.each([
   ['claims the same partition', { ...peer, partitions }, 'MEMBER_UNREACHABLE'],
 ])('refuses a filter if a member %s', async (_, answer, reason) => {
   expect(await memberWith(answer).list()).toMatchObject({ reason: { reason } });
+});
+
+it.each([
+  [1, 2_000],
+  [250_000, 7_000],
+  [1_000_000, 8_000],
+])('gives the other members time to count %i nodes each', async (size, timeoutMs) => {
+  const { selector, surveyPeers, records } = memberWith(peer);
+  records.size = size;
+  await selector.summarise({});
+  expect(surveyPeers).toHaveBeenCalledWith({ selection: {} }, timeoutMs);
 });
 
 it('counts its own nodes without a filter, and names the member that is missing', async () => {

@@ -28,7 +28,7 @@ export interface PeerFailure {
 export type SurveyPeers = (query: Query, timeoutMs: number) => Promise<readonly (Survey | PeerFailure)[]>;
 
 export interface SelectorOptions extends OwnNodesOptions {
-  readonly records: OwnNodesOptions['records'] & Pick<NodeRecords, 'list' | 'listSorted' | 'count'>;
+  readonly records: OwnNodesOptions['records'] & Pick<NodeRecords, 'list' | 'listSorted' | 'count' | 'size'>;
   readonly surveyPeers?: SurveyPeers | undefined;
   /** Returns the position of the last committed event. */
   readonly logPosition: () => LogPosition;
@@ -58,6 +58,8 @@ interface Surveys {
 
 /** A summary can be incomplete, and must not hold up the status that reports a member's fault. */
 const peerTimeoutMs = { complete: 8_000, partial: 2_000 };
+/** Three times what a member needs to count a node. */
+const countMsPerNode = 0.02;
 /** Covers a handover of partitions, but not the expiry of a lost member's lease. */
 const retries = { withinMs: 3_000, intervalMs: 250 };
 const byIdentity: RecordOrder = { key: 'identity', descending: false };
@@ -99,7 +101,7 @@ export class NodeSelector {
   async summarise(selection: NodeSelection): Promise<Summary & { readonly unavailable: string[] }> {
     const { surveys, gaps } =
       ownerFiltersOf(selection).length === 0
-        ? await this.#survey({ selection }, peerTimeoutMs.partial)
+        ? await this.#survey({ selection }, this.#summaryTimeoutMs())
         : { surveys: await this.#surveyAll({ selection }), gaps: [] };
     const summary = mergeSummaries(surveys.flatMap((survey) => survey.summary ?? []));
     return { ...summary, unavailable: gaps.map(({ message }) => message) };
@@ -128,6 +130,12 @@ export class NodeSelector {
   /** Answers another member's query. Never rejects. */
   surveyOwnNodes(query: Query): Promise<Survey> {
     return surveyOwnNodes(this.#options, query);
+  }
+
+  /** The other members have about as many nodes as this one. */
+  #summaryTimeoutMs(): number {
+    const countingMs = Math.floor(this.#options.records.size * countMsPerNode);
+    return Math.min(peerTimeoutMs.complete, peerTimeoutMs.partial + countingMs);
   }
 
   async #listAtOwners(selection: NodeSelection, page: Page): Promise<NodeRecord[]> {
