@@ -79,7 +79,7 @@ export class Members {
     // A backup would include another data_dir within the site's directory.
     const member = { data_dir: `${site.directory}-${name}`, cluster: { ...settings.cluster, name } };
     const file = site.path(`${name}.yaml`);
-    writeFileSync(file, stringify({ ...settings, ...own, ...(settings.cluster && member) }));
+    writeFileSync(file, stringify({ ...settings, ...own, ...(settings.cluster && member) }), { mode: 0o600 });
     await site.launch(name, 'provisioner', ['--config', file]);
     this.#running.add(name);
     await site.until(`${name} ready`, this.#nodes, () => isReady(ports.provisionerMonitor));
