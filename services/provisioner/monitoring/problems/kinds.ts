@@ -36,7 +36,10 @@ export const problemKinds = {
   MEMBER_DOWN: ['WARNING', 'Start the member or check its log. `slipway cluster` has the details.'],
   MEMBERS_DIFFER: ['WARNING', 'Give all members the same settings and files.'],
   ROLLOUT_UNRESOLVED: ['WARNING', '`slipway rollout show ID` has the cause and the next step.'],
-  SIZE_LIMIT: ['WARNING', 'This limit is fixed. Remove what is unused, or put further nodes in a second site.'],
+  SIZE_LIMIT: [
+    'WARNING',
+    'This limit is fixed. Remove what is unused, or put further nodes in a second site.',
+  ],
   WEBHOOK_FAILING: [
     'WARNING',
     '`slipway webhooks` has the error. Fix the receiver. If it rejects one event, run `slipway webhooks skip NAME`.',

@@ -35,7 +35,8 @@ export function sizeLimits(sources: SizeSources): SizeLimit[] {
       name: `nodes at discovery ${address} (max_nodes)`,
       used: nodes,
       limit: maxNodes,
-      advice: 'Raise `max_nodes` and restart discovery, or add an instance. At the limit, it refuses further nodes.',
+      advice:
+        'Raise `max_nodes` and restart discovery, or add an instance. At the limit, it refuses further nodes.',
     })),
     {
       ...sources.issuedTokens,
