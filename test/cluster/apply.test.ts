@@ -221,6 +221,11 @@ test("reviews a node with its owner's secrets, and asks again if one appears aft
   await admin.apply(...at('a'));
   const machine = await (await Machine.prepare(site, identity, {})).start();
   await site.confirmed(identity);
+  // The owner writes its records every 500 ms.
+  await eventually('the stored confirmation', async () => {
+    const { out } = await admin.cli(['fleet', '--state', 'confirmed', ...at('b')]);
+    return out.includes(identity);
+  });
 
   edit('second');
   expect(await admin.apply('--dry-run', ...at('b'))).toMatchObject({ untouched: [identity], broken: [] });
