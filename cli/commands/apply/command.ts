@@ -172,7 +172,7 @@ async function apply(
   // Nodes may have been provisioned or updated with the previous revision since the plan.
   const current = await findNodes(provisioner, filterOf({}), flags, { ...terminal, err: () => {} });
   const nodes = hasFilter(flags) ? current.filter(({ identity }) => names.has(identity)) : current;
-  // A secret can appear after the review, and nobody has then seen the plans of its nodes.
+  // If a secret appears after the review, the plans of its nodes still need approval.
   const waiting = review.plan.nodes.filter(({ leftOutReason }) => leftOutReason === 'SECRET_MISSING');
   const unreviewed = new Set(waiting.map(({ identity }) => identity));
   await update(

@@ -58,7 +58,7 @@ interface Surveys {
 
 /** A summary can be incomplete, and must not hold up the status that reports a member's fault. */
 const peerTimeoutMs = { complete: 8_000, partial: 2_000 };
-/** Three times what a member needs to count a node. */
+/** Three times the measured time, to allow for a busy member. */
 const countMsPerNode = 0.02;
 /** Covers a handover of partitions, but not the expiry of a lost member's lease. */
 const retries = { withinMs: 3_000, intervalMs: 250 };

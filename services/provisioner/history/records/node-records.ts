@@ -61,7 +61,7 @@ const lingerMs = 500;
 const retryMs = 5_000;
 /** How long a caller waits for a write. Provisioning and reads go on while the store is slow. */
 const maxFlushWaitMs = 1_000;
-/** Nobody serves the partitions during a handover. */
+/** Short, because the partitions are unavailable during a handover. */
 const maxHandoverWaitMs = 5_000;
 /** The positions of all partitions are far larger than a check-in, and an old position only lengthens a replay. */
 const positionIntervalMs = 60_000;

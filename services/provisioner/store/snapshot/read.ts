@@ -10,7 +10,7 @@ import { lineSchema, type SnapshotLine } from './format.js';
 
 type DecodedLine = Omit<SnapshotLine, 'event'> & { readonly event: StoredRecord | undefined };
 
-/** What the parser has seen so far. */
+/** Summarises the lines that have been parsed so far. */
 export interface SnapshotSummary {
   rows: number;
   records: number;
