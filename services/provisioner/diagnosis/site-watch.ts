@@ -14,7 +14,7 @@ export interface SiteWatchOptions {
   readonly listRefusals: (query: RefusalQuery) => Promise<RefusalList>;
   /** @throws the store's error */
   readonly loadRollouts: () => Promise<RolloutState>;
-  readonly assessor?: () => { scan(): Promise<void>; isStale(record: NodeRecord): boolean };
+  readonly assessor?: () => { prepareView(): Promise<void>; isStale(record: NodeRecord): boolean };
   readonly areProfilesInvalid: () => boolean;
   readonly lacksRevision?: () => boolean;
   readonly isEnrolmentClosed: () => boolean;
@@ -25,8 +25,6 @@ export interface SiteWatchOptions {
 const ttlMs = 500;
 /** Views must stay usable while discovery or the database hangs. They then use the previous state. */
 const maxWaitMs = 1_000;
-/** A view that follows a change must not report stale nodes as WELL. This covers the scan of about 20,000 nodes. */
-const maxScanWaitMs = 250;
 /** Discovery keeps no more for one reason. */
 const maxClaims = 1_000;
 
@@ -76,7 +74,7 @@ export class SiteWatch {
     }
     const leftMs = this.#startedAt + maxWaitMs - clock.monotonic();
     if (this.#loading !== undefined && leftMs > 0) await waitAtMost(clock, leftMs, this.#loading);
-    if (assessor) await waitAtMost(clock, maxScanWaitMs, assessor().scan());
+    await assessor?.().prepareView();
     return this.cached(staleElsewhere);
   }
 

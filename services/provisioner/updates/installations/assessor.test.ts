@@ -1,3 +1,4 @@
+import { setImmediate } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { stringify } from 'yaml';
 import { assessedSite, setOf } from '../../../../test/support/harnesses/assessment-harness.js';
@@ -86,6 +87,48 @@ test('shows a node as being checked, with its stored condition, until it is eval
   await site.settle();
   expect(diagnose(site.record('lb1'))).toMatchObject({ findings: [{ code: 'OUTDATED' }] });
   expect(diagnose(listed)).toMatchObject(waiting);
+});
+
+/** Makes each evaluation wait for `delay`, as it waits for a real store. */
+function delayEvaluations(site: Awaited<ReturnType<typeof assessedSite>>, delay: () => Promise<unknown>) {
+  const assess = site.evaluator.assess.getMockImplementation() ?? expect.fail();
+  site.evaluator.assess.mockImplementation((...args) => delay().then(() => assess(...args)));
+}
+
+test('the first view after a small change shows its result', async () => {
+  const { site, edit } = await settledSite();
+  delayEvaluations(site, setImmediate);
+  await edit({ lb: 'other', web: `{% comment %}note{% endcomment %}${files.web}` });
+  const diagnose = await site.site.current();
+  expect(names.map((name) => diagnose(site.record(name)).health)).toEqual([
+    'WELL',
+    'OUTDATED',
+    'WELL',
+    'WELL',
+  ]);
+});
+
+test('a view stops waiting for an evaluation that hangs', async () => {
+  const { site, edit } = await settledSite();
+  delayEvaluations(site, () => new Promise(() => {}));
+  await edit({ lb: 'other' });
+  const view = site.site.current();
+  await setImmediate();
+  await site.clock.advance(500);
+  expect((await view)(site.record('lb1'))).toMatchObject({ findings: [{ code: 'BEING_CHECKED' }] });
+});
+
+test('a view does not wait for the evaluation of a large change', async () => {
+  const added = Array.from({ length: 101 }, (_, index) => `db${index + 2}`);
+  const { site, edit } = await settledSite({
+    csv: files.csv + added.map((name) => `${name},db,r1\n`).join(''),
+  });
+  for (const name of added) await site.deliver(name);
+  await site.settle();
+  delayEvaluations(site, () => new Promise(() => {}));
+  await edit({ db: 'other' });
+  const diagnose = await site.site.current();
+  expect(diagnose(site.record('db2'))).toMatchObject({ findings: [{ code: 'BEING_CHECKED' }] });
 });
 
 test('reaches every node although an edit interrupts every other evaluation', async () => {

@@ -28,6 +28,10 @@ export interface AssessorOptions {
 const maxMessageLength = 200;
 /** A pass over a large fleet takes longer than a caller can wait. */
 const maxSettleMs = 2_000;
+/** A view that follows a change must not report stale nodes as WELL. This covers the scan of about 20,000 nodes. */
+const maxScanWaitMs = 250;
+/** Waiting for a longer queue would only delay each page of a list. */
+const smallChange = { maxNodes: 100, maxWaitMs: 500 };
 const scanSliceMs = 5;
 
 export class Assessor {
@@ -91,6 +95,14 @@ export class Assessor {
         this.#scanning = undefined;
       });
     await this.#scanning;
+  }
+
+  /** Waits briefly for the scan, and for the result of a small change, so that unaffected nodes keep their health. Never rejects. */
+  async prepareView(): Promise<void> {
+    const { clock } = this.#options;
+    await waitAtMost(clock, maxScanWaitMs, this.scan());
+    if (this.#stale.size === 0 || this.#stale.size > smallChange.maxNodes) return;
+    await waitAtMost(clock, smallChange.maxWaitMs, this.#work());
   }
 
   /** Waits briefly until the assessments cover the current profiles. Never rejects. */

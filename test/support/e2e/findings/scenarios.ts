@@ -109,9 +109,10 @@ export function defineScenarios(currentScene: () => Scene): void {
       code: 2,
       err: expect.stringContaining('did you mean short.example.net?'),
     });
-    expect(await site.run('why', node.identity, '--files', '--facts')).toMatch(
-      /^short.example.net is well\. .*motd.*hostname/,
-    );
+    // The concurrent tests edit the profiles, so a busy provisioner can still be checking this node.
+    await expect
+      .poll(() => site.run('why', node.identity, '--files', '--facts'))
+      .toMatch(/^short.example.net is well\. .*motd.*hostname/);
   });
 
   test('views and exports have the address of the latest check-in', async ({ expect, onTestFinished }) => {
