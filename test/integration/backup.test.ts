@@ -60,6 +60,25 @@ test('restores the files with their modes, and lists those that it left out', as
   expect(snapshot(site)).toEqual(before);
 });
 
+test('warns before the site outgrows a backup, and keeps the last one when it has', async () => {
+  const { site, file, run } = await siteToBackUp();
+  const addDirectories = (from: number, to: number) => {
+    for (let index = from; index < to; index += 1) mkdirSync(join(site, `d${index}`));
+  };
+  addDirectories(0, 16_000);
+  expect(await run('backup', file)).toMatchObject({
+    code: 0,
+    err: expect.stringContaining('80% of the limit of 20000 directories'),
+  });
+  const archive = readFileSync(file);
+  addDirectories(16_000, 20_001);
+  expect(await run('backup', file, '--force')).toMatchObject({
+    code: 1,
+    err: expect.stringContaining('exceeds the limit of 20000 directories'),
+  });
+  expect(readFileSync(file).equals(archive)).toBe(true);
+});
+
 test('refuses a damaged archive, and changes nothing', async () => {
   const { root, site, file, ok, run } = await siteToBackUp();
   await ok('backup', file);

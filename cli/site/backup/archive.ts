@@ -6,16 +6,15 @@ import { Header, type HeaderData, Pax } from 'tar';
 import { z } from 'zod';
 import type { ReportBytes } from '../../../services/provisioner/offline/restore.js';
 import { tryParseJson } from '../../../shared/json.js';
-import { CommandError } from '../../command-error.js';
 import type { Spooled } from '../../files/spool.js';
 import { type Chunks, metered } from '../../files/streams.js';
 import { services } from '../file-table.js';
+import { assertWithinLimits, type BackupSize } from './limits.js';
 
 export const archivePaths = { manifest: 'slipway-backup.json', store: 'store.jsonl', site: 'site' } as const;
 
 const format = 1;
 const blockBytes = 512;
-const limits = { files: 20_000, siteBytes: 2 ** 30, storeBytes: 16 * 2 ** 30 };
 
 const isSitePath = (path: string) =>
   path.startsWith(`${archivePaths.site}/`) && !/\0|\/\.{0,2}(\/|$)/.test(path);
@@ -34,19 +33,24 @@ const manifestSchema = z.object({
   /** The site's absolute path. */
   directory: z.string().startsWith('/'),
   leftOut: z.array(z.string()),
-  directories: z.array(entrySchema).max(limits.files),
+  directories: z.array(entrySchema),
   files: z.array(entrySchema.extend({ size: z.int().min(0), sha256: z.string() })),
 });
 
 export type Manifest = z.output<typeof manifestSchema>;
 
-/** @throws CommandError if a backup cannot hold these files */
-export function assertWithinLimits(files: readonly { readonly path: string; readonly size: number }[]): void {
+/** Measures the entries of an archive. */
+export function sizeOf(
+  files: readonly { readonly path: string; readonly size: number }[],
+  directories: readonly unknown[],
+): BackupSize {
   const own = files.filter(({ path }) => path !== archivePaths.store);
-  if (own.length > limits.files || own.reduce((sum, { size }) => sum + size, 0) > limits.siteBytes)
-    throw new CommandError(`the site's directory exceeds the limit of ${limits.files} files or 1 GiB`);
-  if (files.some(({ size }) => size > limits.storeBytes))
-    throw new CommandError('the store exceeds the limit of 16 GiB');
+  return {
+    files: own.length,
+    directories: directories.length,
+    siteBytes: own.reduce((sum, { size }) => sum + size, 0),
+    storeBytes: files.find(({ path }) => path === archivePaths.store)?.size ?? 0,
+  };
 }
 
 export type ArchiveEntry = z.output<typeof entrySchema> & Spooled;
@@ -91,7 +95,7 @@ function headerOf(entry: HeaderData): Buffer {
 export function parseManifest(text: string): Manifest {
   const { data, error } = manifestSchema.safeParse(tryParseJson(text));
   if (data === undefined) throw new Error(`its manifest is unusable: ${error.issues[0]?.message}`);
-  assertWithinLimits(data.files);
+  assertWithinLimits(sizeOf(data.files, data.directories));
   const paths = new Set(data.files.map(({ path }) => path));
   if (paths.size < data.files.length) throw new Error('its manifest lists a file twice');
   if (!paths.has(archivePaths.store)) throw new Error('it has no store');

@@ -27,8 +27,8 @@ import type { Terminal } from '../../terminal.js';
 import { contextOf } from '../context.js';
 import { layoutOf, siteFile } from '../layout.js';
 import { readSettings } from '../settings.js';
-import { archivePaths, assertWithinLimits } from './archive.js';
 import { exportStore } from './export-store.js';
+import { assertWithinLimits } from './limits.js';
 import { storeOf } from './site-store.js';
 
 interface StoreSource {
@@ -60,7 +60,7 @@ export async function readStore(
     return async (bytes) => {
       parser.push(bytes);
       await spool.append(bytes);
-      assertWithinLimits([{ path: archivePaths.store, size: spool.partBytes }]);
+      assertWithinLimits({ storeBytes: spool.partBytes });
       report(spool.partBytes);
     };
   };

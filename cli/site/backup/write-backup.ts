@@ -18,8 +18,9 @@ import type { Terminal } from '../../terminal.js';
 import { findReaders } from '../access/grant.js';
 import { sitePaths } from '../file-table.js';
 import { layoutOf, mounts, stagingPrefix } from '../layout.js';
-import { type ArchiveEntry, archivePaths, assertWithinLimits, packArchive } from './archive.js';
+import { type ArchiveEntry, archivePaths, packArchive, sizeOf } from './archive.js';
 import { findKeys, type HeldKeys } from './held-keys.js';
+import { assertWithinLimits, limitWarnings } from './limits.js';
 import { cancelOnStop } from './progress.js';
 import { isArchive, verifyArchive } from './read-archive.js';
 import { readStore } from './read-store.js';
@@ -111,7 +112,7 @@ async function pack(
   const directories = contents.directories
     .map(describe)
     .map(({ path, mode, readers }) => ({ path, mode, readers }));
-  assertWithinLimits(files);
+  assertWithinLimits(sizeOf(files, directories));
   // The copies cannot change between their checksums and the packing.
   const copies: ArchiveEntry[] = [];
   for (const each of files) copies.push({ ...each, ...(await copy(join(site, each.name), input)) });
@@ -126,6 +127,7 @@ async function pack(
   const about = { release: productVersion(), created, directory: site, leftOut, directories };
   // The keys come last, so that an interrupted copy or restore has most likely not reached them.
   const entries = [{ ...source.snapshot, path: archivePaths.store, mode: 0o600 }, ...copies];
+  for (const warning of limitWarnings(sizeOf(entries, directories))) terminal.err(`warning: ${warning}\n`);
   const archive = await output.add(packArchive(entries, about, progress.step('Compressing')));
   const counts = { files: files.length, records, keyedEntries: rows, events: last - removed };
   return { archive, backup: { file, counts, source: source.from, keys, leftOut } };

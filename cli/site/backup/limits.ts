@@ -1,0 +1,50 @@
+// Checks the size of a backup against the limits of the archive format.
+
+import { CommandError } from '../../command-error.js';
+
+export interface BackupSize {
+  readonly files: number;
+  readonly directories: number;
+  readonly siteBytes: number;
+  readonly storeBytes: number;
+}
+
+interface Limit {
+  readonly measure: keyof BackupSize;
+  readonly max: number;
+  /** `max` with its unit. */
+  readonly text: string;
+  readonly subject: string;
+  readonly advice: string;
+}
+
+const ofSite = {
+  subject: "the site's directory",
+  advice: 'move large directories, such as secrets_dir, out of the site and back them up separately',
+};
+const ofStore = { subject: 'the store', advice: 'keep fewer events, or forget unused names' };
+
+const limits: readonly Limit[] = [
+  { ...ofSite, measure: 'files', max: 20_000, text: '20000 files' },
+  { ...ofSite, measure: 'directories', max: 20_000, text: '20000 directories' },
+  { ...ofSite, measure: 'siteBytes', max: 2 ** 30, text: '1 GiB' },
+  { ...ofStore, measure: 'storeBytes', max: 16 * 2 ** 30, text: '16 GiB' },
+];
+const warningPercent = 80;
+
+/** @throws CommandError if a backup cannot be this large */
+export function assertWithinLimits(size: Partial<BackupSize>): void {
+  for (const { measure, max, text, subject, advice } of limits) {
+    if ((size[measure] ?? 0) > max)
+      throw new CommandError(`${subject} exceeds the limit of ${text}; ${advice}`);
+  }
+}
+
+/** Returns a warning for each limit that a later backup may exceed. */
+export function limitWarnings(size: BackupSize): string[] {
+  return limits.flatMap(({ measure, max, text, subject, advice }) => {
+    const percent = Math.floor((100 * size[measure]) / max);
+    if (percent < warningPercent) return [];
+    return `${subject} has reached ${percent}% of the limit of ${text}, above which backups fail; ${advice}`;
+  });
+}
