@@ -66,12 +66,14 @@ test('confirms every node once, and a roaming subscriber receives exactly the st
   const perStep = Math.ceil(nodes / steps.length);
   const victims = new Map<string, ReadonlySet<number>>();
   const swarms: Swarm[] = [];
+  const actions: { name: string; at: number }[] = [];
   for (const { name, act, members, victim } of steps) {
     const swarm = await site.addSwarm(name, perStep, slowNodes);
     swarms.push(swarm);
     if (victim !== undefined) victims.set(name, await partitionsOf(site, victim));
     const what = `${name}: nodes are configured`;
     await until(async () => (await swarm.committed()) >= perStep / 4, { what, timeoutMs, everyMs: 20 });
+    actions.push({ name, at: Date.now() });
     await act();
     await until(async () => (await confirmedNodes(site)) >= perStep * swarms.length, {
       what: `${name}: all nodes are confirmed`,
@@ -100,11 +102,13 @@ test('confirms every node once, and a roaming subscriber receives exactly the st
   const confirmed = ofType(EventType.NODE_CONFIRMED).map(({ identity, runId }) => `${identity} ${runId}`);
   expect(confirmed.sort()).toEqual([...states].map(([identity, { runId }]) => `${identity} ${runId}`).sort());
   expect(ofType(EventType.CONFIRMATION_MISSED)).toEqual([]);
-  // The kill, the freeze and the cut each leave a gap. Outages of the database and restarts leave none.
-  const gaps = await site.sql<{ sequence: string }>(
+  const gaps = await site.sql<{ sequence: string; at: number }>(
     "select * from $schema.events where type = 'GAP' order by 1",
   );
-  expect(gaps).toHaveLength(3);
+  // The kill, the freeze and the cut each leave a gap. A member that recovers adds one if it has unwritten events.
+  // Outages of the database and restarts leave none.
+  const causes = gaps.map((gap) => actions.findLast(({ at }) => at <= gap.at)?.name);
+  expect(causes.join(' ')).toMatch(/^kill freeze( thaw)? cut( reconnect)?$/);
   const numbers = [...stored, ...gaps].map(({ sequence }) => Number(sequence)).sort((x, y) => x - y);
   expect(numbers).toEqual(numbers.map((_, index) => index + 1));
 
