@@ -19,7 +19,7 @@ export interface Memory {
   readonly last: number;
   /** The size of V8's young generation at the last sample. */
   readonly young: number;
-  /** The minimum heap size since faults stopped, or undefined if there is no sample. */
+  /** The minimum heap size without the young generation since faults stopped, or undefined if there is no sample. */
   readonly minHeap: number | undefined;
 }
 
@@ -74,7 +74,10 @@ export class FootprintMonitor {
       if (pid === undefined || found === undefined || Number.isNaN(found.rssMiB)) continue;
       const { rssMiB, anonMiB, files, sockets, children } = found;
       const samples = await this.#runner.stack.metrics(service);
-      const heapMiB = mibOf(samples?.sum('nodejs_heap_size_used_bytes'));
+      // A sample rarely follows a collection of the young generation, which holds up to 64 MiB of garbage.
+      const youngBytes = samples?.sum('nodejs_heap_space_size_used_bytes', { space: 'new' }) ?? 0;
+      const heapBytes = samples?.sum('nodejs_heap_size_used_bytes') ?? 0;
+      const heapMiB = mibOf(heapBytes - youngBytes);
       const time = new Date(this.#clock.now()).toISOString();
       const mib = [rssMiB, heapMiB].map((value) => (value === undefined ? '' : Math.round(value)));
       appendFileSync(
